@@ -152,7 +152,7 @@ impl Parts {
             files,
             other_formats: Vec::new(),
             partitioning: Vec::new(),
-partitioned_columns: Default::default(),
+            partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             problems: Vec::new(),
             notes: Vec::new(),

@@ -106,9 +106,25 @@ pub fn form(value: &str) -> String {
     shortened(&value.chars().map(masked).collect::<String>(), 60)
 }
 
+/// A path, or a message with paths, in which folders such as `email=a@b.org` show only the [`form`] of their values.
+#[must_use]
+pub fn without_folder_values(text: &str) -> String {
+    let part = |part: &str| match part.strip_suffix('/').and_then(|folder| folder.split_once('=')) {
+        Some((key, value)) => format!("{key}={}/", form(value)),
+        None => part.to_owned(),
+    };
+    text.split_inclusive('/').map(part).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_folders_of_a_path_keep_their_keys_and_lose_their_values() {
+        let hidden = without_folder_values("\"/t/email=Bo%40x/n=7/a.parquet\" is damaged");
+        assert_eq!(hidden, "\"/t/email=Aa%99a/n=9/a.parquet\" is damaged");
+    }
 
     #[test]
     fn numbers_bytes_and_times_are_shown_as_people_write_them() {

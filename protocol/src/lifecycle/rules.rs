@@ -249,7 +249,8 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
             ColumnChange::Added(names) => {
                 let is_gained = |column: &&SourceColumn| names.iter().any(|name| same_name(name, &column.name));
                 let known = before.columns.iter().filter(is_gained);
-                new_columns.extend(known.map(|column| NewColumn { name: column.name.clone(), table: Some(table.clone()) }));
+                new_columns
+                    .extend(known.map(|column| NewColumn { name: column.name.clone(), table: Some(table.clone()) }));
             }
         }
     }

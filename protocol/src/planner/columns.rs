@@ -1,6 +1,6 @@
 //! From the source's columns to the target's: lowers the policy's column rules, then finds partition fields and sort order.
 
-use super::conversion;
+use super::{conversion, masked_paths};
 use crate::expr::{Expression, Kind};
 use crate::inspection::{Inspection, SourceColumn};
 use crate::partitioning::{PartitionField, Transform};
@@ -22,6 +22,8 @@ pub(super) struct Columns {
     pub(super) partitioning: Vec<PartitionField>,
     pub(super) sort: Vec<OrderBy>,
     pub(super) masking: Masking,
+    /// Those of `problems` that are about masked values in the paths of source files.
+    pub(super) masked_paths: Vec<Problem>,
     /// Source columns that lose values by a drop or a mask.
     pub(super) withheld: Vec<String>,
     /// Checks that an existing table's required columns need.
@@ -51,6 +53,10 @@ impl Columns {
                 (Err(NotLowered::Missing(why)), IfMissing::Skip) => {
                     columns.notes.push(format!("the rule {what} does nothing: {why}"))
                 }
+                // Skipping a mask or a drop would publish values that the rule is meant to withhold.
+                (Err(NotLowered::InDocument(column)), IfMissing::Skip) if !matches!(listed.key, "mask" | "drop") => {
+                    columns.notes.push(format!("the rule {what} does nothing: column {column} has no fields"))
+                }
                 (Err(not), _) => columns.problems.push(problem(what, not)),
             }
         }
@@ -72,6 +78,8 @@ impl Columns {
         }
         columns.check_unique();
         columns.check_masking(inspection);
+        columns.masked_paths = masked_paths::problems(schema, inspection);
+        columns.problems.extend(columns.masked_paths.clone());
         columns.note_reserved();
         if let Some(layout) = inspection.inputs.existing.as_ref().and_then(|table| table.layout.as_ref().ok()) {
             columns.fit_into(policy, inspection, layout);
@@ -153,7 +161,7 @@ impl Columns {
         Ok(TargetColumn { name, data_type, doc, origin, conversion })
     }
 
-    /// Finds the keys of keyed hashes, and the places where a masked value would get out.
+    /// Finds the keys of keyed hashes, and the computed columns that read masked values.
     fn check_masking(&mut self, inspection: &Inspection) {
         for column in &self.target {
             let Origin::Computed { sql, replaces } = &column.origin else { continue };
@@ -176,18 +184,6 @@ impl Columns {
                     column.name, read.name
                 ));
             }
-        }
-        let keys = inspection.columns.iter().filter(|column| column.partition).map(|column| &column.name);
-        for name in keys
-            .chain(inspection.partitioning.iter().map(|field| &field.column))
-            .filter(|name| self.masking.hides(name))
-        {
-            self.problems.push(Problem::new(
-                Code::RuleInapplicable,
-                format!("mask of {name}"),
-                "the source is partitioned by it, so its values are in the paths that plans and reports name",
-                "migrate the table without partitioning into a place that few can read, and mask that table",
-            ));
         }
     }
 
@@ -339,6 +335,12 @@ fn problem(what: String, not: NotLowered) -> Problem {
             why: why.replace("there is no such column", "the dataset has no such column"),
             ..missing("", "")
         },
+        NotLowered::InDocument(column) => Problem::new(
+            Code::RuleInapplicable,
+            what,
+            format!("column {column} has no fields, but its values may be JSON that contains this one"),
+            format!("mask, drop or compute the whole column {column}, or describe it as a struct"),
+        ),
         NotLowered::Unfit(objection) => Problem::new(Code::RuleInapplicable, what, objection.why, objection.next),
         NotLowered::Refused(problem) => problem,
     }

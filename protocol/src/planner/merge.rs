@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::columns::{find, same_name};
-use super::conversion;
+use super::{conversion, masked_paths};
 use crate::inspection::{Inspection, SourceColumn};
 use crate::omission::Omission;
 use crate::plan::merge::{partition_positions, united_file, united_path};
@@ -55,6 +55,7 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
         }
     }
     union.columns.sort_by_key(|column| column.partition);
+    union.partitioned_columns = tables.iter().flat_map(masked_paths::partitioned_columns).cloned().collect();
     union.partitioning.retain(|field| tables.iter().all(|table| table.partitioning.contains(field)));
     for table in &tables {
         let positions = partition_positions(&union.columns, &table.columns);

@@ -12,6 +12,7 @@ mod conversion;
 pub mod existing;
 pub mod format;
 pub mod layout;
+mod masked_paths;
 pub mod merge;
 mod readers;
 mod rejects;
@@ -146,6 +147,12 @@ fn draft(
 ) -> Planned {
     let dataset = &inspection.dataset;
     let columns = Columns::of(policy, inspection);
+    // Other problems and notes may quote the very paths that have the masked values.
+    if !columns.masked_paths.is_empty() {
+        let problems = columns.masked_paths.into_iter().map(|problem| problem.of(dataset)).collect();
+        let target = Some(target.clone());
+        return Planned::Refused(Refusal { dataset: dataset.clone(), target, problems, notes: Vec::new() });
+    }
     let rules = rules::rules(policy, inspection, &columns);
     let mut checks = checks(policy, dataset, &columns);
     let mut problems = inspection.problems.clone();

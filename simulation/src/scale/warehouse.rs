@@ -195,7 +195,7 @@ impl Warehouse {
             files: (0..self.partitions(number)).map(file).collect(),
             other_formats: Vec::new(),
             partitioning: Vec::new(),
-partitioned_columns: Default::default(),
+            partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             problems: Vec::new(),
             notes: Vec::new(),

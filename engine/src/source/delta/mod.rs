@@ -87,7 +87,12 @@ impl<'a> DeltaTable<'a> {
     }
 
     /// Reads the log, the files' footers and the deletion vectors.
-    pub(super) fn inspect(&self, scope: &PartitionScope, seen: &mut Seen, findings: &mut Findings) -> Result<(), Problem> {
+    pub(super) fn inspect(
+        &self,
+        scope: &PartitionScope,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Result<(), Problem> {
         seen.location = self.location.display().to_string();
         let log = DeltaLog::list(self.roots, &self.location)?;
         let detail = if *scope == PartitionScope::NoFiles { LogDetail::Definition } else { LogDetail::Counts };

@@ -168,7 +168,7 @@ impl IcebergSource {
             files: Vec::new(),
             other_formats: Vec::new(),
             partitioning: Vec::new(),
-partitioned_columns: Default::default(),
+            partitioned_columns: Default::default(),
             documentation: Default::default(),
             view: None,
             adoption: Default::default(),

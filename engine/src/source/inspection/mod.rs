@@ -98,7 +98,9 @@ impl Inspector<'_> {
         match (DeltaTable::find(self.source, self.dataset, described, &self.roots), described) {
             (_, Some(table)) if self.source.is_opaque(table, self.reading) => {}
             (Err(problem), _) => findings.add(problem),
-            (Ok(Some(delta)), _) => delta.inspect(self.coverage.scope, &mut seen, findings).unwrap_or_else(|problem| findings.add(problem)),
+            (Ok(Some(delta)), _) => {
+                delta.inspect(self.coverage.scope, &mut seen, findings).unwrap_or_else(|problem| findings.add(problem))
+            }
             (Ok(None), Some(table)) => self.at_described(table, &mut seen, findings),
             (Ok(None), None) => self.at_folder(&mut seen, findings),
         }

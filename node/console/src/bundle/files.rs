@@ -60,11 +60,17 @@ pub(super) async fn of(
     if let Some(plan) = &migration.plan
         && let Some(bytes) = gathered.document("plan.json", plan.hash).await?
     {
-        let plan: Plan = core
+        let mut plan: Plan = core
             .compute(move || serde_json::from_slice(&bytes))
             .await
             .map_err(said)?
             .map_err(|error| error.to_string())?;
+        // The stored plan names the partitions of the compared table, whose values may lack their masks.
+        if plan.comparison.is_some() && !plan.masking.hidden.is_empty() {
+            gathered.files.retain(|file| !file.path.ends_with("/plan.json"));
+            plan.hide_compared_partitions();
+            gathered.json("plan-masked.json", &plan)?;
+        }
         gathered.add("script.sql", plan.script);
     }
     let documents = [("refusal.json", migration.refusal), ("difference.json", migration.difference)];

@@ -274,7 +274,7 @@ async fn plan_one(core: Arc<Core>, policy: Arc<Policy>, generation: Generation, 
 }
 
 /// A plan with its hash and estimate.
-pub(crate) fn shown(planned: Planned) -> PlannedDataset {
+pub(crate) fn shown(mut planned: Planned) -> PlannedDataset {
     let (hash, estimated_seconds) = match &planned {
         Planned::Ready(plan) => {
             let json = canonical_json(plan).expect("a plan has text keys only, so it always has a JSON form");
@@ -282,5 +282,8 @@ pub(crate) fn shown(planned: Planned) -> PlannedDataset {
         }
         Planned::Refused(_) => (None, 0),
     };
+    if let Planned::Ready(plan) = &mut planned {
+        plan.hide_compared_partitions();
+    }
     PlannedDataset { planned, hash, estimated_seconds, adoptable_bytes: 0 }
 }

@@ -57,7 +57,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         absent_columns: Default::default(),
         other_formats: Vec::new(),
         partitioning: Vec::new(),
-partitioned_columns: Default::default(),
+        partitioned_columns: Default::default(),
         documentation: Documentation::default(),
         problems: Vec::new(),
         notes: Vec::new(),

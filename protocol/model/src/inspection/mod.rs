@@ -551,7 +551,7 @@ impl Inspection {
             files: Vec::new(),
             other_formats: Vec::new(),
             partitioning: Vec::new(),
-partitioned_columns: Default::default(),
+            partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             absent_columns: BTreeMap::new(),
             adoption: Adoptability::default(),

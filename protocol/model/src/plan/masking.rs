@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::{Origin, Plan, PlanSource};
 use crate::hash::Hash256;
 use crate::inspection::SourceFormat;
+use crate::lifecycle::split_label;
+use crate::problem::Problem;
+use crate::shown;
 
 /// The part of a plan that keeps values secret.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -32,6 +35,16 @@ impl Masking {
         self.hidden.iter().any(|hidden| hidden == column)
     }
 
+    /// A problem about the files of a compared table. That table may lack the masks, and be partitioned by their columns.
+    #[must_use]
+    pub fn hide_paths(&self, problem: Problem) -> Problem {
+        if self.hidden.is_empty() {
+            return problem;
+        }
+        let hide = shown::without_folder_values;
+        Problem { what: hide(&problem.what), why: hide(&problem.why), next: hide(&problem.next), ..problem }
+    }
+
     /// The fingerprint of a key.
     #[must_use]
     pub fn fingerprint(key: &crate::secret::Secret) -> String {
@@ -48,6 +61,27 @@ impl Plan {
         let whole = columns.filter(|one| one.data_type.is_primitive() || matches!(one.origin, Origin::Source { .. }));
         let carried = whole.filter_map(|column| column.origin.source_column()).count();
         !self.masking.is_empty() || carried < self.source.columns.len()
+    }
+
+    /// Leaves only the form of the partition values of a compared table, which may lack the masks. The result is for showing: its
+    /// paths name no files.
+    pub fn hide_compared_partitions(&mut self) {
+        let Some(comparison) = &mut self.comparison else { return };
+        if self.masking.hidden.is_empty() {
+            return;
+        }
+        if let SourceFormat::Iceberg(format) = &mut comparison.table.format {
+            format.partition_values.clear();
+        }
+        for file in &mut comparison.table.files {
+            file.path = shown::without_folder_values(&file.path);
+            // Delete files are stored in the same folders.
+            file.deleted = None;
+            for label in file.partition.iter_mut().flatten() {
+                let (field, value) = split_label(label);
+                *label = format!("{field}={}", shown::form(value));
+            }
+        }
     }
 
     /// Whether a malformed line can put a masked value into a column without a mask.

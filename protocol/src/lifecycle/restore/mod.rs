@@ -90,11 +90,13 @@ impl Rollback {
             }
             // Without an earlier state no row returns, so none can be doubled.
             if state.before_round.is_some() {
-                let mut others = afterwards.keys().chain(known.keys()).filter(|other| {
-                    fingerprint(&known, other) != afterwards.get(*other).copied().flatten()
-                });
+                let mut others = afterwards
+                    .keys()
+                    .chain(known.keys())
+                    .filter(|other| fingerprint(&known, other) != afterwards.get(*other).copied().flatten());
                 let source = &index.rules.source;
-                let overlaps = |other: &&Partition| state.partitions.iter().any(|one| source.can_share_rows(one, other));
+                let overlaps =
+                    |other: &&Partition| state.partitions.iter().any(|one| source.can_share_rows(one, other));
                 if let Some(other) = others.find(overlaps) {
                     return Err(format!(
                         "its rows may have moved to or from {}, which is of another partition spec and has changed too; \

@@ -90,7 +90,8 @@ impl RoundPlanner {
         };
         let all = known.keys().chain(differing.keys());
         let moved_from = self.index.shrunk_labels(listing, |partition| held.contains(partition));
-        let may_double = |one: &&Partition| moved_from.iter().any(|from| self.index.rules.source.can_share_rows(from, one));
+        let may_double =
+            |one: &&Partition| moved_from.iter().any(|from| self.index.rules.source.can_share_rows(from, one));
         let held_rows = held.iter().filter(|one| known.contains_key(*one));
         let by_held = self.linked(held_rows.chain(differing.keys().filter(may_double)), all.clone());
         let waiting = differing.iter().filter(|(partition, fingerprint)| !is_ready(partition, **fingerprint));

@@ -91,7 +91,8 @@ impl RoundPlanner {
 fn files_without(inspection: &Inspection, columns: &[NewColumn]) -> BTreeSet<FileId> {
     let lacks = |position: u32, file: &SourceFile| {
         columns.iter().all(|column| {
-            let is_of_other_table = column.table.as_ref().is_some_and(|table| !file.path.starts_with(&format!("{table}/")));
+            let is_of_other_table =
+                column.table.as_ref().is_some_and(|table| !file.path.starts_with(&format!("{table}/")));
             let absent = inspection.absent_columns.get(&column.name);
             is_of_other_table || absent.is_some_and(|files| files.binary_search(&position).is_ok())
         })

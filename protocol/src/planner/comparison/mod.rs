@@ -55,7 +55,7 @@ fn convert(plan: &mut Plan, mut found: Inspection, scratch: Option<String>) -> R
     let repeated = take_repeated_files(&mut found);
     let Some(table) = found.as_source_without_files().filter(|_| found.problems.is_empty()) else {
         let of_target = |problem: Problem| Problem { what: format!("{subject}: {}", problem.what), ..problem };
-        return Err(found.problems.into_iter().map(of_target).collect());
+        return Err(found.problems.into_iter().map(|problem| of_target(plan.masking.hide_paths(problem))).collect());
     };
     let table = PlanSource { files: found.files, ..table };
     let mut matched = columns::matched(plan, &table.columns);

@@ -1,5 +1,6 @@
 mod difference;
 mod drift;
+mod masks;
 mod witness;
 
 use super::*;
@@ -50,7 +51,7 @@ pub(crate) fn inspection() -> Inspection {
         files: vec![file("2024-01-01"), file("2024-01-02")],
         other_formats: Vec::new(),
         partitioning: Vec::new(),
-partitioned_columns: Default::default(),
+        partitioned_columns: Default::default(),
         documentation: Default::default(),
         problems: Vec::new(),
         notes: Vec::new(),

@@ -13,11 +13,20 @@ pub(crate) fn same_name(one: &str, two: &str) -> bool {
     if ascii { one.eq_ignore_ascii_case(two) } else { one.to_lowercase() == two.to_lowercase() }
 }
 
+/// The position of the longest of `names` that `path` begins with, and the rest of the path. A name may contain dots.
+fn first_step<'p, 'n>(path: &'p str, names: impl Iterator<Item = &'n str> + Clone) -> Option<(usize, Option<&'p str>)> {
+    let prefixes = path.rmatch_indices('.').map(|(dot, _)| (&path[..dot], Some(&path[dot + 1..])));
+    let mut steps = std::iter::once((path, None)).chain(prefixes);
+    steps.find_map(|(first, rest)| Some((names.clone().position(|name| same_name(name, first))?, rest)))
+}
+
 /// Why a rule does not fit a table.
 #[derive(Debug)]
 pub(crate) enum NotLowered {
     /// The table lacks a column, so `ifMissing` decides.
     Missing(String),
+    /// The rule names a field of a string or binary column, whose values may be documents that have the field.
+    InDocument(String),
     /// The rule has no certain meaning over its columns.
     Unfit(Objection),
     /// A problem in the rule's own words.
@@ -127,12 +136,15 @@ impl Projected {
                 let why = format!("{} is an array or a map, whose elements rules cannot change", self.path);
                 return Err(NotLowered::unfit(why, "drop, mask or compute the whole column"));
             }
+            (DataType::String | DataType::Varchar { .. } | DataType::Char { .. } | DataType::Binary, _) => {
+                return Err(NotLowered::InDocument(self.path.clone()));
+            }
             _ => return Err(NotLowered::Missing(format!("column {} has no fields", self.path))),
         };
-        let (name, rest) = path.split_once('.').map_or((path, None), |(name, rest)| (name, Some(rest)));
-        let position = fields.iter().position(|field| same_name(&field.name, name));
-        let position =
-            position.ok_or_else(|| NotLowered::Missing(format!("column {} has no field {name}", self.path)))?;
+        let Some((position, rest)) = first_step(path, fields.iter().map(|field| field.name.as_str())) else {
+            let name = path.split('.').next().unwrap_or(path);
+            return Err(NotLowered::Missing(format!("column {} has no field {name}", self.path)));
+        };
         if self.fields.is_empty() {
             let fields = fields.iter().map(|field| {
                 let value = ColumnValue::Source(format!("{whole}.{}", quote_identifier(&field.name)));
@@ -182,9 +194,9 @@ impl<'a> Projection<'a> {
 
     /// The column that a rule names, or else the field of a struct.
     pub(crate) fn field(&mut self, path: &str) -> Result<&mut Projected, NotLowered> {
-        match path.split_once('.').filter(|_| self.column(path).is_err()) {
-            Some((column, rest)) => self.column(column)?.field(rest),
-            None => self.column(path),
+        match first_step(path, self.columns.iter().map(|column| column.path.as_str())) {
+            Some((position, Some(rest))) => self.columns[position].field(rest),
+            _ => self.column(path),
         }
     }
 

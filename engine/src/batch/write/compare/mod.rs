@@ -28,7 +28,8 @@ use sums::{SideSums, is_constant};
 pub(super) fn compare(work: &Work<'_>, planned: &PlannedComparison) -> Result<BatchResult, Failure> {
     let batch = work.batch()?;
     let (evidence, verified) = if batch.range.is_some() || work.plan().reads_target(batch) {
-        (BatchEvidence::default(), read_table(work, planned)?)
+        let hidden = |failure: Failure| Failure { problem: work.plan().masking.hide_paths(failure.problem), ..failure };
+        (BatchEvidence::default(), read_table(work, planned).map_err(hidden)?)
     } else {
         read_source(work, planned)?
     };

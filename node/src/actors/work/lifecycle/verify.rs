@@ -167,10 +167,13 @@ impl Worker {
         match subject.inspect_sources(&self.core, &planner.policy, reach, known).await {
             Ok(inspection) => {
                 for table in source_columns::changed_tables(rules, &inspection) {
-                    findings.add(Comparison::Behind, format!("the columns of {table} have changed since it was copied"));
+                    findings
+                        .add(Comparison::Behind, format!("the columns of {table} have changed since it was copied"));
                 }
             }
-            Err(FollowError::Failed(failure)) => findings.add(Comparison::Unknown, unreadable_source(migration, failure)?),
+            Err(FollowError::Failed(failure)) => {
+                findings.add(Comparison::Unknown, unreadable_source(migration, failure)?)
+            }
             Err(error) => return Err(error.into()),
         }
         Ok(())

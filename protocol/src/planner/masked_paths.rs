@@ -1,0 +1,41 @@
+//! Finds masked columns whose values are in the paths or partition names of source files. Plans, reports and the table of rejects
+//! name those files, so such a mask cannot hold.
+
+use std::collections::BTreeSet;
+
+use crate::inspection::Inspection;
+use crate::policy::SchemaRules;
+use crate::policy::rules::exception::is_part_of;
+use crate::problem::{Code, Problem};
+
+/// The columns and nested fields by which a table, or any of its files, is partitioned.
+pub(super) fn partitioned_columns(table: &Inspection) -> impl Iterator<Item = &String> {
+    let keys = table.columns.iter().filter(|column| column.partition).map(|column| &column.name);
+    keys.chain(table.partitioning.iter().map(|field| &field.column)).chain(&table.partitioned_columns)
+}
+
+/// A problem for each such mask. It also counts where `ifMissing` skips it: a dropped column's values stay in the paths.
+pub(super) fn problems(schema: &SchemaRules, inspection: &Inspection) -> Vec<Problem> {
+    let rules = schema.all();
+    let masks: Vec<&str> = rules.iter().filter(|one| one.key == "mask").map(|one| one.rule.column()).collect();
+    if masks.is_empty() {
+        return Vec::new();
+    }
+    // Imported files keep the folders of the table that they came from, whatever their partition is now.
+    let folders = inspection.files.iter().flat_map(|file| file.path.rsplit('/').skip(1));
+    let mut exposed: BTreeSet<&str> = folders.filter_map(|folder| Some(folder.split_once('=')?.0)).collect();
+    exposed.extend(partitioned_columns(inspection).map(String::as_str));
+    let problem = |mask: &str| {
+        let column = exposed.iter().find(|column| is_part_of(column, mask) || is_part_of(mask, column))?;
+        Some(Problem::new(
+            Code::RuleInapplicable,
+            format!("mask of {mask}"),
+            format!(
+                "the values of {column} are in paths that plans and reports name, because source files are partitioned by it"
+            ),
+            "migrate the table without partitioning into a place that few can read, and mask that table. In an Iceberg source \
+             you can instead remove the partition field and then rewrite all data files",
+        ))
+    };
+    masks.into_iter().filter_map(problem).collect()
+}

@@ -1,0 +1,98 @@
+use super::*;
+
+/// A table whose columns are no partition columns. `who` has this type.
+fn people(who: &str) -> Inspection {
+    let column = |(name, data_type): (&str, &str)| SourceColumn {
+        name: name.to_owned(),
+        data_type: data_type.parse().unwrap(),
+        partition: false,
+    };
+    let mut people = inspection();
+    people.columns = [("id", "int"), ("email", "string"), ("who", who)].map(column).to_vec();
+    people.files.truncate(1);
+    people.files[0].partition.clear();
+    people.files[0].path = "part-0".to_owned();
+    people
+}
+
+const WHO: &str = "struct<email:string,country:string>";
+
+fn mask(column: &str) -> String {
+    format!("  schema: {{ mask: [{{ column: {column}, with: redact, ifMissing: skip }}] }}\n")
+}
+
+fn is_refused(spec: &str, table: &Inspection) -> bool {
+    match planned(spec, table) {
+        Planned::Ready(_) => false,
+        Planned::Refused(refusal) => {
+            assert!(refusal.problems.iter().all(|problem| problem.code == Code::RuleInapplicable), "{refusal:?}");
+            assert!(!format!("{refusal:?}").contains("SECRET"), "{refusal:?}");
+            true
+        }
+    }
+}
+
+#[test]
+fn a_mask_is_refused_if_any_file_is_partitioned_by_its_values() {
+    for (partitioned, masked, refused) in [
+        ("email", "EMAIL", true),
+        ("who.email", "who.email", true),
+        ("who.email", "who", true),
+        ("dropped", "dropped", true),
+        ("who.country", "who.email", false),
+        ("id", "email", false),
+    ] {
+        let mut table = people(WHO);
+        table.partitioned_columns.insert(partitioned.to_owned());
+        table.notes.push("a note that names data/x=SECRET/part-0".to_owned());
+        assert_eq!(is_refused(&mask(masked), &table), refused, "{masked} beside {partitioned}");
+    }
+}
+
+#[test]
+fn a_mask_is_refused_if_imported_files_have_its_values_in_their_folders() {
+    let mut table = people(WHO);
+    table.files[0].path = "/old/people/email=SECRET/part-0".to_owned();
+    assert!(is_refused(&mask("email"), &table));
+    assert!(!is_refused(&mask("who.email"), &table));
+}
+
+#[test]
+fn a_mask_is_refused_if_one_table_of_a_merge_is_partitioned_by_it() {
+    let other = Inspection { dataset: "music.other".parse().unwrap(), ..people(WHO) };
+    let union = merge::unite(&policy(""), other, vec![inspection()]);
+    assert!(union.columns.iter().all(|column| !column.partition));
+    assert!(union.partitioned_columns.contains("dt"));
+    assert!(is_refused(&mask("dt"), &union));
+}
+
+#[test]
+fn a_mask_or_a_drop_is_skipped_only_where_the_data_cannot_have_its_field() {
+    let drop = "  schema: { drop: [{ column: who.email, ifMissing: skip }] }\n";
+    for (who, refused) in [("string", true), ("binary", true), ("int", false), ("struct<name:string>", false)] {
+        assert_eq!(is_refused(&mask("who.email"), &people(who)), refused, "{who}");
+        assert_eq!(is_refused(drop, &people(who)), refused, "{who}");
+    }
+    assert!(is_refused(&mask("who.contact.email"), &people("struct<contact:string>")));
+}
+
+#[test]
+fn a_mask_finds_a_field_below_a_name_with_a_dot() {
+    let mut table = people(WHO);
+    table.columns[2].name = "user.contact".to_owned();
+    let Planned::Ready(plan) = planned(&mask("user.contact.email"), &table) else { panic!("it is refused") };
+    assert!(plan.masking.hides("user.contact"));
+}
+
+#[test]
+fn the_shown_plan_of_a_comparison_has_no_partition_value_of_a_table_that_may_lack_the_masks() {
+    let mut table = people(WHO);
+    table.files[0].path = "data/email=SECRET/part-0".to_owned();
+    table.files[0].partition = vec![Some("email=SECRET".to_owned())];
+    let source = people(WHO);
+    let Planned::Ready(mut plan) = comparison::plan(planned(&mask("email"), &source), &source, table, None) else {
+        panic!("it is refused")
+    };
+    plan.hide_compared_partitions();
+    assert!(!serde_json::to_string(&plan).unwrap().contains("SECRET"));
+}
