@@ -70,7 +70,10 @@ pub fn partitions(
     let why = match names.iter().find(|name| !found.contains(*name)) {
         Some(name) => format!("the old table has no partition {name} with a new file"),
         None if late.is_empty() => "no partition of the old table has a new file".to_owned(),
-        None => return removal(index, &found, &shrunk, names).map_or(Ok(late), Err),
+        None => {
+            let problem = removal(index, &found, &shrunk, names).or_else(|| moved_rows(index, listing, &late));
+            return problem.map_or(Ok(late), Err);
+        }
     };
     let next =
         "removals are never copied. If a job wrote by path, add its partitions to the old table first".to_owned();
@@ -104,6 +107,17 @@ fn removal(
         (name, Loss::Rows) => format!("rows of {name} may have been deleted, and late files may have the same rows"),
     };
     Some(Problem { next: "name the partitions whose rows are new with `--partition`".to_owned(), ..refusal(why) })
+}
+
+/// A rewrite of an old file under a newer partition spec looks like a late partition.
+fn moved_rows(index: &TableIndex, listing: &SourceListing, late: &BTreeMap<Partition, Fingerprint>) -> Option<Problem> {
+    index.shrunk_labels(listing, |_| true).into_iter().find_map(|from| {
+        let to = late.keys().find(|to| index.rules.source.can_share_rows(from, to))?;
+        let (from, to) = (index.name(from), index.shown_name(to));
+        Some(partial_refusal(format!(
+            "files of {from} are gone, and {to} may have their rows under another partition spec"
+        )))
+    })
 }
 
 fn partial_refusal(why: String) -> Problem {

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::inspection::Inspection;
+use crate::plan::Masking;
 use crate::policy::SchemaRules;
 use crate::policy::rules::exception::is_part_of;
 use crate::problem::{Code, Problem};
@@ -14,10 +15,25 @@ pub(super) fn partitioned_columns(table: &Inspection) -> impl Iterator<Item = &S
     keys.chain(table.partitioning.iter().map(|field| &field.column)).chain(&table.partitioned_columns)
 }
 
+fn masked_columns(schema: &SchemaRules) -> Vec<&str> {
+    schema.all().into_iter().filter(|one| one.key == "mask").map(|one| one.rule.column()).collect()
+}
+
+/// The problems that the inspection has found. One that has stopped before the files cannot tell whether their paths have masked
+/// values, so its problems show only the form of partition values.
+pub(super) fn inspection_problems(schema: &SchemaRules, inspection: &Inspection) -> Vec<Problem> {
+    let problems = inspection.problems.iter().cloned();
+    if !inspection.files.is_empty() {
+        return problems.collect();
+    }
+    let hidden = masked_columns(schema).into_iter().map(str::to_owned).collect();
+    let masking = Masking { hidden, ..Masking::default() };
+    problems.map(|problem| masking.hide_paths(problem)).collect()
+}
+
 /// A problem for each such mask. It also counts where `ifMissing` skips it: a dropped column's values stay in the paths.
 pub(super) fn problems(schema: &SchemaRules, inspection: &Inspection) -> Vec<Problem> {
-    let rules = schema.all();
-    let masks: Vec<&str> = rules.iter().filter(|one| one.key == "mask").map(|one| one.rule.column()).collect();
+    let masks = masked_columns(schema);
     if masks.is_empty() {
         return Vec::new();
     }

@@ -155,7 +155,7 @@ fn draft(
     }
     let rules = rules::rules(policy, inspection, &columns);
     let mut checks = checks(policy, dataset, &columns);
-    let mut problems = inspection.problems.clone();
+    let mut problems = masked_paths::inspection_problems(&policy.spec.schema_of(dataset), inspection);
     let existing = inspection.inputs.existing.as_deref().zip(policy.spec.target.change_mode());
     let change =
         existing.map(|(table, mode)| existing::change(mode, target, table, &inspection.inputs, &columns.target));

@@ -7,6 +7,7 @@ use serde_json::Value;
 use skein_model::hash::Hash256;
 use skein_model::inspection::{DeltaFormat, Documentation, IcebergField, SourceColumn};
 use skein_model::problem::{Code, Problem};
+use skein_model::shown::form;
 use skein_model::time::zone::Zone;
 use skein_model::types::{DataType, MAX_TYPE_DEPTH, StructField};
 
@@ -175,9 +176,9 @@ impl DeltaDefinition {
             };
             let value = if *data_type == DataType::TimestampTz { self.in_utc(text) } else { Some(text.clone()) };
             let valid = value.filter(|value| is_valid(Some(value), data_type));
-            valid
-                .map(Some)
-                .ok_or_else(|| invalid(format!("the partition value {text:?} of {name:?} is not a {data_type}")))
+            let why =
+                || format!("a partition value of {name:?} has the form {:?}, and is not a {data_type}", form(text));
+            valid.map(Some).ok_or_else(|| invalid(why()))
         };
         self.keys.iter().map(value).collect()
     }

@@ -35,7 +35,7 @@ impl Masking {
         self.hidden.iter().any(|hidden| hidden == column)
     }
 
-    /// A problem about the files of a compared table. That table may lack the masks, and be partitioned by their columns.
+    /// A problem about files that may be partitioned by a masked column, with only the form of their partition values.
     #[must_use]
     pub fn hide_paths(&self, problem: Problem) -> Problem {
         if self.hidden.is_empty() {

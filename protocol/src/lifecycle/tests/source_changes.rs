@@ -3,14 +3,21 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use serde_json::json;
+
+use crate::data_plane::StagedTable;
+use crate::evidence::TableEvidence;
 use crate::hash::Hash256;
 use crate::ids::{Generation, Run, TableName};
 use crate::inspection::{DescribedBy, IcebergField, IcebergFormat, Inspection, SourceColumn, SourceFile, SourceFormat};
+use crate::ledger::following::TableState;
+use crate::ledger::tasks::Restore;
 use crate::lifecycle::fixture::{files, head, migration};
+use crate::lifecycle::restore::Rollback;
 use crate::lifecycle::rules::{self, NewColumn, Outdated};
 use crate::lifecycle::{
-    FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Partition, RoundPlanner, RoundPlanning, SourceListing,
-    SourceTables, TableIndex, source_columns,
+    FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Partition, PartitionChanges, RoundPlanner, RoundPlanning,
+    RoundRecord, SourceListing, SourceTables, StagedRound, TableIndex, source_columns,
 };
 use crate::plan::{Plan, Planned};
 use crate::planner::tests::{inspection, policy};
@@ -130,6 +137,7 @@ fn a_round_does_not_copy_rows_that_have_moved_out_of_a_held_partition() {
         existing: None,
         last_rejects_field: 0,
         is_always_recorded: false,
+        is_late: false,
         settled: None,
         behind: 0,
         broken: BTreeSet::new(),
@@ -140,6 +148,53 @@ fn a_round_does_not_copy_rows_that_have_moved_out_of_a_held_partition() {
     let appended = listing_of(vec![held, source_file("b", "dt=2/email=x")]);
     let elsewhere = listing_of(vec![source_file("b", "dt=3/email=x")]);
     assert!([appended, elsewhere].iter().all(|listing| planner.inspection_scope(listing, false).is_some()));
+}
+
+/// The record of round 1, which has turned `before` into `after`.
+fn record_between(before: &TableIndex, after: &TableIndex) -> RoundRecord {
+    let undo =
+        GroupChange { removed: after.groups.iter().map(|group| group.id).collect(), added: before.groups.clone() };
+    let table = StagedTable {
+        metadata_location: String::new(),
+        metadata_hash: Hash256::default(),
+        uuid: head().uuid,
+        files: 0,
+        rows: 0,
+        bytes: 0,
+    };
+    let staged =
+        StagedRound { table, base: head(), version: head().version, marker: String::new(), updates: Vec::new() };
+    let record = json!({
+        "number": 1, "openedAt": 0, "partitions": PartitionChanges::default(), "postponed": 0, "changesSchema": false,
+        "hasCompaction": false, "rowsRemoved": 0, "table": TableState::default(), "evidence": TableEvidence::default(),
+        "staged": staged, "follow": [], "undo": [undo],
+    });
+    serde_json::from_value(record).unwrap()
+}
+
+#[test]
+fn a_partition_is_not_rolled_back_alone_after_its_rows_have_moved_to_another_spec() {
+    let before = index_of("", &[source_file("a", "dt=1"), source_file("b", "dt=2")]);
+    let after = index_of("", &[source_file("c", "dt=1"), source_file("d", "dt=2/email=x")]);
+    let records = [record_between(&before, &after)];
+    let roll_back = |wanted: Restore| {
+        Rollback::of(&after, &GroupChange::default(), &records, &Restore { seen: 1, ..wanted })
+            .map(|one| one.preview().len())
+    };
+    let alone = |name: &str| roll_back(Restore { partitions: vec![name.to_owned()], ..Restore::default() });
+    assert!(alone("dt=2").unwrap_err().contains("dt=2/email=x"));
+    assert!(alone("dt=2/email=x").is_err());
+    assert_eq!(alone("dt=1"), Ok(1));
+    assert_eq!(roll_back(Restore { round: Some(1), ..Restore::default() }), Ok(3));
+}
+
+#[test]
+fn a_file_that_was_rewritten_under_another_spec_is_no_late_write() {
+    let index = index_of("", &[source_file("a", "dt=2")]);
+    let listing = listing_of(vec![source_file("b", "dt=2/email=x"), source_file("c", "dt=3/email=x")]);
+    let copy = |name: &str| crate::lifecycle::late::partitions(&index, &listing, &[name.to_owned()]);
+    assert!(copy("dt=2/email=x").unwrap_err().why.contains("another partition spec"));
+    assert_eq!(copy("dt=3/email=x").unwrap().len(), 1);
 }
 
 #[test]

@@ -58,6 +58,19 @@ fn a_mask_is_refused_if_imported_files_have_its_values_in_their_folders() {
 }
 
 #[test]
+fn a_table_that_cannot_be_listed_is_refused_without_its_partition_values() {
+    let mut table = Inspection { files: Vec::new(), columns: Vec::new(), ..people(WHO) };
+    table.problems.push(Problem::new(
+        Code::SourceUnreadable,
+        "/t/email=SECRET/a cannot be read",
+        "it is gone",
+        "restore it",
+    ));
+    let Planned::Refused(refusal) = planned(&mask("email"), &table) else { panic!("it is planned") };
+    assert_eq!(refusal.problems[0].what, "/t/email=AAAAAA/a cannot be read");
+}
+
+#[test]
 fn a_mask_is_refused_if_one_table_of_a_merge_is_partitioned_by_it() {
     let other = Inspection { dataset: "music.other".parse().unwrap(), ..people(WHO) };
     let union = merge::unite(&policy(""), other, vec![inspection()]);
