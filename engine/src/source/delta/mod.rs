@@ -33,6 +33,7 @@ use super::listing::{Found, Listing, MAX_FILES};
 use super::location::{self, Roots, unreadable};
 use super::read::deleted::subtract_deleted;
 use super::read::transactional::TableFiles;
+use super::schema::decoding::DecodeFailure;
 use super::{HiveSource, changed, unlisted};
 use crate::progress::ReadProgress;
 use actions::LogDetail;
@@ -116,7 +117,7 @@ impl<'a> DeltaTable<'a> {
         if *scope != PartitionScope::NoFiles {
             self.omit_unlogged(&files.listing, findings)?;
         }
-        seen.absent_columns = absent_columns(&definition, &files.listing, &tails)?;
+        seen.absent_columns = absent_columns(&definition, &files.listing, &tails, findings)?;
         for (name, lacking) in &seen.absent_columns {
             let all = files.listing.files.len();
             findings.note(format!("Column {name:?} is missing in {} of {all} files and is null there.", lacking.len()));
@@ -265,25 +266,35 @@ impl DeltaFiles {
     }
 }
 
-/// For each column that some files lack, their positions. Fails at a file whose columns do not fit the table's.
+/// For each column that some files lack, their positions. Columns that only files have become omissions.
+/// Fails at a file whose columns do not fit the table's.
 fn absent_columns(
     definition: &DeltaDefinition,
     listing: &Listing,
     tails: &Tails,
+    findings: &mut Findings,
 ) -> Result<BTreeMap<String, Vec<u32>>, Problem> {
     let DeltaDefinition { columns, format, .. } = definition;
     let mut absent = BTreeMap::<String, Vec<u32>>::new();
     let mut by_schema = HashMap::new();
+    let partitions =
+        format.fields.iter().zip(columns).filter(|(_, column)| format.partition_columns.contains(&column.name));
+    let partitions: Vec<_> = partitions.map(|(field, _)| field).collect();
     for (position, (found, tail)) in (0..).zip(listing.files.iter().zip(tails.by_file(listing))) {
         // A file without a tail is a problem already.
         let Some(tail) = tail else { continue };
-        let lacking = by_schema.entry(Arc::as_ptr(&tail.schema)).or_insert_with(|| {
-            by_id::of_delta(columns, format, &tail.schema, &tail.calendar).map(|(adapted, _)| adapted.missing())
+        let differences = by_schema.entry(Arc::as_ptr(&tail.schema)).or_insert_with(|| {
+            let (adapted, _) = by_id::of_delta(columns, format, &tail.schema, &tail.calendar)?;
+            let matched = by_id::delta_fields(columns, format, &tail.schema)?;
+            Ok::<_, DecodeFailure>((adapted.missing(), by_id::unmatched(&tail.schema.fields, &matched, &partitions)))
         });
-        let lacking = lacking.as_ref().map_err(|failure| {
+        let (lacking, unmatched) = differences.as_ref().map_err(|failure| {
             let what = format!("The columns of {:?} do not fit the Delta table's schema", found.relative);
             Problem::new(Code::SchemaConflict, what, failure.to_string(), "Write the table's files again with Spark")
         })?;
+        for omission in unmatched {
+            findings.omit(omission.clone().in_file(&found.relative));
+        }
         for name in lacking.iter().filter(|name| !format.partition_columns.contains(name)) {
             absent.entry(name.clone()).or_default().push(position);
         }

@@ -223,3 +223,14 @@ fn a_file_that_no_version_names_is_listed_as_omitted() {
     table.add("stray", "");
     assert_eq!(table.inspect().omissions.entries()[0].examples, ["stray"]);
 }
+
+#[test]
+fn a_column_that_only_the_files_have_is_listed_as_omitted() {
+    let table = TestTable::new("integer");
+    let schema = json!({ "fields": [{ "name": "at", "type": "timestamp" }, { "name": "m", "type": "integer" }] });
+    let metadata = json!({ "id": "one", "schemaString": schema.to_string(), "partitionColumns": ["at"] });
+    table.commit(1, &[table.add("a", ""), table.add("b", ""), json!({ "metaData": metadata })]);
+    let omissions = table.inspect().omissions;
+    let found: Vec<_> = omissions.entries().iter().map(|one| (one.column.as_deref(), one.count)).collect();
+    assert_eq!(found, [(Some("N"), 2)]);
+}

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use iceberg::spec::PrimitiveLiteral;
 use skein_model::inspection::{IcebergFormat, SourceFile};
+use skein_model::omission::Omission;
 use skein_model::problem::Code;
 
 use super::data_files::{DataFiles, Promised};
@@ -34,6 +35,15 @@ struct Absent {
     copies: BTreeMap<(String, bool), (usize, String)>,
 }
 
+/// How the files of one schema differ from the table.
+#[derive(Default)]
+struct Differences {
+    /// Ids of the table's fields that the files lack.
+    missing: Vec<i32>,
+    /// The files' fields that the table lacks.
+    unmatched: Vec<Omission>,
+}
+
 /// Reads the footers of `files` and compares; `format` gets the values of partitions for columns that files lack.
 pub(super) fn files(
     table: &Table,
@@ -44,7 +54,7 @@ pub(super) fn files(
 ) -> (Vec<SourceFile>, std::collections::BTreeMap<String, Vec<u32>>) {
     let listing = &files.listing;
     let tails = Tails::read(roots.places(), SelfDescribing::Parquet, listing, findings);
-    let mut met: HashMap<(*const FileSchema, Vec<String>), Option<Vec<i32>>> = HashMap::new();
+    let mut met: HashMap<(*const FileSchema, Vec<String>), Differences> = HashMap::new();
     let mut absent = Absent::default();
     let mut null_in = std::collections::BTreeMap::<String, Vec<u32>>::new();
     for (((found, promised), tail), position) in
@@ -57,10 +67,13 @@ pub(super) fn files(
             imported(table, found, promised, &tail.schema, format, &mut absent);
         }
         let of_partition = by_id::partition_columns(format, &found.relative).into_iter().map(str::to_owned).collect();
-        let missing = met
+        let differences = met
             .entry((Arc::as_ptr(&tail.schema), of_partition))
-            .or_insert_with(|| missing_in(table, format, found, &tail.schema, findings));
-        for id in missing.iter().flatten() {
+            .or_insert_with(|| differences_of(table, format, found, &tail.schema, findings));
+        for omission in &differences.unmatched {
+            findings.omit(omission.clone().in_file(&found.relative));
+        }
+        for id in &differences.missing {
             lacks(table, *id, found, promised, format, &mut absent, findings);
             let is_null =
                 |field: &&skein_model::inspection::IcebergField| field.id == *id && field.initial_default.is_none();
@@ -106,22 +119,31 @@ fn compare_with_manifest(found: &Found, promised: &Promised, tail: &Tail, findin
     }
 }
 
-/// Ids of the fields that files of this schema lack; none if the columns cannot be told, which is a problem then.
-fn missing_in(
+/// Compares the files of this schema with the table. Empty if the columns cannot be told, which is a problem then.
+fn differences_of(
     table: &Table,
     format: &IcebergFormat,
     found: &Found,
     schema: &FileSchema,
     findings: &mut Findings,
-) -> Option<Vec<i32>> {
+) -> Differences {
     let of_partition = by_id::partition_columns(format, &found.relative);
     let matched =
         by_id::matched_except(&table.columns, &format.fields, schema, &of_partition).map_err(DecodeFailure::Conflict);
     let adapted = matched.and_then(|matched| {
-        Adapted::find(&table.columns, &matched.schema, &by_id::calendar(), Reading::default()).map(|_| matched.missing)
+        Adapted::find(&table.columns, &matched.schema, &by_id::calendar(), Reading::default()).map(|_| matched)
     });
     match adapted {
-        Ok(missing) => Some(missing),
+        Ok(matched) => {
+            let partitions = table
+                .fields
+                .iter()
+                .zip(&table.columns)
+                .filter(|(_, column)| of_partition.contains(&column.name.as_str()));
+            let partitions: Vec<_> = partitions.map(|(field, _)| field).collect();
+            let unmatched = by_id::unmatched(&schema.fields, &matched.schema.fields, &partitions);
+            Differences { missing: matched.missing, unmatched }
+        }
         Err(failure) => {
             findings.problem(
                 Code::SchemaConflict,
@@ -129,7 +151,7 @@ fn missing_in(
                 failure.to_string(),
                 "Let the engine write the table's files again (rewrite_data_files)",
             );
-            None
+            Differences::default()
         }
     }
 }

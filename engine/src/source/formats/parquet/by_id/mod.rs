@@ -4,6 +4,8 @@
 //! name. A file without ids is read by the table's name mapping. Not here: conversions (`adapter`), values of columns that a file
 //! lacks (`values`).
 
+mod unmatched;
+
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -18,6 +20,10 @@ use crate::source::schema::decoding::DecodeFailure;
 use crate::source::schema::file_schema::FileSchema;
 use crate::source::schema::reading::Reading;
 use crate::types::is_same_name;
+pub(crate) use unmatched::unmatched;
+
+/// Begins the name of a file's field that the table lacks. No name of a column or field begins with it.
+const UNMATCHED: char = '\0';
 
 /// A file's columns by the table's names.
 #[derive(Debug)]
@@ -103,6 +109,19 @@ pub(crate) fn of_delta(
     file: &FileSchema,
     writer: &WriterCalendar,
 ) -> Result<(Adapted, Vec<usize>), DecodeFailure> {
+    let fields = delta_fields(columns, format, file)?;
+    // Spark rebases old days only in files that say that Spark wrote them so.
+    let calendar = if writer.is_spark { writer } else { &calendar() };
+    let reading = Reading { is_delta: true, ..Reading::default() };
+    Adapted::find(columns, &FileSchema { fields, ..file.clone() }, calendar, reading)
+}
+
+/// The fields of a Delta table's file, position by position, with the table's names.
+pub(crate) fn delta_fields(
+    columns: &[SourceColumn],
+    format: &DeltaFormat,
+    file: &FileSchema,
+) -> Result<Fields, DecodeFailure> {
     if format.by_ids && !file.fields.iter().any(has_ids) {
         return Err(DecodeFailure::Conflict(
             "its columns have no field ids, and the table maps columns by id".to_owned(),
@@ -113,11 +132,7 @@ pub(crate) fn of_delta(
     let described: Vec<_> = stored.map(|(field, column)| (field, column.name.as_str(), &column.data_type)).collect();
     let by = if format.by_ids { By::DeltaIds } else { By::DeltaNames };
     let mut finding = Finding { by, int96: false, missing: Vec::new() };
-    let fields = finding.children(&file.fields, &described, |_| {}).map_err(DecodeFailure::Conflict)?;
-    // Spark rebases old days only in files that say that Spark wrote them so.
-    let calendar = if writer.is_spark { writer } else { &calendar() };
-    let reading = Reading { is_delta: true, ..Reading::default() };
-    Adapted::find(columns, &FileSchema { fields, ..file.clone() }, calendar, reading)
+    finding.children(&file.fields, &described, |_| {}).map_err(DecodeFailure::Conflict)
 }
 
 fn id_of(field: &Field) -> Option<i32> {
@@ -172,8 +187,7 @@ impl Finding {
                     let inner = self.within(field.data_type(), one, data_type);
                     marked(name, inner.map_err(|why| format!("field {:?}: {why}", field.name()))?, field)
                 }
-                // No name of a column or field begins with this.
-                None => marked(&format!("\0{position}"), field.data_type().clone(), field),
+                None => marked(&format!("{UNMATCHED}{position}"), field.data_type().clone(), field),
             });
         }
         self.missing.extend(described.iter().map(|(field, _, _)| field.id).filter(|id| !known.contains_key(id)));
