@@ -35,12 +35,14 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
         <div className={styles.wrap}>
           {handover ? (
             <>
-              {!row.follow?.missingRows && <Ask verb="Retire" path="/retire" body={body} destructive>
-                <Text as="p">
-                  Its probation lasts until {time(handover.probationUntil)}. Once it is retired, late writes are no
-                  longer noticed and the hand-over cannot be reverted.
-                </Text>
-              </Ask>}
+              {!row.follow?.missingRows && (
+                <Ask verb="Retire" path="/retire" body={body} destructive>
+                  <Text as="p">
+                    Its probation lasts until {time(handover.probationUntil)}. Once it is retired, late writes are no
+                    longer noticed and the hand-over cannot be reverted.
+                  </Text>
+                </Ask>
+              )}
               <Ask verb="Revert" path="/revert" body={body} destructive>
                 <Text as="p">The source counts again. Skein refuses this if the new table has writes of its own.</Text>
               </Ask>

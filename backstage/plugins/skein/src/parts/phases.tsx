@@ -109,7 +109,10 @@ export function Progress({ row }: { row: MigrationRow }): JSX.Element {
   return (
     <div>
       <div className={styles.bar} aria-hidden>
-        <span className={(row.follow?.missingRows ? ROWS_MISSING : lookOf(row.phase)).tone} style={{ width: `${(100 * row.batchesDone) / row.batches}%` }} />
+        <span
+          className={(row.follow?.missingRows ? ROWS_MISSING : lookOf(row.phase)).tone}
+          style={{ width: `${(100 * row.batchesDone) / row.batches}%` }}
+        />
       </div>
       <Text variant="body-small" color="secondary">
         {number(row.batchesDone)} of {counted(row.batches, 'batch', 'batches')}
