@@ -285,3 +285,15 @@ fn a_pseudo_file_accounts_for_its_members_only_while_it_is_the_migrated_one() {
     assert!(withheld(&facts).contains("after the hand-over (dt=1)"));
     assert_eq!(facts.accounted_files().count(), 0);
 }
+
+#[test]
+fn the_omissions_that_a_removal_ends_are_only_in_the_source() {
+    use crate::omission::{Omission, OmissionKind};
+    let mut facts = sound();
+    store(&mut facts, "_old/a");
+    let ended = [Omission::file(OmissionKind::HiddenFiles, "_old/"), Omission::logical_type("shape", "GEOMETRY")];
+    facts.index.omissions.extend(ended.clone());
+    facts.index.omissions.add(Omission::file(OmissionKind::HiddenFiles, "_deleted_since/"));
+    facts.index.omissions.add(Omission::file(OmissionKind::FilesBesideTables, "stock.txt"));
+    assert_eq!(only_in_source::of(&facts), ended.map(|omission| omission.to_string()));
+}
