@@ -260,8 +260,10 @@ fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_right
 
     // A lossless cast stays lossless: 01.125 would become equal to the published 1.125.
     world.write(&[("cents.db/t0/part-1", &query("'01.125' AS x FROM range(1) t(i)"))]);
-    assert_ne!(cli.run(&["sync", "cents.t0"]).code, 0);
-    assert!(cli.show("cents.t0").to_string().contains("unexpected spelling"));
+    cli.run(&["sync", "cents.t0"]).ended_with(0);
+    until("the round refuses the value", || {
+        cli.show("cents.t0").to_string().contains("unexpected spelling: 01.125").then_some(())
+    });
 }
 
 #[test]
