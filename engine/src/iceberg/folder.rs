@@ -97,10 +97,14 @@ pub(super) enum Version {
 /// The version for the metadata file of `names`. `None` if the store does not allow listing the folder.
 pub(super) fn next_version(files: &Files, names: &MetadataNames) -> Result<Option<Version>, Failure> {
     let folder = format!("{}/{METADATA_FOLDER}", names.place());
+    let is_denied = |error: &io::Error| error.kind() == ErrorKind::PermissionDenied;
     let listed = match names_in(files, &folder) {
         Ok(listed) => listed,
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-        Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(None),
+        // The error of a refused listing has no kind in S3. Without the right to list, S3 also denies that a key is missing.
+        Err(error) if is_denied(&error) || files.length(&names.metadata()).is_err_and(|error| is_denied(&error)) => {
+            return Ok(None);
+        }
         Err(error) => return Err(of_io("listing a table's metadata files", &folder, &error)),
     };
     let mut next = 0;

@@ -294,3 +294,47 @@ fn summary(
     summary.insert("operation".to_owned(), operation.to_owned());
     summary
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::iceberg::fixture;
+
+    #[test]
+    fn small_manifests_are_merged_without_those_of_deletes_and_of_other_specs() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = fixture::files();
+        let plan = Arc::new(fixture::plan(fixture::target(&[("a", "int")]), folder.path()));
+        let request = fixture::stage_request(&plan, fixture::write(&files, &plan, 0, &fixture::rows(&plan, 0, 5)));
+        let metadata = metadata_at(&files, &stage::stage(&files, &request).unwrap().metadata_location).unwrap();
+        let parent = metadata.current_snapshot_id();
+        let own = manifests_of(&files, &metadata, parent).unwrap().remove(0);
+        let others = [
+            ManifestFile { content: ManifestContentType::Deletes, ..own.clone() },
+            ManifestFile { partition_spec_id: 1, ..own.clone() },
+        ];
+        let mut all = vec![own; MERGED_FROM];
+        all.extend(others.clone());
+        let shape = TableShape::of(&plan.target).unwrap();
+        let header = ListHeader { snapshot_id: 2, parent, sequence: 2, first_row_id: 0 };
+        let list = fixture::path(metadata.current_snapshot().unwrap().manifest_list());
+        std::fs::write(list, manifest::list_of(&shape, &all, &header, [7; 16])).unwrap();
+
+        let location = &plan.target.location;
+        let names =
+            MetadataNames::of(&files, location, "round", plan.migration, request.run, request.epoch, request.attempt);
+        let mut snapshot = Snapshot {
+            shape,
+            names: names.unwrap(),
+            header,
+            pending: Pending::new(&files),
+            manifests: Vec::new(),
+            next_row_id: 0,
+        };
+        let reused = rewrite(&files, &metadata, &[], (256, true), &mut snapshot).unwrap();
+        assert_eq!(reused, others);
+        assert_eq!(snapshot.manifests.iter().map(live_files).collect::<Vec<_>>(), [MERGED_FROM]);
+    }
+}
