@@ -129,10 +129,8 @@ fn finish(plan: &mut Plan, draw: &mut Draw) {
                 at += draw.millis(200, 900);
             }
             if draw.chance(50) {
-                // A forgotten job adds rows or overwrites them. No copy of late writes may follow an overwrite.
-                let overwrites = at.as_millis().is_multiple_of(2);
-                let change = if overwrites { SourceChange::Replace } else { SourceChange::Append };
-                let late = Fault::Source { policy, table: draw.index(planned.tables.len()), change };
+                let late =
+                    Fault::Source { policy, table: draw.index(planned.tables.len()), change: SourceChange::Append };
                 plan.faults.push(Planned { number: 0, at, lasts: Duration::ZERO, fault: late });
             }
         }

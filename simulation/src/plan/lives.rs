@@ -31,7 +31,8 @@ pub(crate) const FAULTS: [&str; 11] = [
     "operator: revert",
 ];
 /// The situations that must come up in it.
-pub(crate) const SITUATIONS: [&str; 17] = [
+pub(crate) const SITUATIONS: [&str; 18] = [
+    "late writes asked for",
     "files compacted",
     "files packed",
     "existing table changed",

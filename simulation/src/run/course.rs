@@ -46,6 +46,9 @@ const LOOK: u128 = 50;
 /// The catalog fails for so long after each of the last requests: about as long as a cut-over takes.
 const LAST_STORM: Duration = Duration::from_secs(6);
 
+/// The number of the row that a forgotten job adds after a cut-over.
+const LATE_VALUE: u64 = 987_654;
+
 /// Live seeds are longer, and their races are between calls of the data plane.
 const LIVE_QUANTUM: Duration = Duration::from_millis(5);
 
@@ -61,7 +64,7 @@ pub(super) struct Course {
     arrivals: Arrivals,
     /// When a node that gave up is started again.
     again: BTreeMap<usize, Duration>,
-    /// The cut-overs and reverts that were asked for at the end.
+    /// The cut-overs, copies of late writes and reverts that were asked for at the end.
     last_requests: BTreeSet<(MigrationId, &'static str)>,
     /// The moment at which the first node worked: times of the plan count from here.
     begun: Duration,
@@ -161,7 +164,7 @@ impl Course {
             let now = self.now();
             self.people.take_care(&self.fleet, now, &mut self.outside);
             if self.is_time_to_look() && self.people.are_done() && self.is_done() {
-                if self.cut_over_a_damaged_table(now) || self.cut_over_the_rest(now) {
+                if self.cut_over_a_damaged_table(now) || self.write_late(now) || self.cut_over_the_rest(now) {
                     continue;
                 }
                 if !self.world.staging_tables().is_empty() && now < *ended.get_or_insert(now) + COLLECTED_WITHIN {
@@ -196,6 +199,26 @@ impl Course {
         let Some(table) = table.filter(|table| self.world.rot(&table.target)) else { return false };
         self.world.change(&table.dataset, &Change::Touch);
         self.people.ask(&self.fleet, machine, now, lifecycle::cut_over(&table), &mut self.outside)
+    }
+
+    /// A forgotten job writes the source of a table that has just been cut over, and somebody asks for a copy of the late writes.
+    /// Added rows must be copied. An overwrite must be refused, and the caretaker then reverts the cut-over. Returns whether
+    /// there was such a table.
+    fn write_late(&mut self, now: Duration) -> bool {
+        let Some(node) = self.fleet.machines[0].node() else { return false };
+        // The caretaker retires the first table of each policy, and nobody watches its source afterwards.
+        let is_due = |table: &&Migration| {
+            table.handover().is_some()
+                && !table.dataset.table.ends_with("_0")
+                && self.last_requests.contains(&(table.id, "cutover"))
+                && !self.last_requests.contains(&(table.id, "late"))
+        };
+        let Some(table) = node.read(|state| state.migrations().values().find(is_due).cloned()) else { return false };
+        self.last_requests.insert((table.id, "late"));
+        let adds_rows = self.world.versions(&table.dataset).is_multiple_of(3);
+        let change = if adds_rows { Change::Append(vec![LATE_VALUE]) } else { Change::Replace };
+        self.world.change(&table.dataset, &change);
+        self.people.ask(&self.fleet, 0, now, lifecycle::copy_late(&table), &mut self.outside)
     }
 
     /// Asks once for the cut-over of each table that is still followed, and then for a revert, since faults let few get that far.

@@ -41,6 +41,11 @@ pub(super) fn cut_over(table: &Migration) -> Question {
     Question::Post { path: "/v1/cutovers".to_owned(), body: json!({ "migrations": [table.id] }) }
 }
 
+/// The request to copy the late writes of one table.
+pub(super) fn copy_late(table: &Migration) -> Question {
+    Question::Post { path: "/v1/late".to_owned(), body: json!({ "migrations": [table.id] }) }
+}
+
 fn decide(cutover: &Cutover, decision: CutoverDecision) -> Option<Question> {
     post(format!("/v1/cutovers/{}/decision", cutover.number), json!({ "decision": decision }))
 }
