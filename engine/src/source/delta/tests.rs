@@ -143,7 +143,7 @@ fn a_damaged_log_and_unknown_features_are_refused_by_their_cause() {
     let table = TestTable::new("long");
     let elsewhere = tempfile::NamedTempFile::new().unwrap();
     for (action, code, words) in [
-        (table.add("a", "noon"), Code::FileDamaged, "noon"),
+        (table.add("a", "noon"), Code::FileDamaged, "has the form \"aaaa\""),
         (json!({ "add": { "path": "a" } }), Code::FileDamaged, "size"),
         (json!({ "add": { "path": "a", "size": 1 } }), Code::FileDamaged, "the log says 1"),
         (json!({ "add": { "path": elsewhere.path(), "size": 0 } }), Code::LocationForbidden, "allowed roots"),
