@@ -61,7 +61,7 @@ fn a_rule_that_needs_temporary_files_is_refused_without_a_folder_for_them() {
 
 #[test]
 fn the_tables_types_are_known_only_for_columns_whose_values_no_rule_changes() {
-    let spec = "  schema:\n    rename: [{ from: a, to: b }]\n    cast: [{ column: c, to: string }]\n";
+    let spec = "  schema:\n    rename: [{ from: a, to: b }]\n    cast: [{ column: c, type: string }]\n";
     let column = |name: &str| crate::inspection::SourceColumn {
         name: name.to_owned(),
         data_type: DataType::Int,
