@@ -233,7 +233,7 @@ fn retire_names_values_that_a_round_left_in_the_source_and_rows_that_the_owners_
     hand_over(&node.cli, rules);
     let named = advice(&node.cli, PLAYS)["onlyInSource"].to_string();
     assert!(
-        named.contains("genre") && named.contains("invalid bytes: title") && !named.contains("rolled back"),
+        named.contains("genre") && named.contains(r#"Column \"title\" has values"#) && !named.contains("rolled back"),
         "{named}"
     );
 
