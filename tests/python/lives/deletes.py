@@ -17,33 +17,40 @@ class DeleteManifestWriter(ManifestWriterV2):
         return {**super()._meta, "content": "deletes"}
 
 
+def stored_seqs(entry: Any) -> list[int]:
+    seqs: list[int] = pq.ParquetFile(entry.file_path.removeprefix("file://")).read()["seq"].to_pylist()
+    return seqs
+
+
 def delete_by_position(table: Any, entry: Any, seq: int) -> None:
     """Deletes the rows with this `seq` from one data file."""
-    stored = pq.ParquetFile(entry.file_path.removeprefix("file://")).read()["seq"].to_pylist()
-    rows = [{"file_path": entry.file_path, "pos": position} for position, value in enumerate(stored) if value == seq]
+    rows = [{"file_path": entry.file_path, "pos": position} for position, value in enumerate(stored_seqs(entry)) if value == seq]
     schema = pa.schema([field("file_path", pa.string(), 2147483546), field("pos", pa.int64(), 2147483545)])
-    commit(table, pa.Table.from_pylist(rows, schema), content=DataFileContent.POSITION_DELETES, partition=entry.partition)
+    commit(table, entry, pa.Table.from_pylist(rows, schema), content=DataFileContent.POSITION_DELETES)
 
 
 def delete_by_equality(table: Any, entry: Any, seq: int) -> None:
     """Deletes the rows with this `seq` from the partition of a data file."""
     field_id = table.schema().find_field("seq").field_id
     rows = pa.table({"seq": [seq]}, pa.schema([field("seq", pa.int64(), field_id)]))
-    commit(table, rows, content=DataFileContent.EQUALITY_DELETES, partition=entry.partition, equality_ids=[field_id])
+    commit(table, entry, rows, content=DataFileContent.EQUALITY_DELETES, equality_ids=[field_id])
 
 
 def field(name: str, kind: Any, field_id: int) -> Any:
     return pa.field(name, kind, metadata={"PARQUET:field_id": str(field_id)})
 
 
-def commit(table: Any, rows: Any, **facts: Any) -> None:
+def commit(table: Any, entry: Any, rows: Any, **facts: Any) -> None:
+    """The delete file gets the spec and the partition of the data file `entry`."""
+    spec = table.specs()[entry.spec_id]
+    facts["partition"] = entry.partition
     path = f"{table.location()}/data/{uuid4()}-deletes.parquet"
     with table.io.new_output(path).create() as output:
         pq.write_table(rows, output)
     size = len(table.io.new_input(path))
     file = DataFile.from_args(file_path=path, file_format=FileFormat.PARQUET, record_count=len(rows), file_size_in_bytes=size, **facts)
-    file.spec_id = table.metadata.default_spec_id
+    file.spec_id = entry.spec_id
     with table.transaction() as transaction, transaction.update_snapshot().fast_append() as snapshot:
         manifest = snapshot.new_manifest_output()
-        snapshot.new_manifest_writer = lambda spec: DeleteManifestWriter(spec, table.schema(), manifest, snapshot.snapshot_id, "null")
+        snapshot.new_manifest_writer = lambda **_: DeleteManifestWriter(spec, table.schema(), manifest, snapshot.snapshot_id, "null")
         snapshot.append_data_file(file)

@@ -6,9 +6,8 @@ import zlib
 from pathlib import Path
 from uuid import uuid4
 
-import pyarrow as pa
 import pyarrow.parquet as pq
-from lake import arrow_schema
+from names import Names
 from policy import Json, Rows
 
 TYPES = {"int32": "integer", "int64": "long", "string": "string"}
@@ -17,9 +16,10 @@ ROARING_COOKIE = 12346
 
 
 class DeltaLog:
-    def __init__(self, folder: Path, columns: list[str], is_partitioned: bool) -> None:
+    def __init__(self, folder: Path, columns: list[str], is_partitioned: bool, names: Names) -> None:
+        self.names = names
         self.folder = folder
-        self.keys = ["dt"] if is_partitioned else []
+        self.keys = [names.dt] if is_partitioned else []
         self.id = str(uuid4())
         self.version = 0
         (folder / "_delta_log").mkdir(parents=True)
@@ -33,7 +33,8 @@ class DeltaLog:
 
     def define(self, columns: list[str]) -> None:
         self.columns = columns
-        fields = [{"name": field.name, "type": TYPES[str(field.type)], "nullable": True, "metadata": {}} for field in arrow_schema(columns)]
+        stored = self.names.schema(columns)
+        fields = [{"name": field.name, "type": TYPES[str(field.type)], "nullable": True, "metadata": {}} for field in stored]
         schema = json.dumps({"type": "struct", "fields": fields})
         features = ["deletionVectors"]
         self.commit(
@@ -44,7 +45,7 @@ class DeltaLog:
     def write(self, dt: str, rows: Rows, replaced: Json | None = None) -> Json:
         """Commits a new file, and returns its entry."""
         path = self.folder / f"{uuid4()}.parquet"
-        pq.write_table(pa.Table.from_pylist(rows, arrow_schema([name for name in self.columns if name not in self.keys])), path)
+        pq.write_table(self.names.arrow(rows, self.names.schema(self.columns)).drop_columns(self.keys), path)
         entry = {"path": path.name, "size": path.stat().st_size, "partitionValues": dict.fromkeys(self.keys, dt), "dataChange": True}
         self.commit({"add": entry}, *([{"remove": replaced}] if replaced else []))
         return entry

@@ -1,21 +1,15 @@
 """The catalog as pyiceberg sees it: the independent reader, and the commits of other writers."""
 
-from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import pyarrow as pa
-from policy import TARGET, Rows
+from policy import Policy, Rows
 from pyiceberg.catalog.sql import SqlCatalog
 from pyiceberg.exceptions import CommitFailedException, NoSuchTableError
 from pyiceberg.expressions import AlwaysTrue
 from pyiceberg.io.pyarrow import ArrowScan, _dataframe_to_data_files
-
-
-def arrow_schema(columns: Iterable[str], is_amount_cast: bool = False) -> Any:
-    integers = {"id", "seq", "plays", *(["amount"] if is_amount_cast else [])}
-    return pa.schema([(name, pa.int64() if name in integers else pa.string()) for name in columns])
+from pyiceberg.transforms import IdentityTransform
 
 
 @dataclass(frozen=True)
@@ -29,50 +23,69 @@ class LiveFile:
 
 
 class Lake:
-    def __init__(self, folder: Path) -> None:
+    """Methods that take the name of a table use the target by default."""
+
+    def __init__(self, folder: Path, policy: Policy) -> None:
+        self.target = policy.target
+        self.names = policy.names
         self.catalog = SqlCatalog("skein", uri=f"sqlite:///{folder}/catalog.db?timeout=60", warehouse=f"file://{folder}")
 
-    def load(self, name: str = TARGET) -> Any:
+    def load(self, name: str | None = None) -> Any:
         try:
-            return self.catalog.load_table(name)
+            return self.catalog.load_table(name or self.target)
         except NoSuchTableError:
             return None
 
     def create(self, name: str, schema: Any, partition: str | None) -> None:
         self.catalog.create_namespace_if_not_exists(name.split(".")[0])
-        table = self.catalog.create_table(name, schema)
-        if partition:
-            table.update_spec().add_identity(partition).commit()
+        self.catalog.create_table(name, schema)
+        self.set_spec(name, (partition,) if partition else ())
 
-    def rows(self, name: str = TARGET, snapshot: int | None = None) -> Rows:
+    def set_spec(self, name: str, columns: tuple[str, ...]) -> None:
         table = self.load(name)
-        rows = table.scan(snapshot_id=snapshot).to_arrow().to_pylist() if table else []
-        return [row.get("source", row) for row in rows]
+        before = [field.name for field in table.spec().fields]
+        after = [self.names.stored(column) for column in columns]
+        if before == after:
+            return
+        with table.update_spec() as update:
+            for column in before:
+                if column not in after:
+                    update.remove_field(column)
+            for column in after:
+                if column not in before:
+                    update.add_field(column, IdentityTransform(), column)
+
+    def modelled(self, data: Any) -> Rows:
+        return [self.names.modelled_row(row.get("source", row)) for row in data.to_pylist()]
+
+    def rows(self, name: str | None = None, snapshot: int | None = None) -> Rows:
+        table = self.load(name)
+        return self.modelled(table.scan(snapshot_id=snapshot).to_arrow()) if table else []
 
     def snapshots(self) -> list[int]:
         table = self.load()
         return [entry.snapshot_id for entry in table.history()] if table else []
 
-    def files(self, name: str = TARGET) -> list[LiveFile]:
+    def files(self, name: str | None = None) -> list[LiveFile]:
         """In an order that depends on their rows, and not on their random names."""
         table = self.load(name)
         if not table:
             return []
         scan = ArrowScan(table.metadata, table.io, table.schema(), AlwaysTrue())
         tasks = table.scan().plan_files()
-        files = [LiveFile(task.file, [row.get("source", row) for row in scan.to_table([task]).to_pylist()]) for task in tasks]
+        files = [LiveFile(task.file, self.modelled(scan.to_table([task]))) for task in tasks]
         return sorted(files, key=lambda file: sorted(row["seq"] for row in file.rows))
 
-    def write(self, rows: Rows, name: str = TARGET) -> list[Any]:
+    def write(self, rows: Rows, name: str | None = None) -> list[Any]:
         """Writes data files without committing them."""
         table = self.load(name)
-        data = pa.Table.from_pylist(rows, table.schema().as_arrow())
+        data = self.names.arrow(rows, table.schema().as_arrow())
         entries = list(_dataframe_to_data_files(table_metadata=table.metadata, df=data, io=table.io))
         for entry in entries:
             entry.spec_id = table.metadata.default_spec_id  # pyiceberg needs it to remove the file again.
         return entries
 
-    def commit(self, removed: list[Any], added: list[Any], name: str = TARGET) -> None:
+    def commit(self, removed: list[Any], added: list[Any], name: str | None = None) -> None:
         """Swaps data files in one snapshot. Tries again if Skein commits first."""
         while True:
             try:
@@ -93,7 +106,7 @@ class Lake:
             try:
                 with self.load().transaction() as transaction:
                     transaction.set_properties({"owners.note": text})
-                    transaction.update_schema().update_column("country", doc=text).commit()
+                    transaction.update_schema().update_column(self.names.country, doc=text).commit()
                 return
             except CommitFailedException:
                 continue

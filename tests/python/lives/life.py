@@ -10,13 +10,15 @@ from enum import Enum
 from random import Random
 from typing import Any
 
-from lake import Lake
+from lake import Lake, LiveFile
 from model import NEWER_THAN_SOURCE, Model, difference
-from policy import NAME, REJECTS, RULES, SOURCE, Json, Policy, Row, Rows
+from policy import NAME, RULES, SOURCE, Json, Policy, Row, Rows
 from rig import Answer, Fault, Node, require, wait_until
 from source import Source
 
 STOPPED = ("paused", "quarantined")
+# A node polls each followed table within a minute of its start, however rare the policy's polls are.
+FIRST_POLL_SECONDS = 70
 
 
 class Disturbance(Enum):
@@ -36,15 +38,17 @@ class Life:
         self.node = node
         self.policy = policy  # as applied
         self.random = random
-        self.lake = Lake(node.lake)
+        self.lake = Lake(node.lake, policy)
         self.source = Source(node.warehouse, self.lake, policy)
         self.model = Model(policy)
         self.disturbance: Disturbance | None = None  # for the next command that can take one
         self.last_round: LastRound | None = None  # while the model knows what rolling it back means
         self.adopted = list(self.source.files)
         self.first_files = list(self.source.files)  # those of the first copy
+        self.their_columns: frozenset[str] = frozenset()  # those that an existing table has kept after a rollback
         self.annotation: str | None = None
         self.has_rewritten_their_file = False  # which an upsert cannot undo
+        self.first_poll_until = 0.0
         self.judged_snapshots: set[int] = set()
         self.concurrent_rows: Rows = []
         self.their_numbers = itertools.count(1)
@@ -75,6 +79,7 @@ class Life:
             if outcomes:
                 self.match(self.lake.rows(), outcomes, "with the node dead")
             self.node.start()
+            self.first_poll_until = time.monotonic() + FIRST_POLL_SECONDS
             return None
         with ThreadPoolExecutor(1) as pool:
             answer = pool.submit(self.run, *words)
@@ -133,6 +138,12 @@ class Life:
         wait_until(is_idle, "the migration to be idle")
         return status
 
+    def stable_files(self, name: str | None = None) -> list[LiveFile]:
+        """The data files of a table that is in step. A sync first does the compaction that the poll after a restart would do."""
+        if self.policy.follow_every and self.policy.compacts_early and time.monotonic() < self.first_poll_until:
+            self.run("sync", SOURCE, "--wait").expect(0)
+        return self.lake.files(name)
+
     def is_shared_and_held(self, dt: str) -> bool:
         """No round follows a change of such a partition, so the table would lose the files that it has adopted."""
         return self.model.partition(dt) in self.model.held and any(file.dt == dt for file in self.adopted)
@@ -158,7 +169,7 @@ class Life:
 
     def publish(self) -> None:
         """Sees a first copy through that `apply` or `retry` has begun."""
-        after = self.model.after_round(self.policy, self.source.files)
+        after = self.model.after_round(self.policy, self.source)
         approvals = self.effects["approval"]
         if self.disturbance is Disturbance.KILL:
             self.run_disturbed("wait", NAME, outcomes=[self.model, after])
@@ -175,18 +186,21 @@ class Life:
         self.last_round = None
         self.judge([after])
 
-    def sync(self, *, resume: bool = False) -> None:
+    def sync(self, *, resume: bool = False, may_ask: bool = False) -> None:
         """Brings the table in step. Only held partitions excuse a pause, and they are then released."""
         before = self.model
-        after = (replace(before, held=frozenset()) if resume else before).after_round(self.policy, self.source.files)
+        after = (replace(before, held=frozenset()) if resume else before).after_round(self.policy, self.source)
         has_new_rules = self.policy.rules != before.policy.rules
-        has_new_columns = after.source_columns() != before.source_columns()
+        has_new_columns = after.columns != before.columns
         dropped = {before.partition(file.dt) for file in before.files} - {before.partition(file.dt) for file in after.files}
         is_policy_changed = has_new_rules or self.policy.tables != before.policy.tables
-        asks_for_columns = has_new_columns and not (self.policy.follow_every and self.policy.adds_new_columns)
+        accepts_columns = self.policy.follow_every and self.policy.adds_new_columns and after.columns > before.columns
+        asks_for_columns = has_new_columns and not accepts_columns
         must_ask = asks_for_columns or (self.policy.needs_approval and has_new_rules)
-        may_ask = must_ask or len(dropped) > 1 or (self.policy.needs_approval and is_policy_changed)
+        may_ask = may_ask or must_ask or len(dropped) > 1 or (self.policy.needs_approval and is_policy_changed)
         may_ask = may_ask or (has_new_columns and bool(self.policy.if_exists))
+        # Under another spec, the files of one `dt` can be several partitions, or the last one of their spec.
+        may_ask = may_ask or (self.source.has_had_other_specs and not set(before.files) <= set(after.files))
         may_lag = bool(after.held) and (is_policy_changed or has_new_columns or self.policy.may_tie_partitions())
         approvals = self.effects["approval"]
 
@@ -225,13 +239,13 @@ class Life:
             number = max(number for number, summary in self.rounds().items() if not summary.startswith("compacted"))
             self.last_round = LastRound(number, before, changed)
 
-    def sync_must_stop(self, code: str) -> None:
+    def sync_must_stop(self, code: str, may_ask: bool = False) -> None:
         answer = self.run_disturbed("sync", SOURCE, "--wait")
-        if answer is None and self.settle()["phase"] == "committed":
+        if answer is None and self.settle(may_ask)["phase"] == "committed":
             answer = self.run("sync", SOURCE, "--wait")
         if answer:
             answer.expect(1, 3)
-        status = self.settle()
+        status = self.settle(may_ask)
         require(
             status["phase"] in STOPPED and status["problem"] == code, f"expected {code}, but it is {status['phase']}: {status['problem']}"
         )
@@ -265,11 +279,12 @@ class Life:
         why = difference(rows, self.model.rows())
         require(not why, f"rows that others wrote during the command: {why}")
         if with_rejects and "rejects" in self.policy.rules:
-            why = difference(self.lake.rows(REJECTS), model.rejects)
+            why = difference(self.lake.rows(self.policy.rejects), model.rejects)
             require(not why, f"the rejects differ from the model: {why}")
         if model.files:
             table = self.lake.load()
-            columns = {*self.policy.target_columns(), *model.source_columns()}
-            require(set(table.schema().column_names) == columns, f"the target has the columns {table.schema().column_names}")
-            notes = {table.properties.get("owners.note"), table.schema().find_field("country").doc}
+            columns = {*self.policy.target_columns(), *model.columns, *self.their_columns}
+            found = table.schema().column_names
+            require(set(map(self.policy.names.modelled, found)) == columns, f"the target has the columns {found}")
+            notes = {table.properties.get("owners.note"), table.schema().find_field(self.policy.names.country).doc}
             require(notes == {self.annotation}, f"the owners' property and comment were {self.annotation!r}, and are {notes}")

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from itertools import combinations
 
 from policy import Policy, Row, Rows, identity, newest
-from source import SourceFile
+from source import Source, SourceFile
 
 WHOLE_TABLE = "the whole table"
 # Rows of others have a `seq` below zero, which loses an upsert, or above this, which wins it.
@@ -28,6 +28,7 @@ def difference(found: Rows, expected: Rows) -> str | None:
 class Model:
     policy: Policy  # as of the last round
     files: list[SourceFile] = field(default_factory=list)  # those that the table reflects
+    columns: frozenset[str] = frozenset()  # those that the table has from its source
     held: frozenset[str] = frozenset()
     ours: Rows = field(default_factory=list)
     rejects: Rows = field(default_factory=list)
@@ -43,9 +44,6 @@ class Model:
     def target_partition(self, row: Row) -> str | None:
         return row[self.policy.target_partition] if self.policy.target_partition else None
 
-    def source_columns(self) -> set[str]:
-        return {column for file in self.files for column in file.rows[0]}
-
     def changed_partitions(self, files: Iterable[SourceFile]) -> set[str]:
         return {self.partition(file.dt) for file in set(files) ^ set(self.files)}
 
@@ -54,8 +52,11 @@ class Model:
         own = [file for file in self.files if self.partition(file.dt) in partitions]
         return own + [file for file in others if self.partition(file.dt) not in partitions]
 
-    def after_round(self, policy: Policy, source: list[SourceFile]) -> "Model":
-        return replace(self, policy=policy).with_files(self.files_with(self.held, source))
+    def after_round(self, policy: Policy, source: Source) -> "Model":
+        files = self.files_with(self.held, source.files)
+        # Columns that are inferred from files stay published when their last file is gone.
+        columns = source.declared_columns() or self.columns.union(*(file.rows[0] for file in files))
+        return replace(self, policy=policy, columns=columns).with_files(files)
 
     def parts_of_round(self, policy: Policy, source: list[SourceFile]) -> list["Model"]:
         """The outcomes of a round that leaves any of the changed partitions to a later one."""

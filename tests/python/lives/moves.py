@@ -8,12 +8,12 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 
-from lake import LiveFile, arrow_schema
+from lake import LiveFile
 from life import Disturbance, Life
 from model import WHOLE_TABLE, Model, difference, is_theirs
-from policy import NAME, REJECTS, RULES, SOURCE, TARGET, Row, Rows
+from policy import NAME, RULES, SOURCE, Row, Rows
 from rig import Answer, require, wait_until
-from source import ANCHOR, SHARED_KEYS
+from source import SHARED_KEYS
 
 Move = Callable[[Life], None]
 
@@ -32,8 +32,7 @@ def add_late_file(life: Life) -> None:
     """Repeats rows of the partition, or has only a row that the filters remove: 100 % of this round, but not of the table."""
     file = life.random.choice(life.source.files)
     filtered = life.source.plain_row() | {"plays": 0, "country": "us"}
-    repeated = [dict.fromkeys(life.source.new_columns) | row for row in file.rows]
-    life.source.write(file.table, file.dt, life.random.choice([[filtered], [*life.source.draw_rows(life.random), *repeated]]))
+    life.source.write(file.table, file.dt, life.random.choice([[filtered], [*life.source.draw_rows(life.random), *file.rows]]))
     life.note("late file", file.dt)
 
 
@@ -50,7 +49,7 @@ def drop_partition(life: Life) -> None:
     if len(life.source.partitions()) <= 2:
         add_partition(life)
         return
-    dt = life.random.choice([dt for dt in life.source.partitions() if dt != ANCHOR])
+    dt = life.random.choice(life.source.partitions())
     if life.is_shared_and_held(dt):
         return
     life.source.drop(dt)
@@ -79,12 +78,16 @@ def change_source(life: Life) -> None:
 
 def begin(life: Life) -> None:
     policy = life.policy
+    if policy.has_earlier_spec:
+        life.source.change_spec(life.random.choice(life.source.other_specs()))
     for _ in range(policy.tables):
         life.source.add_table(life.random)
+    if policy.has_earlier_spec:
+        life.source.change_spec(life.source.first_spec)
     for _ in range(3):
         life.source.write(life.random.choice(life.source.tables), life.source.new_partition(), life.source.draw_rows(life.random))
     if policy.if_exists:
-        life.lake.create(TARGET, arrow_schema(policy.target_columns(), "cast" in policy.rules), policy.target_partition)
+        life.lake.create(policy.target, policy.names.schema(policy.target_columns(), "cast" in policy.rules), policy.target_partition)
         add_their_rows(life)
     life.node.start()
     life.apply(policy)
@@ -142,7 +145,7 @@ def poll(life: Life) -> None:
 def await_poll(life: Life, may_ask: bool = False) -> None:
     policy = life.policy
     life.apply(replace(policy, follow_every="1s"))
-    after = life.model.after_round(life.policy, life.source.files)
+    after = life.model.after_round(life.policy, life.source)
 
     def has_arrived() -> bool:
         life.require_running(life.settle(may_ask))
@@ -170,10 +173,67 @@ def unfollow(life: Life) -> None:
 def add_column(life: Life) -> None:
     release_whole_table(life)
     life.source.add_column()
-    life.source.write(SOURCE, ANCHOR, life.source.draw_rows(life.random))
+    life.source.write(SOURCE, life.random.choice(life.source.partitions()), life.source.draw_rows(life.random))
     add_partition(life)
     life.note("new column")
     life.sync()
+
+
+def spare_columns(life: Life, table: str, count: int) -> list[str]:
+    """Returns published columns that no rule uses, and adds them first if need be. No partition is held afterwards."""
+    resume(life)
+    while len(spare := [column for column in life.source.columns(table) if column in life.source.new_columns]) < count:
+        add_column(life)
+    return life.random.sample(spare, count)
+
+
+def drop_column(life: Life) -> None:
+    """One table drops a column. The target keeps it if another table of the merge has it, or if it was inferred from files."""
+    table = life.random.choice(life.source.tables)
+    [column] = spare_columns(life, table, 1)
+    life.note("dropped column", column)
+    if not life.policy.has_commits:
+        life.source.new_columns.remove(column)
+        for dt in sorted({file.dt for file in life.source.files if column in file.rows[0]}):
+            overwrite_partition(life, dt)
+        life.sync()
+        return
+    undo = life.source.drop_column(table, column)
+    if life.policy.if_exists and column not in life.source.declared_columns():
+        life.sync_must_stop("TARGET_MODIFIED", may_ask=True)
+        life.judge()
+        undo()
+        life.run("resume", SOURCE).expect(0)
+    life.sync(may_ask=True)
+    life.last_round = None
+
+
+def swap_columns(life: Life) -> None:
+    table = life.random.choice(life.source.tables)
+    left, right = spare_columns(life, table, 2)
+    life.source.swap_columns(table, left, right)
+    life.note("swapped columns", (table, left, right))
+    if life.random.random() < 0.5:
+        add_partition(life)
+    life.sync(may_ask=life.policy.has_commits)
+    life.last_round = None
+
+
+def change_spec(life: Life) -> None:
+    """An Iceberg source gets another partition spec. A policy that keeps the source's partitioning stops until it names one."""
+    if not life.policy.is_from_iceberg:
+        return
+    resume(life)
+    life.source.change_spec(life.random.choice(life.source.other_specs()))
+    life.note("new spec", life.source.spec)
+    add_late_file(life)
+    policy = life.policy
+    if not (policy.if_exists or policy.is_repartitioned() or policy.names_partitioning):
+        life.sync_must_stop("RULE_INAPPLICABLE")
+        life.judge()
+        life.apply(replace(policy, names_partitioning=True))
+    life.sync(may_ask=policy.needs_approval)
+    life.last_round = None
 
 
 def add_rule(life: Life) -> None:
@@ -191,8 +251,7 @@ def add_rule(life: Life) -> None:
 
 def join_table(life: Life) -> None:
     policy = life.policy
-    cleans = bool(policy.rules & {"dropDuplicates", "keepOne"})
-    if policy.strategy != "merge" or (policy.if_exists and not policy.follow_every and not cleans):
+    if policy.strategy != "merge":
         return
     release_whole_table(life)
     life.source.add_table(life.random)
@@ -260,11 +319,15 @@ def rollback_obstacle(life: Life, partitions: frozenset[str], earlier: Model) ->
         return "an adopted file is overwritten"
     if life.policy.ties_partitions() and life.policy.has_partitions():
         return "a rule ties partitions"
+    if life.source.has_had_other_specs:
+        return "partitions of different specs can share rows"
+    if "check" in life.policy.rules and not earlier.files_with(partitions, life.model.files):
+        return "a check would fail"
     if life.has_rewritten_their_file:
         return "deleted rows would come back"
     if not life.policy.follow_every and life.policy.target_partition != "dt" and set(restored) & set(life.first_files):
         return "a file of the first copy has other partitions"
-    for file in life.lake.files() + life.lake.files(REJECTS):
+    for file in life.lake.files() + life.lake.files(life.policy.rejects):
         inside = {life.model.partition(row["dt"]) in partitions for row in file.rows if not is_theirs(row)}
         if len(inside) == 2:
             return "a file has other partitions"
@@ -287,6 +350,9 @@ def roll_back_part(life: Life, partitions: frozenset[str], earlier: Model, *opti
         return
     life.note(f"rollback {'--remove' if '--remove' in options else options[0]}", sorted(partitions))
     life.judge(outcomes)
+    if life.source.has_had_other_specs:
+        resume(life)  # The model holds whole values of `dt`, which are not the partitions of other specs.
+        return
     dts = [dt for dt in life.source.partitions() if life.model.partition(dt) in partitions]
     if dts and life.random.random() < 0.5:
         overwrite_partition(life, life.random.choice(dts))
@@ -303,22 +369,30 @@ def roll_back_change(life: Life) -> None:
     last = life.last_round
     if not last:
         return
-    if life.policy.has_partitions() and life.random.random() < 0.5:
-        dt = life.random.choice(sorted(last.partitions))
-        roll_back_part(life, frozenset([dt]), last.before, "--partition", f"dt={dt}")
+    dt = life.random.choice(sorted(last.partitions))
+    changed = [file for file in set(last.before.files) ^ set(life.model.files) if file.dt == dt]
+    if life.policy.has_partitions() and all(file.spec for file in changed) and life.random.random() < 0.5:
+        roll_back_part(life, frozenset([dt]), last.before, *life.source.partition_options(changed))
     else:
         roll_back_part(life, last.partitions, last.before, "--round", str(last.number))
 
 
 def remove_partition(life: Life) -> None:
-    dts = sorted({file.dt for file in life.model.files} - life.model.held - {ANCHOR})
+    unnamed = {file.dt for file in life.model.files if not file.spec}
+    dts = sorted({file.dt for file in life.model.files} - life.model.held - unnamed)
     if life.policy.has_partitions() and dts:
         dt = life.random.choice(dts)
-        roll_back_part(life, frozenset([dt]), Model(life.policy), "--partition", f"dt={dt}", "--remove")
+        options = life.source.partition_options([file for file in life.model.files if file.dt == dt])
+        roll_back_part(life, frozenset([dt]), Model(life.policy), *options, "--remove")
 
 
 def roll_back_table(life: Life) -> None:
     if life.has_rewritten_their_file:
+        answer = life.run("rollback", SOURCE, "--yes").expect(1)
+        require("TARGET_MODIFIED" in str(answer), f"the refusal has another reason: {answer}")
+        life.require_running(life.settle())
+        life.note("whole rollback refused")
+        life.judge()
         return
     after = life.model.after_whole_rollback()
     if not life.policy.if_exists and life.disturbance is Disturbance.COMMIT:
@@ -330,7 +404,9 @@ def roll_back_table(life: Life) -> None:
         answer.expect(0)
     status = life.settle()
     require(status["phase"] == "rolled_back", f"after a rollback it is {status['phase']} with {status['problem']}")
-    if not life.policy.if_exists:
+    if life.policy.if_exists:
+        life.their_columns |= life.model.columns
+    else:
         life.annotation = None
     life.judge([after])
     life.note("whole rollback")
@@ -342,18 +418,18 @@ def roll_back_table(life: Life) -> None:
 # Damage, and other writers
 
 
-def files_of_skein(life: Life, name: str = TARGET) -> list[LiveFile]:
+def files_of_skein(life: Life, name: str | None = None) -> list[LiveFile]:
     """Files that have only rows of the migration, of partitions that are not held, and that are not the source's."""
 
     def is_free(row: Row) -> bool:
         return not is_theirs(row) and life.model.partition(row["dt"]) not in life.model.held
 
-    return [file for file in life.lake.files(name) if file.rows and all(map(is_free, file.rows)) and life.node.lake in file.path.parents]
+    return [file for file in life.stable_files(name) if file.rows and all(map(is_free, file.rows)) and life.node.lake in file.path.parents]
 
 
 def repair(life: Life) -> None:
     """A repair copies the damaged partitions from the present source, and may leave other changes to the next round."""
-    after = life.model.after_round(life.policy, life.source.files)
+    after = life.model.after_round(life.policy, life.source)
     words = ("verify", SOURCE, "--repair")
     if life.disturbance is Disturbance.KILL:
         life.run_disturbed(*words)
@@ -372,18 +448,16 @@ def repair(life: Life) -> None:
 
 def damage_file(life: Life) -> None:
     release_if_tied(life)
-    name = REJECTS if life.model.rejects and life.random.random() < 0.3 else TARGET
+    name = life.policy.rejects if life.model.rejects and life.random.random() < 0.3 else None
     files = files_of_skein(life, name)
     if not files:
         return
     path = life.random.choice(files).path
-    if life.model.theirs and life.status()["id"] not in path.parts:
-        life.sync()  # Until Skein has read a file of the owners, it cannot know whose rows a repair would give up.
+    data = path.read_bytes()
     if life.random.random() < 0.5:
         path.unlink()
         life.note("deleted file", path)
     else:
-        data = path.read_bytes()
         path.write_bytes(data[:20] + bytes(byte ^ 0xFF for byte in data[20:60]) + data[60:])
         life.note("damaged file", path)
     if life.random.random() < 0.5:
@@ -391,10 +465,26 @@ def damage_file(life: Life) -> None:
         life.note("damage with a changed source")
     healthy = ["equal", "behind"] if life.model.held else ["equal"]
     if life.verify("differs", *(healthy if verification_syncs(life) else [])) in healthy:
-        life.judge([life.model.after_round(life.policy, life.source.files)], with_history=False)
+        life.judge([life.model.after_round(life.policy, life.source)], with_history=False)
         life.last_round = None
-    else:
-        repair(life)
+        return
+    if life.model.theirs and life.status()["id"] not in path.parts:
+        # Until Skein has read a file that the owners compacted, it cannot know whose rows a repair would give up.
+        snapshots = life.lake.snapshots()
+        if is_repair_refused(life):
+            require(life.lake.snapshots() == snapshots, "a refused repair changed the table")
+            path.write_bytes(data)
+    repair(life)
+
+
+def is_repair_refused(life: Life) -> bool:
+    answer = life.run("verify", SOURCE, "--repair")
+    if answer.code == 1 and "rows of other writers" in str(answer):
+        life.note("repair refused: rows of others")
+        life.settle()
+        return True
+    answer.expect(0, 3)
+    return False
 
 
 def update_our_row(life: Life) -> None:
@@ -415,16 +505,10 @@ def update_our_row(life: Life) -> None:
     else:
         life.verify("differs")
     require(not difference(life.lake.rows(), modified), "the commit of others did not stay")
-    if life.model.theirs:
-        answer = life.run("verify", SOURCE, "--repair")
-        if answer.code == 1 and "rows of other writers" in str(answer):
-            require(not difference(life.lake.rows(), modified), "a refused repair changed the table")
-            life.note("repair refused: rows of others")
-            life.lake.commit(updated, [file.entry])
-            life.judge(with_history=False)
-            life.settle()
-        else:
-            answer.expect(0, 3)
+    if life.model.theirs and is_repair_refused(life):
+        require(not difference(life.lake.rows(), modified), "a refused repair changed the table")
+        life.lake.commit(updated, [file.entry])
+        life.judge(with_history=False)
     repair(life)
 
 
@@ -495,7 +579,7 @@ def repeat_our_key(life: Life) -> None:
 
 def compact(life: Life) -> None:
     """The owners rewrite Skein's files, and leave those with their own rows alone."""
-    files = [file for file in life.lake.files() if not any(map(is_theirs, file.rows))]
+    files = [file for file in life.stable_files() if not any(map(is_theirs, file.rows))]
     if not files:
         return
     files = life.random.sample(files, life.random.randint(1, len(files)))
@@ -540,16 +624,18 @@ def compact_together(life: Life) -> None:
     life.note("compaction with their rows", row["dt"])
     life.judge()
     is_one_class = life.policy.has_commits or not life.policy.has_partitions()
-    if "keepOne" not in life.policy.rules and not (is_one_class and "dropDuplicates" in life.policy.rules):
-        add_partition(life, [life.source.plain_row()])
-    life.sync()
-    life.verify_healthy()
-    overwrite_partition(life, row["dt"])
-    if life.policy.if_exists == "upsert" and life.run("sync", SOURCE, "--wait").code == 0:
-        life.has_rewritten_their_file = True
-        life.sync()  # An upsert may rewrite the file instead, if their row stays.
-        return
-    life.sync_must_stop("TARGET_MODIFIED")
+    add_partition(life, [life.source.plain_row()])
+    # A rule that compares the new row with the earlier ones can make the round replace the mixed file.
+    may_stop = "keepOne" in life.policy.rules or (is_one_class and "dropDuplicates" in life.policy.rules)
+    if not may_stop or life.run("sync", SOURCE, "--wait").code == 0:
+        life.sync()
+        life.verify_healthy()
+        overwrite_partition(life, row["dt"])
+        if life.policy.if_exists == "upsert" and life.run("sync", SOURCE, "--wait").code == 0:
+            life.has_rewritten_their_file = True
+            life.sync()  # An upsert may rewrite the file instead, if their row stays.
+            return
+    life.sync_must_stop("TARGET_MODIFIED", may_ask=life.source.has_had_other_specs)
     life.judge()
     life.lake.commit(mixed, [ours.entry, *theirs])
     life.run("resume", SOURCE).expect(0)
@@ -606,12 +692,20 @@ def cut_over(life: Life) -> None:
     change_source(life)
     life.disturbance = Disturbance.KILL if life.random.random() < 0.2 else None
     answer: Answer | None = life.run_disturbed("cutover", SOURCE, "--confirm")
-    if answer is None and cutover_step(life) == "stop":
+    if answer is None and life.status()["follow"]["cutover"][1] == "stop":
         answer = life.run("cutover", SOURCE, "--confirm")
+    wait_until(lambda: life.status()["follow"]["cutover"][1] in ("done", "aborted"), "the end of the cut-over")
+    if life.status()["follow"]["cutover"][1] == "aborted":
+        # Under several specs, one change can drop so many partitions that the last round needs an approval.
+        require(life.source.has_had_other_specs and life.status()["phase"] == "approval", f"the cut-over was given up: {answer}")
+        life.note("cut-over given up: a round needs an approval")
+        life.judge()
+        life.sync()
+        cut_over(life)
+        return
     if answer:
         answer.expect(0)
-    wait_until(lambda: cutover_step(life) == "done", "the hand-over")
-    life.judge([life.model.after_round(life.policy, life.source.files)])
+    life.judge([life.model.after_round(life.policy, life.source)])
     table = life.lake.load()
     tags = {ref.snapshot_id for name, ref in table.refs().items() if name.startswith("skein-handover")}
     require(table.metadata.current_snapshot_id in tags, "the current snapshot lacks the tag of the hand-over")
@@ -619,31 +713,73 @@ def cut_over(life: Life) -> None:
 
 
 def write_late(life: Life) -> bool:
-    """A forgotten job writes the old table, perhaps after the new one's writers. Returns whether its rows were copied."""
+    """A forgotten job writes the old table, perhaps after the new one's writers. Returns whether all its rows were copied."""
     has_writes = life.random.random() < 0.5
     if has_writes:
         row = life.their_row()
         life.lake.commit([], life.lake.write([row]))
         life.judge([replace(life.model, theirs=[*life.model.theirs, row])])
+    has_removals = life.random.random() < 0.5 and remove_late(life)
     changes: list[Callable[[Life], object]] = [add_partition, add_late_file]
     life.random.choice(changes)(life)
-    after = life.model.after_round(life.policy, life.source.files)
-    words = ("sync", SOURCE, "--late")
+    if not has_removals:
+        return copy_late_writes(life, life.model.after_round(life.policy, life.source), has_writes, False)
+
+    answer = life.run("sync", SOURCE, "--late").expect(1)
+    require("LATE_WRITE" in str(answer), f"the refusal has another reason: {answer}")
+    life.note("late removal refused")
+    life.judge()
+    shrunk = {life.model.partition(file.dt) for file in life.model.files if file not in life.source.files}
+    added = [file for file in life.source.files if file not in life.model.files and life.model.partition(file.dt) not in shrunk]
+    if added and life.policy.has_partitions() and all(file.spec for file in added):
+        after = life.model.with_files([*life.model.files, *added])
+        is_tied = life.policy.may_tie_partitions() or life.source.has_had_other_specs
+        copy_late_writes(life, after, has_writes, is_tied, *life.source.partition_options(added))
+    if any(file not in life.model.files for file in life.source.files):
+        require_missing_rows(life)
+    return False
+
+
+def require_missing_rows(life: Life) -> None:
+    """Late files that are not copied must stay visible, also after the operator has dismissed the alert."""
+    wait_until(lambda: life.status()["follow"].get("missingRows"), "the probation to find the late files")
+    if life.settle()["phase"] == "paused":
+        life.run("resume", SOURCE).expect(0)
+    require(life.status()["follow"].get("missingRows"), "after `resume`, the list does not show that rows are missing")
+    life.note("missing rows are shown")
+
+
+def remove_late(life: Life) -> bool:
+    """Deletes or overwrites rows of the old table. Returns whether it has lost a file or a row."""
+    if shares_files(life) and not life.policy.has_commits:
+        return False  # The job would delete the new table's own files.
+    removals: list[Move] = [overwrite_partition, drop_partition]
+    if life.policy.has_commits:
+        removals.append(delete_source_row)
+    life.random.choice(removals)(life)
+    return not set(life.model.files) <= set(life.source.files)
+
+
+def copy_late_writes(life: Life, after: Model, has_writes: bool, is_tied_to_removal: bool, *options: str) -> bool:
+    """Returns whether the rows were copied. A refusal must leave the table as it was."""
+    words = ("sync", SOURCE, "--late", *options)
     life.disturbance = Disturbance.KILL if life.random.random() < 0.3 else None
     answer = life.run_disturbed(*words, outcomes=[life.model, after])
     if answer is None:
         life.settle()
         again = life.run(*words)
-        answer = None if "has a new file" in str(again) else again
+        answer = None if "a new file" in str(again) else again
     if answer and answer.code != 0:
         may_meet = has_writes and (life.policy.if_exists == "upsert" or "keepOne" in life.policy.rules or not life.policy.target_partition)
-        require(may_meet and "LATE_WRITE" in str(answer), f"no reason in the manual: {answer}")
+        require((may_meet or is_tied_to_removal) and "LATE_WRITE" in str(answer), f"no reason in the manual: {answer}")
         life.note("late write refused")
         life.judge()
         return False
-    life.require_running(life.settle())
+    status = life.settle()
+    if not options:
+        life.require_running(status)
     life.judge([after])
-    life.note("late write")
+    life.note("late write of named partitions" if options else "late write")
     return True
 
 
@@ -654,7 +790,8 @@ def retire(life: Life) -> None:
     is_advised = all(source["commands"] or source["drop"] for source in sources)
     require(is_advised != shares_files(life), f"the advice does not fit the files that the table shares: {sources}")
     if is_advised:
-        shutil.rmtree(life.node.lake / "old" if life.policy.is_from_iceberg else life.node.warehouse)
+        for table in life.source.tables:
+            shutil.rmtree(life.source.folder(table))
     life.judge()
     life.note("retire")
 
@@ -675,7 +812,7 @@ def end(life: Life) -> None:
     for summary in life.rounds().values():
         if summary.startswith("compacted"):
             life.note("compaction by Skein", summary)
-    if life.random.random() < 0.5 or write_late(life):
+    if life.random.random() < 0.35 or write_late(life):
         retire(life)
 
 
@@ -688,6 +825,9 @@ MOVES: dict[Move, int] = {
     poll: 1,
     unfollow: 1,
     add_column: 2,
+    drop_column: 1,
+    swap_columns: 1,
+    change_spec: 4,
     add_rule: 3,
     join_table: 3,
     join_during_cutover: 1,

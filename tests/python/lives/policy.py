@@ -3,9 +3,11 @@
 import hashlib
 import json
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any
+
+from names import Names
 
 Json = dict[str, Any]
 Row = dict[str, Any]
@@ -13,8 +15,6 @@ Rows = list[Row]
 
 NAME = "life"
 SOURCE = "old.t0"
-TARGET = "new.t"
-REJECTS = "new.t_rejects"
 SOURCE_COLUMNS = ("id", "seq", "plays", "email", "country", "amount", "dt")
 NEWEST = {"key": ["id"], "orderBy": [{"column": "seq", "direction": "desc"}]}
 
@@ -102,6 +102,10 @@ class Policy:
     compacts_early: bool
     counts_distinct: bool
     is_from_delta: bool = False
+    names: Names = field(default_factory=Names)
+    target: str = "new.t"
+    has_earlier_spec: bool = False  # The source's first file is written under another partition spec.
+    names_partitioning: bool = False  # even where it is the source's
 
     @staticmethod
     def draw(random: Random) -> "Policy":
@@ -133,7 +137,21 @@ class Policy:
             counts_distinct=random.random() < 0.3,
         )
         is_from_delta = random.random() < 0.18 and not policy.is_from_iceberg
-        return replace(policy, rules=frozenset(filter(policy.allows, rules)), is_from_delta=is_from_delta)
+        is_from_iceberg = policy.is_from_iceberg or (random.random() < 0.2 and not is_from_delta)
+        return replace(
+            policy,
+            rules=frozenset(filter(policy.allows, rules)),
+            is_from_iceberg=is_from_iceberg,
+            is_from_delta=is_from_delta,
+            names=Names.draw_awkward(random) if random.random() < 0.4 else Names(),
+            # A merge's pattern also matches this target and its rejects.
+            target="old.t_all" if is_from_iceberg and random.random() < 0.5 else policy.target,
+            has_earlier_spec=is_from_iceberg and random.random() < 0.3,
+        )
+
+    @property
+    def rejects(self) -> str:
+        return f"{self.target}_rejects"
 
     @property
     def has_commits(self) -> bool:
@@ -169,6 +187,9 @@ class Policy:
         flags = {
             "Iceberg source": self.is_from_iceberg,
             "Delta source": self.is_from_delta,
+            "awkward names": self.names != Names(),
+            "target beside the source": self.target.startswith("old."),
+            "earlier spec": self.has_earlier_spec,
             "unpartitioned source": not self.is_source_partitioned,
             "repartitioned": self.is_repartitioned(),
             "follow": self.follow_every,
@@ -184,10 +205,10 @@ class Policy:
         return self.target_partition != ("dt" if self.is_source_partitioned else None)
 
     def document(self) -> Json:
-        target: Json = {"connection": "lake", "name": TARGET}
+        target: Json = {"connection": "lake", "name": self.target}
         if self.if_exists:
             target["ifExists"] = self.if_exists
-        elif self.is_repartitioned():
+        elif self.is_repartitioned() or self.names_partitioning:
             target["partitioning"] = [{"column": self.target_partition}] if self.target_partition else "none"
         if self.if_exists == "upsert":
             target["upsert"] = NEWEST
@@ -210,4 +231,5 @@ class Policy:
                 spec["follow"]["compactAt"] = 2
         for rule in self.ordered_rules():
             spec = combined(spec, rule.spec)
+        spec = self.names.in_policy(spec)
         return {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": {"name": NAME, "owner": "team"}, "spec": spec}

@@ -2,21 +2,20 @@
 
 import itertools
 import os
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 from typing import Any
 
-import pyarrow as pa
 import pyarrow.parquet as pq
-from deletes import delete_by_equality, delete_by_position
+from deletes import delete_by_equality, delete_by_position, stored_seqs
 from delta_log import DeltaLog
-from lake import Lake, arrow_schema
+from lake import Lake
 from policy import SOURCE_COLUMNS, Json, Policy, Row, Rows
+from pyiceberg.table.update import SetCurrentSchemaUpdate
 from pyiceberg.types import StringType
 
-# Every table keeps a file with all columns here, so that no table and no column disappears.
-ANCHOR = "p0"
 SHARED_KEYS = range(1, 7)
 
 
@@ -26,6 +25,7 @@ class SourceFile:
     dt: str
     name: str
     rows: Rows
+    spec: tuple[str, ...]  # the columns that partitioned the table when the file was written
 
 
 def pad(path: Path) -> None:
@@ -45,18 +45,42 @@ class Source:
         self.policy = policy
         self.tables: list[str] = []
         self.files: list[SourceFile] = []
+        self.names = policy.names
         self.new_columns: list[str] = []
+        self.dropped_columns: set[tuple[str, str]] = set()  # a table, and one of `new_columns` that only this table has dropped
+        self.column_numbers = itertools.count()
+        self.first_spec: tuple[str, ...] = ("dt",) if policy.is_source_partitioned else ()
+        self.spec = self.first_spec
+        self.has_had_other_specs = False
         self.iceberg_entries: dict[SourceFile, list[Any]] = {}
         self.delta_logs: dict[str, DeltaLog] = {}
         self.delta_entries: dict[SourceFile, Json] = {}
         self.sequence = itertools.count(100)
-        self.partition_numbers = itertools.count(1)
+        self.partition_numbers = itertools.count()
 
     def partitions(self) -> list[str]:
         return sorted({file.dt for file in self.files})
 
     def new_partition(self) -> str:
-        return f"p{next(self.partition_numbers)}"
+        return f"p{next(self.partition_numbers)}{self.names.suffix}"
+
+    def partition_options(self, files: list[SourceFile]) -> list[str]:
+        """Names the partitions of these files on the command line."""
+        rows = [(file.spec, row) for file in files for row in file.rows if file.spec]
+        names = {"/".join(f"{self.names.stored(column)}={row[column]}" for column in spec) for spec, row in rows}
+        return [word for name in sorted(names) for word in ("--partition", name)]
+
+    def columns(self, table: str) -> list[str]:
+        return [*SOURCE_COLUMNS, *(column for column in self.new_columns if (table, column) not in self.dropped_columns)]
+
+    def declared_columns(self) -> frozenset[str]:
+        """Those of the schemas of Iceberg and Delta tables. Folders declare none."""
+        return frozenset(column for table in self.tables if self.policy.has_commits for column in self.columns(table))
+
+    def folder(self, table: str) -> Path:
+        if self.policy.is_from_iceberg:
+            return Path(self.lake.load(table).location().removeprefix("file://"))
+        return self.warehouse / table.replace(".", ".db/")
 
     def plain_row(self) -> Row:
         """Has a key of its own, and passes every rule."""
@@ -80,29 +104,83 @@ class Source:
         table = f"old.t{len(self.tables)}"
         self.tables.append(table)
         if self.policy.is_from_iceberg:
-            self.lake.create(table, arrow_schema([*SOURCE_COLUMNS, *self.new_columns]), "dt" if self.policy.is_source_partitioned else None)
+            self.lake.create(table, self.names.schema(self.columns(table)), None)
+            self.lake.set_spec(table, self.spec)
         if self.policy.is_from_delta:
-            folder = self.warehouse / table.replace(".", ".db/")
-            self.delta_logs[table] = DeltaLog(folder, [*SOURCE_COLUMNS, *self.new_columns], self.policy.is_source_partitioned)
-        self.write(table, ANCHOR, self.draw_rows(random))
+            self.delta_logs[table] = DeltaLog(self.folder(table), self.columns(table), self.policy.is_source_partitioned, self.names)
+        self.write(table, self.files[0].dt if self.files else self.new_partition(), self.draw_rows(random))
+
+    def change_spec(self, spec: tuple[str, ...]) -> None:
+        """Partitions the later files of Iceberg tables in another way."""
+        self.spec = spec
+        self.has_had_other_specs = True
+        for table in self.tables:
+            self.lake.set_spec(table, spec)
+
+    def other_specs(self) -> list[tuple[str, ...]]:
+        return [spec for spec in [(), ("dt",), ("dt", "country")] if spec != self.spec]
 
     def add_column(self) -> None:
         """Files have it from now on."""
-        self.new_columns.append(f"extra{len(self.new_columns)}")
-        for log in self.delta_logs.values():
-            log.define([*SOURCE_COLUMNS, *self.new_columns])
+        self.new_columns.append(f"extra{next(self.column_numbers)}{self.names.suffix}")
+        for table, log in self.delta_logs.items():
+            log.define(self.columns(table))
         if self.policy.is_from_iceberg:
             for table in self.tables:
                 self.lake.load(table).update_schema().add_column(self.new_columns[-1], StringType()).commit()
 
+    def drop_column(self, table: str, column: str) -> Callable[[], None]:
+        """Drops a column of an Iceberg or Delta table. Returns the function that undoes this."""
+        earlier = list(self.files)
+        self.dropped_columns.add((table, column))
+        self.change_rows(table, lambda row: {name: value for name, value in row.items() if name != column})
+        if self.policy.is_from_iceberg:
+            schema_id = self.lake.load(table).schema().schema_id
+            self.lake.load(table).update_schema().delete_column(column).commit()
+        else:
+            self.delta_logs[table].define(self.columns(table))
+
+        def undo() -> None:
+            self.dropped_columns.remove((table, column))
+            self.files = earlier
+            if self.policy.is_from_iceberg:
+                self.lake.catalog.commit_table(self.lake.load(table), (), (SetCurrentSchemaUpdate(schema_id=schema_id),))
+            else:
+                self.delta_logs[table].define(self.columns(table))
+
+        return undo
+
+    def swap_columns(self, table: str, left: str, right: str) -> None:
+        """In Iceberg the two swap their names, and so their values. Other tables go by name, and the two only swap their places."""
+        if self.policy.is_from_iceberg:
+            with self.lake.load(table).transaction() as transaction:
+                for old, new in [(left, "swapping"), (right, left), ("swapping", right)]:
+                    transaction.update_schema().rename_column(old, new).commit()
+            self.change_rows(table, lambda row: row | {left: row.get(right), right: row.get(left)})
+            return
+        self.new_columns = [{left: right, right: left}.get(column, column) for column in self.new_columns]
+        if self.policy.is_from_delta:
+            self.delta_logs[table].define(self.columns(table))
+
+    def change_rows(self, table: str, change: Callable[[Row], Row]) -> None:
+        """Records that the table's files show other values now."""
+        for number, old in enumerate(self.files):
+            if old.table == table:
+                new = self.files[number] = replace(old, rows=[change(row) for row in old.rows])
+                if self.policy.is_from_iceberg:
+                    self.iceberg_entries[new] = self.iceberg_entries[old]
+                else:
+                    self.delta_entries[new] = self.delta_entries[old]
+
     def path(self, file: SourceFile) -> Path:
-        folder = self.warehouse / file.table.replace(".", ".db/")
-        return folder / f"dt={file.dt}" / file.name if self.policy.is_source_partitioned else folder / f"{file.dt}-{file.name}"
+        folder = self.folder(file.table)
+        return folder / f"{self.names.dt}={file.dt}" / file.name if self.policy.is_source_partitioned else folder / f"{file.dt}-{file.name}"
 
     def write(self, table: str, dt: str, rows: Rows) -> None:
         """Adds a file under the first free name, so that an overwrite uses a name again."""
+        columns = self.columns(table)
         number = sum(file.table == table and file.dt == dt for file in self.files)
-        file = SourceFile(table, dt, f"part-{number}", [row | {"dt": dt} for row in rows])
+        file = SourceFile(table, dt, f"part-{number}", [{name: row.get(name) for name in columns} | {"dt": dt} for row in rows], self.spec)
         self.files.append(file)
         if self.policy.is_from_delta:
             self.delta_entries[file] = self.delta_logs[table].write(dt, file.rows)
@@ -111,11 +189,10 @@ class Source:
             self.iceberg_entries[file] = self.lake.write(file.rows, table)
             self.lake.commit([], self.iceberg_entries[file], table)
             return
-        columns = [name for name in (*SOURCE_COLUMNS, *self.new_columns) if name != "dt" or not self.policy.is_source_partitioned]
         path = self.path(file)
         path.parent.mkdir(parents=True, exist_ok=True)
         hidden = path.with_name(f".{path.name}")
-        pq.write_table(pa.Table.from_pylist(file.rows, arrow_schema(columns)), hidden)
+        pq.write_table(self.names.arrow(file.rows, self.names.schema(name for name in columns if name not in self.spec)), hidden)
         if self.policy.has_large_files:
             pad(hidden)
         hidden.rename(path)
@@ -144,9 +221,11 @@ class Source:
             self.delta_entries[rest] = self.delta_logs[file.table].keep_only(self.delta_entries.pop(file), rest.rows)
             return
         delete = delete_by_equality if by_equality else delete_by_position
-        delete(self.lake.load(file.table), self.iceberg_entries[file][0], seq)
+        delete(self.lake.load(file.table), next(entry for entry in self.iceberg_entries[file] if seq in stored_seqs(entry)), seq)
         for number, old in enumerate(self.files):
-            if old is file or (by_equality and (old.table, old.dt) == (file.table, file.dt)):
+            # An equality delete without a partition holds under every spec.
+            is_in_reach = (old.table, old.dt) == (file.table, file.dt) and file.spec in (old.spec, ())
+            if old is file or (by_equality and is_in_reach):
                 self.files[number] = replace(old, rows=[row for row in old.rows if row["seq"] != seq])
                 self.iceberg_entries[self.files[number]] = self.iceberg_entries.pop(old)
 
@@ -154,6 +233,9 @@ class Source:
         """Makes the file look new without changing a row."""
         if self.policy.is_from_iceberg:
             old = self.iceberg_entries[file]
+            if file.spec != self.spec:
+                number = self.files.index(file)
+                file = self.files[number] = replace(file, spec=self.spec)
             self.iceberg_entries[file] = self.lake.write(file.rows, file.table)
             self.lake.commit(old, self.iceberg_entries[file], file.table)
         elif self.policy.is_from_delta:
