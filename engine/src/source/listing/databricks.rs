@@ -35,6 +35,15 @@ fn write_of(name: &str) -> Option<&str> {
     id.parse::<u64>().is_ok().then_some(id)
 }
 
+/// The marker that adds all `written` files and removes none, if that is what a marker of this length must be.
+fn plain_append(written: &BTreeSet<String>, marker_bytes: u64) -> Option<CommitMarker> {
+    // If a task ran twice, a removed file can take up the bytes of the attempt that the marker leaves out.
+    let tasks: BTreeSet<&str> = written.iter().filter_map(|name| Some(name.split_once("-tid-")?.0)).collect();
+    let append = CommitMarker { added: written.clone(), removed: BTreeSet::new() };
+    let has_its_length = serde_json::to_vec(&append).is_ok_and(|json| json.len() as u64 == marker_bytes);
+    (has_its_length && tasks.len() == written.len()).then_some(append)
+}
+
 impl Walk<'_> {
     /// The `names` of a folder without the data files that Databricks does not show. Those are entered in the list of omissions.
     pub(super) fn committed(&mut self, folder: &Path, mut names: Vec<OsString>, relative: &str) -> Vec<OsString> {
@@ -85,11 +94,10 @@ impl Walk<'_> {
     /// Reads the marker of the write whose files in this folder are `written`. None if the marker has another form.
     fn commit_marker(&self, path: &Path, written: &BTreeSet<String>) -> Result<Option<CommitMarker>, Problem> {
         let Kind::File(identity) = self.tree.look(path, self.roots)? else { return Ok(None) };
-        // Each poll comes here for each partition. In a store, the marker of a plain append is known by its length, which
-        // saves a request.
-        let append = CommitMarker { added: written.clone(), removed: BTreeSet::new() };
-        let has_its_length = serde_json::to_vec(&append).is_ok_and(|json| json.len() as u64 == identity.bytes);
-        if has_its_length && self.tree.covers(path) {
+        // Each poll comes here for each partition, so a request to a store is saved where possible.
+        if self.tree.covers(path)
+            && let Some(append) = plain_append(written, identity.bytes)
+        {
             return Ok(Some(append));
         }
         if identity.bytes > MAX_MARKER_BYTES {
@@ -97,5 +105,30 @@ impl Walk<'_> {
         }
         let bytes = self.roots.places().read(path).map_err(|error| unreadable(path, &error))?;
         Ok(serde_json::from_slice(&bytes).ok())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(names: &[&str]) -> BTreeSet<String> {
+        names.iter().map(|name| (*name).to_owned()).collect()
+    }
+
+    fn length(added: &[&str], removed: &[&str]) -> u64 {
+        serde_json::to_vec(&CommitMarker { added: names(added), removed: names(removed) }).unwrap().len() as u64
+    }
+
+    #[test]
+    fn an_overwrite_with_a_second_attempt_is_not_taken_for_an_append_of_the_same_length() {
+        let failed = "part-00000-tid-3-6f1c-10-c000.csv";
+        let retried = "part-00000-tid-3-6f1c-11-c000.csv";
+        let other_task = "part-00001-tid-3-6f1c-12-c000.csv";
+        let overwritten = "part-00000-tid-21-7a2d-10-c000.csv";
+        let overwrite = length(&[retried], &[overwritten]);
+        assert_eq!(overwrite, length(&[failed, retried], &[]));
+        assert!(plain_append(&names(&[failed, retried]), overwrite).is_none());
+        assert!(plain_append(&names(&[retried, other_task]), length(&[retried, other_task], &[])).is_some());
     }
 }
