@@ -7,13 +7,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use iceberg::spec::PrimitiveLiteral;
-use skein_model::inspection::{IcebergFormat, SourceFile};
+use skein_model::ids::TableName;
+use skein_model::inspection::{IcebergField, IcebergFormat, SourceFile};
 use skein_model::omission::Omission;
 use skein_model::problem::Code;
 
 use super::data_files::{DataFiles, Promised};
 use super::table::Table;
-use super::text;
+use super::{copies, text};
 use crate::source::findings::Findings;
 use crate::source::formats::kind::SelfDescribing;
 use crate::source::formats::parquet::by_id;
@@ -49,11 +50,14 @@ pub(super) fn files(
     table: &Table,
     files: &DataFiles,
     roots: &Roots,
+    dataset: &TableName,
     format: &mut IcebergFormat,
     findings: &mut Findings,
 ) -> (Vec<SourceFile>, std::collections::BTreeMap<String, Vec<u32>>) {
     let listing = &files.listing;
     let tails = Tails::read(roots.places(), SelfDescribing::Parquet, listing, findings);
+    let doubtful = copies::doubtful(table, files, &tails.by_file(listing));
+    copies::replace_differing(table, &doubtful, roots.places(), dataset, format, findings);
     let mut met: HashMap<(*const FileSchema, Vec<String>), Differences> = HashMap::new();
     let mut absent = Absent::default();
     let mut null_in = std::collections::BTreeMap::<String, Vec<u32>>::new();
@@ -75,8 +79,7 @@ pub(super) fn files(
         }
         for id in &differences.missing {
             lacks(table, *id, found, promised, format, &mut absent, findings);
-            let is_null =
-                |field: &&skein_model::inspection::IcebergField| field.id == *id && field.initial_default.is_none();
+            let is_null = |field: &&IcebergField| field.id == *id && field.initial_default.is_none();
             let column = table.fields.iter().zip(&table.columns).find(|(field, _)| is_null(field));
             if let Some((_, column)) = column
                 && !by_id::partition_columns(format, &found.relative).contains(&column.name.as_str())
@@ -157,12 +160,21 @@ fn differences_of(
 }
 
 /// A partition's value as the text of the column at `position`, with `None` for null. An error if it has no such text.
-fn partition_text(table: &Table, position: usize, value: Option<&PrimitiveLiteral>) -> Result<Option<String>, String> {
+pub(super) fn partition_text(
+    table: &Table,
+    position: usize,
+    value: Option<&PrimitiveLiteral>,
+) -> Result<Option<String>, String> {
     let Some(value) = value else { return Ok(None) };
     let field = table.metadata.current_schema().field_by_id(table.fields[position].id);
     let kind = field.and_then(|field| field.field_type.as_primitive_type());
     let text = kind.and_then(|kind| text::of_partition(value, kind, &table.columns[position].data_type));
     text.map(Some).ok_or_else(|| "Skein cannot make a constant of it".to_owned())
+}
+
+/// Whether a file without field ids has a column that the name mapping gives to `field`.
+pub(super) fn is_stored_by_name(field: &IcebergField, schema: &FileSchema) -> bool {
+    schema.fields.iter().any(|stored| field.names.contains(stored.name()))
 }
 
 /// In a file without field ids, the partition's value outranks the name mapping ("Column Projection" in the specification).
@@ -178,9 +190,7 @@ fn imported(
     for (id, value) in &promised.identity {
         let Some(name) = table.metadata.current_schema().name_by_field_id(*id) else { continue };
         let position = table.fields.iter().position(|field| field.id == *id);
-        let is_stored =
-            |position: usize| schema.fields.iter().any(|stored| table.fields[position].names.contains(stored.name()));
-        if position.is_some_and(|position| !is_stored(position)) {
+        if position.is_some_and(|position| !is_stored_by_name(&table.fields[position], schema)) {
             continue;
         }
         let text = position.and_then(|position| partition_text(table, position, value.as_ref()).ok());

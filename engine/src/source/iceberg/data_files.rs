@@ -14,9 +14,9 @@ use skein_model::inspection::{DeletedRows, SourceFile};
 use skein_model::lifecycle::{Partition, PartitionScope};
 use skein_model::problem::{Code, Problem};
 
-use super::counts;
 use super::deletes::{COMPACT, DeleteIndex, EntryFacts};
 use super::table::{Table, damaged, locate, read_file};
+use super::{copies, counts};
 use crate::iceberg::manifest_reader::{ManifestSpec, read_list, read_manifest};
 use crate::source::findings::Findings;
 use crate::source::inspection::seen_files::source_file;
@@ -43,6 +43,8 @@ pub(super) struct Promised {
     deleted: Option<Box<DeletedRows>>,
     /// Values that its partition has for whole columns, by the columns' ids.
     pub(super) identity: Vec<(i32, Option<PrimitiveLiteral>)>,
+    /// Those of these columns whose statistics suggest that the file stores other values.
+    pub(super) disagreeing: Vec<i32>,
     /// Whether it was written under another spec than the default one.
     other_spec: bool,
 }
@@ -273,11 +275,24 @@ fn labels(spec: &ManifestSpec, file: &DataFile) -> Partition {
 
 fn promised(spec: &ManifestSpec, file: &DataFile, facts: EntryFacts, other_spec: bool) -> Promised {
     let values = spec.fields.iter().zip(file.partition().iter());
-    let identity = values
-        .filter(|(one, _)| one.field.transform == Transform::Identity)
-        .map(|(one, value)| (one.field.source_id, value.and_then(Literal::as_primitive_literal)))
-        .collect();
-    Promised { rows: file.record_count(), bytes: file.file_size_in_bytes(), facts, deleted: None, identity, other_spec }
+    let mut identity = Vec::new();
+    let mut disagreeing = Vec::new();
+    for (one, value) in values.filter(|(one, _)| one.field.transform == Transform::Identity) {
+        let value = value.and_then(Literal::as_primitive_literal);
+        if copies::statistics_disagree(file, one.field.source_id, one.kind.as_ref(), value.as_ref()) {
+            disagreeing.push(one.field.source_id);
+        }
+        identity.push((one.field.source_id, value));
+    }
+    Promised {
+        rows: file.record_count(),
+        bytes: file.file_size_in_bytes(),
+        facts,
+        deleted: None,
+        identity,
+        disagreeing,
+        other_spec,
+    }
 }
 
 /// Parses metadata behind a wall: a damaged file that makes the parser panic is damaged, not our end.

@@ -6,6 +6,7 @@
 //! What is read is the current snapshot of the main branch. Nothing is ever written.
 
 mod check;
+mod copies;
 mod counts;
 mod data_files;
 mod deletes;
@@ -188,7 +189,7 @@ impl IcebergSource {
                 let spec_ids = files.promised.iter().filter_map(|promised| promised.facts.spec_id()).collect();
                 inspection.partitioned_columns = specs::partitioned_columns(&table.metadata, &spec_ids);
                 (inspection.files, inspection.absent_columns) =
-                    check::files(&table, &files, &roots, &mut format, &mut findings);
+                    check::files(&table, &files, &roots, dataset, &mut format, &mut findings);
                 if !findings.prevented() && !files.deletes.is_empty() {
                     let location = &table.location.display().to_string();
                     let reader = TableFiles { places: roots.places(), dataset, location, progress: &self.progress };

@@ -4,6 +4,7 @@
 use crate::data_plane::is_placed;
 use crate::inspection::timestamp_notes::CUT;
 use crate::inspection::{OrcFormat, ParquetFormat, RecordFormat, SourceFormat, TextEncoding};
+use crate::omission::OmissionKind;
 use crate::plan::{Origin, Plan, PlanSource, StrategyKind};
 use crate::types::DataType;
 use crate::wire::Format;
@@ -19,6 +20,9 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
     let source_types = source.columns.iter().map(|column| &column.data_type);
     let mut types = source_types.chain(plan.target.columns.iter().map(|column| &column.data_type));
     let may_adopt_int96 = plan.strategy.adopting_batches > 0 && plan.notes.iter().any(|note| note.starts_with(CUT));
+    // A node of format 8 reads an Iceberg file's own copy of a partition column, also where the plan has the partition's value.
+    let overrides_iceberg_files = plan.sources().iter().any(|table| matches!(table.format, SourceFormat::Iceberg(_)))
+        && plan.omissions.entries().iter().any(|omission| omission.kind == OmissionKind::OverriddenValues);
     let features = [
         (true, declared, "its kind of work"),
         (true, readers, "the way in which its files are read"),
@@ -70,6 +74,7 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
             "a Delta table",
         ),
         (plan.anomalies.is_some_and(|planned| planned.pauses), Format::ANOMALIES, "a pause at anomalies"),
+        (overrides_iceberg_files, Format::WHOLE_SOURCE, "Iceberg files whose values differ from their partition"),
     ];
     let used = features.into_iter().filter(|(is_used, ..)| *is_used).map(|(_, format, name)| (format, name));
     used.max_by_key(|(format, _)| *format).expect("every plan has the first two features")

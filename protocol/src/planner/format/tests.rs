@@ -2,7 +2,9 @@ use serde_json::json;
 
 use super::*;
 use crate::ids::Run;
+use crate::inspection::IcebergFormat;
 use crate::lifecycle::TableIndex;
+use crate::omission::{Omission, OmissionKind};
 use crate::planner::sample;
 
 /// A plain plan with one more field, or another value, in the object at `pointer`.
@@ -57,4 +59,19 @@ fn a_plan_with_anything_unknown_is_refused_by_name_also_within_an_index() {
 fn a_plan_is_read_whatever_its_spacing_and_its_empty_fields() {
     let plan = serde_json::to_vec_pretty(&stored("/target", "sort", json!([]))).unwrap();
     assert_eq!(read(&plan), Ok(sample("")));
+}
+
+#[test]
+fn iceberg_files_that_differ_from_their_partition_are_kept_from_nodes_of_format_8() {
+    let is_admitted = |plan: &Plan, fleet: u8| {
+        matches!(admit(Planned::Ready(Box::new(plan.clone())), Format(fleet)), Planned::Ready(_))
+    };
+    let mut plan = sample("");
+    plan.omissions.add(Omission::of_column(OmissionKind::OverriddenValues, "dt"));
+    assert!(is_admitted(&plan, 8), "every release reads a Hive partition's value from its folder");
+    plan.source.format = SourceFormat::Iceberg(IcebergFormat::default());
+    assert!(!is_admitted(&plan, 8));
+    assert!(is_admitted(&plan, 9));
+    plan.omissions = Omissions::default();
+    assert!(is_admitted(&plan, 8));
 }

@@ -1,6 +1,40 @@
 //! Partition values and counts, as the manifests have them.
 
+use skein_model::omission::OmissionKind;
+
 use super::*;
+
+/// The kind, column and count of each omission.
+fn omissions(site: &Site) -> Vec<(OmissionKind, String, u64)> {
+    let list = site.inspect().omissions;
+    list.entries().iter().map(|one| (one.kind, one.column.clone().unwrap_or_default(), one.count)).collect()
+}
+
+#[test]
+fn the_partitions_value_outranks_a_differing_copy_in_a_file_with_field_ids() {
+    let site = Site::new();
+    let mut target = fixture::target(&[("n", "bigint"), ("dt", "string")]);
+    target.partitioning = vec![fixture::field("dt", "identity", "dt")];
+    let file = |values: [Option<&str>; 2]| {
+        let copy: ArrayRef = Arc::new(StringArray::from(values.to_vec()));
+        vec![(1, "n", longs([1, 2])), (2, "dt", copy)]
+    };
+    site.table(
+        target,
+        vec![
+            (file([Some("a"), Some("a")]), vec![json!("a")]),
+            (file([Some("b"), Some("outdated")]), vec![json!("b")]),
+            (file([Some("c"), None]), vec![json!("c")]),
+            (file([Some("outdated"), None]), vec![json!(null)]),
+        ],
+    );
+    let rows = site.rows();
+    let expected = [Some("a"), Some("a"), Some("b"), Some("b"), Some("c"), Some("c"), None, None];
+    assert_eq!(rows.column(1).as_string::<i32>().iter().collect::<Vec<_>>(), expected);
+    assert_eq!(omissions(&site), [(OmissionKind::OverriddenValues, "dt".to_owned(), 3)]);
+    let Some(SourceFormat::Iceberg(format)) = site.inspect().format else { panic!("it is an Iceberg table") };
+    assert_eq!(format.partition_values.len(), 3, "the plan has no value for a file that agrees with its partition");
+}
 
 #[test]
 fn the_partitions_value_outranks_the_copy_in_an_imported_file() {
@@ -30,6 +64,7 @@ fn the_partitions_value_outranks_the_copy_in_an_imported_file() {
     assert_eq!(numbers.collect::<Vec<_>>(), ["0.1", "NaN", "-inf"]);
     let notes = site.inspect().notes.join("\n");
     assert!(notes.contains("Partition column \"dt\" is also stored in 3 of 3 files"), "{notes}");
+    assert_eq!(omissions(&site), [(OmissionKind::OverriddenValues, "dt".to_owned(), 3)]);
 
     // The same holds when the table is a target.
     let location = site.catalog.load(&name()).unwrap().unwrap().metadata_location;

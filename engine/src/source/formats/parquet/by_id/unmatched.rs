@@ -20,6 +20,7 @@ pub(crate) fn unmatched(stored: &Fields, matched: &Fields, partitions: &[&Iceber
         let mut partition_names = partitions.iter().flat_map(|field| &field.names);
         let is_no_data = id_of(stored).is_some_and(|id| id >= FIRST_RESERVED_ID)
             || DELTA_COLUMNS.iter().any(|prefix| stored.name().starts_with(prefix))
+            || partitions.iter().any(|field| id_of(stored) == Some(field.id))
             || partition_names.any(|name| is_same_name(name, stored.name()));
         if !is_no_data {
             in_field("", stored, matched, &mut paths);
