@@ -98,6 +98,9 @@ impl RoundPlanner {
         let mut blocked = self.linked(waiting.map(|(partition, _)| partition).chain(moved), all.clone());
         let tied_to_held = differing.keys().find(|partition| by_held.contains(*partition)).cloned();
         blocked.extend(by_held.iter().cloned());
+        if tied_to_held.is_some() && self.splits_moved_rows(listing, &differing, &by_held) {
+            blocked.extend(differing.keys().cloned());
+        }
         let blocks_rewrite = !blocked.is_empty();
         blocked.extend(held.iter().cloned());
         let mut ready = differing.clone();
@@ -108,6 +111,21 @@ impl RoundPlanner {
         let unseen = if listing.skipped.is_empty() { 0 } else { self.behind.saturating_sub(count(ready.len())) };
         let involved = self.linked(ready.keys(), all);
         Choice { ready, blocked, involved, postponed: seen.max(unseen), blocks_rewrite, tied_to_held, by_held }
+    }
+
+    /// Whether rows may have moved between a partition that is `waiting` and one of another partition spec that is not. A round
+    /// that took only one of the two would lose or double those rows.
+    fn splits_moved_rows(
+        &self,
+        listing: &SourceListing,
+        differing: &BTreeMap<Partition, Fingerprint>,
+        waiting: &BTreeSet<Partition>,
+    ) -> bool {
+        let source = &self.index.rules.source;
+        let shrunk = self.index.shrunk_labels(listing, |partition| differing.contains_key(partition));
+        shrunk.into_iter().any(|from| {
+            differing.keys().any(|to| waiting.contains(from) != waiting.contains(to) && source.can_share_rows(from, to))
+        })
     }
 
     /// The problem of a table whose held rows keep it from following. `change` says what cannot be applied.

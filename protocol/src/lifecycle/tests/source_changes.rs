@@ -122,12 +122,10 @@ fn an_index_keeps_its_labels_whichever_of_its_groups_have_none() {
     assert!(!SourceTables::of_index(&index_of("", &copied[..1]), &[], true).keeps_labels());
 }
 
-#[test]
-fn a_round_does_not_copy_rows_that_have_moved_out_of_a_held_partition() {
-    let held = source_file("a", "dt=2");
-    let mut index = index_of("", std::slice::from_ref(&held));
-    index.held.insert(held.partition.clone());
-    let planner = RoundPlanner {
+/// The planner of a round while a rollback holds `dt=2`.
+fn planner_with_held_day(mut index: TableIndex) -> RoundPlanner {
+    index.held.insert(labels("dt=2"));
+    RoundPlanner {
         policy: Arc::new(policy("")),
         generation: Generation(1),
         number: 2,
@@ -142,7 +140,33 @@ fn a_round_does_not_copy_rows_that_have_moved_out_of_a_held_partition() {
         behind: 0,
         broken: BTreeSet::new(),
         now: 0,
+    }
+}
+
+#[test]
+fn a_round_takes_both_ends_of_a_move_between_partition_specs_or_neither() {
+    let copied = [source_file("a", "dt=1"), source_file("b", "dt=2")];
+    let pauses = |planner: &RoundPlanner, files: Vec<SourceFile>| {
+        let listing = listing_of(files);
+        planner.inspection_scope(&listing, false).is_none()
+            && matches!(planner.plan(&listing, None, false), RoundPlanning::Paused(_))
     };
+    // The new partition waits for dt=2, so dropping dt=1 would lose its rows.
+    assert!(pauses(&planner_with_held_day(index_of("", &copied)), vec![source_file("c", "email=x")]));
+
+    // dt=1 shares a data file with dt=2 and stays, so adding the new partition would double its rows.
+    let mut mixed = index_of("", &copied);
+    let second = mixed.groups.remove(1);
+    mixed.groups[0].sources.extend(second.sources);
+    let planner = planner_with_held_day(mixed);
+    assert!(pauses(&planner, vec![source_file("c", "dt=1/email=x"), copied[1].clone()]));
+    assert!(!pauses(&planner, vec![source_file("c", "dt=3/email=x"), copied[1].clone()]));
+}
+
+#[test]
+fn a_round_does_not_copy_rows_that_have_moved_out_of_a_held_partition() {
+    let held = source_file("a", "dt=2");
+    let planner = planner_with_held_day(index_of("", std::slice::from_ref(&held)));
     let rewritten = listing_of(vec![source_file("b", "dt=2/email=x")]);
     assert!(matches!(planner.plan(&rewritten, None, false), RoundPlanning::Paused(_)));
     let appended = listing_of(vec![held, source_file("b", "dt=2/email=x")]);
