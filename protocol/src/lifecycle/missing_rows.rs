@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::FileId;
 use super::retire::HandoverFacts;
+use super::{FileId, Partition};
 use crate::ledger::Migration;
 use crate::ledger::late_files::LateFiles;
 
@@ -23,14 +23,20 @@ pub fn late_files(
         if facts.unreadable.is_some() || facts.listing.is_none() && !is_retired {
             return None;
         }
-        let known = facts.index.groups.iter().flat_map(|group| &group.sources);
-        let copied: BTreeSet<&FileId> = known.flat_map(|source| &source.files).collect();
-        let Some(listing) = &facts.listing else { continue };
-        let changed = facts.index.changed(listing);
-        let late =
-            listing.files.iter().filter(|file| changed.contains_key(&file.partition) && !copied.contains(&file.id()));
-        partitions.extend(late.map(|file| facts.index.name(&file.partition)));
+        partitions.extend(late_partitions(facts));
     }
     let since = table.late_files().map_or(now, |known| known.since);
     Some(LateFiles::new(since, partitions, strays))
+}
+
+/// The names of the partitions that have a file which was never copied, as every view may show them.
+pub(super) fn late_partitions(facts: &HandoverFacts) -> BTreeSet<String> {
+    let Some(listing) = &facts.listing else { return BTreeSet::new() };
+    let known = facts.index.groups.iter().flat_map(|group| &group.sources);
+    let copied: BTreeSet<&FileId> = known.flat_map(|source| &source.files).collect();
+    let changed = facts.index.changed(listing);
+    let late =
+        listing.files.iter().filter(|file| changed.contains_key(&file.partition) && !copied.contains(&file.id()));
+    let partitions: BTreeSet<&Partition> = late.map(|file| &file.partition).collect();
+    partitions.into_iter().map(|partition| facts.index.shown_name(partition)).collect()
 }

@@ -53,4 +53,10 @@ impl TableIndex {
         };
         self.name(&partition.iter().flatten().map(shown).collect())
     }
+
+    /// The path of a listed file for a message. Its folders have the values that [`Self::shown_name`] hides.
+    pub(in crate::lifecycle) fn shown_path(&self, file: &SourceFile) -> String {
+        let name = self.shown_name(&file.partition);
+        if name == self.name(&file.partition) { file.path.clone() } else { format!("a file of {name}") }
+    }
 }

@@ -105,7 +105,7 @@ impl HandoverFacts {
         }
         let migrated = self.migrated();
         let new = listing.files.iter().filter(|file| !migrated.contains(&file.id()));
-        let new: Vec<String> = new.map(|file| file.path.clone()).collect();
+        let new: Vec<String> = new.map(|file| self.index.shown_path(file)).collect();
         if !new.is_empty() {
             let counted = if self.index.rules.source.format.is_opaque() { crate::api::partitions } else { files };
             let count = counted(new.len() as u64);

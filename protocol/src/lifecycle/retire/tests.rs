@@ -297,3 +297,16 @@ fn the_omissions_that_a_removal_ends_are_only_in_the_source() {
     facts.index.omissions.add(Omission::file(OmissionKind::FilesBesideTables, "stock.txt"));
     assert_eq!(only_in_source::of(&facts), ended.map(|omission| omission.to_string()));
 }
+
+#[test]
+fn a_late_file_of_a_masked_table_shows_only_the_form_of_a_new_partition_field() {
+    let mut facts = sound();
+    make_iceberg(&mut facts);
+    facts.index.rules.source.columns.retain(|column| !column.partition);
+    facts.index.rules.masking.hidden = ["email".to_owned()].into_iter().collect();
+    let late = SourceFile { partition: vec![Some("email=Bo".to_owned())], ..source_file("data/email=Bo/b") };
+    listing(&mut facts).files.push(late);
+    assert_eq!(Vec::from_iter(crate::lifecycle::missing_rows::late_partitions(&facts)), ["email=Aa"]);
+    let doubts = facts.doubts().join("; ");
+    assert!(doubts.contains("a file of email=Aa") && !doubts.contains("email=Bo"), "{doubts}");
+}

@@ -184,7 +184,7 @@ impl RoundPlanner {
             return self.postponed_rewrite(&choice, &known);
         }
         if let Some(tied) = choice.tied_to_held.as_ref().filter(|_| choice.ready.is_empty())
-            && let Some(problem) = self.held_back(&known, &format!("the change of {}", self.index.name(tied)))
+            && let Some(problem) = self.held_back(&known, &format!("the change of {}", self.index.shown_name(tied)))
         {
             return RoundPlanning::Paused(problem);
         }
