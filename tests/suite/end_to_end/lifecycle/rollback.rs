@@ -108,7 +108,7 @@ fn a_rollback_of_a_policy_includes_paused_tables_and_commands_name_the_tables_th
     let world = three_days();
     world.write(&[("music.db/songs/a", "SELECT 1 AS id")]);
     let node = world.start();
-    node.cli.apply(&policy("music", "music.*", &format!("{NO_APPROVAL}\nfollow: {{ every: 1h }}")));
+    node.cli.apply(&policy("music", "music.*", &format!("{NO_APPROVAL}\nfollow: {{ every: 1h, settle: 1s }}")));
     node.cli.act("pause", PLAYS);
     let paused = node.cli.run(&["pause", "--policy", "music", "--yes", "-o", "json"]).ended_with(0).json();
     assert!(paused["done"] == 1 && paused["skipped"][0]["dataset"] == PLAYS, "{paused:#}");
