@@ -6,6 +6,7 @@ from uuid import uuid4
 import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat, ManifestContent, ManifestWriterV2
+from pyiceberg.table.snapshots import Operation, Summary
 
 
 class DeleteManifestWriter(ManifestWriterV2):
@@ -51,6 +52,8 @@ def commit(table: Any, entry: Any, rows: Any, **facts: Any) -> None:
     file = DataFile.from_args(file_path=path, file_format=FileFormat.PARQUET, record_count=len(rows), file_size_in_bytes=size, **facts)
     file.spec_id = entry.spec_id
     with table.transaction() as transaction, transaction.update_snapshot().fast_append() as snapshot:
+        # pyiceberg sums up added files under the default spec, and fails on a file of another one.
+        snapshot._summary = lambda _: Summary(Operation.DELETE)
         manifest = snapshot.new_manifest_output()
         snapshot.new_manifest_writer = lambda **_: DeleteManifestWriter(spec, table.schema(), manifest, snapshot.snapshot_id, "null")
         snapshot.append_data_file(file)

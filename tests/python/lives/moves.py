@@ -412,6 +412,16 @@ def roll_back_table(life: Life) -> None:
     life.note("whole rollback")
     change_source(life)
     life.run("retry", SOURCE).expect(0)
+    lacking = life.their_columns - life.model.after_round(life.policy, life.source).columns
+    if lacking and life.policy.if_exists == "upsert":
+        # The upsert would erase the values of a column that only the table has, so the owners must drop that column.
+        status = life.settle()
+        require(status["problem"] == "RULE_INAPPLICABLE", f"the upsert should be refused, but it is {status['phase']}")
+        life.note("upsert refused: a column of the owners")
+        for column in sorted(lacking):
+            life.lake.load().update_schema().delete_column(column).commit()
+        life.their_columns -= lacking
+        life.run("retry", SOURCE).expect(0)
     life.publish()
 
 
