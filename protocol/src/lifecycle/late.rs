@@ -39,7 +39,7 @@ pub fn refusal(why: impl Into<String>) -> Problem {
 /// The changed partitions that have a file which was never copied. With `names`, only those.
 ///
 /// # Errors
-/// When there is none, a name is not one of them, or the copy could lose or double rows.
+/// When there is none, a name is not exactly one of them, or the copy could lose or double rows.
 pub fn partitions(
     index: &TableIndex,
     listing: &SourceListing,
@@ -66,6 +66,10 @@ pub fn partitions(
     late.retain(|partition, _| {
         written.contains(partition) && (names.is_empty() || names.contains(&index.name(partition)))
     });
+    if let Some(why) = index.ambiguity(names, late.keys()) {
+        let next = "leave out `--partition` to copy all late partitions, or write the missing rows yourself".to_owned();
+        return Err(Problem { next, ..refusal(why) });
+    }
     let found: BTreeSet<String> = late.keys().map(|partition| index.name(partition)).collect();
     let why = match names.iter().find(|name| !found.contains(*name)) {
         Some(name) => format!("the old table has no partition {name} with a new file"),

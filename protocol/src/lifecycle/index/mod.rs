@@ -141,6 +141,23 @@ impl TableIndex {
         super::partition_name(&self.rules.source.columns, partition)
     }
 
+    /// Why `names` cannot select among `partitions`. Names do not escape `/`, so the value `x/b=y` of the field `a` has the same
+    /// name as the values `x` and `y` of the fields `a` and `b`.
+    pub(super) fn ambiguity<'a>(
+        &self,
+        names: &[String],
+        partitions: impl Iterator<Item = &'a Partition>,
+    ) -> Option<String> {
+        let distinct: BTreeSet<&Partition> = partitions.collect();
+        let mut seen = BTreeSet::new();
+        for name in distinct.into_iter().map(|partition| self.name(partition)) {
+            if names.contains(&name) && !seen.insert(name.clone()) {
+                return Some(format!("several partitions have the name {name}, because a partition value contains `/`"));
+            }
+        }
+        None
+    }
+
     /// The data files that an output lists.
     pub fn files(&self, output: Output) -> impl Iterator<Item = &TargetFile> {
         self.groups.iter().flat_map(move |group| group.files_in(output))

@@ -105,8 +105,12 @@ fn as_found(before: &TableIndex, record: &RoundRecord) -> TableIndex {
 fn find(index: &TableIndex, records: &[RoundRecord], wanted: &Restore) -> Result<BTreeSet<Partition>, String> {
     let undone = records.iter().flat_map(|record| record.undo.iter().flatten()).flat_map(|change| &change.added);
     let sources = index.groups.iter().chain(undone.filter(|_| !wanted.remove)).flat_map(|group| &group.sources);
+    let partitions: BTreeSet<&Partition> = sources.map(|source| &source.partition).collect();
+    if let Some(why) = index.ambiguity(&wanted.partitions, partitions.iter().copied()) {
+        return Err(format!("{why}; roll back a round with --round, or the whole table"));
+    }
     let known: BTreeMap<String, &Partition> =
-        sources.map(|source| (index.name(&source.partition), &source.partition)).collect();
+        partitions.into_iter().map(|partition| (index.name(partition), partition)).collect();
     let one = |name: &String| match known.get(name) {
         Some(partition) if index.held.contains(*partition) && !wanted.remove => Err(format!(
             "{name} is rolled back already; --round goes further back, and --remove takes it out of the table"

@@ -222,6 +222,25 @@ fn a_file_that_was_rewritten_under_another_spec_is_no_late_write() {
 }
 
 #[test]
+fn a_name_that_two_partitions_share_selects_neither() {
+    let with_slash = SourceFile { partition: vec![Some("dt=1/email=x".to_owned())], ..source_file("a", "") };
+    let all = [with_slash, source_file("b", "dt=1/email=x"), source_file("c", "dt=2")];
+    let index = index_of("", &all);
+    let remove = |name: &str| {
+        let wanted = Restore { partitions: vec![name.to_owned()], remove: true, ..Restore::default() };
+        Rollback::of(&index, &GroupChange::default(), &[], &wanted).map(|one| one.preview().len())
+    };
+    assert!(remove("dt=1/email=x").unwrap_err().contains("several partitions have the name dt=1/email=x"));
+    assert_eq!(remove("dt=2"), Ok(1));
+
+    let before = index_of("", &all[2..]);
+    let listing = listing_of(all.to_vec());
+    let copy = |names: &[String]| crate::lifecycle::late::partitions(&before, &listing, names);
+    assert!(copy(&["dt=1/email=x".to_owned()]).unwrap_err().why.contains("several partitions"));
+    assert_eq!(copy(&[]).unwrap().len(), 2);
+}
+
+#[test]
 fn a_masked_table_shows_only_the_form_of_a_new_partition_field() {
     let index = index_of("  schema: { mask: [{ column: email, with: redact }] }\n", &[source_file("a", "dt=1")]);
     assert_eq!(index.shown_name(&labels("dt=2/email=Bo")), "dt=2/email=Aa");
