@@ -93,9 +93,10 @@ impl Migration {
 mod tests {
     use super::*;
     use crate::api::MissingRows;
+    use crate::hash::Hash256;
     use crate::ledger::entry::{Entry, Request};
     use crate::ledger::scenario::Scenario;
-    use crate::ledger::tasks::Handover;
+    use crate::ledger::tasks::{Handover, Task};
     use crate::problem::Problem;
 
     fn names(count: u32) -> BTreeSet<String> {
@@ -129,6 +130,27 @@ mod tests {
             scenario.fact(Entry::LateFilesListed { fence, files: Box::new(LateFiles::new(7, found, BTreeSet::new())) });
             assert_eq!(scenario.migration(id).lacks_rows(), lacks_rows);
         }
+    }
+
+    #[test]
+    fn the_refusal_of_a_copy_after_the_retirement_says_how_to_move_the_rows() {
+        let mut scenario = Scenario::default();
+        let id = scenario.policy("p", &["t"], |_| ())[0];
+        scenario.commit(id);
+        let table = scenario.state.migrations.get_mut(&id).expect("it exists");
+        table.following.get_or_insert_default().handover = Some(Handover {
+            at_millis: 1,
+            snapshot: None,
+            is_renamed: false,
+            probation_until: 2,
+            late: 0,
+            retired: Some((3, Hash256::default())),
+            is_dropped: false,
+            late_files: None,
+        });
+        let answer = scenario.state.allows_task(scenario.migration(id), &Task::CopyLate(Vec::new()), 4);
+        let problem = answer.expect_err("the source is retired");
+        assert!(problem.next.contains("write them to the new table yourself"), "{problem:?}");
     }
 
     #[test]

@@ -86,6 +86,11 @@ impl State {
             {
                 Ok(())
             }
+            (Task::CopyLate(_), Some(Handover { retired: Some((at, _)), .. })) => refuse(
+                format!("it was retired at {}, and Skein no longer copies from the old table", shown::time(*at)),
+                "if the old table has received rows since, write them to the new table yourself, for example with \
+                 INSERT INTO in Spark. `skein retire TABLE` checks the old table for files that were not migrated",
+            ),
             (_, Some(Handover { retired: Some((at, _)), .. })) => {
                 refuse(format!("it was retired at {}", shown::time(*at)), "nothing: its migration is over")
             }
