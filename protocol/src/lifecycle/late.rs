@@ -14,7 +14,7 @@ use crate::plan::{Plan, Rule};
 use crate::problem::{Code, Problem};
 use crate::shown;
 
-const BY_HAND: &str = "the table stays as it is. Write the missing rows to it yourself, then resume";
+const BY_HAND: &str = "the table stays as it is. Write the missing rows to it yourself, and resume it if it is paused";
 
 /// How a partition of the old table may have lost rows that were copied.
 #[derive(Debug, Clone, Copy)]

@@ -99,11 +99,11 @@ pub(super) fn await_tables(
             if is_open { open.push(row) } else { done.push(row) }
         }
         if !open.is_empty() {
-            progress.show(&format!("{} of {} tables are done", done.len(), done.len() + open.len()));
+            progress.show(&format!("{} of {} tables have answered", done.len(), done.len() + open.len()));
             std::thread::sleep(INTERVAL);
         }
     }
-    progress.finish(&format!("{0} of {0} tables are done", done.len()));
+    progress.finish(&format!("{0} of {0} tables have answered", done.len()));
     done.sort_by(|one, other| one.dataset.cmp(&other.dataset));
     Ok(done)
 }

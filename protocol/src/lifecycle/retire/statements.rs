@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use super::{HandoverFacts, files, listed};
 use crate::ids::TableName;
-use crate::inspection::SourceFormat;
+use crate::inspection::{DescribedBy, SourceFormat};
 use crate::lifecycle::{FileId, SourceEntry, SourceFolder, set_aside_folder, staging};
+use crate::plan::PlanSource;
 
 pub(super) fn quoted_table(name: &TableName) -> String {
     [&name.database, &name.table].map(|part| format!("`{}`", part.replace('`', "``"))).join(".")
@@ -87,10 +88,7 @@ pub(super) fn notes(facts: &HandoverFacts) -> Vec<String> {
         notes.push(
             "its earlier versions and its change data feed were not migrated, and are removed with it".to_owned(),
         );
-    } else if !matches!(
-        rules.source.format.base(),
-        SourceFormat::Parquet(_) | SourceFormat::Orc(_) | SourceFormat::Avro(_)
-    ) {
+    } else if may_have_unread_fields(&rules.source) {
         notes.push("its files have no schema: fields and keys that its description lacks were not read".to_owned());
     }
     let stored: BTreeSet<FileId> = facts.contents.files.iter().map(|file| file.id).collect();
@@ -99,6 +97,15 @@ pub(super) fn notes(facts: &HandoverFacts) -> Vec<String> {
         notes.push(format!("no statement removes {} behind its links or symlink manifests", files(linked as u64)));
     }
     notes
+}
+
+fn may_have_unread_fields(source: &PlanSource) -> bool {
+    match source.format.base() {
+        SourceFormat::Parquet(_) | SourceFormat::Orc(_) | SourceFormat::Avro(_) => false,
+        // Without a description, the columns were inferred from all rows of the files.
+        SourceFormat::Plain(_) => source.described_by != DescribedBy::Footers,
+        _ => true,
+    }
 }
 
 /// The shell command that removes a folder and nothing else.

@@ -310,3 +310,17 @@ fn a_late_file_of_a_masked_table_shows_only_the_form_of_a_new_partition_field() 
     let doubts = facts.doubts().join("; ");
     assert!(doubts.contains("a file of email=Aa") && !doubts.contains("email=Bo"), "{doubts}");
 }
+
+#[test]
+fn only_a_described_text_table_gets_the_note_on_unread_fields() {
+    use crate::inspection::{PlainFormat, SourceFormat};
+
+    let mut facts = migrated(FOLDER, "dt=1/a");
+    facts.index.rules.source.format =
+        SourceFormat::Plain(PlainFormat { encoding: "UTF-8".to_owned(), skip_lines: 0, csv: None });
+    for (described_by, has_note) in [(DescribedBy::Description, true), (DescribedBy::Footers, false)] {
+        facts.index.rules.source.described_by = described_by;
+        let notes = super::statements::notes(&facts).concat();
+        assert_eq!(notes.contains("were not read"), has_note, "{notes}");
+    }
+}

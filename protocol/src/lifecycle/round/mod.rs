@@ -372,7 +372,12 @@ impl RoundPlanner {
             of_source => RulesChange { outdated: Outdated::Everything, of_source, is_rebuilt: false, ..change },
         };
         rules::compare(&self.index.rules, &plan, is_complete).map(with_relocation).map_err(|why| {
-            let next = "undo that change and retry, or roll the table back and retry: that migrates it again";
+            let next = if self.is_late {
+                "undo that change and ask again, or write the missing rows yourself. To migrate the table again, run \
+                 `skein cutover TABLE --revert`, then roll the table back and retry"
+            } else {
+                "undo that change and retry, or roll the table back and retry: that migrates it again"
+            };
             let problem = Problem::new(Code::RuleInapplicable, "the round", why, next).of(&plan.source.dataset);
             let (dataset, target) = (plan.source.dataset, Some(plan.target.name));
             Box::new(Refusal { dataset, target, problems: vec![problem], notes: Vec::new() })

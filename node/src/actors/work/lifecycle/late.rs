@@ -50,7 +50,7 @@ impl Worker {
             RoundPlanning::Refused(mut refusal) => refusal.problems.swap_remove(0),
             RoundPlanning::Paused(problem) => problem,
             RoundPlanning::Ready(..) | RoundPlanning::Nothing(_) | RoundPlanning::NeedsAll => Problem {
-                next: "ask again when its job has ended. If none runs, write the missing rows yourself, then resume"
+                next: "ask again when its job has ended. If none runs, write the missing rows yourself, and resume the table if it is paused"
                     .to_owned(),
                 ..late::refusal("a late partition is still being written, or is tied to a changed one that is left out")
             },
