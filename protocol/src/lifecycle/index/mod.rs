@@ -152,7 +152,9 @@ impl TableIndex {
         let mut seen = BTreeSet::new();
         for name in distinct.into_iter().map(|partition| self.name(partition)) {
             if names.contains(&name) && !seen.insert(name.clone()) {
-                return Some(format!("several partitions have the name {name}, because a partition value contains `/`"));
+                return Some(format!(
+                    "several partitions have the name {name}, because a partition value contains `/`"
+                ));
             }
         }
         None
