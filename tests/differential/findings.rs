@@ -15,7 +15,8 @@ const TRIES: usize = 5;
 const MOST_CHARACTERS: usize = 200;
 
 /// Words of refusals where Hive shows something else than the file holds. They are right, and do not count against the limit.
-const GARBAGE: [&str; 5] = [
+const GARBAGE: [&str; 6] = [
+    "two keys of a map are equal in the column's type",
     "Hive shows an unrelated value",
     "Hive shows in another year or on another day",
     "does not always tell them apart",

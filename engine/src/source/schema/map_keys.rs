@@ -1,18 +1,54 @@
-//! Maps that have a key twice, in files of writers that did not look.
-//!
-//! In: maps as decoded. Out: the same with each key once, and the value that came last, as Hive shows them.
+//! Maps that have a key twice. A key that the file repeats keeps its last value, as Hive shows it. Keys that become equal in
+//! reading are refused.
 
 use std::cmp::Ordering;
 use std::ops::Range;
 
-use arrow::array::{Array, AsArray, MapArray, StructArray, UInt32Array, make_comparator};
+use arrow::array::{Array, ArrayRef, AsArray, MapArray, StructArray, UInt32Array, make_comparator};
 use arrow::buffer::OffsetBuffer;
 use arrow::compute::{SortOptions, take};
 use arrow::datatypes::{DataType as ArrowType, Float32Type, Float64Type};
 use arrow::error::ArrowError;
 
+/// `converted`, which has the entries of `stored` in the column's type, with each key once. Adds the entries that it leaves out to
+/// `dropped`.
+pub(crate) fn without_repeats(
+    stored: &MapArray,
+    converted: &MapArray,
+    dropped: &mut u64,
+) -> Result<MapArray, ArrowError> {
+    let kept = unique(converted)?;
+    let (all_keys, kept_keys) = (keys_in_use(converted), keys_in_use(&kept));
+    if kept_keys.len() == all_keys.len() {
+        return Ok(kept);
+    }
+    // The decoders have already cut the nanoseconds of INT96 and replaced invalid bytes, so such keys may differ in the file.
+    let may_differ =
+        matches!(stored.key_type(), ArrowType::Timestamp(..)) || replaced(&kept_keys) < replaced(&all_keys);
+    if may_differ || kept_keys.len() < keys_in_use(&unique(stored)?).len() {
+        let why = "two keys of a map are equal in the column's type, and a map of Iceberg has each key once; \
+                   rewrite the files with keys that stay different, for example as strings";
+        return Err(ArrowError::CastError(why.to_owned()));
+    }
+    *dropped += (all_keys.len() - kept_keys.len()) as u64;
+    Ok(kept)
+}
+
+/// A sliced map still holds the keys of the rows around it.
+fn keys_in_use(map: &MapArray) -> ArrayRef {
+    let offsets = map.value_offsets();
+    let start = index(offsets[0]);
+    map.keys().slice(start, index(offsets[map.len()]) - start)
+}
+
+/// The number of keys with U+FFFD.
+fn replaced(keys: &ArrayRef) -> usize {
+    let Some(strings) = keys.as_string_opt::<i32>() else { return 0 };
+    strings.iter().flatten().filter(|key| key.contains(char::REPLACEMENT_CHARACTER)).count()
+}
+
 /// `map` with each key once.
-pub(crate) fn unique(map: &MapArray) -> Result<MapArray, ArrowError> {
+fn unique(map: &MapArray) -> Result<MapArray, ArrowError> {
     let by_value = make_comparator(map.keys(), map.keys(), SortOptions::default())?;
     let (floats, doubles) =
         (map.keys().as_primitive_opt::<Float32Type>(), map.keys().as_primitive_opt::<Float64Type>());

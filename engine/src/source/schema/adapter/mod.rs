@@ -27,7 +27,7 @@ use super::calendar::{
 use super::char_length::{limit, pad};
 use super::conversion::{Conversion, Converter, PartitionSerde, Rules};
 use super::file_schema::type_in_file;
-use super::map_keys::unique;
+use super::map_keys::without_repeats;
 use super::reading::Reading;
 use super::scalars::DAY_MICROS;
 use super::stray_bytes::strings;
@@ -392,7 +392,8 @@ impl Adapter {
                 let columns = vec![children[0].apply(from.keys(), lost)?, children[1].apply(from.values(), lost)?];
                 let entries = StructArray::try_new(parts.clone(), columns, None)?;
                 let (offsets, nulls) = (from.offsets().clone(), from.nulls().cloned());
-                Arc::new(unique(&MapArray::try_new(Arc::clone(entry), offsets, entries, nulls, *sorted)?)?)
+                let converted = MapArray::try_new(Arc::clone(entry), offsets, entries, nulls, *sorted)?;
+                Arc::new(without_repeats(from, &converted, &mut lost.shortened)?)
             }
         })
     }

@@ -267,3 +267,43 @@ fn times_outside_of_a_day_are_refused_as_time_and_kept_as_bigint() {
         }
     }
 }
+
+/// Reads one map with `keys` and the values 0, 1 and so on. Returns the values that remain, and the count of shortened values.
+fn read_map(keys: impl Array + 'static, to: &str) -> Result<(Vec<i32>, u64), String> {
+    let count = keys.len();
+    let parts = Fields::from(vec![
+        Field::new("key", keys.data_type().clone(), false),
+        Field::new("value", ArrowType::Int32, true),
+    ]);
+    let numbers = Int32Array::from_iter_values(0..i32::try_from(count).unwrap());
+    let columns: Vec<ArrayRef> = vec![Arc::new(keys), Arc::new(numbers)];
+    let entries = StructArray::new(parts, columns, None);
+    let entry = Arc::new(Field::new("entries", entries.data_type().clone(), false));
+    let offsets = arrow::buffer::OffsetBuffer::from_lengths([count]);
+    let map: ArrayRef = Arc::new(MapArray::new(entry, offsets, entries, None, false));
+    let adapter = Adapter::plan(map.data_type(), &to.parse().unwrap(), &context(&PROLEPTIC, false)).unwrap();
+    let mut lost = ColumnReading::default();
+    let read = adapter.apply(&map, &mut lost).map_err(|error| error.to_string())?;
+    Ok((read.as_map().values().as_primitive::<Int32Type>().values().to_vec(), lost.shortened))
+}
+
+#[test]
+fn map_keys_that_become_equal_in_reading_are_refused() {
+    for read in [
+        read_map(TimestampNanosecondArray::from(vec![1_001, 1_002]), "map<timestamp,int>"),
+        read_map(StringArray::from(vec!["ab", "ab", "ac"]), "map<varchar(1),int>"),
+        // The decoders deliver these for INT96 keys that differ in nanoseconds, and for keys that differ in invalid bytes.
+        read_map(TimestampMicrosecondArray::from(vec![1, 1]), "map<timestamp,int>"),
+        read_map(StringArray::from(vec!["a\u{fffd}", "a\u{fffd}"]), "map<string,int>"),
+    ] {
+        assert!(read.unwrap_err().contains("two keys of a map are equal"));
+    }
+    let apart = TimestampNanosecondArray::from(vec![1_001, 2_002]);
+    assert_eq!(read_map(apart, "map<timestamp,int>"), Ok((vec![0, 1], 2)));
+}
+
+#[test]
+fn a_map_key_that_the_file_repeats_keeps_its_last_value_and_is_counted() {
+    assert_eq!(read_map(StringArray::from(vec!["k", "l", "k"]), "map<string,int>"), Ok((vec![2, 1], 1)));
+    assert_eq!(read_map(StringArray::from(vec!["k", "l"]), "map<string,int>"), Ok((vec![0, 1], 0)));
+}
