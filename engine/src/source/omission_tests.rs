@@ -41,6 +41,20 @@ fn hidden_files_folders_and_unknown_markers_are_listed() {
 }
 
 #[test]
+fn a_data_file_in_the_log_of_a_streaming_sink_is_listed() {
+    let warehouse = Warehouse::new(None);
+    warehouse.parquet("t/a", 1);
+    for name in ["0", "9.compact", ".0.crc", ".10.6f1c2a3b.tmp"] {
+        warehouse.text(&format!("t/_spark_metadata/{name}"), "v1");
+    }
+    assert!(warehouse.inspect("t").omissions.is_empty());
+    warehouse.parquet("t/_spark_metadata/x.parquet", 1);
+    let found = warehouse.inspect("t");
+    assert_eq!(read(&found), ["a"]);
+    assert_eq!(omitted(&found, OmissionKind::HiddenFiles), ["_spark_metadata/x.parquet"]);
+}
+
+#[test]
 fn only_the_files_that_databricks_has_committed_are_read() {
     let name = |write: u32, attempt: u32| format!("part-00000-tid-{write}-6f1c2a3b-{attempt}-c000.csv");
     let warehouse = Warehouse::new(None);

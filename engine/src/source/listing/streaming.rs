@@ -56,3 +56,9 @@ impl Walk<'_> {
         Ok(listed)
     }
 }
+
+/// The log has batches such as `0` and `9.compact`, and hidden checksum and temporary files.
+pub(super) fn is_log_file(name: &str) -> bool {
+    let batch = name.strip_suffix(".compact").unwrap_or(name);
+    batch.parse::<u64>().is_ok() || name.starts_with('.') && (name.ends_with(".crc") || name.ends_with(".tmp"))
+}

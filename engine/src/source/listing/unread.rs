@@ -4,6 +4,7 @@ use std::path::Path;
 
 use skein_model::omission::{Omission, OmissionKind, is_known_marker};
 
+use super::streaming::is_log_file;
 use super::writers::is_staging;
 use super::{SINK_LOG, Walk};
 use crate::source::location::names::{data_stem, is_hidden_data};
@@ -13,7 +14,7 @@ use crate::source::location::tree::{FOLDER_MARK, Tree};
 const MAX_DEPTH: usize = 8;
 
 impl Walk<'_> {
-    /// Lists the entry at `path`, whose `name` begins with `_` or `.`.
+    /// Lists the entry at `path`, whose `name` begins with `_` or `.`, or which is in the log folder of a streaming sink.
     pub(super) fn omit_hidden(&mut self, path: &Path, name: &str, relative: &str) {
         // A poll shows no list.
         if self.signs.is_some() {
@@ -23,7 +24,16 @@ impl Walk<'_> {
             if let Some(kind) = kind_of_hidden_file(name) {
                 self.findings.omit(Omission::file(kind, relative));
             }
-        } else if name != SINK_LOG && holds_files(&self.tree, path, 0) {
+        } else if name == SINK_LOG
+            && let Ok(names) = self.tree.names(path)
+        {
+            for name in names {
+                let text = name.to_string_lossy();
+                if !is_log_file(&text) {
+                    self.omit_hidden(&path.join(&name), &text, &format!("{relative}/{text}"));
+                }
+            }
+        } else if holds_files(&self.tree, path, 0) {
             let folder = format!("{relative}/");
             self.findings.omit(if is_staging(name) {
                 Omission::file(OmissionKind::UncommittedFiles, &folder)

@@ -243,5 +243,12 @@ impl HandoverFacts {
 
 /// Any other hidden file may hold rows.
 fn is_marker(file: &StoredFile) -> bool {
-    is_known_marker(file.key.name()) || file.path.starts_with(STREAMING_LOG)
+    let name = file.key.name();
+    is_known_marker(name) || file.path.strip_prefix(STREAMING_LOG) == Some(name) && is_streaming_log_file(name)
+}
+
+/// Spark's streaming log has batches such as `0` and `9.compact`, and hidden checksum and temporary files.
+fn is_streaming_log_file(name: &str) -> bool {
+    let batch = name.strip_suffix(".compact").unwrap_or(name);
+    batch.parse::<u64>().is_ok() || name.starts_with('.') && (name.ends_with(".crc") || name.ends_with(".tmp"))
 }
