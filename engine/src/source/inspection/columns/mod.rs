@@ -132,6 +132,7 @@ pub(crate) fn check(
     findings: &mut Findings,
 ) -> Vec<Unreadable> {
     let (groups, mut unreadable) = (alike(tails), Vec::new());
+    let mut time_units: BTreeMap<String, BTreeMap<&str, String>> = BTreeMap::new();
     let mut differences = Differences::default();
     for group in &groups {
         let first = paths[group.files[0]];
@@ -154,6 +155,12 @@ pub(crate) fn check(
                 ),
             }
         }
+        let with_rows = group.files.iter().find(|file| tails[**file].rows > 0);
+        for (path, unit) in differences.times.drain(..) {
+            if let Some(file) = with_rows {
+                time_units.entry(path).or_default().entry(unit).or_insert_with(|| paths[*file].to_owned());
+            }
+        }
         for (position, field) in group.schema().fields.iter().enumerate() {
             let name = plain_name(field.name());
             if !known.contains(&position) && !partition_keys.iter().any(|key| key.eq_ignore_ascii_case(name)) {
@@ -165,6 +172,9 @@ pub(crate) fn check(
     writers::note(format, &groups, columns, reading, findings);
     omit_declared(&[], tails, findings);
     parquet_types::omit_durations(&[], tails, findings);
+    for (path, units) in &time_units {
+        parquet_types::check_time_units(path, units, findings);
+    }
     unreadable
 }
 
@@ -359,6 +369,8 @@ struct Differences {
     extra: BTreeMap<String, Seen>,
     /// Decimals of the column that was looked at last, with their types in the file and in the table.
     other_scales: Vec<(String, ArrowType, DataType)>,
+    /// The paths and units of `TIME` values that are described as `bigint`, in the files that were compared last.
+    times: Vec<(String, &'static str)>,
 }
 
 impl Differences {
@@ -392,6 +404,9 @@ impl Differences {
                 for (_, from) in fields.iter().enumerate().filter(|(position, _)| !known.contains(position)) {
                     self.extra.entry(format!("{path}.{}", from.name())).or_default().add(seen.0, seen.1);
                 }
+            }
+            (ArrowType::Time32(unit) | ArrowType::Time64(unit), DataType::BigInt) => {
+                self.times.push((path.to_owned(), parquet_types::unit_name(*unit)));
             }
             (ArrowType::Decimal128(_, stored), _)
                 if *stored != if let DataType::Decimal { scale, .. } = to { scale.cast_signed() } else { 0 } =>

@@ -222,19 +222,37 @@ pub(crate) fn unreadable(dropped: &[String], tails: &[Tail], findings: &mut Find
     unread
 }
 
+pub(super) fn unit_name(unit: TimeUnit) -> &'static str {
+    match unit {
+        TimeUnit::Second => "seconds",
+        TimeUnit::Millisecond => "milliseconds",
+        TimeUnit::Microsecond => "microseconds",
+        TimeUnit::Nanosecond => "nanoseconds",
+    }
+}
+
+/// Lists the unit of a `TIME` column that is described as `bigint`. `units` has the first file of each unit, and all must agree.
+pub(super) fn check_time_units(path: &str, units: &BTreeMap<&str, String>, findings: &mut Findings) {
+    for unit in units.keys() {
+        findings.omit(Omission::logical_type(path, "TIME").with_detail(&format!("counted in {unit}")));
+    }
+    if units.len() > 1 {
+        let units: Vec<String> = units.iter().map(|(unit, file)| format!("{unit} ({file:?})")).collect();
+        findings.problem(
+            Code::SchemaConflict,
+            format!("Column {path:?} has times in {}", units.join(" and in ")),
+            "the table describes it as bigint, which would mix the units",
+            "Rewrite the files with one unit, or describe the table without the column",
+        );
+    }
+}
+
 /// The units that files have for the durations in a column, each with the first such file.
 fn duration_units(name: &str, tails: &[Tail]) -> BTreeMap<String, usize> {
     let mut found = BTreeMap::new();
     for (file, tail) in tails.iter().enumerate().filter(|(_, tail)| tail.rows > 0) {
         let own = tail.durations.iter().filter(|(column, _)| is_same_name(column, name));
-        let units: Vec<&str> = own
-            .map(|(_, unit)| match unit {
-                TimeUnit::Second => "seconds",
-                TimeUnit::Millisecond => "milliseconds",
-                TimeUnit::Microsecond => "microseconds",
-                TimeUnit::Nanosecond => "nanoseconds",
-            })
-            .collect();
+        let units: Vec<&str> = own.map(|(_, unit)| unit_name(*unit)).collect();
         if !units.is_empty() {
             found.entry(units.join(", ")).or_insert(file);
         }

@@ -238,6 +238,17 @@ fn times_become_durations_in_all_files_if_one_has_a_value_outside_of_a_day() {
 }
 
 #[test]
+fn times_that_are_described_as_bigint_are_listed_with_their_unit_and_must_agree_on_it() {
+    let micros = "optional int64 opens (TIME(MICROS,true));";
+    let (problems, notes) = against("opens bigint", &[micros, micros]);
+    assert_eq!(problems, []);
+    assert!(notes.iter().any(|note| note.contains("opens") && note.contains("counted in microseconds")), "{notes:?}");
+    let (problems, _) = against("opens bigint", &[micros, "optional int32 opens (TIME(MILLIS,true));"]);
+    assert_eq!(problems[0].code, Code::SchemaConflict);
+    assert!(problems[0].what.contains(r#"microseconds ("f0") and in milliseconds ("f1")"#), "{problems:?}");
+}
+
+#[test]
 fn a_declared_type_is_listed_once_and_named_where_files_store_it_differently() {
     let variant = Omission::logical_type("payload", "VARIANT");
     let file = |shredded: &str| Tail {
