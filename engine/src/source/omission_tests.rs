@@ -135,3 +135,20 @@ fn a_parquet_footer_whose_total_is_not_that_of_its_row_groups_stops_the_table() 
     assert!(problem.code == Code::FileDamaged && problem.what.contains("\"a\""), "{problem:?}");
     assert!(problem.why.contains("4 rows"), "{problem:?}");
 }
+
+#[test]
+fn joined_parquet_files_stop_the_table_and_a_padded_file_does_not() {
+    let warehouse = Warehouse::new(None);
+    warehouse.parquet("t/a", 3);
+    let bytes = std::fs::read(warehouse.path("t/a")).unwrap();
+    let trailer = bytes.len() - 8;
+    let footer_bytes = u32::from_le_bytes(bytes[trailer..trailer + 4].try_into().unwrap());
+    let (data, footer) = bytes.split_at(trailer - usize::try_from(footer_bytes).unwrap());
+    let padding = vec![0_u8; 10_000];
+    std::fs::write(warehouse.path("padded/a"), [data, padding.as_slice(), footer].concat()).unwrap();
+    assert_eq!(read(&warehouse.inspect("padded")), ["a"]);
+
+    std::fs::write(warehouse.path("t/a"), bytes.repeat(2)).unwrap();
+    let problem = warehouse.inspect("t").problems.remove(0);
+    assert!(problem.code == Code::FileDamaged && problem.why.contains("several Parquet files"), "{problem:?}");
+}

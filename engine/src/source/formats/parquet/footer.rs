@@ -12,7 +12,7 @@ use parquet::file::metadata::{
 use parquet::schema::types::SchemaDescPtr;
 
 use super::declared::Declared;
-use super::{long_times, portable};
+use super::{joined, long_times, portable};
 use crate::files::Opened;
 use crate::source::formats::tail::{MAX_SHARED_SCHEMAS, Tail};
 use crate::source::schema::calendar::{REFORM_DAY, WriterCalendar};
@@ -52,6 +52,7 @@ impl Shapes {
 /// What a file's footer tells.
 pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
     let metadata = guarded(|| load(&file))?;
+    joined::refuse(&file, &metadata)?;
     let groups = metadata.row_groups().iter().map(|group| u64::try_from(group.num_rows()));
     let row_groups: Vec<u64> = groups
         .collect::<Result<_, _>>()

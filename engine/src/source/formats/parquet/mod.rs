@@ -9,6 +9,7 @@ mod chunks;
 mod declared;
 mod footer;
 mod int96;
+mod joined;
 mod live_rows;
 mod long_times;
 mod portable;
