@@ -388,8 +388,8 @@ def remove_partition(life: Life) -> None:
 
 def roll_back_table(life: Life) -> None:
     if life.has_rewritten_their_file:
-        answer = life.run("rollback", SOURCE, "--yes").expect(1)
-        require("TARGET_MODIFIED" in str(answer), f"the refusal has another reason: {answer}")
+        refusal = life.run("rollback", SOURCE, "--yes").expect(1)
+        require("TARGET_MODIFIED" in str(refusal), f"the refusal has another reason: {refusal}")
         life.require_running(life.settle())
         life.note("whole rollback refused")
         life.judge()

@@ -50,7 +50,7 @@ class Source:
         self.dropped_columns: set[tuple[str, str]] = set()  # a table, and one of `new_columns` that only this table has dropped
         self.column_numbers = itertools.count()
         self.first_spec: tuple[str, ...] = ("dt",) if policy.is_source_partitioned else ()
-        self.spec = self.first_spec
+        self.spec: tuple[str, ...] = self.first_spec
         self.has_had_other_specs = False
         self.iceberg_entries: dict[SourceFile, list[Any]] = {}
         self.delta_logs: dict[str, DeltaLog] = {}
@@ -144,7 +144,8 @@ class Source:
             self.dropped_columns.remove((table, column))
             self.files = earlier
             if self.policy.is_from_iceberg:
-                self.lake.catalog.commit_table(self.lake.load(table), (), (SetCurrentSchemaUpdate(schema_id=schema_id),))
+                update = SetCurrentSchemaUpdate.model_validate({"schema-id": schema_id})
+                self.lake.catalog.commit_table(self.lake.load(table), (), (update,))
             else:
                 self.delta_logs[table].define(self.columns(table))
 
