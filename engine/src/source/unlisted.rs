@@ -59,9 +59,8 @@ pub(super) fn below(
             match places.entries(&folder) {
                 Ok(entries) => {
                     // A link to a folder is not followed. The files behind it are not below the table.
-                    for entry in
-                        entries.into_iter().filter(|entry| !(entry.folder && entry.link) && !is_own(&entry.path))
-                    {
+                    let below = entries.into_iter().filter(|entry| !(entry.folder && entry.link));
+                    for entry in below.filter(|entry| !is_own(&entry.path)) {
                         if entry.folder { open.push(entry.path) } else { take(&entry.path) }
                     }
                 }

@@ -147,7 +147,7 @@ mod tests {
     #[test]
     fn every_skipped_table_is_named_beside_its_reason() {
         let skipped = |number: u32| {
-            let dataset = TableName::new("db", &format!("t{number}"));
+            let dataset = TableName::new("db", format!("t{number}"));
             let why = if number == 0 { "it is paused" } else { "it is queued" };
             let migration = MigrationId::derive(&"p".into(), Generation(1), &dataset);
             SkippedTable { migration, target: dataset.clone(), dataset, why: why.to_owned(), lacks_rows: false }

@@ -216,6 +216,7 @@ mod tests {
     fn cells_are_quoted_where_they_must_be_and_no_text_is_a_formula() {
         let dataset = TableName::new("=cmd|' /C calc'!A0", "t");
         let line = DatasetLine {
+            missing_rows: None,
             migration: MigrationId::derive(&"p".into(), Generation(1), &dataset),
             target: TableName::new("a\"b", "c,d\r\ne"),
             dataset,
