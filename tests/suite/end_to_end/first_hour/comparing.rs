@@ -34,7 +34,7 @@ fn each_fault_of_another_tools_copy_is_named_and_neither_side_is_written() {
         ("zone", json!([3, "part=p2", ["ts"], "a shifted time zone"])),
         ("calendar", json!([3, "part=p2", ["day"], "an old calendar"])),
         ("added", json!([4, "part=null", [], "a lost partition value"])),
-        ("misplaced", json!([1, "part=null", [], "a lost partition value"])),
+        ("misplaced", json!([2, "part=null", [], "a lost partition value"])),
         ("lost_column", json!([1, null, [], null])),
     ] {
         let findings = report(name)["comparison"]["findings"].as_array().unwrap_or_else(|| panic!("{}", report(name)));
