@@ -251,7 +251,9 @@ def add_rule(life: Life) -> None:
 
 def join_table(life: Life) -> None:
     policy = life.policy
-    if policy.strategy != "merge":
+    cleans = bool(policy.rules & {"dropDuplicates", "keepOne"})
+    gets_own_migration = policy.if_exists and not policy.follow_every and not cleans  # A life has only one.
+    if policy.strategy != "merge" or gets_own_migration:
         return
     release_whole_table(life)
     life.source.add_table(life.random)
