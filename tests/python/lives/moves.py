@@ -701,6 +701,7 @@ def join_during_cutover(life: Life) -> None:
 
 def cut_over(life: Life) -> None:
     begin_cutover(life)
+    life.judge()  # The snapshot of its compaction can have adopted files, which the next change may overwrite.
     change_source(life)
     life.disturbance = Disturbance.KILL if life.random.random() < 0.2 else None
     answer: Answer | None = life.run_disturbed("cutover", SOURCE, "--confirm")
