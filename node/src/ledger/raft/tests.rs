@@ -70,7 +70,7 @@ async fn entries_that_were_truncated_do_not_come_back_with_the_next_start() {
 fn the_bytes_of_stored_entries_and_votes_never_change() {
     let id: &[u8] = &[2, 9, 251, 44, 1];
     let blank = wire::check_storable(Kind::LogEntry, &entry(EntryPayload::Blank)).unwrap();
-    assert_eq!(blank, [&[8, 1, 0], id, &[0]].concat());
+    assert_eq!(blank, [&[9, 1, 0], id, &[0]].concat());
 
     let proposal = Proposal { session: 5, sequence: 6, at_millis: 7, actor: "a".to_owned(), entry: 8 };
     let batch = Batch { session: 5, settled_below: 6, proposals: vec![Arc::new(proposal)] };
@@ -79,12 +79,12 @@ fn the_bytes_of_stored_entries_and_votes_never_change() {
         &entry(EntryPayload::Normal(Arc::new(Group { batches: vec![Arc::new(batch)] }))),
     )
     .unwrap();
-    assert_eq!(normal, [&[8, 1, 0], id, &[1, 1, 5, 6, 1, 5, 6, 7, 1], b"a", &[8]].concat());
+    assert_eq!(normal, [&[9, 1, 0], id, &[1, 1, 5, 6, 1, 5, 6, 7, 1], b"a", &[8]].concat());
 
     let members = Membership::new(vec![[9].into()], BTreeMap::from([(9, BasicNode::new("x"))]));
     let membership = wire::check_storable(Kind::LogEntry, &entry(EntryPayload::Membership(members))).unwrap();
-    assert_eq!(membership, [&[8, 1, 0], id, &[2, 1, 1, 9, 1, 9, 1], b"x".as_slice()].concat());
+    assert_eq!(membership, [&[9, 1, 0], id, &[2, 1, 1, 9, 1, 9, 1], b"x".as_slice()].concat());
 
-    assert_eq!(wire::check_storable(Kind::Vote, &Vote::new_committed(2, 9_u64)).unwrap(), [8, 2, 0, 2, 9, 1]);
-    assert_eq!(wire::check_storable(Kind::LogPosition, &position(300)).unwrap(), [&[8, 3, 0], id].concat());
+    assert_eq!(wire::check_storable(Kind::Vote, &Vote::new_committed(2, 9_u64)).unwrap(), [9, 2, 0, 2, 9, 1]);
+    assert_eq!(wire::check_storable(Kind::LogPosition, &position(300)).unwrap(), [&[9, 3, 0], id].concat());
 }
