@@ -23,10 +23,11 @@ fn assert_withdrawn(world: &World, name: &str) {
 
 /// The metadata that a reader without a catalog opens: the file with the highest number.
 fn newest_in_folder(world: &World) -> serde_json::Value {
-    let entries = std::fs::read_dir(world.lake().join("music/songs/metadata")).unwrap();
-    let paths = entries.map(|entry| entry.unwrap().path());
-    let newest = paths.filter(|path| path.to_string_lossy().ends_with(".metadata.json")).max().unwrap();
-    serde_json::from_slice(&std::fs::read(newest).unwrap()).unwrap()
+    let entries = std::fs::read_dir(world.lake().join("music/songs/metadata")).expect("the folder exists");
+    let paths = entries.map(|entry| entry.expect("it can be listed").path());
+    let newest = paths.filter(|path| path.to_string_lossy().ends_with(".metadata.json")).max();
+    let bytes = std::fs::read(newest.expect("it has a metadata file")).expect("it can be read");
+    serde_json::from_slice(&bytes).expect("it is JSON")
 }
 
 #[test]

@@ -145,7 +145,8 @@ fn shows_rounds_and_cutovers(release: &str) {
     let rounds = document(&folders.path("expected-rounds.json"));
     assert_eq!(lost(&rounds, &node.cli.document(&["rounds", "followed.t0"]), ""), None);
     let cutovers = node.cli.document(&["cutovers"]);
-    for (index, expected) in document(&folders.path("expected-cutovers.json")).as_array().unwrap().iter().enumerate() {
+    let released = document(&folders.path("expected-cutovers.json"));
+    for (index, expected) in released.as_array().expect("it is a list").iter().enumerate() {
         for field in ["number", "policy", "step", "waitedMillis"] {
             assert_eq!(cutovers[index][field], expected[field], "{cutovers:#}");
         }
