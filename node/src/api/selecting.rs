@@ -14,7 +14,7 @@ use skein_protocol::problem::{Code, Problem};
 
 use crate::config::Config;
 use crate::core::Core;
-use crate::lifecycle::selection::without_outputs;
+use crate::lifecycle::discovery::selection::without_outputs;
 
 /// Kinds of connections that datasets come from.
 pub(super) const SOURCE_KINDS: [&str; 4] = ["hive-files", "hive-metastore", "glue", "iceberg"];

@@ -16,7 +16,6 @@ pub(crate) mod published;
 pub(crate) mod readiness;
 pub(crate) mod retirement;
 mod schedule;
-pub(crate) mod selection;
 mod sweep;
 
 use std::sync::Arc;

@@ -1,5 +1,7 @@
 //! Finds the new tables that policies select: on the leader for those with `follow`, and for a merge that is synced or verified.
 
+pub(crate) mod selection;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -102,7 +104,7 @@ async fn selected(core: &Core, policy: &Policy, all: &[TableName]) -> Result<Vec
     let known = core.ledger.read(|state| {
         state.policies().get(&policy.metadata.name).map(|record| state.datasets_of(record)).unwrap_or_default()
     });
-    let sources = super::selection::without_outputs(core, policy, allowed, &known).await?;
+    let sources = selection::without_outputs(core, policy, allowed, &known).await?;
     let (mut selected, new): (Vec<_>, Vec<_>) = sources.into_iter().partition(|table| known.contains(table));
     selected.extend(super::matching::matching(core, policy, new).await?);
     selected.sort();

@@ -1,0 +1,100 @@
+use std::sync::Arc;
+
+use skein_model::data_plane::StageRequest;
+use skein_model::ids::{Run, TableUuid};
+use skein_model::plan::Plan;
+
+use super::*;
+use crate::iceberg::read::Contents;
+use crate::iceberg::{fixture, stage};
+
+struct Lake {
+    _folder: tempfile::TempDir,
+    files: Files,
+    plan: Arc<Plan>,
+}
+
+impl Lake {
+    fn new() -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let plan = Arc::new(fixture::plan(fixture::target(&[("a", "int")]), folder.path()));
+        Self { _folder: folder, files: fixture::files(), plan }
+    }
+
+    /// Stages the table of a run, with as many rows as the run's number.
+    fn stage(&self, run: u32) -> StageRequest {
+        let written = fixture::write(&self.files, &self.plan, run, &fixture::rows(&self.plan, 0, run.into()));
+        let request = fixture::stage_request(&self.plan, written);
+        let request = StageRequest { run: Run(run), is_draft: true, ..request };
+        stage::stage(&self.files, &request).unwrap();
+        request
+    }
+
+    fn reveal(&self, request: &StageRequest) {
+        let location = stage::stage(&self.files, request).unwrap().metadata_location;
+        reveal(&self.files, &location).unwrap();
+    }
+
+    fn cover(&self, run: u32, epoch: u64) {
+        let request = TombstoneRequest {
+            plan: self.plan.clone(),
+            run: Run(run),
+            epoch: Epoch(epoch),
+            attempt: Attempt(1),
+            uuid: TableUuid::tombstone(self.plan.migration, Run(run)),
+            at_millis: epoch,
+        };
+        cover(&self.files, &request).unwrap();
+    }
+
+    /// The rows that a reader of the folder finds; `None` without a table.
+    fn rows(&self) -> Option<u64> {
+        let folder = format!("{}/{METADATA_FOLDER}", self.plan.target.location);
+        let mut names = names_in(&self.files, &folder).unwrap_or_default();
+        names.retain(|name| is_metadata(name));
+        let newest = names.iter().max_by_key(|name| version_of(name))?;
+        assert_eq!(names.iter().filter(|name| version_of(name) == version_of(newest)).count(), 1, "{names:?}");
+        Some(Contents::read(&self.files, &format!("{folder}/{newest}")).unwrap().summary_rows)
+    }
+}
+
+#[test]
+fn a_staged_table_can_be_validated_and_is_invisible_until_it_is_registered() {
+    let lake = Lake::new();
+    let request = lake.stage(1);
+    let location = stage::stage(&lake.files, &request).unwrap().metadata_location;
+    assert_eq!(Contents::read(&lake.files, &location).unwrap().summary_rows, 1);
+    assert_eq!(lake.rows(), None);
+    for _ in 0..2 {
+        reveal(&lake.files, &location).unwrap();
+        assert_eq!(lake.rows(), Some(1));
+    }
+}
+
+#[test]
+fn a_rollback_hides_the_rows_and_the_next_copy_shows_its_own() {
+    let lake = Lake::new();
+    lake.cover(1, 1);
+    assert_eq!(lake.rows(), None, "a folder without a table needs no cover");
+    let first = lake.stage(2);
+    lake.reveal(&first);
+    lake.cover(2, 1);
+    assert_eq!(lake.rows(), Some(0));
+    let second = lake.stage(3);
+    assert_eq!(lake.rows(), Some(0));
+    lake.reveal(&second);
+    assert_eq!(lake.rows(), Some(3));
+}
+
+#[test]
+fn late_writers_of_an_earlier_run_change_nothing() {
+    let lake = Lake::new();
+    let withdrawn = lake.stage(1);
+    lake.cover(1, 2);
+    lake.reveal(&withdrawn);
+    assert_eq!(lake.rows(), Some(0));
+    lake.reveal(&lake.stage(2));
+    lake.cover(1, 1);
+    lake.reveal(&withdrawn);
+    assert_eq!(lake.rows(), Some(2));
+}

@@ -1,0 +1,59 @@
+use super::*;
+use crate::ids::Run;
+use crate::lifecycle::rules;
+use crate::omission::Omission;
+use crate::plan::Planned;
+use crate::planner::{self, sample};
+use crate::wire::Format;
+
+fn plan_with(omission: Omission) -> Plan {
+    let mut plan = sample("");
+    plan.notes.push(omission.to_string());
+    plan.omissions.add(omission);
+    plan
+}
+
+#[test]
+fn a_stray_file_changes_neither_the_approval_nor_the_format() {
+    let mut stray = plan_with(Omission::file(OmissionKind::HiddenFiles, "_old/"));
+    planner::format::declare(&mut stray);
+    assert_eq!(rules::approval(&stray, false, None), rules::approval(&sample(""), false, None));
+}
+
+#[test]
+fn a_fleet_of_format_8_keeps_a_missing_column_in_the_notes() {
+    let plan = plan_with(Omission::missing_column("extra", "it is the index of a pandas DataFrame"));
+    let Planned::Ready(admitted) = planner::format::admit(Planned::Ready(Box::new(plan)), Format(8)) else {
+        panic!("the plan is refused")
+    };
+    assert!(admitted.omissions.is_empty());
+    let list = of_table(&admitted, None, None);
+    assert_eq!(list.entries()[0].column.as_deref(), Some("extra"));
+}
+
+#[test]
+fn a_column_is_listed_once_and_only_until_the_table_has_it() {
+    let plan = plan_with(Omission::missing_column("extra", "Hive does not show it"));
+    let mut index = TableIndex::of_first(&plan, Run(1), Vec::new());
+    assert_eq!(of_table(&plan, None, Some(&index)), plan.omissions);
+    index.rules.source.columns[0].name = "extra".to_owned();
+    assert!(of_table(&plan, None, Some(&index)).is_empty());
+}
+
+#[test]
+fn the_columns_in_an_index_of_format_8_are_listed() {
+    let plan = sample("");
+    let mut index = TableIndex::of_first(&plan, Run(1), Vec::new());
+    index.hidden_values = serde_json::from_str(
+        r#"{"extraColumns": ["\"x\"", "\"dt\" where it differs from its folder"], "misfitColumns": ["n"]}"#,
+    )
+    .unwrap();
+    let list = of_table(&plan, None, Some(&index));
+    let found: Vec<_> = list.entries().iter().map(|one| (one.kind, one.column.as_deref().unwrap())).collect();
+    let expected = [
+        (OmissionKind::MissingColumn, "x"),
+        (OmissionKind::ChangedValues, "n"),
+        (OmissionKind::OverriddenValues, "dt"),
+    ];
+    assert_eq!(found, expected);
+}
