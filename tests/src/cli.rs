@@ -133,7 +133,7 @@ impl Cli {
 
     /// Waits until nothing goes on by itself. Each migration that comes to rest starts the time limit anew.
     pub fn rest(&self) {
-        let resting = ["approval", "committed", "rolled_back", "paused", "quarantined", "cancelled"];
+        let resting = ["approval", "committed", "compared", "rolled_back", "paused", "quarantined", "cancelled"];
         let mut fewest = u64::MAX;
         while fewest > 0 {
             fewest = until("everything has come to rest", || {

@@ -105,10 +105,17 @@ fn what_a_released_node_stored_opens_and_work_goes_on() {
 /// Leaves a watched table's row what polls cannot change. Its unpacked source has other files than it had.
 fn without_live_state(row: &mut Value) {
     if let Some(follow) = row.get("follow").filter(|follow| follow.is_object()) {
-        let follow = json!({
+        let mut follow = json!({
             "rounds": follow["rounds"], "rows": follow["rows"], "held": follow["held"],
             "verified": follow["verified"], "handover": follow["handover"],
         });
+        // After a cut-over those files are late writes, and the first poll turns the result `equal` into `behind`.
+        if follow["handover"].is_object()
+            && let Some(verified) = follow["verified"].as_object_mut()
+        {
+            verified.remove("result");
+            verified.remove("summary");
+        }
         *row = json!({"id": row["id"], "dataset": row["dataset"], "target": row["target"], "follow": follow});
     }
 }
