@@ -29,6 +29,18 @@ pub(super) fn draft_of(location: &str) -> Option<String> {
     Some(format!("{}{DRAFT}", location.strip_suffix(PUBLISHED)?))
 }
 
+/// Writes a draft to an object store. SeaweedFS's table buckets refuse file names that Iceberg does not use, so there the file
+/// gets its real name, `location`, at once.
+pub(super) fn upload_draft(files: &Files, draft: &str, location: &str, bytes: &[u8]) -> Result<(), Failure> {
+    let failed = |place: &str, error: io::Error| of_io("writing table metadata", place, &error);
+    match files.write_new(draft, bytes) {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            files.write_new(location, bytes).map_err(|error| failed(location, error))
+        }
+        written => written.map_err(|error| failed(draft, error)),
+    }
+}
+
 /// Reads a file of a table, or its draft.
 pub(super) fn read(files: &Files, location: &str) -> io::Result<Vec<u8>> {
     files.read(location).or_else(|error| match draft_of(location) {

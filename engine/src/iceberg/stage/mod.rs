@@ -108,8 +108,16 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         }
         None => (names.metadata(), None),
     };
-    pending.add(draft.unwrap_or_else(|| metadata_location.clone()), metadata)?;
-    pending.write()?;
+    match draft {
+        Some(draft) if skein_model::connection::is_object(&draft) => {
+            pending.write()?;
+            folder::upload_draft(files, &draft, &metadata_location, &metadata)?;
+        }
+        draft => {
+            pending.add(draft.unwrap_or_else(|| metadata_location.clone()), metadata)?;
+            pending.write()?;
+        }
+    }
     Ok(StagedTable {
         metadata_location,
         metadata_hash,
