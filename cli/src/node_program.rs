@@ -19,9 +19,6 @@ pub(crate) fn find() -> Result<PathBuf> {
         if folder.file_name().is_some_and(|name| name == "release") {
             build.arg("--release");
         }
-        if let Some(config) = std::env::var_os("SKEIN_CARGO_CONFIG") {
-            build.arg("--config").arg(config);
-        }
         // What cargo told this program about its own package would look like a changed environment to build scripts that
         // watch these variables (ring's does), and everything above them would be built again.
         for (name, _) in std::env::vars_os() {

@@ -6,7 +6,7 @@ use anyhow::Result;
 ///
 /// # Errors
 /// When there is none of this name, or this program carries none.
-#[cfg(feature = "defects")]
+#[cfg(debug_assertions)]
 pub fn choose(name: &str) -> Result<()> {
     skein_protocol::defects::choose(name)?;
     Ok(())
@@ -16,7 +16,7 @@ pub fn choose(name: &str) -> Result<()> {
 ///
 /// # Errors
 /// Always: this program carries none.
-#[cfg(not(feature = "defects"))]
+#[cfg(not(debug_assertions))]
 pub fn choose(name: &str) -> Result<()> {
-    anyhow::bail!("this program has no defect {name}: build it with `--features defects`")
+    anyhow::bail!("this program has no defect {name}: build it without `--release`")
 }

@@ -1,8 +1,8 @@
 //! Known-bad variants of the nodes: each causes its pinned violation.
 //!
-//! Only a build with the feature `defects` has them: `tests/run simulation`.
+//! Only a debug build has them: `tests/run simulation`.
 
-#![cfg(all(target_os = "linux", feature = "defects"))]
+#![cfg(all(target_os = "linux", debug_assertions))]
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,8 +1,12 @@
-//! The programs under test. `tests/run` builds them and names their folder, so a test never meets a stale one.
+//! The programs under test. A test never meets a stale program: cargo builds it first, unless `SKEIN_TEST_PROGRAMS` names a
+//! folder of programs that the caller has built.
 
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
+
+use serde_json::Value;
 
 use super::Answer;
 
@@ -17,30 +21,66 @@ pub enum Program {
     PacedNode,
     /// The node of the last release, where `SKEIN_RELEASED_NODE` says.
     ReleasedNode,
+    /// The simulator.
+    Simulator,
 }
 
 impl Program {
-    /// Where it is.
+    /// The path of the executable.
     ///
     /// # Panics
-    /// When the test was not started by `tests/run`.
+    /// When it cannot be built.
     #[must_use]
     pub fn path(self) -> PathBuf {
-        let name = match self {
-            Self::CommandLine => "skein",
-            Self::Node => "skein-node",
-            Self::PacedNode => "skein-paced-node",
-            Self::ReleasedNode => {
-                return std::env::var_os("SKEIN_RELEASED_NODE").expect("SKEIN_RELEASED_NODE names it").into();
-            }
-        };
-        let folder = std::env::var_os("SKEIN_TEST_PROGRAMS");
-        PathBuf::from(folder.expect("this test needs programs that are built first: run `tests/run one NAME`"))
-            .join(name)
+        // The command line looks for the node beside itself, so the two are built together.
+        const SHIPPED_NAMES: &[&str] = &["skein", "skein-node"];
+        static SHIPPED: OnceLock<PathBuf> = OnceLock::new();
+        static PACED: OnceLock<PathBuf> = OnceLock::new();
+        static SIMULATOR: OnceLock<PathBuf> = OnceLock::new();
+        match self {
+            Self::CommandLine => SHIPPED.get_or_init(|| folder_of(SHIPPED_NAMES)).join("skein"),
+            Self::Node => SHIPPED.get_or_init(|| folder_of(SHIPPED_NAMES)).join("skein-node"),
+            Self::PacedNode => PACED.get_or_init(|| folder_of(&["skein-paced-node"])).join("skein-paced-node"),
+            Self::Simulator => SIMULATOR.get_or_init(|| folder_of(&["skein-sim"])).join("skein-sim"),
+            Self::ReleasedNode => std::env::var_os("SKEIN_RELEASED_NODE").expect("SKEIN_RELEASED_NODE names it").into(),
+        }
     }
 }
 
-/// Runs a program to its end, with a text on its standard input.
+/// The folder that holds these programs.
+fn folder_of(names: &[&str]) -> PathBuf {
+    match std::env::var_os("SKEIN_TEST_PROGRAMS") {
+        Some(folder) => folder.into(),
+        None => build(names),
+    }
+}
+
+/// Builds programs and returns their folder. Cargo itself builds a program only for the tests of the program's own package.
+fn build(names: &[&str]) -> PathBuf {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
+    cargo.args(["build", "--workspace", "--message-format=json-render-diagnostics"]);
+    cargo.args(names.iter().map(|name| format!("--bin={name}")));
+    if !cfg!(debug_assertions) {
+        cargo.arg("--release");
+    }
+    // Build scripts such as ring's watch the variables that cargo sets for a test, and would cause a rebuild.
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+            cargo.env_remove(name);
+        }
+    }
+    let output = cargo.stderr(Stdio::inherit()).output().expect("cargo starts");
+    assert!(output.status.success(), "cargo could not build {names:?}");
+    let messages = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>();
+    let executable = messages
+        .map(|message| message.expect("cargo prints JSON"))
+        .find_map(|message| message["executable"].as_str().map(PathBuf::from))
+        .expect("cargo names the programs that it has built");
+    executable.parent().expect("a program is in a folder").to_owned()
+}
+
+/// Runs a program to its end, with a string on its standard input.
 ///
 /// # Panics
 /// When it does not start.
@@ -48,7 +88,7 @@ impl Program {
 pub fn run(mut command: Command, input: &str) -> Answer {
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().expect("the program starts");
-    // Who reads no input is not disturbed by it.
+    // The write fails if the program exits without reading its input, which is no error.
     let _ = child.stdin.take().expect("it is piped").write_all(input.as_bytes());
     let output = child.wait_with_output().expect("the program ends");
     Answer {

@@ -101,16 +101,31 @@ fn the_simulation_has_no_console_and_shipped_programs_have_no_test_doubles() {
     }
 }
 
+/// The packages that `cargo tree` lists for these arguments, each with its features.
+fn packages_with_features(arguments: &[&str]) -> BTreeSet<String> {
+    let output = Command::new(env!("CARGO"))
+        .args(["tree", "--locked", "--prefix=none", "--format={p} {f}"])
+        .args(arguments)
+        .current_dir(root())
+        .output()
+        .expect("cargo starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
 #[test]
-fn each_of_our_crates_is_set_in_the_builds_for_edits_and_for_tests() {
-    let metadata = metadata();
-    let own = items(&metadata["packages"]).filter(|package| package["source"].is_null());
-    for name in own.map(|package| text(&package["name"])) {
-        for build in [".cargo/edit.toml", ".cargo/test.toml"] {
-            let settings = std::fs::read_to_string(root().join(build)).unwrap();
-            assert!(settings.contains(&format!("\n{name} = ")), "add {name} to {build}");
-        }
-    }
+fn the_demo_and_the_tests_share_one_build() {
+    let demo = packages_with_features(&["--edges=normal,build"]);
+    let tests = packages_with_features(&["--edges=normal,build,dev", "--workspace"]);
+    let built_twice: Vec<_> = demo.difference(&tests).collect();
+    assert!(built_twice.is_empty(), "tests or tools turn on further features of {built_twice:?}");
+}
+
+#[test]
+fn a_plain_build_compiles_no_test_tools() {
+    let built = packages_with_features(&["--edges=normal,build"]);
+    let names = built.iter().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect();
+    forbid(&names, "cargo build", &["skein-bench", "skein-simulation", "skein-testing", "skein-tests"]);
 }
 
 #[test]

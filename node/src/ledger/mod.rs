@@ -44,7 +44,7 @@ pub use peers::Peers;
 use proposals::funnel::LogAppender;
 pub use proposals::proposer::MAX_IN_FLIGHT;
 use proposals::proposer::Proposer;
-#[cfg(any(test, feature = "defects"))]
+#[cfg(any(test, debug_assertions))]
 pub use raft::truncation;
 pub(crate) use recovery::make_only_voter;
 use skein_protocol::ledger::fold::Fold;

@@ -190,7 +190,7 @@ fn a_boot_file_that_makes_no_sense_is_refused() {
     }
 }
 
-#[cfg(feature = "defects")]
+#[cfg(debug_assertions)]
 #[test]
 fn entries_that_were_truncated_do_not_come_back_with_the_next_start() {
     let host = MemoryHost::new(1);

@@ -3,29 +3,29 @@
 //! In: the name of one of them, chosen at run time. Out: whether a site makes that mistake now. Holds: the catalogue, each
 //! with what it does and which check should see it. Not here: hunting for them (`skein-simulation`).
 //!
-//! They exist only in a build with the cargo feature `defects`, which no release has: without it [`is`] is a constant `false`
-//! and nothing of a site is left. With it, one defect is chosen for a whole process; that is the only state of a process in this
+//! They exist only in a build with debug assertions. In a release build [`is`] is a constant `false`, and the compiler removes
+//! the mistakes. In a debug build, one defect is chosen for a whole process; that is the only state of a process in this
 //! crate, and a process of the simulator runs one seed.
 
-/// In every build with the feature, and in no other: who looks for it in a binary knows which it is.
+/// A string that only programs with known-bad variants contain. `packaging/build` refuses a program that has it.
 pub const MARKER: &str = "skein: known-bad variants are compiled into this program";
 
-#[cfg(feature = "defects")]
+#[cfg(debug_assertions)]
 #[used]
 static CARRIED: &str = MARKER;
 
 /// Whether the site that asks makes this mistake: never, in this build.
-#[cfg(not(feature = "defects"))]
+#[cfg(not(debug_assertions))]
 #[must_use]
 #[inline]
 pub const fn is(_: Defect) -> bool {
     false
 }
 
-#[cfg(feature = "defects")]
+#[cfg(debug_assertions)]
 pub use chosen::{UnknownDefect, choose, chosen, is};
 
-#[cfg(feature = "defects")]
+#[cfg(debug_assertions)]
 mod chosen {
     use std::sync::OnceLock;
 
@@ -79,7 +79,7 @@ macro_rules! catalogue {
             $(#[doc = $sentence] $variant,)*
         }
 
-        #[cfg(feature = "defects")]
+        #[cfg(debug_assertions)]
         impl Defect {
             /// All of them.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
@@ -314,7 +314,7 @@ catalogue! {
         "Collection removes what a published table refers to.", seen by "no reachable file is deleted";
 }
 
-#[cfg(all(test, feature = "defects"))]
+#[cfg(all(test, debug_assertions))]
 mod tests {
     use super::*;
 

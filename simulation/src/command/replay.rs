@@ -40,7 +40,7 @@ pub struct Arguments {
     /// Prints what came of it as one line of JSON.
     #[arg(long)]
     json: bool,
-    /// Lets the nodes make this mistake; needs a build with the feature `defects`.
+    /// Lets the nodes make this mistake; needs a debug build.
     #[arg(long)]
     defect: Option<String>,
     /// Lets all disks lie about syncs: then some seeds must fail.

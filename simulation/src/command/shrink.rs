@@ -16,7 +16,7 @@ use crate::plan;
 pub struct Arguments {
     /// The seed.
     seed: u64,
-    /// Lets the nodes make this mistake; needs a build with the feature `defects`.
+    /// Lets the nodes make this mistake; needs a debug build.
     #[arg(long)]
     defect: Option<String>,
 }

@@ -58,7 +58,7 @@ pub struct Arguments {
     /// Does not show them.
     #[arg(long, requires = "only")]
     pub brief: bool,
-    /// Lets the node make this mistake; needs a build with the feature `defects`.
+    /// Lets the node make this mistake; needs a debug build.
     #[arg(long, conflicts_with = "fleet")]
     pub defect: Option<String>,
 }

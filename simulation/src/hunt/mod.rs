@@ -57,7 +57,7 @@ struct Known {
     seen_by: &'static str,
 }
 
-#[cfg(feature = "defects")]
+#[cfg(debug_assertions)]
 fn known() -> Vec<Known> {
     let known = |defect: &skein_protocol::defects::Defect| Known {
         name: defect.name(),
@@ -67,7 +67,7 @@ fn known() -> Vec<Known> {
     skein_protocol::defects::Defect::ALL.iter().map(known).collect()
 }
 
-#[cfg(not(feature = "defects"))]
+#[cfg(not(debug_assertions))]
 fn known() -> Vec<Known> {
     Vec::new()
 }
@@ -85,7 +85,7 @@ pub fn home() -> &'static Path {
 pub fn main(arguments: Arguments) -> Result<ExitCode> {
     let mut wanted = known();
     if wanted.is_empty() {
-        bail!("this program carries no defects: build it with `--features defects`");
+        bail!("this program carries no defects: build it without `--release`");
     }
     if let Some(unknown) = arguments.defect.iter().find(|name| !wanted.iter().any(|known| known.name == *name)) {
         bail!("there is no defect {unknown:?}");

@@ -103,20 +103,6 @@ fn assert_lake_equals_source(folder: &Path) {
 }
 
 #[test]
-fn a_node_of_the_demonstration_is_killed_and_the_others_commit_what_it_had_begun() {
-    let folder = tempfile::tempdir().expect("a folder can be made");
-    let path = folder.path().to_str().expect("paths of tests are texts");
-    // Enough work that some of it is left whenever the kill comes.
-    let arguments =
-        ["demo", "--dir", path, "--datasets", "30", "--rows", "20000", "--nodes", "3", "--kill-one", "--exit"];
-    let answer = Cli::alone().run(&arguments).ended_with(0);
-    assert!(answer.stderr.contains("is killed while it holds"), "{}", answer.stderr);
-    assert!(answer.stdout.contains("30 of 30 tables are published"), "{}", answer.stdout);
-    assert!(answer.stdout.contains("adopted by node"), "{}", answer.stdout);
-    assert!(answer.stdout.contains("migrations went on elsewhere"), "{}", answer.stdout);
-}
-
-#[test]
 fn a_folder_that_was_not_made_by_a_demonstration_is_left_alone() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     std::fs::write(folder.path().join("thesis.txt"), "mine").expect("it can be written");

@@ -15,5 +15,5 @@ pub(crate) use types::{Batch, Entry, Group, LogId, StorageError, Types};
 
 #[cfg(test)]
 mod tests;
-#[cfg(any(test, feature = "defects"))]
+#[cfg(any(test, debug_assertions))]
 pub mod truncation;

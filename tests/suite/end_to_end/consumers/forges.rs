@@ -66,6 +66,7 @@ fn deliver(node: &Node, forge: &str, urls: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "needs Gitea: run `tests/run forges`"]
 fn each_repository_gets_one_pull_request_and_its_merge_shows_with_the_table() {
     let ((_world, node), count) = (migrated(), sized(3, 20));
     let urls = repositories("url", "jobs", count);
@@ -89,6 +90,7 @@ fn each_repository_gets_one_pull_request_and_its_merge_shows_with_the_table() {
 }
 
 #[test]
+#[ignore = "needs Gitea: run `tests/run forges`"]
 fn github_and_gitlab_are_asked_in_their_own_words() {
     let (_world, node) = migrated();
     for forge in ["github", "gitlab"] {
@@ -107,6 +109,7 @@ fn github_and_gitlab_are_asked_in_their_own_words() {
 }
 
 #[test]
+#[ignore = "needs Gitea: run `tests/run forges`"]
 fn author_branch_message_and_signature_are_those_that_push_rules_demand() {
     let (_world, node) = migrated();
     let url = repositories("url", "ruled", 1);

@@ -20,7 +20,9 @@ fn shell(folder: &Path, script: &str) -> Answer {
 fn the_commands_of_the_readme_print_what_it_shows() {
     const README: &str = include_str!("../../../../README.md");
     let [build, used] = commands(README)[..] else { panic!("a block of commands is not run by any test") };
-    assert!(build.starts_with("cargo demo") && build.contains("tests/run"), "{build}");
+    // `.ci/run` runs these two.
+    let build: Vec<&str> = build.lines().filter_map(|line| line.split('#').next()).map(str::trim).collect();
+    assert_eq!(build, ["cargo demo", "cargo test"]);
     let folder = tempfile::tempdir().unwrap();
     let screen = shell(folder.path(), used).ended_with(0).stdout;
     let shown = README.split("```text\n").nth(1).unwrap().split("```").next().unwrap();

@@ -4,7 +4,7 @@
 
 mod mark;
 mod publish;
-#[cfg(feature = "defects")]
+#[cfg(debug_assertions)]
 mod rebase;
 mod rejects;
 mod reserve;

@@ -29,7 +29,7 @@ type Published = Result<(), Entry>;
 
 impl Worker {
     pub(in crate::actors::work) async fn publish(&self) -> Result<End, JobError> {
-        #[cfg(feature = "defects")]
+        #[cfg(debug_assertions)]
         if let Some(intent) =
             self.context.intent.as_ref().filter(|_| self.context.is_plain && defects::is(Defect::PublishByRebase))
         {
