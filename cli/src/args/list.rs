@@ -20,7 +20,7 @@ pub(crate) struct FilterArgs {
     /// Policies.
     #[arg(long)]
     pub(crate) policy: Option<String>,
-    /// copy or transform.
+    /// Strategies: copy, transform, merge, adopt, compare.
     #[arg(long)]
     pub(crate) strategy: Option<String>,
     /// Connections, of the source or of the target.

@@ -161,9 +161,21 @@ fn cell(seen: &Seen, dataset: &str) -> String {
 
 fn page(written: &BTreeMap<(usize, usize), bool>, seen: &Seen) -> String {
     let mut page = String::from(
-        "# What migrates\n\nThis page is made by a test (`tests/suite/metastore/compatibility.rs`), from what it saw: Spark writes a table of each type in \
-         each format into a\nreal Hive Metastore, and a node migrates all of them into each catalog, into the first with Spark as the witness. A code is why a table is refused by name; its page is in \
-         [errors](../errors/README.md).\n\nCatalogs: ",
+        "# What migrates\n\n\
+         Skein reads the sources below. Each linked page says what is kept and what is refused. For targets, see [catalogs and object stores](../catalogs.md).\n\n\
+         | source | connection kind | details |\n\
+         |---|---|---|\n\
+         | Hive tables in a metastore | `hive-metastore` | [Hive Metastore](metastore.md), [transactional tables](transactional.md) |\n\
+         | Hive tables in AWS Glue | `glue` | [AWS Glue](../clouds/glue.md) |\n\
+         | folders of Parquet, ORC or Avro files | `hive-files` | [table descriptions](table-description.md), [folders](layouts.md) |\n\
+         | CSV and JSON lines | `hive-files` | [CSV and JSON lines](csv.md) |\n\
+         | Delta tables | `hive-files`, `hive-metastore` or `glue` | [Delta Lake](delta.md) |\n\
+         | Iceberg tables with Parquet files | `iceberg` | [tables as sources](../catalogs.md#tables-as-sources) |\n\
+         | tables with a custom SerDe; Hudi and Paimon (untested) | `hive-metastore` or `glue`, with `spec.spark` | [tables that only Spark reads](table-description.md#tables-that-only-spark-reads) |\n\n\
+         The rest of this page covers Hive tables in a metastore, and is generated from real migrations by `tests/suite/metastore/compatibility.rs`.\n\
+         Spark wrote each table. \"works\" means that Skein published the table after its proof; in the first catalog, Spark also confirmed the rows as a [witness](../proof/witness.md).\n\
+         A code such as `NOT_A_TABLE` is the [error](../errors/README.md) with which Skein refuses the table.\n\n\
+         Catalogs: ",
     );
     let names: Vec<&str> = CATALOGS.iter().map(|(_, name)| *name).collect();
     writeln!(page, "{}. A cell without a catalog's name holds for all of them.\n", names.join("; "))
@@ -178,7 +190,7 @@ fn page(written: &BTreeMap<(usize, usize), bool>, seen: &Seen) -> String {
         });
         writeln!(page, "| `{name}` | {} |", cells.collect::<Vec<_>>().join(" | ")).expect("text grows");
     }
-    page.push_str("\nOpenCSVSerde shows every column as a string, and so it is migrated.\n\n## Kinds of table\n\n| table | |\n|---|---|\n");
+    page.push_str("\nOpenCSVSerde shows every column as a string, so the new table has string columns.\n\n## Kinds of table\n\n| table | result |\n|---|---|\n");
     for (table, name) in KINDS {
         writeln!(page, "| {name} | {} |", cell(seen, &format!("hub.{table}"))).expect("text grows");
     }
