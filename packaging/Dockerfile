@@ -4,9 +4,9 @@ FROM rust:1.95-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends python3
 WORKDIR /src
 COPY . .
-# The caches hold compiled dependencies over builds.
+# The caches keep downloaded and compiled dependencies between builds.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
-    --mount=type=cache,target=/usr/local/cargo/skein-build \
+    --mount=type=cache,target=/src/target \
     packaging/build --out /dist tar \
     && mkdir /out && tar -xf /dist/*.tar.gz -C /out --strip-components=1
 
