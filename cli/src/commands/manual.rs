@@ -1,5 +1,6 @@
 //! `docs`, `explain`, `schema`, `completions`, `man-pages`: what the program says about itself, without a node.
 
+use std::ffi::OsStr;
 use std::path::Path;
 
 use anyhow::{Context, Result};
@@ -26,6 +27,7 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("changed-types", include_str!("../../../docs/sources/changed-types.md")),
     ("checksum", include_str!("../../../docs/proof/checksum.md")),
     ("combinations", include_str!("../../../docs/rules/combinations.md")),
+    ("commands", include_str!("../../../docs/reference/commands.md")),
     ("compare", include_str!("../../../docs/proof/compare.md")),
     ("compatibility", include_str!("../../../docs/sources/compatibility.md")),
     ("compute", include_str!("../../../docs/rules/compute.md")),
@@ -51,10 +53,12 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("follow", include_str!("../../../docs/follow.md")),
     ("managed-tables", include_str!("../../../docs/clouds/managed-tables.md")),
     ("glue", include_str!("../../../docs/clouds/glue.md")),
+    ("glossary", include_str!("../../../docs/glossary.md")),
     ("guard", include_str!("../../../docs/proof/guard.md")),
     ("hadoop", include_str!("../../../docs/hadoop.md")),
     ("certificates", include_str!("../../../docs/clouds/certificates.md")),
     ("identity", include_str!("../../../docs/clouds/identity.md")),
+    ("introduction", include_str!("../../../docs/README.md")),
     ("invariants", include_str!("../../../docs/internals/invariants.md")),
     ("kerberos", include_str!("../../../docs/sources/kerberos.md")),
     ("file-layout", include_str!("../../../docs/rules/layout.md")),
@@ -75,6 +79,7 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("playbook-metastore", include_str!("../../../docs/finish/playbook-metastore.md")),
     ("policy", include_str!("../../../docs/policy.md")),
     ("preview", include_str!("../../../docs/rules/preview.md")),
+    ("proof", include_str!("../../../docs/start/proof.md")),
     ("providers", include_str!("../../../docs/scaling/providers.md")),
     ("readiness", include_str!("../../../docs/finish/readiness.md")),
     ("rejects", include_str!("../../../docs/rules/rejects.md")),
@@ -82,6 +87,7 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("rollback", include_str!("../../../docs/finish/rollback.md")),
     ("scaling", include_str!("../../../docs/scaling/README.md")),
     ("script", include_str!("../../../docs/proof/script.md")),
+    ("security", include_str!("../../../docs/operations/security.md")),
     ("sequencefile-rcfile", include_str!("../../../docs/sources/sequencefile-rcfile.md")),
     ("sign-in", include_str!("../../../docs/access/sign-in.md")),
     ("simulation", include_str!("../../../docs/internals/simulation.md")),
@@ -121,7 +127,11 @@ pub(crate) fn page(topic: &str) -> Result<&'static str> {
     let path = Path::new(topic);
     // The first page of a folder has the folder's name.
     let named = if path.ends_with("README.md") { path.parent().unwrap_or(path) } else { path };
-    let name = named.file_stem().unwrap_or_default();
+    let name = match named.file_stem() {
+        Some(name) if name != "docs" => name,
+        // The manual's own first page, which other pages link to as `README.md` or `../README.md`.
+        _ => OsStr::new("introduction"),
+    };
     let codes = Code::ALL.iter().map(|code| (code.as_str(), error_page(*code)));
     let found = PAGES.iter().copied().chain(codes).find(|(known, _)| name.eq_ignore_ascii_case(known));
     found
@@ -168,10 +178,10 @@ mod tests {
 
     #[test]
     fn every_page_of_the_manual_is_found_by_its_path() {
-        for folder in ["", "access", "scaling", "sources", "monitoring", "internals"] {
+        for folder in ["", "access", "scaling", "sources", "monitoring", "internals", "reference", "start"] {
             let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(folder);
             for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
-                if path.extension().is_some_and(|ending| ending == "md") {
+                if path.extension().is_some_and(|ending| ending == "md") && !path.ends_with("SUMMARY.md") {
                     assert_eq!(page(path.to_str().unwrap()).unwrap(), std::fs::read_to_string(&path).unwrap());
                 }
             }
