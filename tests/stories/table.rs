@@ -34,7 +34,8 @@ fn one_command_copies_a_table_and_leaves_its_source_unchanged() {
     let answer = Cli::alone().run(&["copy", source.to_str().unwrap(), world.lake().to_str().unwrap()]).ended_with(0);
 
     assert!(answer.stdout.contains("music.plays is published and equals its source"), "{}", answer.stdout);
-    world.agrees(&[PLAYS], &[]);
+    // `skein copy` keeps its catalog in the target folder.
+    world.agrees(&[PLAYS], &["--catalog", world.lake().join("catalog.db").to_str().unwrap()]);
     assert!(contents(&world.warehouse()) == before);
 }
 

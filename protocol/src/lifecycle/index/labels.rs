@@ -40,6 +40,20 @@ impl TableIndex {
         shrunk.map(|source| &source.partition).collect()
     }
 
+    /// The held partitions of a labelled source that have a file which is not copied. Its rows may have come from a partition of
+    /// another spec, so following that partition alone would lose them.
+    pub(in crate::lifecycle) fn grown_held_labels(&self, listing: &SourceListing) -> BTreeSet<&Partition> {
+        let held = self.left_alone();
+        if held.is_empty() || !self.has_labels() {
+            return BTreeSet::new();
+        }
+        let sources = self.groups.iter().flat_map(|group| &group.sources);
+        let of_held = sources.filter(|source| held.contains(&source.partition));
+        let copied: BTreeSet<FileId> = of_held.flat_map(|source| &source.files).copied().collect();
+        let new = listing.files.iter().filter(|file| held.contains(&file.partition) && !copied.contains(&file.id()));
+        new.filter_map(|file| held.get(&file.partition)).collect()
+    }
+
     /// The name of a listed partition for a message. No plan has checked a new partition field against the masks, so a table with
     /// masks shows only the form of its values.
     pub(in crate::lifecycle) fn shown_name(&self, partition: &Partition) -> String {

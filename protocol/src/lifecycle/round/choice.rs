@@ -24,6 +24,8 @@ pub(super) struct Choice {
     pub(super) tied_to_held: Option<Partition>,
     /// The held partitions with rows, and all that are tied to them.
     pub(super) by_held: BTreeSet<Partition>,
+    /// The held partitions that others wait for: those with rows, and those that rows may have moved into.
+    pub(super) awaited: BTreeSet<Partition>,
 }
 
 /// A partition, or a class of partitions.
@@ -93,7 +95,17 @@ impl RoundPlanner {
         let may_double =
             |one: &&Partition| moved_from.iter().any(|from| self.index.rules.source.can_share_rows(from, one));
         let held_rows = held.iter().filter(|one| known.contains_key(*one));
-        let by_held = self.linked(held_rows.chain(differing.keys().filter(may_double)), all.clone());
+        let mut awaited: BTreeSet<Partition> = held_rows.clone().cloned().collect();
+        let mut may_lose: BTreeSet<&Partition> = BTreeSet::new();
+        let grown = self.index.grown_held_labels(listing);
+        for from in self.index.shrunk_labels(listing, |one| !grown.is_empty() && differing.contains_key(one)) {
+            for to in grown.iter().copied().filter(|to| self.index.rules.source.can_share_rows(from, to)) {
+                may_lose.insert(from);
+                awaited.insert(to.clone());
+            }
+        }
+        let other_ends = differing.keys().filter(|one| may_double(one) || may_lose.contains(*one));
+        let by_held = self.linked(held_rows.chain(other_ends), all.clone());
         let waiting = differing.iter().filter(|(partition, fingerprint)| !is_ready(partition, **fingerprint));
         let mut blocked = self.linked(waiting.map(|(partition, _)| partition).chain(moved), all.clone());
         let tied_to_held = differing.keys().find(|partition| by_held.contains(*partition)).cloned();
@@ -110,7 +122,7 @@ impl RoundPlanner {
             count(differing.len() - ready.len() + moved.iter().filter(|one| !differing.contains_key(*one)).count());
         let unseen = if listing.skipped.is_empty() { 0 } else { self.behind.saturating_sub(count(ready.len())) };
         let involved = self.linked(ready.keys(), all);
-        Choice { ready, blocked, involved, postponed: seen.max(unseen), blocks_rewrite, tied_to_held, by_held }
+        Choice { ready, blocked, involved, postponed: seen.max(unseen), blocks_rewrite, tied_to_held, by_held, awaited }
     }
 
     /// Whether rows may have moved between a partition that is `waiting` and one of another partition spec that is not. A round
@@ -129,9 +141,8 @@ impl RoundPlanner {
     }
 
     /// The problem of a table whose held rows keep it from following. `change` says what cannot be applied.
-    pub(super) fn held_back(&self, known: &BTreeMap<Partition, Known>, change: &str) -> Option<Problem> {
-        let held = self.index.left_alone().iter().filter(|one| known.contains_key(*one));
-        let names: Vec<String> = held.map(|partition| self.index.name(partition)).collect();
+    pub(super) fn held_back(&self, choice: &Choice, change: &str) -> Option<Problem> {
+        let names: Vec<String> = choice.awaited.iter().map(|partition| self.index.name(partition)).collect();
         let names = Some(names).filter(|names| !names.is_empty())?.join(", ");
         let why = format!(
             "{change} would change the rows of {}, which a rollback holds",

@@ -184,7 +184,7 @@ impl RoundPlanner {
             return self.postponed_rewrite(&choice, &known);
         }
         if let Some(tied) = choice.tied_to_held.as_ref().filter(|_| choice.ready.is_empty())
-            && let Some(problem) = self.held_back(&known, &format!("the change of {}", self.index.shown_name(tied)))
+            && let Some(problem) = self.held_back(&choice, &format!("the change of {}", self.index.shown_name(tied)))
         {
             return RoundPlanning::Paused(problem);
         }
@@ -200,7 +200,7 @@ impl RoundPlanner {
                 .filter(|group| self.broken.contains(&group.id))
                 .flat_map(|group| &group.sources);
             let is_held = broken.any(|source| choice.by_held.contains(&source.partition));
-            let held_back = if is_held { self.held_back(&known, "copying the rows again") } else { None };
+            let held_back = if is_held { self.held_back(&choice, "copying the rows again") } else { None };
             return held_back.map_or(RoundPlanning::Nothing(choice.postponed), RoundPlanning::Paused);
         }
         let mut plan = match &mut inspection {
@@ -259,7 +259,7 @@ impl RoundPlanner {
     /// The outcome of a round that needs every partition while some are blocked.
     fn postponed_rewrite(&self, choice: &Choice, known: &BTreeMap<Partition, Known>) -> RoundPlanning {
         let behind = u32::try_from(known.len().max(choice.blocked.len())).unwrap_or(u32::MAX);
-        let held_back = self.held_back(known, "the new rules or columns");
+        let held_back = self.held_back(choice, "the new rules or columns");
         held_back.map_or(RoundPlanning::Nothing(behind), RoundPlanning::Paused)
     }
 

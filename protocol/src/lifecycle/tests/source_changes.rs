@@ -164,6 +164,17 @@ fn a_round_takes_both_ends_of_a_move_between_partition_specs_or_neither() {
 }
 
 #[test]
+fn a_round_does_not_drop_rows_that_have_moved_into_a_held_partition() {
+    let copied = [source_file("a", "dt=2/email=x"), source_file("b", "dt=2")];
+    let rewritten = listing_of(vec![copied[1].clone(), source_file("c", "dt=2")]);
+    // The second index is that after `--remove`.
+    for files in [&copied[..], &copied[..1]] {
+        let planner = planner_with_held_day(index_of("", files));
+        assert!(matches!(planner.plan(&rewritten, None, false), RoundPlanning::Paused(_)));
+    }
+}
+
+#[test]
 fn a_round_does_not_copy_rows_that_have_moved_out_of_a_held_partition() {
     let held = source_file("a", "dt=2");
     let planner = planner_with_held_day(index_of("", std::slice::from_ref(&held)));
