@@ -66,6 +66,10 @@ class Lake:
         table = self.load()
         return [entry.snapshot_id for entry in table.history()] if table else []
 
+    def paths(self) -> set[Path]:
+        """Those of the target's data files, which need not be readable."""
+        return {LiveFile(task.file, []).path for task in self.load().scan().plan_files()}
+
     def files(self, name: str | None = None) -> list[LiveFile]:
         """In an order that depends on their rows, and not on their random names."""
         table = self.load(name)

@@ -11,10 +11,10 @@ from random import Random
 from typing import Any
 
 from lake import Lake, LiveFile
-from model import NEWER_THAN_SOURCE, Model, difference
+from model import NEWER_THAN_SOURCE, Model, closure, difference, distance
 from policy import NAME, RULES, SOURCE, Json, Policy, Row, Rows
 from rig import Answer, Fault, Node, require, wait_until
-from source import Source
+from source import Partition, Source, SourceFile, can_share_rows
 
 STOPPED = ("paused", "quarantined")
 # A node polls each followed table within a minute of its start, however rare the policy's polls are.
@@ -30,7 +30,7 @@ class Disturbance(Enum):
 class LastRound:
     number: int
     before: Model
-    partitions: frozenset[str]
+    partitions: frozenset[Partition]
 
 
 class Life:
@@ -45,6 +45,8 @@ class Life:
         self.last_round: LastRound | None = None  # while the model knows what rolling it back means
         self.adopted = list(self.source.files)
         self.first_files = list(self.source.files)  # those of the first copy
+        self.batched: set[Partition] = set()  # those that Skein may record together: of a copy without `follow`, or compacted by others
+        self.other_migrations: set[str] = set()  # their source tables
         self.their_columns: frozenset[str] = frozenset()  # those that an existing table has kept after a rollback
         self.annotation: str | None = None
         self.has_rewritten_their_file = False  # which an upsert cannot undo
@@ -66,7 +68,7 @@ class Life:
         self.log.append(f"    skein {' '.join(words)} -> {answer.code}")
         return answer
 
-    def run_disturbed(self, *words: str, outcomes: list[Model] | None = None) -> Answer | None:
+    def run_disturbed(self, *words: str, outcomes: list[Model] | None = None, may_lag: bool = False) -> Answer | None:
         """Runs a command with the pending disturbance. Returns None after a kill, at which readers must see one of `outcomes`."""
         disturbance = self.disturbance
         self.disturbance = None
@@ -77,7 +79,7 @@ class Life:
         if disturbance is Disturbance.KILL:
             self.node.kill_during(delay, *words)
             if outcomes:
-                self.match(self.lake.rows(), outcomes, "with the node dead")
+                self.match(self.lake.rows(), [self.part_of_round(), *outcomes] if may_lag else outcomes, "with the node dead")
             self.node.start()
             self.first_poll_until = time.monotonic() + FIRST_POLL_SECONDS
             return None
@@ -111,25 +113,27 @@ class Life:
         path.write_text(json.dumps(policy.document()))
         self.run("apply", str(path)).expect(0)
 
-    def status(self) -> Json:
+    def status(self, table: str = SOURCE) -> Json:
         items: list[Json] = self.node.run("list", "-o", "json").expect(0).json()["items"]
-        require(len(items) == 1, f"there are {len(items)} migrations")
-        return items[0]
+        tables = [item["dataset"] for item in items]
+        is_as_expected = tables.count(table) == 1 and set(tables) <= {SOURCE, *self.other_migrations}
+        require(is_as_expected, f"there are migrations of {tables}")
+        return items[tables.index(table)]
 
     def rounds(self) -> dict[int, str]:
         return {row["number"]: row["summary"] for row in self.node.run("rounds", SOURCE, "-o", "json").expect(0).json()}
 
-    def settle(self, may_ask: bool = False) -> Json:
+    def settle(self, may_ask: bool = False, table: str = SOURCE) -> Json:
         """Waits until the migration is idle or stopped, approves where it `may_ask`, and returns its status."""
         status: Json = {}
 
         def is_idle() -> bool:
             nonlocal status
-            status = self.status()
+            status = self.status(table)
             follow = status.get("follow") or {}
             if status["phase"] == "approval":
                 require(may_ask, f"it asks for an approval without a reason: {follow.get('question')}")
-                self.run("approve", SOURCE, "--yes").expect(0)
+                self.run("approve", table, "--yes").expect(0)
                 self.note("approval")
                 return False
             is_busy = follow.get("step") or follow.get("task") or follow.get("syncsRequested") != follow.get("syncsAnswered")
@@ -144,9 +148,29 @@ class Life:
             self.run("sync", SOURCE, "--wait").expect(0)
         return self.lake.files(name)
 
+    def shared_files(self, dt: str) -> list[SourceFile]:
+        """The files of a folder's partition that the table has adopted, and still refers to."""
+        files = [file for file in self.adopted if file.dt == dt and file in self.source.files]
+        paths = self.lake.paths() if files else set()
+        return [file for file in files if self.source.path(file) in paths]
+
     def is_shared_and_held(self, dt: str) -> bool:
         """No round follows a change of such a partition, so the table would lose the files that it has adopted."""
-        return self.model.partition(dt) in self.model.held and any(file.dt == dt for file in self.adopted)
+        return bool(self.model.held) and any(self.model.partition(file) in self.model.held for file in self.shared_files(dt))
+
+    def may_wait_for_other_spec(self) -> bool:
+        """Whether a change of the source can be tied to a held partition because the source has several partition specs."""
+        model = self.model
+        if not self.source.has_had_other_specs:
+            return False
+
+        def may_share_file(one: Partition, other: Partition) -> bool:
+            return can_share_rows(one[:1], other[:1]) or {one, other} <= self.batched  # The first field is `dt`.
+
+        tied = closure(model.held & model.partitions(), model.partitions(), may_share_file) | model.held
+        moves = [set(ends) for ends in model.possible_moves(self.source.files)]
+        changed = model.changed_partitions(self.source.files) - model.held
+        return bool(changed & tied) or any(ends & tied and ends & changed for ends in moves)
 
     def require_running(self, status: Json) -> None:
         require(status["phase"] == "committed", f"it is {status['phase']} with {status['problem']}")
@@ -182,17 +206,19 @@ class Life:
             # The first poll compacts, and would replace the files that the next move has chosen.
             self.run("sync", SOURCE, "--wait").expect(0)
         self.first_files = list(self.source.files)
-        self.adopted = list(self.source.files) if self.policy.strategy == "adopt" else []
+        self.batched = set() if self.policy.follow_every else after.partitions()
+        # Only the writers of folders delete or overwrite a file.
+        self.adopted = list(self.source.files) if self.policy.strategy == "adopt" and not self.policy.has_commits else []
         self.last_round = None
         self.judge([after])
 
-    def sync(self, *, resume: bool = False, may_ask: bool = False) -> None:
+    def sync(self, *, resume: bool = False, may_ask: bool = False, changes_columns: bool = False) -> None:
         """Brings the table in step. Only held partitions excuse a pause, and they are then released."""
         before = self.model
         after = (replace(before, held=frozenset()) if resume else before).after_round(self.policy, self.source)
         has_new_rules = self.policy.rules != before.policy.rules
         has_new_columns = after.columns != before.columns
-        dropped = {before.partition(file.dt) for file in before.files} - {before.partition(file.dt) for file in after.files}
+        dropped = before.partitions() - after.partitions()
         is_policy_changed = has_new_rules or self.policy.tables != before.policy.tables
         accepts_columns = self.policy.follow_every and self.policy.adds_new_columns and after.columns > before.columns
         asks_for_columns = has_new_columns and not accepts_columns
@@ -201,7 +227,9 @@ class Life:
         may_ask = may_ask or (has_new_columns and bool(self.policy.if_exists))
         # Under another spec, the files of one `dt` can be several partitions, or the last one of their spec.
         may_ask = may_ask or (self.source.has_had_other_specs and not set(before.files) <= set(after.files))
-        may_lag = bool(after.held) and (is_policy_changed or has_new_columns or self.policy.may_tie_partitions())
+        may_be_tied = self.policy.may_tie_partitions() or self.may_wait_for_other_spec()
+        may_lag = bool(after.held) and (is_policy_changed or has_new_columns or changes_columns or may_be_tied)
+        split_moves = before.moves_across(after.held, self.source.files)
         approvals = self.effects["approval"]
 
         if resume:
@@ -209,12 +237,15 @@ class Life:
             self.note("resume")
         # Overwriting an adopted file makes the table unreadable until the round.
         is_readable = all(file in self.source.files for file in self.adopted)
-        answer = self.run_disturbed("sync", SOURCE, "--wait", outcomes=[before, after] if is_readable else None)
+        outcomes = [before] if split_moves else [before, after]
+        answer = self.run_disturbed("sync", SOURCE, "--wait", outcomes=outcomes if is_readable else None, may_lag=may_lag)
         if answer is None or answer.code != 0:
             status = self.settle(may_ask)
             had_reason = self.effects["approval"] > approvals or status["phase"] in STOPPED
-            if answer and not had_reason:
-                answer.expect(0)
+            unexplained = None if had_reason else answer
+            if unexplained:
+                # A round first takes the partitions that can go on. Only the next one pauses for the others.
+                unexplained.expect(3 if may_lag else 0)
             if status["phase"] == "committed":
                 answer = self.run("sync", SOURCE, "--wait")
                 if answer.code != 0:
@@ -222,11 +253,13 @@ class Life:
                     if status["phase"] == "committed":
                         self.run("sync", SOURCE, "--wait").expect(0)
             if may_lag and status["phase"] == "paused" and status["problem"] == "LAGGING":
-                self.note("pause for held partitions")
-                self.judge([before, *before.parts_of_round(self.policy, self.source.files)])
-                self.sync(resume=True)
+                self.note("pause for rows that moved between specs" if split_moves else "pause for held partitions")
+                self.judge([before, self.part_of_round()])
+                self.sync(resume=True, may_ask=may_ask)
                 return
+            require(not unexplained, f"it is behind, and does not pause: {unexplained}")
             self.require_running(status)
+        require(not split_moves, f"it does not pause although rows have moved to or from a held partition: {split_moves}")
         self.judge([after])
         only_checks = all(RULES[name].only_checks for name in self.policy.rules - before.policy.rules)
         if asks_for_columns or (must_ask and not only_checks):
@@ -252,6 +285,14 @@ class Life:
         self.note(f"stop with {code}")
 
     # The judge
+
+    def part_of_round(self) -> Model:
+        """Of the outcomes of a round that held partitions have cut short, the one that is closest to the table."""
+        rows = self.lake.rows()
+        rejects = self.lake.rows(self.policy.rejects)
+        return self.model.part_of_round(
+            self.policy, self.source.files, lambda outcome: distance(rows, outcome.rows()) + distance(rejects, outcome.rejects)
+        )
 
     def match(self, rows: Rows, outcomes: list[Model], when: str) -> Model:
         """Returns the first outcome that has these rows, apart from those that others wrote during the command."""

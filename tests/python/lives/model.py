@@ -1,14 +1,14 @@
 """The rows that the manual promises for the target and its rejects. Nothing here asks Skein."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
-from itertools import combinations
 
 from policy import Policy, Row, Rows, identity, newest
-from source import Source, SourceFile
+from source import Partition, Source, SourceFile, can_share_rows
 
-WHOLE_TABLE = "the whole table"
+# Also the partition of the files that an Iceberg table wrote while its spec had no field.
+WHOLE_TABLE: Partition = ()
 # Rows of others have a `seq` below zero, which loses an upsert, or above this, which wins it.
 NEWER_THAN_SOURCE = 10**6
 
@@ -24,12 +24,29 @@ def difference(found: Rows, expected: Rows) -> str | None:
     return "; ".join(f"{rows.total()} rows are {side}, such as {min(rows)}" for side, rows in sides.items() if rows) or None
 
 
+def distance(found: Rows, expected: Rows) -> int:
+    """The number of rows that only one side has."""
+    counts = Counter(map(identity, found))
+    counts.subtract(map(identity, expected))
+    return sum(map(abs, counts.values()))
+
+
+def closure(seeds: Iterable[Partition], others: Iterable[Partition], are_linked: Callable[[Partition, Partition], bool]) -> set[Partition]:
+    """The seeds, and those of `others` that a chain of links leads to."""
+    reached = set(seeds)
+    candidates = set(others)
+    while new := {one for one in candidates - reached if any(are_linked(one, other) for other in reached)}:
+        reached |= new
+    return reached
+
+
 @dataclass(frozen=True)
 class Model:
     policy: Policy  # as of the last round
     files: list[SourceFile] = field(default_factory=list)  # those that the table reflects
     columns: frozenset[str] = frozenset()  # those that the table has from its source
-    held: frozenset[str] = frozenset()
+    has_partitions: bool = False  # whether they can be held one by one, which the first copy decides
+    held: frozenset[Partition] = frozenset()
     ours: Rows = field(default_factory=list)
     rejects: Rows = field(default_factory=list)
     theirs: Rows = field(default_factory=list)
@@ -38,31 +55,70 @@ class Model:
     def rows(self) -> Rows:
         return self.ours + self.theirs
 
-    def partition(self, dt: str) -> str:
-        return dt if self.policy.has_partitions() else WHOLE_TABLE
+    def partition(self, file: SourceFile) -> Partition:
+        return file.partition if self.has_partitions else WHOLE_TABLE
+
+    def partitions(self) -> set[Partition]:
+        return set(map(self.partition, self.files))
+
+    def partitions_of(self, rows: Rows) -> set[Partition]:
+        """The partitions that these rows of the table may have come from. A repeated row can be in several."""
+        seqs = {row["seq"] for row in rows}
+        return {self.partition(file) for file in self.files if any(row["seq"] in seqs for row in file.rows)}
 
     def target_partition(self, row: Row) -> str | None:
         return row[self.policy.target_partition] if self.policy.target_partition else None
 
-    def changed_partitions(self, files: Iterable[SourceFile]) -> set[str]:
-        return {self.partition(file.dt) for file in set(files) ^ set(self.files)}
+    def changed_partitions(self, files: Iterable[SourceFile]) -> set[Partition]:
+        return set(map(self.partition, set(files) ^ set(self.files)))
 
-    def files_with(self, partitions: frozenset[str], others: list[SourceFile]) -> list[SourceFile]:
+    def shrunk_partitions(self, files: Iterable[SourceFile]) -> set[Partition]:
+        return set(map(self.partition, set(self.files) - set(files)))
+
+    def possible_moves(self, files: list[SourceFile]) -> set[tuple[Partition, Partition]]:
+        """The pairs of partitions between which rows may have moved, for an observer who sees only the files."""
+        changed = self.changed_partitions(files)
+        return {(old, new) for old in self.shrunk_partitions(files) for new in changed if old != new and can_share_rows(old, new)}
+
+    def moves(self, files: list[SourceFile]) -> set[tuple[Partition, Partition]]:
+        """The pairs of partitions between which rows have moved. Taking only one of the two loses or doubles those rows."""
+
+        def seqs(partition: Partition, among: list[SourceFile]) -> Counter[int]:
+            return Counter(row["seq"] for file in among if self.partition(file) == partition for row in file.rows)
+
+        pairs = self.possible_moves(files)
+        return {(old, new) for old, new in pairs if (seqs(old, self.files) - seqs(old, files)) & (seqs(new, files) - seqs(new, self.files))}
+
+    def moves_across(self, partitions: frozenset[Partition], files: list[SourceFile]) -> list[tuple[Partition, Partition]]:
+        """The moves that have exactly one end among these partitions."""
+        return sorted((old, new) for old, new in self.moves(files) if (old in partitions) != (new in partitions))
+
+    def files_with(self, partitions: frozenset[Partition], others: list[SourceFile]) -> list[SourceFile]:
         """This model's files of these partitions, and `others` for the rest."""
-        own = [file for file in self.files if self.partition(file.dt) in partitions]
-        return own + [file for file in others if self.partition(file.dt) not in partitions]
+        own = [file for file in self.files if self.partition(file) in partitions]
+        return own + [file for file in others if self.partition(file) not in partitions]
 
     def after_round(self, policy: Policy, source: Source) -> "Model":
         files = self.files_with(self.held, source.files)
+        has_partitions = self.has_partitions
+        if not self.columns:  # the first copy
+            has_partitions = any(file.partition for file in files) and not (policy.has_commits and policy.strategy == "merge")
         # Columns that are inferred from files stay published when their last file is gone.
         columns = source.declared_columns() or self.columns.union(*(file.rows[0] for file in files))
-        return replace(self, policy=policy, columns=columns).with_files(files)
+        return replace(self, policy=policy, columns=columns, has_partitions=has_partitions).with_files(files)
 
-    def parts_of_round(self, policy: Policy, source: list[SourceFile]) -> list["Model"]:
-        """The outcomes of a round that leaves any of the changed partitions to a later one."""
-        changed = sorted(self.changed_partitions(source) - self.held)
-        left = [self.held.union(some) for count in range(len(changed) + 1) for some in combinations(changed, count)]
-        return [replace(self, policy=policy).with_files(self.files_with(partitions, source)) for partitions in left]
+    def part_of_round(self, policy: Policy, source: list[SourceFile], error: Callable[["Model"], int]) -> "Model":
+        """The outcome with the least `error` of a round that leaves partitions to a later one. It takes both ends of a move, or neither."""
+        moves = self.moves(source)
+        left = frozenset(self.changed_partitions(source) | self.held)
+        best = replace(self, policy=policy).with_files(self.files)
+        for partition in sorted(left):
+            taken = closure([partition], left, lambda one, other: (one, other) in moves or (other, one) in moves)
+            outcome = replace(self, policy=policy).with_files(self.files_with(left - taken, source))
+            if not taken & self.held and error(outcome) < error(best):
+                best = outcome
+                left -= taken
+        return best
 
     def with_files(self, files: list[SourceFile], *, is_rollback: bool = False) -> "Model":
         ours, rejects = self.transform(files)
@@ -95,9 +151,9 @@ class Model:
             written.append(row | {"origin": origins[row["seq"]]} if self.policy.has_origin else row)
         return written, rejects
 
-    def after_partial_rollback(self, partitions: frozenset[str], earlier: "Model") -> list["Model"]:
+    def after_partial_rollback(self, partitions: frozenset[Partition], earlier: "Model") -> list["Model"]:
         """The partitions are as in `earlier`. The manual leaves open whether displaced rows return, so there are several outcomes."""
-        files = earlier.files_with(partitions, self.files)
+        files = replace(self, files=earlier.files).files_with(partitions, self.files)
         without = replace(self, held=self.held | partitions).with_files(files, is_rollback=True)
         if self.policy.if_exists == "upsert":
             keys = {row["id"] for row in without.rows()}
@@ -110,6 +166,18 @@ class Model:
             displaced = [row for row in self.displaced if row not in rows]
             outcomes.append(replace(without, theirs=without.theirs + rows, displaced=displaced))
         return outcomes
+
+    def rows_after_another_migration(self, files: list[SourceFile]) -> Rows:
+        """The table after a second migration has put these files into it, under the same policy."""
+        added, _ = self.transform(files)
+        if self.policy.if_exists == "replacePartitions":
+            entered = set(map(self.target_partition, added))
+            return [row for row in self.rows() if self.target_partition(row) not in entered] + added
+        if self.policy.if_exists == "upsert":
+            keys = {row["id"] for row in added}
+            rivals = [row for row in self.rows() if row["id"] in keys]
+            return [row for row in self.rows() if row["id"] not in keys] + newest(rivals + added)
+        return self.rows() + added
 
     def after_whole_rollback(self) -> "Model":
         return Model(self.policy, theirs=self.theirs + self.displaced)

@@ -5,15 +5,15 @@ To add a move, write a function and give it a weight in `MOVES`.
 
 import shutil
 import time
-from collections.abc import Callable
-from dataclasses import replace
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
 
 from lake import LiveFile
 from life import Disturbance, Life
 from model import WHOLE_TABLE, Model, difference, is_theirs
 from policy import NAME, RULES, SOURCE, Row, Rows
 from rig import Answer, require, wait_until
-from source import SHARED_KEYS
+from source import SHARED_KEYS, Partition, SourceFile, can_share_rows
 
 Move = Callable[[Life], None]
 
@@ -39,7 +39,7 @@ def add_late_file(life: Life) -> None:
 def overwrite_partition(life: Life, dt: str | None = None) -> None:
     dt = dt or life.random.choice(life.source.partitions())
     if life.is_shared_and_held(dt):
-        return
+        return  # `lose_held_files` draws this, because the caller expects a readable table.
     for table in life.source.drop(dt):
         life.source.write(table, dt, life.source.draw_rows(life.random))
     life.note("overwrite partition", dt)
@@ -57,12 +57,14 @@ def drop_partition(life: Life) -> None:
 
 
 def delete_source_row(life: Life) -> None:
-    file = life.random.choice(life.source.files)
-    if len(file.rows) < 8:  # Its bad rows must stay within the tolerances.
+    files = life.source.written_with(life.random.choice(life.source.files))
+    rows = [(file, row) for file in files for row in file.rows]
+    if len(rows) < 8:  # Their bad rows must stay within the tolerances.
         add_partition(life)
         return
     by_equality = life.random.random() < 0.5 and life.policy.is_from_iceberg
-    life.source.delete(file, life.random.choice(file.rows[1:8])["seq"], by_equality)
+    file, row = life.random.choice(rows[1:])
+    life.source.delete(file, row["seq"], by_equality)
     life.note("equality delete" if by_equality else "position delete", file.dt)
 
 
@@ -135,8 +137,9 @@ def touch_file(life: Life) -> None:
 
 def poll(life: Life) -> None:
     """A change arrives without a command."""
-    if not life.policy.follow_every or life.model.held:
+    if not life.policy.follow_every:
         return
+    release_if_tied(life)
     add_partition(life)
     await_poll(life)
     life.sync()
@@ -180,8 +183,8 @@ def add_column(life: Life) -> None:
 
 
 def spare_columns(life: Life, table: str, count: int) -> list[str]:
-    """Returns published columns that no rule uses, and adds them first if need be. No partition is held afterwards."""
-    resume(life)
+    """Returns published columns that no rule uses, and adds them first if need be."""
+    release_whole_table(life)
     while len(spare := [column for column in life.source.columns(table) if column in life.source.new_columns]) < count:
         add_column(life)
     return life.random.sample(spare, count)
@@ -198,13 +201,15 @@ def drop_column(life: Life) -> None:
             overwrite_partition(life, dt)
         life.sync()
         return
+    if life.policy.if_exists:
+        resume(life)  # The manual does not say which of two stops comes first.
     undo = life.source.drop_column(table, column)
     if life.policy.if_exists and column not in life.source.declared_columns():
         life.sync_must_stop("TARGET_MODIFIED", may_ask=True)
         life.judge()
         undo()
         life.run("resume", SOURCE).expect(0)
-    life.sync(may_ask=True)
+    life.sync(may_ask=True, changes_columns=True)
     life.last_round = None
 
 
@@ -215,17 +220,19 @@ def swap_columns(life: Life) -> None:
     life.note("swapped columns", (table, left, right))
     if life.random.random() < 0.5:
         add_partition(life)
-    life.sync(may_ask=life.policy.has_commits)
+    life.sync(may_ask=life.policy.has_commits, changes_columns=life.policy.has_commits)
     life.last_round = None
 
 
 def change_spec(life: Life) -> None:
+    if life.policy.is_from_iceberg:
+        switch_to_spec(life, life.random.choice(life.source.other_specs()))
+
+
+def switch_to_spec(life: Life, spec: tuple[str, ...]) -> None:
     """An Iceberg source gets another partition spec. A policy that keeps the source's partitioning stops until it names one."""
-    if not life.policy.is_from_iceberg:
-        return
-    resume(life)
-    life.source.change_spec(life.random.choice(life.source.other_specs()))
-    life.note("new spec", life.source.spec)
+    life.source.change_spec(spec)
+    life.note("new spec while held" if life.model.held else "new spec", spec)
     add_late_file(life)
     policy = life.policy
     if not (policy.if_exists or policy.is_repartitioned() or policy.names_partitioning):
@@ -234,6 +241,30 @@ def change_spec(life: Life) -> None:
         life.apply(replace(policy, names_partitioning=True))
     life.sync(may_ask=policy.needs_approval)
     life.last_round = None
+
+
+def move_rows(life: Life) -> None:
+    """The source rewrites files of an earlier spec. It prefers those whose rows leave or enter a held partition, or one beside it."""
+    if not life.policy.is_from_iceberg:
+        return
+
+    def outdated() -> list[SourceFile]:
+        return [file for file in life.source.files if tuple(dict(file.partition)) != life.source.spec]
+
+    def near_held() -> list[SourceFile]:
+        return [file for file in outdated() if any(can_share_rows((("dt", file.dt),), held) for held in life.model.held)]
+
+    if not (near_held() if life.model.held else outdated()):
+        change_spec(life)
+    if not outdated():
+        return
+    first = life.random.choice(near_held() or outdated())
+    others = [file for file in outdated() if file.table == first.table and file is not first and life.random.random() < 0.3]
+    life.source.rewrite([first, *others])
+    life.note("rows move while held" if life.model.held else "rows move", [file.partition for file in [first, *others]])
+    if life.random.random() < 0.5:
+        change_source(life)
+    life.sync()
 
 
 def add_rule(life: Life) -> None:
@@ -251,9 +282,10 @@ def add_rule(life: Life) -> None:
 
 def join_table(life: Life) -> None:
     policy = life.policy
-    cleans = bool(policy.rules & {"dropDuplicates", "keepOne"})
-    gets_own_migration = policy.if_exists and not policy.follow_every and not cleans  # A life has only one.
-    if policy.strategy != "merge" or gets_own_migration:
+    if policy.strategy != "merge":
+        return
+    if policy.migrates_later_tables_alone():
+        migrate_later_table(life)
         return
     release_whole_table(life)
     life.source.add_table(life.random)
@@ -268,6 +300,48 @@ def join_table(life: Life) -> None:
     else:
         life.verify("behind", options=life.random.choice([(), ("--quick",)]))
     life.sync()
+
+
+def migrate_later_table(life: Life) -> None:
+    """A later table of a merge gets its own migration into the same table. That is then rolled back, because the model follows one."""
+    table = f"old.t_later{len(life.other_migrations)}"
+    life.other_migrations.add(table)
+    life.source.create_table(table)
+    life.source.write(table, life.random.choice([life.source.new_partition(), life.source.files[0].dt]), life.source.draw_rows(life.random))
+    expected = life.model.rows_after_another_migration([file for file in life.source.files if file.table == table])
+    refusals = set()
+    if "rejects" in life.policy.rules:
+        refusals.add("TARGET_EXISTS")  # The first migration has the name of the table of rejects.
+    if life.policy.if_exists == "upsert" and (life.model.columns | life.their_columns) - set(life.source.columns(table)):
+        refusals.add("RULE_INAPPLICABLE")  # The upsert would erase the values of a column that only the target has.
+    life.apply(life.policy)
+    status = life.settle(may_ask=life.policy.needs_approval, table=table)
+    if refusals:
+        require(status["problem"] in refusals, f"expected one of {refusals}, but it is {status['phase']}: {status['problem']}")
+        life.note(f"later table refused with {status['problem']}")
+        life.run("cancel", table, "--yes").expect(0)
+    else:
+        life.require_running(status)
+        life.note("later table with its own migration")
+        check_and_roll_back(life, table, expected)
+    life.source.remove_table(table)
+    life.judge(with_history=False)
+    life.verify_healthy()
+    life.last_round = None
+
+
+def check_and_roll_back(life: Life, table: str, expected: Rows) -> None:
+    """A second migration that displaces rows of the first makes that one differ, until it is rolled back."""
+    why = difference(life.lake.rows(), expected)
+    require(not why, f"the target differs from the model after the second migration: {why}")
+    life.run("verify", table).expect(0)
+    is_displaced = any(row not in expected for row in life.model.ours)
+    if is_displaced:
+        life.verify("differs")
+    life.run("rollback", table, "--yes").expect(0)
+    require(life.settle(table=table)["phase"] == "rolled_back", "the second migration is not rolled back")
+    if is_displaced:
+        life.run("resume", SOURCE).expect(0)
 
 
 def load_bad_rows(life: Life) -> None:
@@ -310,56 +384,98 @@ def release_whole_table(life: Life) -> None:
 
 def release_if_tied(life: Life) -> None:
     """For moves that need a round to run, which held partitions could prevent."""
-    if life.policy.may_tie_partitions() or WHOLE_TABLE in life.model.held:
+    if life.policy.may_tie_partitions() or life.source.has_had_other_specs or WHOLE_TABLE in life.model.held:
         resume(life)
 
 
-def rollback_obstacle(life: Life, partitions: frozenset[str], earlier: Model) -> str | None:
-    """The reason that the manual gives for refusing this partial rollback, if it gives one."""
-    restored = earlier.files_with(partitions, [])
-    if any(file in life.adopted and file not in life.source.files for file in restored):
-        return "an adopted file is overwritten"
-    if life.policy.ties_partitions() and life.policy.has_partitions():
-        return "a rule ties partitions"
-    if life.source.has_had_other_specs:
-        return "partitions of different specs can share rows"
-    if "check" in life.policy.rules and not earlier.files_with(partitions, life.model.files):
-        return "a check would fail"
-    if life.has_rewritten_their_file:
-        return "deleted rows would come back"
-    if not life.policy.follow_every and life.policy.target_partition != "dt" and set(restored) & set(life.first_files):
-        return "a file of the first copy has other partitions"
-    for file in life.lake.files() + life.lake.files(life.policy.rejects):
-        inside = {life.model.partition(row["dt"]) in partitions for row in file.rows if not is_theirs(row)}
-        if len(inside) == 2:
-            return "a file has other partitions"
-    return None
+@dataclass(frozen=True)
+class Refusal:
+    reason: str
+    code: str
+    phrase: str = ""  # tells apart the reasons that have one code
+
+    def explains(self, answer: Answer) -> bool:
+        return answer.code == 1 and self.code in str(answer) and self.phrase in str(answer)
 
 
-def roll_back_part(life: Life, partitions: frozenset[str], earlier: Model, *options: str) -> None:
+def rollback_refusals(life: Life, partitions: frozenset[Partition], earlier: Model, after: Model) -> list[Refusal]:
+    """The refusals that the manual allows for this partial rollback."""
+    policy = life.policy
+    model = life.model
+    restored = [file for file in earlier.files if model.partition(file) in partitions]
+    # Partitions that stay as they are, although they were different in the earlier state.
+    left_behind = model.changed_partitions(earlier.files) - partitions
+    is_removal = not earlier.files
+    # The strictest tolerance lets the rules take 60 % of the rows.
+    exceeds_tolerance = policy.rules & {"tolerance", "rejects"} and len(after.ours) < 0.4 * sum(len(file.rows) for file in after.files)
+    files = [model.partitions_of(file.rows) for file in life.lake.files() + life.lake.files(policy.rejects)]
+    shares_file = any(inside & partitions and inside - partitions for inside in files)
+    shares_first_file = not policy.follow_every and policy.target_partition != "dt" and set(restored) & set(life.first_files)
+    # Skein can tell the files of a batch apart only by one partitioning that the source and the target have in common.
+    shares_batch = life.source.has_had_other_specs and life.batched & partitions and life.batched & left_behind
+    overlaps = not is_removal and any(can_share_rows(one, other) for one in partitions for other in left_behind)
+    conditions: dict[Refusal, object] = {
+        Refusal("an adopted file is overwritten", "STAGED_FILE_CHANGED"): set(restored) & set(life.adopted) - set(life.source.files),
+        Refusal("a rule ties partitions", "WRONG_PHASE", "ties it to"): policy.ties_partitions() and left_behind,
+        Refusal("a partition of another spec has changed too", "WRONG_PHASE", "of another partition spec"): overlaps,
+        Refusal("a file has other partitions", "WRONG_PHASE", "also hold rows of"): shares_file or shares_first_file or shares_batch,
+        Refusal("a check would fail", "CHECK_FAILED"): "check" in policy.rules and not after.ours,
+        Refusal("a tolerance would fail", "TOLERANCE_EXCEEDED"): exceeds_tolerance,
+        Refusal("deleted rows would come back", "TARGET_MODIFIED"): life.has_rewritten_their_file,
+        Refusal("a file has rows of others", "WRONG_PHASE", "rows of their own"): life.has_rewritten_their_file,
+    }
+    return [refusal for refusal, holds in conditions.items() if holds]
+
+
+def roll_back_part(life: Life, partitions: frozenset[Partition], earlier: Model, *options: str) -> None:
     outcomes = life.model.after_partial_rollback(partitions, earlier)
-    obstacle = rollback_obstacle(life, partitions, earlier)
+    refusals = rollback_refusals(life, partitions, earlier, outcomes[0])
+    split_moves = earlier.moves_across(partitions, life.model.files)
     words = ("rollback", SOURCE, *options, "--yes")
     answer = life.run_disturbed(*words, outcomes=[life.model, *outcomes])
     if answer is None and life.settle().get("follow", {}).get("held", 0) == len(life.model.held):
         answer = life.run(*words)
-    life.require_running(life.settle())
+    status = life.settle()
+    life.require_running(status)
     life.last_round = None
     if answer and answer.code != 0:
-        require(obstacle and "INTERNAL" not in str(answer), f"no reason in the manual: {answer}")
-        life.note(f"rollback refused: {obstacle}", answer)
+        reasons = [refusal.reason for refusal in refusals if refusal.explains(answer)]
+        require(reasons, f"the manual allows {[refusal.reason for refusal in refusals] or 'no refusal'} here, but {answer}")
+        life.note(f"rollback refused: {reasons[0]}", answer)
         life.judge()
         return
+    require(not split_moves, f"the rollback takes only one end of a move between specs: {split_moves}")
     life.note(f"rollback {'--remove' if '--remove' in options else options[0]}", sorted(partitions))
     life.judge(outcomes)
-    if life.source.has_had_other_specs:
-        resume(life)  # The model holds whole values of `dt`, which are not the partitions of other specs.
+    require(status["follow"]["held"] == len(life.model.held), f"{status['follow']['held']} partitions are held, not {len(life.model.held)}")
+    change_while_held(life, partitions)
+
+
+def change_while_held(life: Life, partitions: frozenset[Partition]) -> None:
+    if life.policy.is_from_iceberg and life.random.random() < 0.6:
+        move_rows(life)
         return
-    dts = [dt for dt in life.source.partitions() if life.model.partition(dt) in partitions]
-    if dts and life.random.random() < 0.5:
-        overwrite_partition(life, life.random.choice(dts))
-        life.note("change while held")
-        life.sync()
+    dts = sorted({file.dt for file in life.source.files if life.model.partition(file) in partitions})
+    if not dts or life.random.random() < 0.5:
+        return
+    dt = life.random.choice(dts)
+    if life.is_shared_and_held(dt):
+        lose_held_files(life, dt)
+        return
+    overwrite_partition(life, dt)
+    life.note("change while held")
+    life.sync()
+
+
+def lose_held_files(life: Life, dt: str) -> None:
+    """A job overwrites adopted files of a held partition. The verification must say so, and releasing the partition mends the table."""
+    for table in life.source.drop(dt):
+        life.source.write(table, dt, life.source.draw_rows(life.random))
+    life.note("adopted files of a held partition are overwritten", dt)
+    life.verify("differs")
+    life.run("resume", SOURCE).expect(0)  # This only ends the pause.
+    life.sync(resume=True)
+    life.verify_healthy()
 
 
 def roll_back_change(life: Life) -> None:
@@ -371,21 +487,23 @@ def roll_back_change(life: Life) -> None:
     last = life.last_round
     if not last:
         return
-    dt = life.random.choice(sorted(last.partitions))
-    changed = [file for file in set(last.before.files) ^ set(life.model.files) if file.dt == dt]
-    if life.policy.has_partitions() and all(file.spec for file in changed) and life.random.random() < 0.5:
-        roll_back_part(life, frozenset([dt]), last.before, *life.source.partition_options(changed))
-    else:
+    one = life.random.choice(sorted(last.partitions))
+    if one == WHOLE_TABLE or life.random.random() < 0.5:
         roll_back_part(life, last.partitions, last.before, "--round", str(last.number))
+        return
+    partitions = life.random.choice([frozenset([one]), with_same_dt(one, last.partitions)])
+    roll_back_part(life, partitions, last.before, *life.source.partition_options(partitions))
+
+
+def with_same_dt(one: Partition, partitions: Iterable[Partition]) -> frozenset[Partition]:
+    return frozenset(other for other in partitions if other[:1] == one[:1])
 
 
 def remove_partition(life: Life) -> None:
-    unnamed = {file.dt for file in life.model.files if not file.spec}
-    dts = sorted({file.dt for file in life.model.files} - life.model.held - unnamed)
-    if life.policy.has_partitions() and dts:
-        dt = life.random.choice(dts)
-        options = life.source.partition_options([file for file in life.model.files if file.dt == dt])
-        roll_back_part(life, frozenset([dt]), Model(life.policy), *options, "--remove")
+    named = sorted(life.model.partitions() - life.model.held - {WHOLE_TABLE})
+    if named:
+        partitions = with_same_dt(life.random.choice(named), named)
+        roll_back_part(life, partitions, Model(life.policy), *life.source.partition_options(partitions), "--remove")
 
 
 def roll_back_table(life: Life) -> None:
@@ -433,10 +551,10 @@ def roll_back_table(life: Life) -> None:
 def files_of_skein(life: Life, name: str | None = None) -> list[LiveFile]:
     """Files that have only rows of the migration, of partitions that are not held, and that are not the source's."""
 
-    def is_free(row: Row) -> bool:
-        return not is_theirs(row) and life.model.partition(row["dt"]) not in life.model.held
+    def is_free(rows: Rows) -> bool:
+        return not any(map(is_theirs, rows)) and not life.model.partitions_of(rows) & life.model.held
 
-    return [file for file in life.stable_files(name) if file.rows and all(map(is_free, file.rows)) and life.node.lake in file.path.parents]
+    return [file for file in life.stable_files(name) if file.rows and is_free(file.rows) and life.node.lake in file.path.parents]
 
 
 def repair(life: Life) -> None:
@@ -546,7 +664,7 @@ def delete_our_row(life: Life) -> None:
 def add_their_rows(life: Life) -> None:
     """One row is apart from the source's. Two are in its partitions, with keys that it may have."""
     taken = {row["id"] for row in life.model.theirs + life.model.displaced}
-    keys = [key for key in (*SHARED_KEYS, *(file.rows[0]["id"] for file in life.source.files)) if key not in taken]
+    keys = [key for key in (*SHARED_KEYS, *(row["id"] for file in life.source.files for row in file.rows[:1])) if key not in taken]
     rows = [life.their_row()]
     for key in life.random.sample(sorted(set(keys)), min(2, len(set(keys)))):
         rows.append(life.their_row(life.random.random() < 0.5, id=key, country="de", dt=life.random.choice(life.source.partitions())))
@@ -596,6 +714,7 @@ def compact(life: Life) -> None:
         return
     files = life.random.sample(files, life.random.randint(1, len(files)))
     life.lake.commit([file.entry for file in files], life.lake.write([row for file in files for row in file.rows]))
+    life.batched |= life.model.partitions_of([row for file in files for row in file.rows])
     life.note("compaction", sorted({row["dt"] for file in files for row in file.rows}))
     life.judge()
     if life.random.random() < 0.5:
@@ -609,6 +728,7 @@ def roll_back_after_maintenance(life: Life) -> None:
         return
     for file in files:
         life.lake.commit([file.entry], life.lake.write(file.rows))
+        life.batched |= life.model.partitions_of(file.rows)
     life.judge()
     for file in files:
         file.path.unlink()
@@ -635,7 +755,7 @@ def compact_together(life: Life) -> None:
     life.lake.commit([ours.entry, *theirs], mixed)
     life.note("compaction with their rows", row["dt"])
     life.judge()
-    is_one_class = life.policy.has_commits or not life.policy.has_partitions()
+    is_one_class = life.policy.has_commits or not life.model.has_partitions
     add_partition(life, [life.source.plain_row()])
     # A rule that compares the new row with the earlier ones can make the round replace the mixed file.
     may_stop = "keepOne" in life.policy.rules or (is_one_class and "dropDuplicates" in life.policy.rules)
@@ -666,7 +786,7 @@ def detach(life: Life) -> None:
 
 
 def shares_files(life: Life) -> bool:
-    return any(life.node.warehouse in file.path.parents for file in life.lake.files())
+    return any(life.node.warehouse in path.parents for path in life.lake.paths())
 
 
 # The end
@@ -687,7 +807,7 @@ def begin_cutover(life: Life) -> None:
 
 def join_during_cutover(life: Life) -> None:
     """No table joins a merge then, so the cut-over must be given up instead of keeping its writers waiting."""
-    if life.policy.strategy != "merge" or life.policy.if_exists:
+    if life.policy.strategy != "merge" or life.policy.migrates_later_tables_alone():
         return
     resume(life)
     begin_cutover(life)
@@ -742,12 +862,18 @@ def write_late(life: Life) -> bool:
     require("LATE_WRITE" in str(answer), f"the refusal has another reason: {answer}")
     life.note("late removal refused")
     life.judge()
-    shrunk = {life.model.partition(file.dt) for file in life.model.files if file not in life.source.files}
-    added = [file for file in life.source.files if file not in life.model.files and life.model.partition(file.dt) not in shrunk]
-    if added and life.policy.has_partitions() and all(file.spec for file in added):
+    shrunk = life.model.shrunk_partitions(life.source.files)
+    named = life.model.changed_partitions(life.source.files) - shrunk - {WHOLE_TABLE}
+    moved = {new for _, new in life.model.possible_moves(life.source.files)} & named
+    if moved:
+        answer = life.run("sync", SOURCE, "--late", *life.source.partition_options(moved))
+        require(Refusal("rows may have moved", "LATE_WRITE", "another partition spec").explains(answer), f"it should be refused: {answer}")
+        life.note("late write refused: another spec")
+        life.judge()
+    if named := named - moved:
+        added = [file for file in life.source.files if file not in life.model.files and file.partition in named]
         after = life.model.with_files([*life.model.files, *added])
-        is_tied = life.policy.may_tie_partitions() or life.source.has_had_other_specs
-        copy_late_writes(life, after, has_writes, is_tied, *life.source.partition_options(added))
+        copy_late_writes(life, after, has_writes, life.policy.may_tie_partitions(), *life.source.partition_options(named))
     if any(file not in life.model.files for file in life.source.files):
         require_missing_rows(life)
     return False
@@ -764,13 +890,44 @@ def require_missing_rows(life: Life) -> None:
 
 def remove_late(life: Life) -> bool:
     """Deletes or overwrites rows of the old table. Returns whether it has lost a file or a row."""
-    if shares_files(life) and not life.policy.has_commits:
-        return False  # The job would delete the new table's own files.
+    shared = [dt for dt in life.source.partitions() if life.shared_files(dt)]
+    if shared:
+        dt = life.random.choice([*shared, *life.source.partitions()])
+        if dt in shared:
+            remove_adopted_files(life, dt)
+        else:
+            overwrite_partition(life, dt)
+        return True
     removals: list[Move] = [overwrite_partition, drop_partition]
     if life.policy.has_commits:
         removals.append(delete_source_row)
     life.random.choice(removals)(life)
     return not set(life.model.files) <= set(life.source.files)
+
+
+def remove_adopted_files(life: Life, dt: str) -> None:
+    """A clean-up deletes files that the new table has adopted. The probation must pause, and restoring the files mends the table."""
+    snapshots = life.lake.snapshots()
+    restore = life.source.back_up(dt)
+    life.source.drop(dt)
+    life.note("adopted files are removed after the cut-over", dt)
+
+    def has_found_the_loss() -> bool:
+        status = life.status()
+        if status["phase"] == "paused" and status["problem"] == "LATE_WRITE":
+            life.run("resume", SOURCE).expect(0)  # The check ran between two deletions.
+        return bool(status["phase"] == "paused" and status["problem"] == "TARGET_MODIFIED")
+
+    wait_until(has_found_the_loss, "the probation to pause with TARGET_MODIFIED")
+    await_end_of_probation(life)
+    life.run("retire", SOURCE, "--yes").expect(1)
+    require(not life.status()["follow"]["handover"].get("retiredAt"), "the source of a damaged table is retired")
+    require(life.lake.snapshots() == snapshots, "the table was changed after its hand-over")
+    restore()
+    life.run("resume", SOURCE).expect(0)
+    life.judge()
+    require_missing_rows(life)  # Skein compares files, so the restored ones count as late.
+    require(life.status()["problem"] != "TARGET_MODIFIED", "the restored table still counts as damaged")
 
 
 def copy_late_writes(life: Life, after: Model, has_writes: bool, is_tied_to_removal: bool, *options: str) -> bool:
@@ -796,9 +953,13 @@ def copy_late_writes(life: Life, after: Model, has_writes: bool, is_tied_to_remo
     return True
 
 
+def await_end_of_probation(life: Life) -> None:
+    time.sleep(max(0.0, life.status()["follow"]["handover"]["probationUntil"] / 1000 + 0.05 - time.time()))
+
+
 def retire(life: Life) -> None:
     """Deletes the source if Skein advises it. The table must not need it."""
-    time.sleep(max(0.0, life.status()["follow"]["handover"]["probationUntil"] / 1000 + 0.05 - time.time()))
+    await_end_of_probation(life)
     sources = life.run("retire", SOURCE, "--yes", "-o", "json").expect(0).json()["tables"]
     is_advised = all(source["commands"] or source["drop"] for source in sources)
     require(is_advised != shares_files(life), f"the advice does not fit the files that the table shares: {sources}")
@@ -841,6 +1002,7 @@ MOVES: dict[Move, int] = {
     drop_column: 1,
     swap_columns: 1,
     change_spec: 4,
+    move_rows: 2,
     add_rule: 3,
     join_table: 3,
     join_during_cutover: 1,

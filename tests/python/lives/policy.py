@@ -171,10 +171,6 @@ class Policy:
         spans_labels = "dropDuplicates" in self.rules and self.has_commits
         return "keepOne" in self.rules or self.if_exists == "upsert" or spans_labels
 
-    def has_partitions(self) -> bool:
-        """Whether the source's partitions can be held one by one."""
-        return self.is_source_partitioned and not (self.has_commits and self.strategy == "merge")
-
     def may_tie_partitions(self) -> bool:
         """Data files tie partitions too, once they have rows of several, and so do the batches of a copy without `follow`."""
         return self.ties_partitions() or self.target_partition != "dt" or not self.follow_every
@@ -182,6 +178,10 @@ class Policy:
     def target_columns(self) -> list[str]:
         added = [column for rule in self.ordered_rules() for column in rule.adds]
         return [*SOURCE_COLUMNS, *added, *(["origin"] if self.has_origin else [])]
+
+    def migrates_later_tables_alone(self) -> bool:
+        """Whether a table that a merge selects later gets a migration of its own."""
+        return bool(self.if_exists and not self.follow_every and not self.rules & {"dropDuplicates", "keepOne"})
 
     def kinds(self) -> list[str]:
         flags = {

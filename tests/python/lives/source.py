@@ -2,14 +2,15 @@
 
 import itertools
 import os
-from collections.abc import Callable
+import shutil
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 from typing import Any
 
 import pyarrow.parquet as pq
-from deletes import delete_by_equality, delete_by_position, stored_seqs
+from deletes import delete_by_equality, delete_by_position
 from delta_log import DeltaLog
 from lake import Lake
 from policy import SOURCE_COLUMNS, Json, Policy, Row, Rows
@@ -18,14 +19,21 @@ from pyiceberg.types import StringType
 
 SHARED_KEYS = range(1, 7)
 
+# The columns of a partition spec, each with its value.
+Partition = tuple[tuple[str, str], ...]
+
+
+def can_share_rows(one: Partition, other: Partition) -> bool:
+    return all(dict(other).get(column, value) == value for column, value in one)
+
 
 @dataclass(frozen=True, eq=False)
 class SourceFile:
     table: str
     dt: str
-    name: str
+    name: str  # shared by the files of one write, if the spec splits it
     rows: Rows
-    spec: tuple[str, ...]  # the columns that partitioned the table when the file was written
+    partition: Partition  # under the spec that the table had when the file was written
 
 
 def pad(path: Path) -> None:
@@ -52,7 +60,7 @@ class Source:
         self.first_spec: tuple[str, ...] = ("dt",) if policy.is_source_partitioned else ()
         self.spec: tuple[str, ...] = self.first_spec
         self.has_had_other_specs = False
-        self.iceberg_entries: dict[SourceFile, list[Any]] = {}
+        self.iceberg_entries: dict[SourceFile, Any] = {}
         self.delta_logs: dict[str, DeltaLog] = {}
         self.delta_entries: dict[SourceFile, Json] = {}
         self.sequence = itertools.count(100)
@@ -64,11 +72,13 @@ class Source:
     def new_partition(self) -> str:
         return f"p{next(self.partition_numbers)}{self.names.suffix}"
 
-    def partition_options(self, files: list[SourceFile]) -> list[str]:
-        """Names the partitions of these files on the command line."""
-        rows = [(file.spec, row) for file in files for row in file.rows if file.spec]
-        names = {"/".join(f"{self.names.stored(column)}={row[column]}" for column in spec) for spec, row in rows}
+    def partition_options(self, partitions: Iterable[Partition]) -> list[str]:
+        """Names these partitions on the command line."""
+        names = {"/".join(f"{self.names.stored(column)}={value}" for column, value in partition) for partition in partitions}
         return [word for name in sorted(names) for word in ("--partition", name)]
+
+    def written_with(self, file: SourceFile) -> list[SourceFile]:
+        return [other for other in self.files if (other.table, other.dt, other.name) == (file.table, file.dt, file.name)]
 
     def columns(self, table: str) -> list[str]:
         return [*SOURCE_COLUMNS, *(column for column in self.new_columns if (table, column) not in self.dropped_columns)]
@@ -102,13 +112,24 @@ class Source:
 
     def add_table(self, random: Random) -> None:
         table = f"old.t{len(self.tables)}"
+        self.create_table(table)
+        self.write(table, self.files[0].dt if self.files else self.new_partition(), self.draw_rows(random))
+
+    def create_table(self, table: str) -> None:
         self.tables.append(table)
         if self.policy.is_from_iceberg:
             self.lake.create(table, self.names.schema(self.columns(table)), None)
             self.lake.set_spec(table, self.spec)
         if self.policy.is_from_delta:
             self.delta_logs[table] = DeltaLog(self.folder(table), self.columns(table), self.policy.is_source_partitioned, self.names)
-        self.write(table, self.files[0].dt if self.files else self.new_partition(), self.draw_rows(random))
+
+    def remove_table(self, table: str) -> None:
+        shutil.rmtree(self.folder(table))
+        if self.policy.is_from_iceberg:
+            self.lake.catalog.drop_table(table)
+        self.delta_logs.pop(table, None)
+        self.tables.remove(table)
+        self.files = [file for file in self.files if file.table != table]
 
     def change_spec(self, spec: tuple[str, ...]) -> None:
         """Partitions the later files of Iceberg tables in another way."""
@@ -181,14 +202,15 @@ class Source:
         """Adds a file under the first free name, so that an overwrite uses a name again."""
         columns = self.columns(table)
         number = sum(file.table == table and file.dt == dt for file in self.files)
-        file = SourceFile(table, dt, f"part-{number}", [{name: row.get(name) for name in columns} | {"dt": dt} for row in rows], self.spec)
-        self.files.append(file)
+        rows = [{name: row.get(name) for name in columns} | {"dt": dt} for row in rows]
+        files = self.split(SourceFile(table, dt, f"part-{number}", rows, ()))
+        self.files += files
+        if self.policy.is_from_iceberg:
+            self.commit_to_iceberg(table, [], files)
+            return
+        [file] = files
         if self.policy.is_from_delta:
             self.delta_entries[file] = self.delta_logs[table].write(dt, file.rows)
-            return
-        if self.policy.is_from_iceberg:
-            self.iceberg_entries[file] = self.lake.write(file.rows, table)
-            self.lake.commit([], self.iceberg_entries[file], table)
             return
         path = self.path(file)
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -198,21 +220,50 @@ class Source:
             pad(hidden)
         hidden.rename(path)
 
+    def split(self, file: SourceFile) -> list[SourceFile]:
+        """One file for each partition that the rows have under the present spec."""
+        parts: dict[Partition, Rows] = {}
+        for row in file.rows:
+            parts.setdefault(tuple((column, row[column]) for column in self.spec), []).append(row)
+        return [replace(file, rows=rows, partition=partition) for partition, rows in parts.items()]
+
+    def commit_to_iceberg(self, table: str, removed: list[SourceFile], added: list[SourceFile]) -> None:
+        for file in added:
+            [self.iceberg_entries[file]] = self.lake.write(file.rows, table)
+        self.lake.commit([self.iceberg_entries.pop(file) for file in removed], [self.iceberg_entries[file] for file in added], table)
+
     def drop(self, dt: str) -> list[str]:
         """Returns the tables that had the partition."""
         dropped = [file for file in self.files if file.dt == dt]
+        tables = sorted({file.table for file in dropped})
+        self.files = [file for file in self.files if file.dt != dt]
+        if self.policy.is_from_iceberg:
+            for table in tables:
+                self.commit_to_iceberg(table, [file for file in dropped if file.table == table], [])
+            return tables
         for file in dropped:
-            self.files.remove(file)
             if self.policy.is_from_delta:
                 self.delta_logs[file.table].commit({"remove": self.delta_entries.pop(file)})
-                continue
-            if self.policy.is_from_iceberg:
-                self.lake.commit(self.iceberg_entries.pop(file), [], file.table)
                 continue
             self.path(file).unlink()
             if not any(self.path(file).parent.iterdir()) and self.policy.is_source_partitioned:
                 self.path(file).parent.rmdir()
-        return sorted({file.table for file in dropped})
+        return tables
+
+    def back_up(self, dt: str) -> Callable[[], None]:
+        """Keeps the files that folders have of a partition. Returns the function that puts them back, where they count as new files."""
+        files = [file for file in self.files if file.dt == dt]
+        copies = {self.path(file): self.warehouse.with_name(f"backup-{number}") for number, file in enumerate(files)}
+        for path, copy in copies.items():
+            copy.hardlink_to(path)
+
+        def restore() -> None:
+            for path, copy in copies.items():
+                path.parent.mkdir(exist_ok=True)
+                copy.rename(path)
+            self.files += map(replace, files)
+
+        return restore
 
     def delete(self, file: SourceFile, seq: int, by_equality: bool) -> None:
         """Deletes rows by a vector or a delete file. An equality delete also hits their copies in other files."""
@@ -222,23 +273,24 @@ class Source:
             self.delta_entries[rest] = self.delta_logs[file.table].keep_only(self.delta_entries.pop(file), rest.rows)
             return
         delete = delete_by_equality if by_equality else delete_by_position
-        delete(self.lake.load(file.table), next(entry for entry in self.iceberg_entries[file] if seq in stored_seqs(entry)), seq)
+        delete(self.lake.load(file.table), self.iceberg_entries[file], seq)
         for number, old in enumerate(self.files):
             # An equality delete without a partition holds under every spec.
-            is_in_reach = (old.table, old.dt) == (file.table, file.dt) and file.spec in (old.spec, ())
+            is_in_reach = old.table == file.table and file.partition in (old.partition, ())
             if old is file or (by_equality and is_in_reach):
                 self.files[number] = replace(old, rows=[row for row in old.rows if row["seq"] != seq])
                 self.iceberg_entries[self.files[number]] = self.iceberg_entries.pop(old)
 
+    def rewrite(self, files: list[SourceFile]) -> None:
+        """Writes files of one Iceberg table again in one commit, under its present spec."""
+        added = [part for file in files for part in self.split(file)]
+        self.files = [file for file in self.files if file not in files] + added
+        self.commit_to_iceberg(files[0].table, files, added)
+
     def touch(self, file: SourceFile) -> None:
         """Makes the file look new without changing a row."""
         if self.policy.is_from_iceberg:
-            old = self.iceberg_entries[file]
-            if file.spec != self.spec:
-                number = self.files.index(file)
-                file = self.files[number] = replace(file, spec=self.spec)
-            self.iceberg_entries[file] = self.lake.write(file.rows, file.table)
-            self.lake.commit(old, self.iceberg_entries[file], file.table)
+            self.rewrite([file])
         elif self.policy.is_from_delta:
             self.delta_entries[file] = self.delta_logs[file.table].write(file.dt, file.rows, self.delta_entries[file])
         else:
