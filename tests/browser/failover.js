@@ -38,6 +38,8 @@ export function failover(site) {
     await until('the browser has caught up', () => told.at(-1) >= end);
     assert.ok(told.length > heard);
     await site.act('rollback', ads.slice(0, 1), 'to see whether the page says so by itself');
+    // The rollback itself may have to wait for the dead node's session to end. Only the page's update is bounded by the browser's timeout.
+    await site.reach('ads', 'rolled_back', 1);
     await adam.page.getByRole('region', { name: 'Where it is' }).getByRole('status').filter({ hasText: 'rolled back' }).waitFor();
 
     const known = [];
