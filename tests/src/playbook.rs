@@ -2,6 +2,7 @@
 
 use std::net::TcpListener;
 use std::ops::RangeBounds;
+use std::path::Path;
 
 use tempfile::TempDir;
 
@@ -19,6 +20,12 @@ impl Playbook {
     #[must_use]
     pub fn new(page: &'static str) -> Self {
         Self { page, folder: tempfile::tempdir().expect("a folder can be made") }
+    }
+
+    /// The folder in which the commands run.
+    #[must_use]
+    pub fn folder(&self) -> &Path {
+        self.folder.path()
     }
 
     fn blocks(&self, kind: &'static str) -> impl Iterator<Item = &'static str> {

@@ -7,7 +7,7 @@ mod pipelines;
 
 use std::path::Path;
 
-use skein_tests::{Answer, Cli, commands, run};
+use skein_tests::{Answer, Cli, Playbook, commands, run};
 
 /// Runs a script in `folder`, and stops at its first failure.
 fn shell(folder: &Path, script: &str) -> Answer {
@@ -33,7 +33,7 @@ fn the_commands_of_the_readme_print_what_it_shows() {
 }
 
 #[test]
-fn the_commands_of_the_pages_about_copying_and_assessing_succeed() {
+fn the_commands_of_the_pages_about_comparing_and_csv_succeed() {
     let pages = [
         (
             include_str!("../../../../docs/proof/compare.md"),
@@ -43,6 +43,17 @@ fn the_commands_of_the_pages_about_copying_and_assessing_succeed() {
             include_str!("../../../../docs/sources/csv.md"),
             "grep -c double orders.json; skein copy orders lake --verify",
         ),
+    ];
+    for (page, check) in pages {
+        let folder = tempfile::tempdir().unwrap();
+        shell(folder.path(), &(commands(page).concat() + check)).ended_with(0);
+    }
+}
+
+/// `first-table.md` and `playbook.md` have tests of their own, in `daily` and `lifecycle`.
+#[test]
+fn the_commands_of_the_start_pages_print_what_the_pages_show() {
+    let pages = [
         (
             include_str!("../../../../docs/start/copy.md"),
             "skein lint first/policy.yaml; skein-node check-config --config first/skein-node.yaml; ls cleaned/clean",
@@ -51,9 +62,11 @@ fn the_commands_of_the_pages_about_copying_and_assessing_succeed() {
             include_str!("../../../../docs/start/assess.md"),
             "grep -c '<svg' assessment.html; test $(wc -l <tables.csv) = 4",
         ),
+        (include_str!("../../../../docs/start/proof.md"), "true"),
     ];
     for (page, check) in pages {
-        let folder = tempfile::tempdir().unwrap();
-        shell(folder.path(), &(commands(page).concat() + check)).ended_with(0);
+        let playbook = Playbook::new(page);
+        playbook.is_shown_by(&playbook.run(.., &[]));
+        shell(playbook.folder(), check).ended_with(0);
     }
 }
