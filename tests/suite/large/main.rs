@@ -14,18 +14,23 @@ const ROWS: u64 = 4_800_000;
 const FILES: u64 = 8;
 /// Different keys.
 const KEYS: u64 = 1_500_000;
-/// What a process of the node takes beside the memory of its batches: programs, buffers of the files that it reads and writes.
-const BESIDE_MIB: u64 = 96;
+/// The memory that a process of the node may take beside its batches, such as buffers of the files that it reads and writes.
+const BESIDE_MIB: u64 = 72;
 
-/// Keeps the peaks of the resident memory of a node and of the processes that it started, by process id, in KiB.
+/// Keeps the peaks of the resident memory of a node and of the processes that it started, by process id, in KiB. The pages of the
+/// executable are left out, because their size depends on the build and not on the table.
 fn look(node: &Node, peaks: &mut BTreeMap<i32, u64>) {
     let own = i32::try_from(node.pid()).expect("it has an id");
     for pid in node.workers().into_iter().chain([own]) {
         let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
-        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-        let peak = line.and_then(|line| line.trim().strip_suffix(" kB")).and_then(|kib| kib.trim().parse::<u64>().ok());
+        let kib = |key: &str| {
+            let value = status.lines().find_map(|line| line.strip_prefix(key))?;
+            value.trim().strip_suffix(" kB")?.trim().parse::<u64>().ok()
+        };
+        // A process that has just ended has no figures.
+        let (Some(resident), Some(executable)) = (kib("VmHWM:"), kib("RssFile:")) else { continue };
         let known = peaks.entry(pid).or_default();
-        *known = peak.unwrap_or(0).max(*known);
+        *known = resident.saturating_sub(executable).max(*known);
     }
 }
 
