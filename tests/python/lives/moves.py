@@ -204,11 +204,15 @@ def drop_column(life: Life) -> None:
     if life.policy.if_exists:
         resume(life)  # The manual does not say which of two stops comes first.
     undo = life.source.drop_column(table, column)
-    if life.policy.if_exists and column not in life.source.declared_columns():
-        life.sync_must_stop("TARGET_MODIFIED", may_ask=True)
+    is_gone = column not in life.source.declared_columns()
+    if is_gone and life.policy.if_exists == "upsert":
+        # The upsert would erase the values of a column that only the target has.
+        life.sync_must_stop("RULE_INAPPLICABLE", may_ask=True)
         life.judge()
         undo()
         life.run("resume", SOURCE).expect(0)
+    elif is_gone and life.policy.if_exists:
+        life.their_columns |= {column}  # An existing table keeps its schema, and Skein's rows have nulls in the column.
     life.sync(may_ask=True, changes_columns=True)
     life.last_round = None
 
@@ -506,6 +510,17 @@ def remove_partition(life: Life) -> None:
         roll_back_part(life, partitions, Model(life.policy), *life.source.partition_options(partitions), "--remove")
 
 
+def copy_if_adoption_is_refused(life: Life) -> None:
+    """Adopted files are not rewritten, so a policy that names another partitioning than the source's present one must copy."""
+    status = life.settle(may_ask=life.policy.needs_approval)
+    if status["problem"] != "RULE_INAPPLICABLE":
+        return
+    life.note("adoption refused: another partitioning")
+    life.apply(replace(life.policy, strategy="auto"))
+    if life.settle(may_ask=life.policy.needs_approval)["phase"] == "quarantined":
+        life.run("retry", SOURCE).expect(0)
+
+
 def roll_back_table(life: Life) -> None:
     if life.has_rewritten_their_file:
         refusal = life.run("rollback", SOURCE, "--yes").expect(1)
@@ -542,6 +557,8 @@ def roll_back_table(life: Life) -> None:
             life.lake.load().update_schema().delete_column(column).commit()
         life.their_columns -= lacking
         life.run("retry", SOURCE).expect(0)
+    if life.policy.strategy == "adopt" and life.policy.names_partitioning:
+        copy_if_adoption_is_refused(life)
     life.publish()
 
 
@@ -753,6 +770,7 @@ def compact_together(life: Life) -> None:
     life.judge([replace(life.model, theirs=[*life.model.theirs, row])])
     mixed = life.lake.write([*ours.rows, row])
     life.lake.commit([ours.entry, *theirs], mixed)
+    life.batched |= life.model.partitions_of(ours.rows)
     life.note("compaction with their rows", row["dt"])
     life.judge()
     is_one_class = life.policy.has_commits or not life.model.has_partitions
