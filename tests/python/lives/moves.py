@@ -615,7 +615,7 @@ def damage_file(life: Life) -> None:
         life.judge([life.model.after_round(life.policy, life.source)], with_history=False)
         life.last_round = None
         return
-    if life.model.theirs and life.status()["id"] not in path.parts:
+    if (life.model.theirs or life.policy.if_exists) and life.status()["id"] not in path.parts:
         # Until Skein has read a file that the owners compacted, it cannot know whose rows a repair would give up.
         snapshots = life.lake.snapshots()
         if is_repair_refused(life):
