@@ -210,7 +210,7 @@ def drop_column(life: Life) -> None:
         life.sync_must_stop("RULE_INAPPLICABLE", may_ask=True)
         life.judge()
         undo()
-        life.run("resume", SOURCE).expect(0)
+        life.run("retry", SOURCE).expect(0)
     elif is_gone and life.policy.if_exists:
         life.their_columns |= {column}  # An existing table keeps its schema, and Skein's rows have nulls in the column.
     life.sync(may_ask=True, changes_columns=True)
