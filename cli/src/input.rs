@@ -1,6 +1,6 @@
 //! Input from the user: documents from files or standard input, and confirmations.
 
-use std::io::{IsTerminal, Read, Write};
+use std::io::{IsTerminal, Read};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
@@ -50,8 +50,7 @@ pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
     if !std::io::stdin().is_terminal() {
         bail!("{question} Cannot ask for confirmation: standard input is not a terminal\nnext: pass --yes to confirm");
     }
-    eprint!("{} ", crate::output::fitted(&format!("{question} [y/N]")));
-    std::io::stderr().flush()?;
+    crate::output::tell(&format!("{} ", crate::output::fitted(&format!("{question} [y/N]"))));
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))

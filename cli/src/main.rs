@@ -21,13 +21,20 @@ use std::process::ExitCode;
 
 use args::Arguments;
 use exit::Exit;
+use skein_terminal::Stream;
 
 fn main() -> ExitCode {
+    skein_terminal::neutralise_panics();
     let arguments = match Arguments::read() {
         Ok(arguments) => arguments,
         Err(error) => {
+            // Only the help keeps its colours: an error quotes the arguments.
+            let (stream, text) = match error.use_stderr() {
+                true => (Stream::Err, error.render().to_string()),
+                false => (Stream::Out, skein_terminal::with_own_styles(&error.render().ansi().to_string())),
+            };
             // A reader that went away is no reason to complain.
-            let _ = error.print();
+            let _ = stream.write(&text);
             return if error.use_stderr() { Exit::Usage } else { Exit::Success }.into();
         }
     };

@@ -13,7 +13,7 @@ pub(crate) fn find() -> Result<PathBuf> {
     let name = format!("skein-node{}", std::env::consts::EXE_SUFFIX);
     let beside = folder.join(&name);
     if let (Some(cargo), Some(_)) = (std::env::var_os("CARGO"), std::env::var_os("CARGO_MANIFEST_DIR")) {
-        eprintln!("building skein-node (the first time takes minutes: it contains the engine)");
+        crate::output::tell("building skein-node (the first time takes minutes: it contains the engine)\n");
         let mut build = Command::new(cargo);
         build.args(["build", "--bin", "skein-node"]).stdin(Stdio::null());
         if folder.file_name().is_some_and(|name| name == "release") {

@@ -1,9 +1,10 @@
 //! Progress on standard error: one line that is drawn again on a terminal, a line now and then elsewhere.
 
-use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
-use crate::output;
+use skein_terminal::Stream;
+
+use crate::output::{self, note};
 
 /// Where nobody watches, a changed line is written this often.
 const QUIET_INTERVAL: Duration = Duration::from_secs(5);
@@ -19,7 +20,7 @@ pub(crate) struct Progress {
 impl Progress {
     /// Nothing is shown yet.
     pub(crate) fn new() -> Self {
-        Self { terminal: std::io::stderr().is_terminal(), last: String::new(), written: None }
+        Self { terminal: Stream::Err.is_terminal(), last: String::new(), written: None }
     }
 
     /// Shows `line` in place of the one before.
@@ -27,13 +28,12 @@ impl Progress {
         if line == self.last {
             return;
         }
-        let mut out = std::io::stderr().lock();
         if self.terminal {
+            erase();
             // A line that wraps cannot be drawn over.
-            let _ = write!(out, "\r\u{1b}[K{}", output::shortened(line, output::width() - 1));
-            let _ = out.flush();
+            output::tell(&output::shortened(line, output::width() - 1));
         } else if self.written.is_none_or(|written| written.elapsed() >= QUIET_INTERVAL) {
-            let _ = writeln!(out, "{}", output::fitted(line));
+            note!("{line}");
             self.written = Some(Instant::now());
         } else {
             return;
@@ -55,14 +55,17 @@ impl Progress {
 
     /// Ends with `line`, or with nothing on a terminal.
     pub(crate) fn end(&mut self, line: &str) {
-        let mut out = std::io::stderr().lock();
         if self.terminal {
-            let _ = write!(out, "\r\u{1b}[K");
+            erase();
         }
         if !line.is_empty() {
-            let _ = writeln!(out, "{}", output::fitted(line));
+            note!("{line}");
         }
-        let _ = out.flush();
         self.last.clear();
     }
+}
+
+fn erase() {
+    // Progress that cannot be shown is not worth a failure.
+    let _ = Stream::Err.erase_line();
 }

@@ -6,7 +6,7 @@
 use std::error::Error;
 use std::io;
 
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
 
 use crate::kerberos::KerberosError;
@@ -15,7 +15,7 @@ use crate::kerberos::KerberosError;
 const MAX_CHAIN: usize = 16;
 
 /// The failure of reading or writing at `place`, where nothing visible was done. `doing` completes the sentence
-/// "… failed": `writing a data file`.
+/// "… failed": `writing a data file`. An outage is the target's, unless the caller says [otherwise](Failure::within).
 #[must_use]
 pub fn of_io(doing: &str, place: &str, error: &io::Error) -> Failure {
     // A catalog that gave no credentials has said why.
@@ -23,7 +23,7 @@ pub fn of_io(doing: &str, place: &str, error: &io::Error) -> Failure {
         return failure.clone();
     }
     if let Some(kerberos) = KerberosError::inside(error) {
-        return Failure::transient(kerberos.problem(Code::Io));
+        return Failure::transient(kerberos.problem(Code::Io)).outage_of(Service::Target);
     }
     let code = io_code(error);
     let next = match code {
@@ -31,7 +31,33 @@ pub fn of_io(doing: &str, place: &str, error: &io::Error) -> Failure {
         Code::MemoryExceeded => "Lower the number of parallel batches or give the node more memory",
         _ => "Check that the location is reachable and that Skein may use it; Skein retries automatically",
     };
-    Failure::transient(Problem::new(code, format!("{doing} failed"), format!("{place}: {error}"), next))
+    let failure = Failure::transient(Problem::new(code, format!("{doing} failed"), format!("{place}: {error}"), next));
+    if is_outage(error) { failure.outage_of(Service::Target) } else { failure }
+}
+
+/// The failure of using a temporary file of this node.
+pub(crate) fn of_temporary_file(doing: &str, error: &io::Error) -> Failure {
+    let mut failure = of_io(doing, &std::env::temp_dir().display().to_string(), error).within(Service::NodeDisk);
+    "Check the node's folder for temporary files (TMPDIR); Skein retries automatically"
+        .clone_into(&mut failure.problem.next);
+    failure
+}
+
+/// Whether an error shows by its kind that a store is down, full or read-only. A timeout, a denied access or a server's error may
+/// be about one file, so those do not.
+pub(crate) fn is_outage(error: &io::Error) -> bool {
+    use io::ErrorKind as Kind;
+    matches!(
+        io_error_in(error).unwrap_or(error).kind(),
+        Kind::StorageFull
+            | Kind::QuotaExceeded
+            | Kind::ReadOnlyFilesystem
+            | Kind::ConnectionRefused
+            | Kind::HostUnreachable
+            | Kind::NetworkUnreachable
+            | Kind::NetworkDown
+            | Kind::NotConnected
+    )
 }
 
 /// The failure behind any library's error: that of the I/O error in its chain if there is one, else `otherwise`.
@@ -130,6 +156,20 @@ mod tests {
         assert_eq!((failure.code(), failure.class), (Code::DiskFull, Class::Transient));
         let arrow = arrow::error::ArrowError::IoError("x".to_owned(), io::Error::other(full()));
         assert_eq!(of_error("writing", "/x", &arrow, Code::Internal).code(), Code::DiskFull);
+    }
+
+    #[test]
+    fn only_an_error_that_cannot_be_about_one_file_is_an_outage() {
+        use io::ErrorKind as Kind;
+        let service = |error: io::Error| of_io("writing", "/x", &error).unavailable;
+        for kind in [Kind::StorageFull, Kind::ReadOnlyFilesystem, Kind::ConnectionRefused] {
+            assert_eq!(service(kind.into()), Some(Service::Target), "{kind}");
+            assert_eq!(service(io::Error::other(io::Error::from(kind))), Some(Service::Target), "{kind}");
+            assert_eq!(of_temporary_file("spilling", &kind.into()).unavailable, Some(Service::NodeDisk), "{kind}");
+        }
+        for kind in [Kind::PermissionDenied, Kind::NotFound, Kind::TimedOut, Kind::InvalidData, Kind::Other] {
+            assert_eq!(service(kind.into()), None, "{kind}");
+        }
     }
 
     #[test]

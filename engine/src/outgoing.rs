@@ -10,17 +10,22 @@ use skein_model::outgoing::is_meant;
 use skein_trust::Authorities;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a whole request may take: far below the life of a tombstone, which outlives every request.
+/// How long a request may take until its response begins: far below the life of a tombstone, which outlives every request.
+/// The response's body may take longer, and fails only when it stalls for this time.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Most bytes of a response, such as a table's metadata with its schema and references.
 pub(crate) const MAX_ANSWER_BYTES: usize = 64 * 1024 * 1024;
 
 /// A client that follows no redirects, because its credentials are for one service.
 pub(crate) fn client(authorities: &Authorities) -> reqwest::ClientBuilder {
+    client_without_timeout(authorities).read_timeout(REQUEST_TIMEOUT)
+}
+
+/// The same for a caller that gives each request its own deadline.
+pub(crate) fn client_without_timeout(authorities: &Authorities) -> reqwest::ClientBuilder {
     reqwest::Client::builder()
         .use_preconfigured_tls(authorities.tls())
         .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(REQUEST_TIMEOUT)
         .redirect(reqwest::redirect::Policy::none())
         .dns_resolver(Arc::new(Resolver))
         .user_agent(concat!("skein/", env!("CARGO_PKG_VERSION")))

@@ -318,6 +318,12 @@ impl NodeHandle {
         self.core.ledger.read_at(look)
     }
 
+    /// The node's ledger, with its blobs and its view of the voters.
+    #[must_use]
+    pub fn ledger(&self) -> &Ledger<State> {
+        &self.core.ledger
+    }
+
     /// Follows what is applied, from now on.
     #[must_use]
     pub fn subscribe(&self) -> Subscription<State> {

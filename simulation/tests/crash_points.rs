@@ -50,6 +50,20 @@ fn an_owner_that_is_struck_while_its_change_of_a_name_is_late_is_adopted_and_doe
 }
 
 #[test]
+fn a_majority_of_the_voters_holds_every_document_whichever_node_dies_during_a_change_of_voters() {
+    let arguments: &[&str] = size::sized(&["--voters"][..], &["--voters", "--all"][..]);
+    let (well, text) = run(arguments);
+    assert!(well, "{text}");
+    for cause in ["growth", "old-growth", "death", "drain", "removal"] {
+        let row =
+            text.lines().find_map(|line| line.strip_prefix(&format!("{cause}: "))).expect("each cause has a line");
+        let points: u64 = row.split(' ').next().and_then(|word| word.parse().ok()).expect("a number comes first");
+        assert!(points >= 5, "{text}");
+    }
+    println!("{text}");
+}
+
+#[test]
 fn a_point_that_does_not_exist_is_refused_by_name() {
     let (well, text) = run(&["--only", "publish/late/nowhere:3"]);
     assert!(!well && text.contains("publish/late/nowhere:3"), "{text}");

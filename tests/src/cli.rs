@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
-use super::{Program, run, until};
+use super::{Program, run, until, without_clouds};
 
 /// What one call gave.
 #[derive(Debug)]
@@ -49,8 +49,8 @@ impl Cli {
         Self { server: "http://127.0.0.1:1".to_owned(), token_file: None }
     }
 
-    fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(Program::CommandLine.path());
+    fn command(&self, program: Program, arguments: &[&str]) -> Command {
+        let mut command = without_clouds(program.path());
         // Tests look for whole sentences.
         command.args(arguments).env("COLUMNS", "10000");
         self.with_environment(command)
@@ -61,7 +61,7 @@ impl Cli {
         let programs = [Program::CommandLine, Program::Node].map(|program| program.path().with_file_name(""));
         let others = std::env::var_os("PATH").unwrap_or_default();
         let path = std::env::join_paths(programs.into_iter().chain(std::env::split_paths(&others)));
-        let mut command = Command::new("bash");
+        let mut command = without_clouds("bash");
         command.args(["-c", script]).env("PATH", path.expect("they are folders")).env_remove("COLUMNS");
         self.with_environment(command)
     }
@@ -84,7 +84,11 @@ impl Cli {
     /// # Panics
     /// When it does not start.
     pub fn start(&self, arguments: &[&str], out: Stdio) -> Child {
-        self.command(arguments).stdin(Stdio::null()).stdout(out).spawn().expect("the program starts")
+        self.command(Program::CommandLine, arguments)
+            .stdin(Stdio::null())
+            .stdout(out)
+            .spawn()
+            .expect("the program starts")
     }
 
     /// Runs a command to its end.
@@ -94,7 +98,12 @@ impl Cli {
 
     /// Runs a command to its end, with a text on its standard input.
     pub fn run_with(&self, arguments: &[&str], input: &str) -> Answer {
-        run(self.command(arguments), input)
+        run(self.command(Program::CommandLine, arguments), input)
+    }
+
+    /// Runs a command of the released command line to its end.
+    pub fn run_released(&self, arguments: &[&str]) -> Answer {
+        run(self.command(Program::ReleasedCommandLine, arguments), "")
     }
 
     /// Runs a command that must succeed; its document.

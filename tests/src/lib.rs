@@ -4,6 +4,7 @@
 //! [`Store`]. Not here: the tests themselves, fleets of processes (`suite/fleet/support`), nodes within a test's own process (`suite/faults`).
 
 mod cli;
+mod clouds;
 mod node;
 mod playbook;
 mod programs;
@@ -15,6 +16,7 @@ mod world;
 use std::time::{Duration, Instant};
 
 pub use cli::{Answer, Cli};
+pub use clouds::{NO_CLOUDS, without_clouds};
 pub use node::{Node, Options, configuration, free_address};
 pub use playbook::Playbook;
 pub use programs::{Program, run};

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{Child, ChildStdin, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use super::{Cli, Program, until};
+use super::{Cli, Program, until, without_clouds};
 
 /// How a node differs from the usual one.
 #[derive(Debug, Clone, Default)]
@@ -66,7 +66,7 @@ impl Node {
         let file = File::options().create(true).append(true).open(&log).expect("the log can be written");
         let program = options.binary.clone().unwrap_or_else(|| Program::Node.path());
         let mut words = options.launcher.iter().map(PathBuf::from).chain([program]);
-        let mut command = Command::new(words.next().expect("there is at least the program"));
+        let mut command = without_clouds(words.next().expect("there is at least the program"));
         command.args(words).arg("--config").arg(config).env("RUST_BACKTRACE", "1");
         // A node in a static is never dropped, so it must end with the test program. Released builds lack the flag.
         command.args(options.binary.is_none().then_some("--attached"));

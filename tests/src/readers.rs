@@ -7,6 +7,8 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 
 use serde_json::{Value, json};
 
+use super::without_clouds;
+
 static PYTHON: LazyLock<PathBuf> = LazyLock::new(|| environment("SKEIN_TEST_PYTHON", "requirements.txt"));
 static SPARK: LazyLock<PathBuf> = LazyLock::new(|| environment("SKEIN_TEST_SPARK", "spark/requirements.txt"));
 
@@ -43,7 +45,7 @@ fn run_forked(command: &[&str], input: &str) -> (i32, String) {
     let idle = || IDLE.lock().unwrap_or_else(PoisonError::into_inner);
     let waiting = idle().pop();
     let mut server = waiting.unwrap_or_else(|| {
-        let mut python = Command::new(python());
+        let mut python = without_clouds(python());
         python
             .arg(folder().join("../runner/forks"))
             .stdin(Stdio::piped())
@@ -74,7 +76,7 @@ impl Readers {
         let Some((launcher, words)) = self.launcher.split_first() else {
             return run_forked(&[&[program.to_str().expect("its path is UTF-8")], arguments].concat(), input);
         };
-        let mut child = Command::new(launcher)
+        let mut child = without_clouds(launcher)
             .args(words)
             .arg(python())
             .arg(program)

@@ -2,12 +2,12 @@
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{Child, ChildStdin, Stdio};
 
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::readers;
+use super::{readers, without_clouds};
 
 /// A running service.
 #[derive(Debug)]
@@ -39,18 +39,18 @@ impl Service {
         let folder = tempfile::Builder::new().prefix("skein-service-").tempdir().expect("a folder can be made");
         // These take classes from Spark's jars.
         let python = if matches!(kind, "metastore" | "rest") { readers::spark() } else { readers::python() };
-        let mut command = Command::new(python);
+        let mut command = without_clouds(python);
         command.arg(readers::folder().join("service.py")).arg(kind);
         if kind == "gitea" {
-            command = Command::new(python);
+            command = without_clouds(python);
             command.arg(readers::folder().join("forges/gitea.py"));
         }
         if kind == "data_catalogs" {
-            command = Command::new(readers::environment("SKEIN_TEST_DATAHUB", "data_catalogs/requirements.txt"));
+            command = without_clouds(readers::environment("SKEIN_TEST_DATAHUB", "data_catalogs/requirements.txt"));
             command.arg(readers::folder().join("data_catalogs/stand_in.py"));
         }
         if matches!(kind, "moto" | "ministack") {
-            command = Command::new(readers::environment("SKEIN_TEST_AWS", "aws/requirements.txt"));
+            command = without_clouds(readers::environment("SKEIN_TEST_AWS", "aws/requirements.txt"));
             command.arg(readers::folder().join("aws/stand_in.py")).arg(kind);
         }
         let mut child = command

@@ -152,6 +152,31 @@ fn bincode_is_named_in_one_file_only() {
 }
 
 #[test]
+fn only_the_terminal_crate_writes_to_standard_output_and_error() {
+    const WAYS: [&str; 8] =
+        ["print!(", "println!(", "dbg!(", "stdout()", "stderr()", "io::stdout", "io::stderr", ".print()"];
+    let mut writers = Vec::new();
+    for folder in ["protocol", "engine", "node", "cli"] {
+        visit(&root().join(folder), &mut |path, text| {
+            let path = path.strip_prefix(root()).expect("it lies below");
+            let is_in = |name: &str| path.iter().any(|part| part == name);
+            let is_shipped = is_in("src") && !is_in("tests") && !is_in("tests.rs") && !is_in("testing");
+            // The model of stealing is compiled only for tests.
+            if !is_shipped || path.extension().is_none_or(|e| e != "rs") || path.ends_with("fleet/model.rs") {
+                return;
+            }
+            let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+            // This method of clap only says where a message belongs.
+            let code = code.replace(".use_stderr()", "");
+            if WAYS.iter().any(|way| code.contains(way)) {
+                writers.push(path.to_path_buf());
+            }
+        });
+    }
+    assert_eq!(writers, [Path::new("node/terminal/src/lib.rs")], "print through `skein_terminal`");
+}
+
+#[test]
 fn no_source_file_is_longer_than_a_head_can_hold() {
     const MOST_LINES: usize = 600;
     for folder in ["protocol", "engine", "node", "cli", "bench", "simulation", "tests"] {

@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use skein_protocol::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
 use skein_protocol::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
-    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader,
-    SparkRequest, StageRequest, StagedFile, StagedKind, StagedTable, StagingScope, TableReading, TargetCatalog,
-    TargetStore, TombstoneRequest, WitnessRequest,
+    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
+    SourceReader, SparkRequest, StageRequest, StagedFile, StagedKind, StagedTable, StagingScope, TableReading,
+    TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_protocol::evidence::RuleCheck;
 use skein_protocol::hash::Hash256;
@@ -339,6 +339,10 @@ impl SourceReader for PacedPlane {
 
     async fn check_connection(&self, _: ConnectionName, _: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
         unsupported("check_connection")
+    }
+
+    async fn probe(&self, _: ProbeRequest) -> Result<(), Failure> {
+        Ok(())
     }
 
     async fn footprints(&self, _: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {

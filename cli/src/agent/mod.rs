@@ -55,7 +55,7 @@ pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Res
     }
     match (&detail.body.change, write) {
         (None, _) => return Ok(Exit::Failure),
-        (Some(_), true) => drop(patch(&detail, policy)?),
+        (Some(_), true) => drop(patch(client, &detail, policy)?),
         (Some(_), false) => suggest_next(&detail, &name),
     }
     Ok(Exit::Success)
@@ -93,7 +93,8 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
             let mut decision = ProposalDecision { reason: reason.clone(), generation: None };
             if !yes {
                 let detail = get(client, *number)?;
-                eprint!("{}", render(&detail));
+                client.require_known_values("the proposal")?;
+                output::tell(&render(&detail));
                 if !confirm(
                     &format!("Accept proposal {number} ({})?", ProposalEffect::label(detail.row.effect)),
                     false,
@@ -124,14 +125,15 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
             }
         }
         Some(ProposalsCommand::Patch { number, file }) => {
-            output::print(&printable(&patch(&get(client, *number)?, file)?))?
+            output::print(&printable(&patch(client, &get(client, *number)?, file)?))?
         }
     }
     Ok(Exit::Success)
 }
 
 /// Writes a change into a file, and returns the diff.
-fn patch(detail: &ProposalDetail, file: &Path) -> Result<String> {
+fn patch(client: &Client, detail: &ProposalDetail, file: &Path) -> Result<String> {
+    client.require_known_values("the proposal")?;
     let (ProposalRow { number, policy, .. }, name) = (&detail.row, file.display());
     let change = detail.body.change.as_ref().with_context(|| format!("proposal {number} has no change"))?;
     let bytes = std::fs::read(file).with_context(|| format!("{name} cannot be read"))?;
@@ -147,7 +149,7 @@ fn patch(detail: &ProposalDetail, file: &Path) -> Result<String> {
         bail!("the change reaches a YAML anchor of {name}, whose comments would be lost\nnext: make it by hand");
     }
     std::fs::write(file, &changed.text).with_context(|| format!("{name} cannot be written"))?;
-    eprintln!("{name} is {}", if changed.diff.is_empty() { "up to date" } else { "changed" });
+    output::tell(&format!("{name} is {}\n", if changed.diff.is_empty() { "up to date" } else { "changed" }));
     Ok(changed.diff)
 }
 

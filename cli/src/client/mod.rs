@@ -1,5 +1,6 @@
 //! The HTTP client: one request, one answer; problem documents become errors.
 
+mod answers;
 pub(crate) mod names;
 mod pages;
 pub(crate) mod sessions;
@@ -8,20 +9,23 @@ mod stream;
 pub(crate) mod tests;
 pub(crate) mod trust;
 
+use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
+use skein_protocol::api::compatibility::{API_VERSION_HEADER, Answer, ApiVersion, UnknownValue};
 use skein_protocol::api::{AGE_HEADER, ProblemDocument};
 use skein_protocol::problem::Code;
 use ureq::http::{Response, StatusCode};
 use ureq::{Agent, Body, RequestBuilder};
 
 use crate::args::Connection;
+use crate::output::{one_line, shortened};
+pub(crate) use answers::UPGRADE;
 pub(crate) use stream::Message;
 pub(crate) use trust::ca_file;
 
@@ -38,12 +42,12 @@ impl std::fmt::Display for Refused {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let ProblemDocument { title, code, detail, next, dataset, errors, .. } = &self.0;
         let dataset = dataset.as_ref().map(|dataset| format!(" ({dataset})")).unwrap_or_default();
-        write!(f, "{title}{dataset}: {detail} [{code}]")?;
+        f.write_str(&one_line(&format!("{title}{dataset}: {detail} [{code}]")))?;
         for error in errors {
-            write!(f, "\n  {error}")?;
+            write!(f, "\n  {}", one_line(&error.to_string()))?;
         }
         if !next.is_empty() {
-            write!(f, "\nnext: {next}")?;
+            write!(f, "\nnext: {}", one_line(next))?;
         }
         write!(f, "\nmore: skein explain {code}")
     }
@@ -62,6 +66,8 @@ pub(crate) struct Client {
     /// What helps when the node does not take the token; its own advice is for programs.
     sign_in_advice: Option<&'static str>,
     deadline: Option<Duration>,
+    /// Values of a later release that answers had.
+    unknown: Arc<Mutex<BTreeSet<UnknownValue>>>,
 }
 
 /// A document and how current it is.
@@ -128,6 +134,7 @@ impl Client {
             token: None,
             sign_in_advice: None,
             deadline: None,
+            unknown: Arc::default(),
         })
     }
 
@@ -157,15 +164,15 @@ impl Client {
     }
 
     /// Gets a document.
-    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
+    pub(crate) fn get<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
         Ok(self.get_dated(path, query)?.document)
     }
 
     /// Gets a document together with its age.
-    pub(crate) fn get_dated<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<Dated<T>> {
+    pub(crate) fn get_dated<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<Dated<T>> {
         let answer = self.fetch(path, query)?;
         let age = answer.headers().get(AGE_HEADER).and_then(|age| age.to_str().ok()?.parse().ok());
-        Ok(Dated { document: understood(path, answer)?, age_millis: age })
+        Ok(Dated { document: self.understood(path, answer)?, age_millis: age })
     }
 
     /// Gets a text.
@@ -190,19 +197,19 @@ impl Client {
     }
 
     /// Posts a document and gets one.
-    pub(crate) fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T> {
+    pub(crate) fn post<T: Answer>(&self, path: &str, body: &impl Serialize) -> Result<T> {
         let body = serde_json::to_vec(body)?;
-        understood(path, self.send(path, &[], ("application/json", &body), None)?)
+        self.understood(path, self.send(path, &[], ("application/json", &body), None)?)
     }
 
     /// Posts no document and gets one.
-    pub(crate) fn post_nothing<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
+    pub(crate) fn post_nothing<T: Answer>(&self, path: &str) -> Result<T> {
         let call = |server: &str| self.authorized(self.agent.post(format!("{server}{path}"))).send_empty();
-        understood(path, self.with_another(false, call)?)
+        self.understood(path, self.with_another(false, call)?)
     }
 
     /// Deletes something and gets a document.
-    pub(crate) fn delete<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
+    pub(crate) fn delete<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
         let answer = self.with_another(false, |server| {
             let mut request = self.agent.delete(format!("{server}{path}"));
             for (key, value) in query {
@@ -210,39 +217,39 @@ impl Client {
             }
             self.authorized(request).call()
         })?;
-        understood(path, answer)
+        self.understood(path, answer)
     }
 
     /// Posts a policy document and gets an answer. With a key the request may be sent again without being done twice.
-    pub(crate) fn post_policy<T: DeserializeOwned>(
+    pub(crate) fn post_policy<T: Answer>(
         &self,
         path: &str,
         query: &[(&str, &str)],
         document: &str,
         key: Option<&str>,
     ) -> Result<T> {
-        understood(path, self.send(path, query, ("application/yaml", document.as_bytes()), key)?)
+        self.understood(path, self.send(path, query, ("application/yaml", document.as_bytes()), key)?)
     }
 
     /// Posts a policy document and gets lines of JSON, one after the other as they come.
-    pub(crate) fn stream_policy<T: DeserializeOwned>(
+    pub(crate) fn stream_policy<T: Answer>(
         &self,
         path: &str,
         query: &[(&str, &str)],
         document: &str,
         mut each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        lines(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, &mut each)
+        self.each_line(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, &mut each)
     }
 
     /// Gets lines of JSON, one after the other as they come.
-    pub(crate) fn lines<T: DeserializeOwned>(
+    pub(crate) fn lines<T: Answer>(
         &self,
         path: &str,
         query: &[(&str, String)],
         mut each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        lines(self.fetch(path, query)?, &mut each)
+        self.each_line(self.fetch(path, query)?, &mut each)
     }
 
     fn send(
@@ -264,7 +271,27 @@ impl Client {
         })
     }
 
+    fn understood<T: Answer>(&self, path: &str, answer: Response<Body>) -> Result<T> {
+        let document = self.read(&text(answer)?).with_context(|| format!("the answer of {path} is not understood"))?;
+        document.with_context(|| format!("the answer of {path} is of a later release\n{UPGRADE}"))
+    }
+
+    fn each_line<T: Answer>(&self, answer: Response<Body>, each: &mut impl FnMut(T) -> Result<()>) -> Result<()> {
+        for line in BufReader::new(answer.into_body().into_reader()).lines() {
+            let line = line.context("the node's answer broke off")?;
+            if line.trim().is_empty() {
+                continue;
+            }
+            if let Some(document) = self.read(&line).context("a line of the node's answer is not understood")? {
+                each(document)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Says who calls, and which values the caller knows.
     fn authorized<B>(&self, request: RequestBuilder<B>) -> RequestBuilder<B> {
+        let request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());
         match &self.token {
             Some(token) => request.header("authorization", format!("Bearer {token}")),
             None => request,
@@ -304,15 +331,15 @@ impl Client {
             return Ok(answer);
         }
         let body = text(answer)?;
-        match serde_json::from_str::<ProblemDocument>(&body) {
-            Ok(mut problem) => {
+        match self.read::<ProblemDocument>(&body) {
+            Ok(Some(mut problem)) => {
                 if let Some(advice) = self.sign_in_advice.filter(|_| problem.code == Code::Unauthorized) {
                     advice.clone_into(&mut problem.next);
                 }
                 Err(Refused(problem).into())
             }
-            Err(_) if status == StatusCode::NOT_FOUND => bail!("{} does not have this part of the API", self.server()),
-            Err(_) => bail!("{} answered {status}: {}", self.server(), body.chars().take(300).collect::<String>()),
+            _ if status == StatusCode::NOT_FOUND => bail!("{} does not have this part of the API", self.server()),
+            _ => bail!("{} answered {status}: {}", self.server(), shortened(&body, 300)),
         }
     }
 
@@ -353,21 +380,6 @@ fn surely_not_sent(error: &ureq::Error) -> bool {
 /// node that is stopping alone says that it did nothing.
 fn is_doubtful(error: &anyhow::Error) -> bool {
     error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.code != Code::ShuttingDown)
-}
-
-fn understood<T: DeserializeOwned>(path: &str, answer: Response<Body>) -> Result<T> {
-    serde_json::from_str(&text(answer)?).with_context(|| format!("the answer of {path} is not understood"))
-}
-
-fn lines<T: DeserializeOwned>(answer: Response<Body>, each: &mut impl FnMut(T) -> Result<()>) -> Result<()> {
-    for line in BufReader::new(answer.into_body().into_reader()).lines() {
-        let line = line.context("the node's answer broke off")?;
-        if line.trim().is_empty() {
-            continue;
-        }
-        each(serde_json::from_str(&line).context("a line of the node's answer is not understood")?)?;
-    }
-    Ok(())
 }
 
 fn text(answer: Response<Body>) -> Result<String> {

@@ -8,7 +8,7 @@ use skein_protocol::api::{EVENT_STREAM, GAP_EVENT, LAST_EVENT_ID};
 use skein_protocol::problem::Code;
 
 use super::{Client, Refused};
-use crate::output::note;
+use crate::output::{self, note};
 
 /// A stream is asked for anew this often at least. Nobody says so when a machine vanishes from the network, and coming back with the
 /// last id costs one call and loses nothing.
@@ -55,7 +55,8 @@ impl Client {
                 Err(error) if !heard || is_final(&error) => return Err(error),
                 Err(error) => {
                     if !std::mem::replace(&mut waits, true) {
-                        note!("{error:#}\nthe stream resumes as soon as a node answers");
+                        output::tell(&output::fitted_lines(&format!("{error:#}\n")));
+                        note!("the stream resumes as soon as a node answers");
                     }
                     std::thread::sleep(PATIENCE);
                 }

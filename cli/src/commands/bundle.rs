@@ -5,6 +5,7 @@ use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use skein_terminal::Stream;
 
 use crate::args::BundleArgs;
 use crate::client::Client;
@@ -23,7 +24,8 @@ pub(crate) fn run(client: &Client, arguments: &BundleArgs) -> Result<Exit> {
     let answer = client.download(&path)?;
     let file = arguments.file.clone().unwrap_or_else(|| PathBuf::from(format!("skein-{name}.tar.gz")));
     if file == Path::new("-") {
-        copy(answer, &mut std::io::stdout().lock())?;
+        let pipe = Stream::Out.into_pipe().context("the archive cannot be printed; name a file, or redirect it")?;
+        copy(answer, &mut File::from(pipe))?;
         return Ok(Exit::Success);
     }
     // Half an archive must not be taken for a whole one.

@@ -24,9 +24,8 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArg
             Ok(exit)
         }
         (Some(_), Some(extra)) => {
-            note!(
-                "error: unexpected argument {extra:?}\nnext: write `skein connections NAME` or `skein connections check NAME`"
-            );
+            note!("error: unexpected argument {extra:?}");
+            note!("next: write `skein connections NAME` or `skein connections check NAME`");
             Ok(Exit::Usage)
         }
     }

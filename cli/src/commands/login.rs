@@ -25,7 +25,11 @@ pub(crate) fn login(given: &Connection, format: Format) -> Result<Exit> {
     let start: DeviceStart = client.post_nothing("/v1/sign-in/device")?;
     let address = start.verification_uri_complete.as_ref().unwrap_or(&start.verification_uri);
     let verb = if start.verification_uri_complete.is_some() { "confirm" } else { "enter" };
-    eprintln!("To sign in, open\n  {}\nand {verb} the code\n  {}", printable(address), printable(&start.user_code));
+    output::tell(&format!(
+        "To sign in, open\n  {}\nand {verb} the code\n  {}\n",
+        one_line(address),
+        one_line(&start.user_code)
+    ));
     let poll = DevicePoll { device_code: start.device_code.clone() };
     let answer = wait(&start, || client.post("/v1/sign-in/device/poll", &poll), std::thread::sleep)?;
     let token = answer.token.context("the node says that you are signed in, but sent no token")?;
@@ -43,11 +47,6 @@ pub(crate) fn login(given: &Connection, format: Format) -> Result<Exit> {
         note!("note: a token is given too, and is used instead of the session; unset SKEIN_TOKEN and SKEIN_TOKEN_FILE");
     }
     Ok(Exit::Success)
-}
-
-/// The provider's text comes to a terminal, which obeys control characters.
-fn printable(text: &str) -> String {
-    text.chars().filter(|c| !c.is_control()).collect()
 }
 
 /// Polls until the person has signed in.
@@ -132,10 +131,5 @@ mod tests {
     #[test]
     fn polling_ends_when_the_code_has_expired() {
         assert!(polled(&[DeviceState::Pending], 0).unwrap_err().to_string().contains("run skein login"));
-    }
-
-    #[test]
-    fn a_provider_cannot_control_the_terminal() {
-        assert_eq!(printable("AB\u{1b}[2J\r\n\u{9b}-CD"), "AB[2J-CD");
     }
 }

@@ -100,6 +100,7 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("traces", include_str!("../../../docs/monitoring/traces.md")),
     ("delta", include_str!("../../../docs/sources/delta.md")),
     ("transactional", include_str!("../../../docs/sources/transactional.md")),
+    ("outages", include_str!("../../../docs/operations/outages.md")),
     ("troubleshooting", include_str!("../../../docs/operations/troubleshooting.md")),
     ("upgrading", include_str!("../../../docs/upgrading.md")),
     ("verify", include_str!("../../../docs/finish/verify.md")),

@@ -7,6 +7,7 @@ use anyhow::{Result, bail};
 use skein_protocol::api::{BehindTable, PlanLine, PlanTotals, PlannedDataset, PublishedTable, partitions};
 use skein_protocol::plan::{Plan, Planned, Refusal};
 use skein_protocol::policy::LostMask;
+use skein_protocol::problem::Problem;
 use skein_protocol::programme::ReadinessItem;
 use skein_protocol::report;
 
@@ -73,7 +74,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         if !readiness.is_empty() {
             output::print(&format!("\n{}", super::migrations::lifecycle::cutover::readiness(&readiness)))?;
         }
-        output::say(&summary(&PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals }))?;
+        output::say_lines(&summary(&PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals }))?;
         for count in warnings::counts(&published) {
             output::say(&format!("{count}\n"))?;
         }
@@ -207,16 +208,16 @@ fn reasons(planned: &[PlannedDataset]) -> String {
     let mut text = String::new();
     for ((strategy, reason), names) in &strategies {
         let which = if strategies.len() > 1 { format!(" ({})", output::some_of(names)) } else { String::new() };
-        text.push_str(&format!("{} by {strategy}: {reason}{which}\n", output::number(names.len() as u64)));
+        text += &output::fitted(&format!("{} by {strategy}: {reason}{which}\n", output::number(names.len() as u64)));
     }
     for (engine, names) in &engines {
-        text.push_str(&format!("{engine} ({})\n", output::some_of(names)));
+        text += &output::fitted(&format!("{engine} ({})\n", output::some_of(names)));
     }
     let plans = planned.iter().filter_map(|one| match &one.planned {
         Planned::Ready(plan) => Some((&plan.source.dataset, &plan.omissions)),
         Planned::Refused(_) => None,
     });
-    output::fitted(&text) + &output::omissions(plans) + &output::by_cause("refused", problems)
+    text + &output::omissions(plans) + &output::by_cause("refused", problems)
 }
 
 fn strategy(plan: &Plan) -> String {
@@ -277,16 +278,18 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
     let plan = match &one.planned {
         Planned::Ready(plan) => plan,
         Planned::Refused(refusal) => {
-            let mut text = format!("{} is refused:\n", refusal.dataset);
+            let mut text = output::fitted(&format!("{} is refused:\n", refusal.dataset));
             for problem in &refusal.problems {
-                text.push_str(&format!("  {}: {}: {}. {}\n", problem.code, problem.what, problem.why, problem.next));
+                let Problem { code, what, why, next, .. } = problem;
+                text += &output::fitted(&format!("  {code}: {what}: {why}. {next}\n"));
             }
-            return output::fitted(&text);
+            return text;
         }
     };
     let mut text = output::fitted(&format!("{} -> {}\n", plan.source.dataset, plan.target.name));
     let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
-    line("plan", &plan.hash().to_string());
+    // The plan of a later release has another hash once this one has read it.
+    line("plan", &one.hash.unwrap_or_else(|| plan.hash()).to_string());
     line("strategy", &format!("{}: {}", strategy(plan), plan.strategy.reason));
     line("source", &plan.source.location.to_string());
     line("target", &plan.target.location.to_string());
@@ -297,5 +300,5 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
         line("note", note);
     }
     line("undo", &plan.undo);
-    format!("{text}\n{}", plan.script)
+    format!("{text}\n{}", output::sql(&plan.script))
 }

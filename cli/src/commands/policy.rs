@@ -75,7 +75,7 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
         return Ok(());
     }
     let ApplyAnswer { policy, generation, changed, created, superseded, kept, warnings, published } = answer;
-    eprint!("{}", warnings::of_policy(warnings, published));
+    output::tell(&warnings::of_policy(warnings, published));
     let kept = kept.saturating_sub(warnings::outdated(published));
     let text = if *changed {
         let created = output::counted((*created).into(), "migration", "migrations");

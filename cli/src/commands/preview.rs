@@ -32,7 +32,7 @@ fn show(preview: &RowsPreview, format: Format) -> Result<Exit> {
 }
 
 pub(crate) fn render(preview: &RowsPreview) -> String {
-    let mut text = format!("{} -> {}\n", output::bold(&preview.dataset.to_string()), preview.target);
+    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&preview.dataset.to_string()), preview.target));
     let value = |value: &Option<String>| value.as_ref().map_or_else(|| "null".to_owned(), |text| format!("\"{text}\""));
     let columns = preview.columns();
     for row in &preview.rows {

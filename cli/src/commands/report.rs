@@ -36,8 +36,8 @@ pub(crate) fn get(client: &Client, migration: &str) -> Result<Report> {
 /// A report for people.
 pub(crate) fn render(report: &Report, batches: bool) -> String {
     let row = &report.migration.row;
-    let head = format!("{} -> {}\n{}\n\n", output::bold(&row.dataset.to_string()), row.present_name(), report.verdict);
-    let mut text = super::warnings::of_row(row) + &fitted(&head);
+    let head = format!("{} -> {}\n", output::bold(&row.dataset.to_string()), row.present_name());
+    let mut text = super::warnings::of_row(row) + &fitted(&head) + &fitted(&format!("{}\n\n", report.verdict));
     text.push_str(&field("strategy", 10, &report.strategy));
     for sentence in report.omissions.sentences() {
         text.push_str(&field("omitted", 10, &output::one_line(&sentence)));
@@ -47,7 +47,8 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text.push_str(&field("note", 10, note));
     }
     if let Some(difference) = &report.difference {
-        text.push_str(&fitted(&format!("\n{}\n  {difference}\n", output::bold("first difference"))));
+        text.push_str(&format!("\n{}\n", output::bold("first difference")));
+        text.push_str(&fitted(&format!("  {difference}\n")));
     }
     if let Some(comparison) = &report.comparison {
         let mut sums = Table::new(&["~ROWS", ">COUNT", "ROW128"]);
@@ -98,7 +99,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     }
     if !report.grants.is_empty() {
         let head = output::bold("to give the source's grants on the new table");
-        text.push_str(&format!("\n{head}\n{}\n", report.grants.join("\n")));
+        text.push_str(&format!("\n{head}\n{}\n", output::sql(&report.grants.join("\n"))));
     }
     if batches {
         let mut table = Table::new(&["BATCH", "?>READ", "?>KEPT", ">WRITTEN", "ROW128 EXPECTED", "ROW128 FOUND"]);
@@ -120,7 +121,11 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         }
     }
     if let Some(proof) = &report.outsider {
-        text.push_str(&format!("\n{}\n{}\n", output::bold("to check with Spark on the legacy cluster"), proof.query));
+        text.push_str(&format!(
+            "\n{}\n{}\n",
+            output::bold("to check with Spark on the legacy cluster"),
+            output::sql(&proof.query)
+        ));
         text.push_str(&format!("must give {} rows and the sum {}\n", output::number(proof.rows), proof.sum));
     }
     for hint in &report.readers {
@@ -132,9 +137,9 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
 
 /// What the legacy engine said: in full where it differs.
 fn testimony(witness: &Testimony) -> String {
-    let mut text = fitted(&format!("\n{}\n{}\n", output::bold("witness"), report::witness(witness)));
+    let mut text = format!("\n{}\n{}\n", output::bold("witness"), fitted(&report::witness(witness)));
     if !witness.query.is_empty() {
-        text.push_str(&witness.query);
+        text.push_str(&output::sql(&witness.query));
         text.push('\n');
     }
     if witness.queries > 1 {

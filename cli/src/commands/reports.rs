@@ -19,12 +19,12 @@ pub(crate) fn run(client: &Client, arguments: &ReportArgs, format: Format) -> Re
         query.push(("details", "true".to_owned()));
     }
     if format == Format::Csv {
-        output::print(&client.get_text("/v1/reports.csv", &query)?)?;
+        output::csv(&client.get_text("/v1/reports.csv", &query)?)?;
         return Ok(Exit::Success);
     }
     let summary: Summary = client.get("/v1/reports", &query)?;
     if !output::document(format, &summary)? {
-        output::say(&text(&summary))?;
+        output::say_lines(&text(&summary))?;
     }
     Ok(Exit::Success)
 }
@@ -80,7 +80,7 @@ fn text(summary: &Summary) -> String {
     }
     if let Some(proofs) = &summary.proofs {
         for removed in &proofs.removed {
-            let what = removed.what.as_deref().unwrap_or_default();
+            let what = output::one_line(removed.what.as_deref().unwrap_or_default());
             let rows = output::number(removed.rows);
             text.push_str(&format!("\nremoved   {rows} by {} of {}: {what}", removed.rule, removed.policy));
         }
@@ -91,7 +91,8 @@ fn text(summary: &Summary) -> String {
             ));
         }
         for check in &proofs.checks {
-            text.push_str(&format!("\nequal     {} tables: {}", output::number(check.tables), check.check));
+            let checked = output::one_line(&check.check);
+            text.push_str(&format!("\nequal     {} tables: {checked}", output::number(check.tables)));
         }
     }
     format!("{}\n\n{}\neach table: -o csv, -o json\n", text.trim_end(), programme(&summary.programme))

@@ -17,7 +17,7 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
     if output::document(format, &status)? {
         return Ok(Exit::Success);
     }
-    output::say(&text(&status, &Names::get(client)))?;
+    output::say_lines(&text(&status, &Names::get(client)))?;
     if status.trouble.is_some() {
         suggest_for_trouble(client, &status);
     }
@@ -38,6 +38,9 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
 fn suggest_for_trouble(client: &Client, status: &Status) {
     match client.fleet() {
         Ok(view) if fleet::suggest_silent(&view) => {}
+        Ok(view) if view.quorum && status.waiting_for_outages > 0 => {
+            output::next("see the tables that wait", &["inbox", "--all"]);
+        }
         Ok(view) if view.quorum && status.phases.contains_key(&Phase::Execution) => {
             output::next("see the batches that failed", &["events", "--kind", "batch_failed"]);
         }
@@ -88,7 +91,7 @@ fn text(status: &Status, names: &Names) -> String {
     let trouble = status.trouble.as_ref().map(|trouble| format!("{}\n\n", output::bold(trouble))).unwrap_or_default();
     let mut text = format!(
         "{trouble}node {} (version {}), up {}, {} of {} slots busy, entry {}\n\n",
-        names.label(status.node),
+        output::one_line(&names.label(status.node)),
         status.version,
         output::seconds(status.up_millis / 1000),
         status.slots_busy,

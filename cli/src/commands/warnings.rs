@@ -36,7 +36,7 @@ pub(crate) fn missing_rows(rows: &[MigrationRow]) -> String {
 pub(crate) fn changes(changes: &[PlanChange]) -> String {
     let mut text = String::new();
     for change in changes {
-        text.push_str(&format!("{} {}\n", change.part.as_str(), change.name));
+        text.push_str(&format!("{} {}\n", change.part.as_str(), output::one_line(&change.name)));
         for (sign, value) in [('-', &change.before), ('+', &change.after)] {
             if let Some(value) = value {
                 text.push_str(&output::hanging(&format!("  {sign} "), value));

@@ -97,7 +97,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
             step("What the killed node had begun");
             fleet.show_adoption(&killed)?;
         }
-        None if kill_one => eprintln!("nothing was left to be taken over: try more --datasets or --rows"),
+        None if kill_one => output::tell("nothing was left to be taken over: try more --datasets or --rows\n"),
         None => {}
     }
     show_report(client, &name, verbose)?;
@@ -165,19 +165,19 @@ fn show_shares(client: &Client, policy: &str) -> Result<()> {
 }
 
 fn step(title: &str) {
-    eprintln!("\n{}", output::bold(&format!("== {title}")));
+    output::tell(&format!("\n{}\n", output::bold(&format!("== {title}"))));
 }
 
 fn show_plan(client: &Client, policy: &str, verbose: bool) -> Result<()> {
     let (planned, totals, _) = commands::plan::planned(client, policy)?;
     if !verbose {
-        return output::say(commands::plan::summary(&totals).trim_start());
+        return output::say_lines(commands::plan::summary(&totals).trim_start());
     }
     output::print(&commands::plan::table(&planned[..planned.len().min(SHOWN_PLANS)]))?;
     if planned.len() > SHOWN_PLANS {
         output::print(&format!("… and {} more\n", planned.len() - SHOWN_PLANS))?;
     }
-    output::say(&commands::plan::summary(&totals))?;
+    output::say_lines(&commands::plan::summary(&totals))?;
     if let Some(first) = planned.first() {
         step("One of the generated scripts");
         output::print(&commands::plan::whole(first))?;
@@ -221,7 +221,7 @@ fn trouble(client: &Client, policy: &str) -> Result<Exit> {
     for phase in [Phase::Quarantined, Phase::Paused] {
         for row in in_phase(client, policy, phase)?.iter().take(SHOWN_PLANS) {
             let code = row.problem.map(|code| code.to_string()).unwrap_or_default();
-            eprintln!("{} is {phase}: {code}", row.dataset);
+            output::tell(&format!("{} is {phase}: {code}\n", row.dataset));
         }
     }
     Ok(Exit::NotCommitted)
@@ -233,9 +233,9 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
     let servers: Vec<&str> = fleet.nodes.iter().map(|node| node.client.server()).collect();
     let pids: Vec<String> = fleet.nodes.iter().map(|node| node.pid.to_string()).collect();
     let nodes = std::fs::read_dir(layout.root().join("nodes")).map_or(fleet.nodes.len(), Iterator::count);
-    eprintln!("\n{}", output::bold("== Next steps"));
+    output::tell(&format!("\n{}\n", output::bold("== Next steps")));
     note!("Open {}/console, and sign in with the text of the token's file.", servers[0]);
-    eprintln!(
+    output::tell(&format!(
         "  export SKEIN_SERVER={servers}
   export SKEIN_TOKEN_FILE={token}
   {program} inbox
@@ -243,12 +243,12 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
   {program} consumers rewrite {folder}/consumers --policy playlists-to-iceberg --diff
 The nodes' logs are in {folder}/nodes. To stop them, and to start them again:
   kill {pids}
-  {again}",
+  {again}\n",
         servers = servers.join(","),
         token = shell(&layout.data(1).join("token")),
         pids = pids.join(" "),
         again = again(&program, &folder, nodes, arguments),
-    );
+    ));
 }
 
 /// The command that starts the same demonstration again.

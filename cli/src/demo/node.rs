@@ -74,7 +74,10 @@ pub(super) fn left_running(layout: &Layout, number: u32) -> Option<Node> {
     let client = client(layout, number, &running.server).ok()?;
     // It need not be ready: without the others it may have no majority.
     client.is_alive().then(|| {
-        eprintln!("node {number}: process {} of an earlier demonstration, {}", running.pid, running.server);
+        crate::output::tell(&format!(
+            "node {number}: process {} of an earlier demonstration, {}\n",
+            running.pid, running.server
+        ));
         Node { number, client, pid: running.pid, child: None }
     })
 }

@@ -87,7 +87,7 @@ fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: For
         }
     }
     if format == Format::Csv {
-        output::print(&client.get_text(&format!("{path}.csv"), &[])?)?;
+        output::csv(&client.get_text(&format!("{path}.csv"), &[])?)?;
     } else if !output::document(format, &assessment)? {
         output::print(&render(&assessment))?;
         if arguments.waves.is_none() {
@@ -102,7 +102,7 @@ fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: For
 fn render(assessment: &Assessment) -> String {
     let totals = &assessment.totals;
     let statuses = totals.statuses.iter().map(|(status, count)| format!("{}: {}", status.label(), number(*count)));
-    let mut text = output::fitted(&format!(
+    let mut text = output::fitted_lines(&format!(
         "{}, {} in {} ({} small) and {}\n{}\n",
         output::bold(&counted(totals.tables, "table", "tables")),
         bytes(totals.bytes),

@@ -135,7 +135,10 @@ fn begin(client: &Client, document: &str, policy: &Policy) -> Result<()> {
     again.retain(|row| ended.contains(&row.id));
     // An earlier verdict must not pass for a new one.
     match anew::act(client, Action::Retry, &again)?.refused.first() {
-        Some(refused) => bail!("a table cannot be compared again: {}\nnext: leave out --state", refused.problem.why),
+        Some(refused) => bail!(
+            "a table cannot be compared again: {}\nnext: leave out --state",
+            output::one_line(&refused.problem.why)
+        ),
         None => Ok(()),
     }
 }
@@ -193,10 +196,10 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
         .filter_map(|report| Some((&report.migration.row.dataset, advised(report.migration.problem.clone()?))))
         .collect();
     if !problems.is_empty() {
-        eprint!(
+        output::tell(&format!(
             "\n{}",
             output::by_cause("not compared", problems.iter().map(|(name, problem)| (name.to_string(), problem)))
-        );
+        ));
     }
     let equal = reports.iter().filter(|report| is_equal(report)).count();
     let different = reports.len() - equal - problems.len();

@@ -151,7 +151,7 @@ pub(super) fn dry_run(client: &Client, source: &str, document: &str, format: For
                 plan::table(all) + &understood::notes(notes)
             }
         })?;
-        output::say(&plan::summary(&totals))?;
+        output::say_lines(&plan::summary(&totals))?;
     }
     Ok(if totals.refused == 0 { Exit::Success } else { Exit::NotCommitted })
 }
@@ -343,7 +343,10 @@ fn conclude(
         }
     }
     if exit != Exit::Success {
-        eprint!("\n{}", output::by_cause("stopped", problems.iter().map(|(name, problem)| (name.clone(), problem))));
+        output::tell(&format!(
+            "\n{}",
+            output::by_cause("stopped", problems.iter().map(|(name, problem)| (name.clone(), problem)))
+        ));
         if others.iter().any(|row| is_published(row) && row.problem.is_none()) {
             note!("to accept a change of columns or rows, {}", advice::ANEW);
         }

@@ -23,7 +23,7 @@ pub(super) fn keep_layout(folder: &Path, connection: &mut Value, is_told: bool) 
     }
     let unreadable = || format!("{} cannot be read", file.display());
     let text = std::fs::read_to_string(&file).with_context(unreadable)?;
-    let config: Value = serde_yaml_ng::from_str(&text).with_context(unreadable)?;
+    let config: Value = skein_protocol::policy::read_yaml(&text).with_context(unreadable)?;
     if config["connections"]["legacy"]["detectLayout"] == true {
         connection["detectLayout"] = Value::Bool(true);
         if !is_told {

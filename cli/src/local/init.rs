@@ -1,6 +1,6 @@
 //! `init`: writes a node's configuration and a first policy, and checks the connections.
 
-use std::io::{IsTerminal, Write};
+use std::io::IsTerminal;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
@@ -56,13 +56,13 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         note!("a check has failed: correct the configuration before you go on");
     }
     let shell = |path: &Path| quoted(&path.to_string_lossy()).into_owned();
-    eprintln!(
-        "next: start the node, and plan the policy\n  skein-node --config {} &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}",
+    output::tell(&format!(
+        "next: start the node, and plan the policy\n  skein-node --config {} &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",
         shell(&config_file),
         arguments.listen,
         shell(&folder.join("node/token")),
         shell(&policy_file)
-    );
+    ));
     Ok(exit)
 }
 
@@ -70,8 +70,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
 fn answer(given: &Option<String>, flag: &str, question: &str, default: Option<&str>) -> Result<String> {
     let mut line = given.clone().unwrap_or_default();
     if given.is_none() && std::io::stdin().is_terminal() {
-        eprint!("{question} {}", default.map(|default| format!("[{default}] ")).unwrap_or_default());
-        std::io::stderr().flush()?;
+        output::tell(&format!("{question} {}", default.map(|default| format!("[{default}] ")).unwrap_or_default()));
         std::io::stdin().read_line(&mut line)?;
         // No shell has seen this answer.
         if let Some((rest, home)) = line.strip_prefix("~/").zip(std::env::home_dir()) {

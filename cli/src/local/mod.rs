@@ -15,7 +15,7 @@ mod table_paths;
 mod understood;
 
 use std::fs::{DirBuilder, File};
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader};
 use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -121,8 +121,7 @@ fn on_interrupt(message: &'static str) -> Result<()> {
     let mut interrupts = runtime.block_on(async { signal(SignalKind::interrupt()) })?;
     std::thread::spawn(move || {
         runtime.block_on(interrupts.recv());
-        // The process must end even if nobody reads its messages.
-        let _ = writeln!(std::io::stderr(), "\n{message}");
+        crate::output::tell(&format!("\n{message}\n"));
         std::process::exit(INTERRUPTED)
     });
     Ok(())

@@ -9,6 +9,7 @@ use skein_protocol::policy::{self, Policy};
 use super::connections::is_metastore;
 use crate::args::SourceArgs;
 use crate::input::read_policy;
+use crate::output::one_line;
 
 pub(super) struct PolicyArguments<'a> {
     /// The command, which names the policy.
@@ -31,7 +32,7 @@ pub(super) fn policy_of(arguments: &PolicyArguments<'_>) -> Result<(String, Poli
 fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(String, Policy)> {
     let name = arguments.policy.map_or_else(|| "the policy".to_owned(), |file| file.display().to_string());
     // This reader refuses a key that is there twice.
-    let given: serde_yaml_ng::Value = serde_yaml_ng::from_str(text).with_context(|| format!("{name} is not YAML"))?;
+    let given: serde_yaml_ng::Value = policy::read_yaml(text).with_context(|| format!("{name} is not YAML"))?;
     let given: Option<Map<String, Value>> = serde_json::to_value(given)
         .and_then(serde_json::from_value)
         .with_context(|| format!("{name} is not a mapping"))?;
@@ -78,7 +79,9 @@ fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(Str
             let hint = |hint: &Option<String>| hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
             let errors: String = errors
                 .iter()
-                .map(|error| format!("\n  {}: {}{}", error.path, error.message, hint(&error.hint)))
+                .map(|error| {
+                    format!("\n  {}: {}{}", error.path, one_line(&error.message), one_line(&hint(&error.hint)))
+                })
                 .collect();
             bail!("{name} is not valid:{errors}\nnext: correct it; `skein docs policy` has every key")
         }

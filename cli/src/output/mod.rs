@@ -7,12 +7,13 @@ mod reasons;
 mod table;
 mod wrap;
 
-use std::io::{IsTerminal, Write};
-
 use anyhow::{Context, Result, bail};
 use serde::Serialize;
 use skein_protocol::api::MigrationRow;
 use skein_protocol::ledger::Phase;
+use skein_protocol::printable::printable_script;
+use skein_protocol::problem::Problem;
+use skein_terminal::{Stream, is_control};
 
 use crate::args::Format;
 pub(crate) use markdown::page;
@@ -20,45 +21,74 @@ pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_optio
 pub(crate) use omissions::omissions;
 pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of};
 pub(crate) use skein_protocol::shown::{bytes, number, seconds, shortened, time};
+pub(crate) use skein_terminal::{one_line, tell};
 pub(crate) use table::{Cell, Table};
-pub(crate) use wrap::{field, fitted, hanging, hanging_within, width};
+pub(crate) use wrap::{field, fitted, fitted_lines, hanging, hanging_within, width};
 
-/// As `eprintln!`, within the terminal's width.
+/// Prints one paragraph to standard error, within the terminal's width.
 macro_rules! note {
     ($($text:tt)*) => {
-        eprintln!("{}", $crate::output::fitted(&format!($($text)*)))
+        $crate::output::tell(&($crate::output::fitted(&format!($($text)*)) + "\n"))
     };
 }
 pub(crate) use note;
 
 /// Prints a document in a form for programs; false when a table is wanted.
 pub(crate) fn document(format: Format, value: &impl Serialize) -> Result<bool> {
-    let text = match format {
+    match format {
         Format::Table => return Ok(false),
-        Format::Json => serde_json::to_string_pretty(value)? + "\n",
-        Format::Yaml => serde_yaml_ng::to_string(value).context("the answer has no YAML form")?,
+        Format::Json => Stream::Out.write_json(&serde_json::to_string_pretty(value)?)?,
+        Format::Yaml => {
+            let yaml = serde_yaml_ng::to_string(value).context("the answer has no YAML form")?;
+            // The YAML writer leaves bidirectional controls unescaped. JSON can escape them, and is YAML too.
+            if yaml.contains(|c| is_control(c) && !matches!(c, '\n' | '\t')) {
+                return document(Format::Json, value);
+            }
+            print(&yaml)?;
+        }
         Format::Csv => bail!("this has no CSV form"),
-    };
-    print(&text)?;
+    }
     Ok(true)
 }
 
 /// Prints a document as one line of JSON: what programs read that follow something.
 pub(crate) fn line(value: &impl Serialize) -> Result<()> {
-    print(&(serde_json::to_string(value)? + "\n"))
+    Ok(Stream::Out.write_json(&serde_json::to_string(value)?)?)
 }
 
-/// Prints sentences to standard output, within the terminal's width.
+/// Prints one paragraph to standard output, within the terminal's width.
 pub(crate) fn say(text: &str) -> Result<()> {
     print(&fitted(text))
 }
 
-/// Prints a text to standard output as it is: SQL and commands are pasted, so they are never wrapped.
+/// The same for several lines, in which other people's text has passed through [`one_line`].
+pub(crate) fn say_lines(text: &str) -> Result<()> {
+    print(&fitted_lines(text))
+}
+
+/// Prints lines to standard output without wrapping them, because SQL and commands are pasted.
 pub(crate) fn print(text: &str) -> Result<()> {
-    let mut out = std::io::stdout().lock();
-    out.write_all(text.as_bytes())?;
-    out.flush()?;
-    Ok(())
+    Ok(Stream::Out.write(text)?)
+}
+
+/// SQL in which only the statement's own line breaks remain.
+pub(crate) fn sql(text: &str) -> String {
+    printable_script(text, is_control)
+}
+
+/// Prints a patch, which a file or a pipe gets byte for byte.
+pub(crate) fn patch(text: &str) -> Result<()> {
+    Ok(Stream::Out.write_data(text.as_bytes())?)
+}
+
+/// Prints CSV, which a file or a pipe gets byte for byte. A terminal gets one line for each record.
+pub(crate) fn csv(text: &str) -> Result<()> {
+    if !Stream::Out.is_terminal() {
+        return Ok(Stream::Out.write_data(text.as_bytes())?);
+    }
+    let is_quoted = [false, true].into_iter().cycle();
+    let shown = |(part, is_quoted): (&str, bool)| if is_quoted { one_line(part) } else { part.replace('\r', "") };
+    print(&text.split('"').zip(is_quoted).map(shown).collect::<Vec<_>>().join("\""))
 }
 
 /// True when the reader of standard output went away.
@@ -69,18 +99,16 @@ pub(crate) fn is_broken_pipe(error: &anyhow::Error) -> bool {
 
 /// Prints an error to standard error.
 pub(crate) fn error(error: &anyhow::Error) {
-    let mut out = std::io::stderr().lock();
-    let red = paint(std::io::stderr().is_terminal(), "31;1", "error");
-    let _ = writeln!(out, "{}", fitted(&format!("{red}: {error:#}")));
-}
-
-fn paint(terminal: bool, code: &str, text: &str) -> String {
-    let plain = !terminal || std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    if plain { text.to_owned() } else { format!("\u{1b}[{code}m{text}\u{1b}[0m") }
+    // Skein's own messages put their advice on further lines. A problem comes from a node, and may quote anything.
+    let shown = |cause: &(dyn std::error::Error + 'static)| {
+        if cause.is::<Problem>() { one_line(&cause.to_string()) } else { cause.to_string() }
+    };
+    let causes: Vec<String> = error.chain().map(shown).collect();
+    tell(&fitted_lines(&format!("{}: {}\n", Stream::Err.paint("31;1", "error"), causes.join(": "))));
 }
 
 fn paint_output(code: &str, text: &str) -> String {
-    paint(std::io::stdout().is_terminal(), code, text)
+    Stream::Out.paint(code, text)
 }
 
 /// A phase in its colour, on a terminal.
@@ -104,11 +132,6 @@ pub(crate) fn phase_of(row: &MigrationRow) -> String {
 /// A text that stands out, on a terminal.
 pub(crate) fn bold(text: &str) -> String {
     paint_output("1", text)
-}
-
-/// Somebody else's text without line ends and without what a terminal would obey.
-pub(crate) fn one_line(text: &str) -> String {
-    text.replace(char::is_control, " ")
 }
 
 /// A number with its noun: "1 plan", "2 plans".

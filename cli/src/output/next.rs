@@ -4,8 +4,9 @@ use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use skein_protocol::api::Page;
+use skein_terminal::is_control;
 
-use super::{fitted, note};
+use super::{fitted, note, tell};
 
 /// The options with which this call found its node: a suggested command needs them too.
 static CONNECTION: OnceLock<Vec<String>> = OnceLock::new();
@@ -19,7 +20,7 @@ pub(crate) fn repeat_options(words: Vec<String>) {
 pub(crate) fn next(purpose: &str, arguments: &[&str]) {
     let connection = CONNECTION.get().into_iter().flatten().map(String::as_str);
     let words: Vec<Cow<'_, str>> = arguments.iter().copied().chain(connection).map(quoted).collect();
-    eprintln!("{}\n  skein {}", fitted(&format!("next: {purpose}")), words.join(" "));
+    tell(&format!("{}\n  skein {}\n", fitted(&format!("next: {purpose}")), words.join(" ")));
 }
 
 /// The same, limited to a policy if there is one.
@@ -50,7 +51,7 @@ pub(crate) fn suggest_first() {
 /// A word as a shell reads it.
 pub(crate) fn quoted(word: &str) -> Cow<'_, str> {
     let plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-+@:,".contains(c));
-    if word.contains(char::is_control) {
+    if word.contains(is_control) {
         // A terminal would obey them; bash and zsh read them as escapes.
         let escaped =
             |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("\\x{byte:02x}") };

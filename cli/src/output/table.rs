@@ -166,7 +166,8 @@ mod tests {
         let mut table = Table::new(heads);
         rows.iter().for_each(|row| table.row(row.iter().map(|cell| Cell::from(*cell)).collect()));
         // A test may run on a terminal.
-        table.render_within(width).replace("\u{1b}[1m", "").replace("\u{1b}[0m", "")
+        let plain = |text: String, style: &str| text.replace(&skein_terminal::with_own_styles(style), "");
+        ["\u{1b}[1m", "\u{1b}[0m"].into_iter().fold(table.render_within(width), plain)
     }
 
     #[test]
@@ -196,6 +197,6 @@ mod tests {
 
     #[test]
     fn a_cell_cannot_move_the_cursor() {
-        assert_eq!(table(&["name"], &[&["a\u{1b}[2J\nb"]], 40), "name\na [2J b\n");
+        assert_eq!(table(&["name"], &[&["a\u{1b}[2J\nb"]], 40), "name\na�[2J b\n");
     }
 }

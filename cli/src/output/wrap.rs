@@ -2,6 +2,8 @@
 
 use std::sync::OnceLock;
 
+use skein_terminal::{Stream, one_line};
+
 /// Where no terminal says otherwise.
 const DEFAULT_WIDTH: usize = 100;
 /// Narrower than this, lines would hold a word each.
@@ -12,7 +14,7 @@ pub(crate) fn width() -> usize {
     static WIDTH: OnceLock<usize> = OnceLock::new();
     *WIDTH.get_or_init(|| {
         let named = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-        let terminal = || rustix::termios::tcgetwinsize(std::io::stdout()).ok().map(|size| usize::from(size.ws_col));
+        let terminal = || rustix::termios::tcgetwinsize(Stream::Out.window()).ok().map(|size| usize::from(size.ws_col));
         named.or_else(terminal).filter(|columns| *columns > 0).unwrap_or(DEFAULT_WIDTH).max(LEAST_WIDTH)
     })
 }
@@ -64,20 +66,18 @@ pub(super) fn lines(text: &str, first: usize, room: usize) -> Vec<String> {
     lines
 }
 
-/// `text` behind `prefix`, its further lines below its first; with a line end.
+/// `text` behind `prefix`, wrapped below its own beginning; with a line end. Line breaks in it become blanks.
 pub(crate) fn hanging(prefix: &str, text: &str) -> String {
     hanging_within(prefix, text, width())
 }
 
 pub(crate) fn hanging_within(prefix: &str, text: &str, width: usize) -> String {
+    let prefix = &one_line(prefix);
     let first = width.saturating_sub(columns(prefix));
     // Below a long prefix there would be no room for paths and hashes.
     let indent = if columns(prefix) <= width / 4 { columns(prefix) } else { 4 };
     let room = width - indent;
-    let mut all = Vec::new();
-    for line in text.lines() {
-        all.extend(lines(line, if all.is_empty() { first } else { room }, room));
-    }
+    let mut all = lines(&one_line(text), first, room);
     if all.first().is_some_and(|line| columns(line) > first && columns(line) <= room) {
         all.insert(0, String::new());
     }
@@ -91,8 +91,15 @@ pub(crate) fn field(key: &str, keys: usize, value: &str) -> String {
     hanging(&format!("{:<keys$}", format!("{key} ")), value)
 }
 
-/// A text whose long lines go on, indented, in the next.
+/// One paragraph, wrapped and indented. Line breaks around it are kept; those within it can only be quoted, and become blanks.
 pub(crate) fn fitted(text: &str) -> String {
+    let paragraph = text.trim_matches('\n');
+    let (before, rest) = text.split_at(text.len() - text.trim_start_matches('\n').len());
+    fitted_lines(&format!("{before}{}{}", one_line(paragraph), &rest[paragraph.len()..]))
+}
+
+/// Several lines, each wrapped and indented. Other people's text in them must have passed through [`one_line`].
+pub(crate) fn fitted_lines(text: &str) -> String {
     fitted_within(text, width())
 }
 
@@ -126,10 +133,7 @@ mod tests {
 
     #[test]
     fn a_value_goes_on_below_its_beginning() {
-        assert_eq!(
-            hanging_within("why  ", "one two three four\nfive", 20),
-            "why  one two three\n     four\n     five\n"
-        );
+        assert_eq!(hanging_within("why  ", "one two three four\nfive", 20), "why  one two three\n     four five\n");
         assert_eq!(hanging_within("zone ", "", 20), "zone\n");
         assert_eq!(hanging_within("a long prefix ", "0123456789", 20), "a long prefix\n    0123456789\n");
     }
@@ -137,5 +141,10 @@ mod tests {
     #[test]
     fn colours_take_no_columns_and_wide_letters_two() {
         assert_eq!([columns("\u{1b}[31;1merror\u{1b}[0m"), columns("東京"), columns("Köln")], [5, 4, 4]);
+    }
+
+    #[test]
+    fn a_line_break_within_a_paragraph_begins_no_line() {
+        assert_eq!([fitted("\nwhy: a\nforged\n\n"), fitted("\n")], ["\nwhy: a forged\n\n", "\n"]);
     }
 }

@@ -16,6 +16,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use ratatui::DefaultTerminal;
 use ratatui::crossterm::event::{self, Event, KeyEventKind};
+use skein_terminal::Stream;
 
 use crate::args::Format;
 use crate::client::Client;
@@ -34,8 +35,10 @@ const KEY_INTERVAL: Duration = Duration::from_millis(100);
 /// Watches until the reader has seen enough.
 pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Result<Exit> {
     match format {
-        Format::Table if std::io::stdout().is_terminal() && std::io::stdin().is_terminal() => live(client, policy),
-        Format::Table | Format::Csv => repeat(PLAIN_INTERVAL, || output::say(&Snapshot::take(client, policy)?.text())),
+        Format::Table if Stream::Out.is_terminal() && std::io::stdin().is_terminal() => live(client, policy),
+        Format::Table | Format::Csv => {
+            repeat(PLAIN_INTERVAL, || output::say_lines(&Snapshot::take(client, policy)?.text()))
+        }
         Format::Json => repeat(INTERVAL, || output::line(&Snapshot::take(client, policy)?)),
         Format::Yaml => repeat(INTERVAL, || {
             output::print("---\n")?;

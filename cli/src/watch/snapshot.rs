@@ -76,13 +76,14 @@ impl Snapshot {
         let mut problems = String::new();
         for row in self.problems.iter().take(TEXT_PROBLEMS) {
             let code = row.problem.map(|code| code.to_string()).unwrap_or_default();
-            problems.push_str(&format!("{}  {} is {}: {code}\n", output::time(row.changed_at), row.dataset, row.phase));
+            let line = format!("{}  {} is {}: {code}", output::time(row.changed_at), row.dataset, row.phase);
+            problems.push_str(&(output::one_line(&line) + "\n"));
         }
         format!(
             "{}  {}\n{}\n\n{}\n{}{problems}\n",
             output::time(self.at),
-            fleet::head(&self.fleet),
-            status::line(&self.status),
+            output::one_line(&fleet::head(&self.fleet)),
+            output::one_line(&status::line(&self.status)),
             node::table(&self.fleet.nodes, false),
             policies.render(),
         )

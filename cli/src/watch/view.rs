@@ -7,6 +7,7 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Borders, Cell, Paragraph, Row, Table};
 use skein_protocol::api::{MigrationRow, NodeRole, NodeRow, PolicyRow};
 use skein_protocol::ledger::{Phase, Standing};
+use skein_terminal::is_control;
 
 use super::screen::{Part, Screen};
 use super::snapshot::Counts;
@@ -49,6 +50,11 @@ pub(super) fn draw(frame: &mut Frame<'_>, screen: &mut Screen) {
     draw_problems(frame, problems, screen);
     let keys = " q quits · Tab goes to the next table · arrows and page keys scroll it";
     frame.render_widget(Paragraph::new(keys.dim()), foot);
+    // Ratatui writes to the terminal itself, and lets bidirectional controls through.
+    for cell in frame.buffer_mut().content.iter_mut().filter(|cell| cell.symbol().contains(is_control)) {
+        let symbol = cell.symbol().replace(is_control, "");
+        cell.set_symbol(if symbol.is_empty() { " " } else { &symbol });
+    }
 }
 
 fn draw_head(frame: &mut Frame<'_>, area: Rect, screen: &Screen) {

@@ -20,7 +20,7 @@ use super::distinct::DistinctCount;
 use crate::checksum::RowHasher;
 use crate::expression::Evaluator;
 use crate::extremes::Extremes;
-use crate::failure::{internal, of_io};
+use crate::failure::{internal, of_temporary_file};
 use crate::types::arrow_type;
 
 /// One aggregate over the rows seen so far.
@@ -208,8 +208,7 @@ fn hashes(values: ArrayRef) -> Result<Vec<u128>, CheckError> {
 }
 
 fn spill_failed(error: io::Error) -> CheckError {
-    let folder = std::env::temp_dir().display().to_string();
-    CheckError::Failed(of_io("counting distinct values in a temporary file", &folder, &error))
+    CheckError::Failed(of_temporary_file("counting distinct values in a temporary file", &error))
 }
 
 fn broken(error: impl ToString) -> CheckError {

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use skein_model::data_plane::{BatchRequest, BatchResult, BatchRunner, Failure, SparkRequest, StagingScope};
+use skein_model::data_plane::{BatchRequest, BatchResult, BatchRunner, Failure, Service, SparkRequest, StagingScope};
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
 use skein_model::plan::Plan;
 use skein_model::plan::trial::{Trial, TrialResult};
+use skein_model::problem::Code;
 
 use super::Engine;
 use crate::batch::{self, Counters, Work};
@@ -29,7 +30,9 @@ impl BatchRunner for Engine {
     async fn run_spark(&self, request: SparkRequest) -> Result<(), Failure> {
         let server = self.spark_of(&request.batch.plan);
         let files = self.files.clone();
-        blocking("running Spark", move |cancel| spark::run(server.as_deref(), &files, &request, cancel)).await
+        let outcome =
+            blocking("running Spark", move |cancel| spark::run(server.as_deref(), &files, &request, cancel)).await;
+        outcome.map_err(|failure| failure.within(Service::Staging))
     }
 
     async fn staged_migrations(&self) -> Result<Vec<MigrationId>, Failure> {
@@ -45,6 +48,7 @@ impl BatchRunner for Engine {
             roots.iter().try_for_each(|root| StagingFolder::new(&files, root, scope.migration).remove(scope))
         })
         .await
+        .map_err(|failure| failure.within(Service::Staging))
     }
 
     async fn run_batch(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
@@ -60,6 +64,7 @@ impl BatchRunner for Engine {
         // The final checksum compares each object in the store with the hash of the bytes that were sent.
         let is_hashed_later = request.plan.checks.final_checksum;
         let files = if is_hashed_later { self.files.remembering_uploads(UPLOADED_BYTES) } else { self.files.clone() };
+        let files = files.noting_created();
         let (counters, batch_rows) = (Arc::clone(&counted), self.settings.batch_rows);
         let target = self.target(&request.plan.target.connection)?;
         let progress = self.progress.clone();
@@ -84,7 +89,14 @@ impl BatchRunner for Engine {
                 throttle: throttle.as_ref(),
                 staging: staging.as_deref(),
             };
-            batch::run_batch(&work)
+            let result = batch::run_batch(&work);
+            // Nothing is collected before the run ends, so each attempt would take the space that was freed for it.
+            if result.as_ref().is_err_and(|failure| failure.code() == Code::DiskFull)
+                && let Err(error) = files.remove_created()
+            {
+                tracing::warn!(%error, "files of a failed batch stay until the end of its run");
+            }
+            result
         })
         .await;
         self.count(counted.metrics());

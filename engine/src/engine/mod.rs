@@ -20,8 +20,9 @@ use crate::iceberg::lifecycle;
 use async_trait::async_trait;
 use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, is_object};
 use skein_model::data_plane::{
-    Class, CollectRequest, Collected, Failure, InspectRequest, ReadRequest, SelectRequest, SourceReader, StageRequest,
-    StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest, is_placed,
+    Class, CollectRequest, Collected, Failure, InspectRequest, ProbeRequest, ReadRequest, SelectRequest, Service,
+    SourceReader, StageRequest, StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
+    WitnessRequest, is_placed,
 };
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
@@ -187,7 +188,7 @@ impl Engine {
         part: (PartitionScope, skein_model::inspection::ReadOptions),
     ) -> Result<Inspection, Failure> {
         let source = self.source(connection)?;
-        blocking("inspecting a table", move |_| source.inspect(&dataset, target, (&part.0, &part.1))).await
+        in_source("inspecting a table", move |_| source.inspect(&dataset, target, (&part.0, &part.1))).await
     }
 
     /// Inspects a table in a worker, if the engine has workers.
@@ -320,6 +321,14 @@ async fn in_catalog<T: Send + 'static>(
     blocking(what, work).await
 }
 
+/// Runs a call to a source. It shares its clients with targets, so only here is it known whose outage a failure is.
+async fn in_source<T: Send + 'static>(
+    what: &'static str,
+    work: impl FnOnce(&batch::Cancel) -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    blocking(what, work).await.map_err(|failure| failure.within(Service::Source))
+}
+
 /// An effect of which nobody knows whether it happened, if its thread died.
 fn unclear<T>(outcome: Result<T, Failure>) -> Result<T, Failure> {
     outcome.map_err(|failure| match failure.code() {
@@ -332,13 +341,17 @@ fn unclear<T>(outcome: Result<T, Failure>) -> Result<T, Failure> {
 impl SourceReader for Engine {
     async fn select(&self, request: SelectRequest) -> Result<Vec<TableName>, Failure> {
         let source = self.source(&request.connection)?;
-        blocking("listing tables", move |_| source.select_in(&request.databases)).await
+        in_source("listing tables", move |_| source.select_in(&request.databases)).await
     }
 
     async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure> {
         self.source(&request.connection)?;
+        let service = if request.connection == request.target_connection { Service::Target } else { Service::Source };
         let target = self.target_state(request.target_connection, request.target).await?;
-        self.inspect_isolated(request.connection, request.dataset, target, (request.scope, request.reading)).await
+        let part = (request.scope, request.reading);
+        self.inspect_isolated(request.connection, request.dataset, target, part)
+            .await
+            .map_err(|failure| failure.within(service))
     }
 
     async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
@@ -352,27 +365,27 @@ impl SourceReader for Engine {
         tables: Vec<TableName>,
     ) -> Result<Vec<skein_model::inspection::Documentation>, Failure> {
         let source = self.source(&connection)?;
-        blocking("reading owners and properties", move |_| source.documentation(&tables)).await
+        in_source("reading owners and properties", move |_| source.documentation(&tables)).await
     }
 
     async fn entries(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
         let source = self.source(&connection)?;
-        blocking("reading the entries of tables", move |_| source.entries(&tables)).await
+        in_source("reading the entries of tables", move |_| source.entries(&tables)).await
     }
 
     async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure> {
         let source = self.source(&connection)?;
-        blocking("reading views", move |_| source.views()).await
+        in_source("reading views", move |_| source.views()).await
     }
 
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         let source = self.source(&plan.source.connection)?;
-        blocking("listing a source", move |_| source.list_files(&plan)).await
+        in_source("listing a source", move |_| source.list_files(&plan)).await
     }
 
     async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
         let source = self.source(&request.connection)?;
-        blocking("listing a source", move |_| source.list_partitions(&request)).await
+        in_source("listing a source", move |_| source.list_partitions(&request)).await
     }
 
     async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure> {
@@ -385,16 +398,20 @@ impl SourceReader for Engine {
         self.check(&name, options).await
     }
 
+    async fn probe(&self, request: ProbeRequest) -> Result<(), Failure> {
+        self.probe_connection(request).await
+    }
+
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
         let source = self.source(&connection)?;
         let storage = self.storage(&connection)?;
-        blocking("reading the locations of tables", move |cancel| source.footprints(&storage, cancel)).await
+        in_source("reading the locations of tables", move |cancel| source.footprints(&storage, cancel)).await
     }
 
     async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
         let source = self.source(&request.connection)?;
         let storage = self.storage(&request.connection)?;
-        blocking("listing the folders of a source", move |_| source.contents(&storage, &request)).await
+        in_source("listing the folders of a source", move |_| source.contents(&storage, &request)).await
     }
 
     async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
@@ -404,7 +421,7 @@ impl SourceReader for Engine {
             let metastore = if let Connection::HiveMetastore(metastore) = &connection { Some(metastore) } else { None };
             crate::metastore::change_entry(metastore, &request)
         };
-        unclear(blocking("changing a source's entry", change).await)
+        unclear(in_source("changing a source's entry", change).await)
     }
 }
 

@@ -7,12 +7,12 @@
 
 use std::fs::File;
 use std::io::{self, Write};
-use std::os::fd::AsFd;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use skein_model::data_plane::{BatchRequest, BatchRunner, Failure, StagedFile};
 use skein_model::plan::Plan;
+use skein_terminal::{Stream, tell};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
@@ -33,7 +33,7 @@ pub fn serve() -> ExitCode {
     match try_serve() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("worker: {error}");
+            tell(&format!("worker: {error}\n"));
             ExitCode::FAILURE
         }
     }
@@ -45,7 +45,7 @@ fn try_serve() -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
     let (send, mut orders) = mpsc::channel(WAITING_ORDERS);
     std::thread::Builder::new().name("orders".to_owned()).spawn(move || read_orders(&send))?;
-    let reports = Arc::new(Reports(Mutex::new(File::from(io::stdout().as_fd().try_clone_to_owned()?))));
+    let reports = Arc::new(Reports(Mutex::new(File::from(Stream::Out.into_pipe()?))));
     let mut worker = Worker { engine: None, plan: None, prior: Arc::default(), reports };
     runtime.block_on(async {
         // Service managers ask every process of a service to end. The node lets its work come to an end or stops it; the end of
@@ -73,7 +73,7 @@ fn read_orders(send: &mpsc::Sender<Order<'static>>) {
             // The engine is gone.
             Ok(None) => break 0,
             Err(error) => {
-                eprintln!("worker: an order cannot be read: {error}");
+                tell(&format!("worker: an order cannot be read: {error}\n"));
                 break DEFECT;
             }
         }

@@ -10,14 +10,20 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::Files;
 
-/// Folders that are remembered: some thousand tables with a few folders each. Past that all are forgotten, which
-/// costs only that they are looked at again.
-const MAX_KNOWN: usize = 32_768;
+/// Bytes of the paths that are remembered: some thousand folders. Every round adds new ones, so past this all are forgotten,
+/// which costs only that they are synced again.
+const MAX_KNOWN_BYTES: usize = 512 << 10;
 
 /// The folders that are known to be durable.
 #[derive(Debug, Default)]
 pub(super) struct Folders {
-    known: Mutex<HashSet<PathBuf>>,
+    known: Mutex<KnownFolders>,
+}
+
+#[derive(Debug, Default)]
+struct KnownFolders {
+    paths: HashSet<PathBuf>,
+    bytes: usize,
 }
 
 impl Folders {
@@ -25,7 +31,7 @@ impl Folders {
     pub(super) fn ensure(&self, files: &Files, folder: &Path) -> io::Result<()> {
         let unknown: Vec<&Path> = {
             let known = self.known();
-            folder.ancestors().take_while(|above| !known.contains(*above)).collect()
+            folder.ancestors().take_while(|above| !known.paths.contains(*above)).collect()
         };
         // All are made before the first is forced to the disk: a file system with a journal then writes them at once, and
         // the other calls cost next to nothing. Nothing is held meanwhile: two callers may both force a folder to the
@@ -53,18 +59,37 @@ impl Folders {
     /// Remembers folders that are durable with all above them.
     pub(super) fn remember<'a>(&self, folders: impl IntoIterator<Item = &'a Path>) {
         let mut known = self.known();
-        if known.len() >= MAX_KNOWN {
-            known.clear();
+        if known.bytes >= MAX_KNOWN_BYTES {
+            *known = KnownFolders::default();
         }
-        known.extend(folders.into_iter().map(Path::to_owned));
+        for folder in folders {
+            if known.paths.insert(folder.to_owned()) {
+                known.bytes += folder.as_os_str().len();
+            }
+        }
     }
 
     /// Forgets everything: a folder was removed by somebody else.
     pub(super) fn forget(&self) {
-        self.known().clear();
+        *self.known() = KnownFolders::default();
     }
 
-    fn known(&self) -> MutexGuard<'_, HashSet<PathBuf>> {
+    fn known(&self) -> MutexGuard<'_, KnownFolders> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_folders_of_old_rounds_are_forgotten() {
+        let folders = Folders::default();
+        let of_round = |round: usize| PathBuf::from(format!("/lake/db/table/data/{round:0200}"));
+        (0..10_000).for_each(|round| folders.remember([of_round(round).as_path()]));
+        let known = folders.known();
+        assert!(known.paths.contains(&of_round(9_999)));
+        assert!(known.paths.len() * 200 <= MAX_KNOWN_BYTES, "{} folders", known.paths.len());
     }
 }

@@ -10,8 +10,8 @@ use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use skein_model::connection::{StorageOptions, is_hdfs, is_object};
 use skein_model::evidence::Sum128;
@@ -40,7 +40,7 @@ mod writer;
 
 pub(crate) use ahead::side_by_side;
 pub(crate) use aws::AwsSigner;
-pub(crate) use environment::identity;
+pub(crate) use environment::{glue_identity, identity};
 pub(crate) use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;
 pub(crate) use objects::{ARCHIVED, google_tokens};
@@ -69,6 +69,8 @@ pub struct Files {
     ahead: Option<Arc<ahead::Ahead>>,
     /// Present if small objects are fetched only once.
     recent: Option<Arc<memory::RecentObjects>>,
+    /// Present if the locations of new files are noted.
+    created: Option<Arc<Mutex<Vec<String>>>>,
     remembers_uploads: bool,
     reads_whole_files: bool,
     throttle: Option<Arc<Throttle>>,
@@ -111,6 +113,7 @@ impl Files {
             memory: None,
             ahead: None,
             recent: None,
+            created: None,
             remembers_uploads: false,
             reads_whole_files: false,
             throttle: None,
@@ -133,6 +136,19 @@ impl Files {
     #[must_use]
     pub(crate) fn writing_to_memory(&self) -> Self {
         Self { memory: Some(Arc::default()), ..self.clone() }
+    }
+
+    /// The same files, which note each location of [`Files::create_new`].
+    #[must_use]
+    pub(crate) fn noting_created(self) -> Self {
+        Self { created: Some(Arc::default()), ..self }
+    }
+
+    /// Removes the files that were [noted](Files::noting_created).
+    pub(crate) fn remove_created(&self) -> io::Result<()> {
+        let Some(created) = &self.created else { return Ok(()) };
+        let created = std::mem::take(&mut *created.lock().unwrap_or_else(PoisonError::into_inner));
+        created.iter().try_for_each(|location| self.remove(location))
     }
 
     /// How often a file or a folder was forced to the disk.
@@ -177,6 +193,9 @@ impl Files {
     pub fn create_new(&self, location: &str) -> io::Result<StagedWriter> {
         if self.memory.is_some() {
             return Ok(StagedWriter::memory(self.clone(), location));
+        }
+        if let Some(created) = &self.created {
+            created.lock().unwrap_or_else(PoisonError::into_inner).push(location.to_owned());
         }
         if is_hdfs(location) {
             return Ok(StagedWriter::hdfs(self.clone(), self.hdfs.create(location)?));

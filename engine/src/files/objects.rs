@@ -16,17 +16,17 @@ use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use object_store::aws::AwsCredentialProvider;
 use object_store::azure::MicrosoftAzureBuilder;
-use object_store::gcp::{GcpCredentialProvider, GoogleCloudStorage, GoogleCloudStorageBuilder};
+use object_store::gcp::{GcpCredential, GcpCredentialProvider, GoogleCloudStorage, GoogleCloudStorageBuilder};
 use object_store::path::Path as Key;
 use object_store::{
     GetOptions, GetRange, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, ObjectStoreScheme, PutMode,
-    PutOptions, PutPayload, RetryConfig,
+    PutOptions, PutPayload, RetryConfig, StaticCredentialProvider,
 };
 use skein_model::connection::{Connection, StorageOptions, in_store, published};
 use skein_model::ids::TableName;
 
 use super::aws::s3_builder;
-use super::environment::{Cloud, StoreSettings};
+use super::environment::{Cloud, Purpose, StoreSettings};
 use super::vended::{Vended, VendedStores, Vendor, table_bucket};
 use crate::io_runtime::IoRuntime;
 
@@ -298,7 +298,7 @@ impl ObjectStores {
 macro_rules! configured {
     ($builder:expr, $root:expr, $settings:expr) => {{
         use $crate::files::{connector::Connector, objects};
-        let connector = Connector($settings.authorities()?);
+        let connector = Connector::new(&$settings)?;
         let mut builder = $builder.with_url($root).with_retry(objects::retries()).with_http_connector(connector);
         for (name, value) in $settings.for_library() {
             builder = builder.with_config(name.parse()?, value);
@@ -325,26 +325,33 @@ pub(super) fn client(
     let url = root.parse().map_err(|error| generic("location", error))?;
     Ok(match ObjectStoreScheme::parse(&url).map_err(|error| generic("location", error))?.0 {
         ObjectStoreScheme::AmazonS3 => {
-            let settings = StoreSettings::here(Cloud::Aws, options, vended.is_some())?;
+            let purpose = if vended.is_some() { Purpose::VendedStore } else { Purpose::Store };
+            let settings = StoreSettings::here(Cloud::Aws, options, purpose)?;
             Arc::new(s3_builder(root, &settings, vended)?.build()?)
         }
-        ObjectStoreScheme::GoogleCloudStorage => Arc::new(google_store(root, options)?),
+        ObjectStoreScheme::GoogleCloudStorage => Arc::new(google_store(root, options, Purpose::Store)?),
         ObjectStoreScheme::MicrosoftAzure => {
-            let settings = StoreSettings::here(Cloud::Azure, options, false)?;
+            let settings = StoreSettings::here(Cloud::Azure, options, Purpose::Store)?;
             Arc::new(configured!(MicrosoftAzureBuilder::new(), root, settings).build()?)
         }
         _ => return Err(object_store::Error::NotSupported { source: format!("{root} is not a known store").into() }),
     })
 }
 
-fn google_store(root: &str, options: &StorageOptions) -> object_store::Result<GoogleCloudStorage> {
-    let settings = StoreSettings::here(Cloud::Google, options, false)?;
-    configured!(GoogleCloudStorageBuilder::new(), root, settings).build()
+fn google_store(root: &str, options: &StorageOptions, purpose: Purpose) -> object_store::Result<GoogleCloudStorage> {
+    let settings = StoreSettings::here(Cloud::Google, options, purpose)?;
+    let mut builder = configured!(GoogleCloudStorageBuilder::new(), root, settings);
+    if settings.is_unsigned() {
+        // The library would still read the credentials in the home folder.
+        let none = GcpCredential { bearer: String::new() };
+        builder = builder.with_credentials(Arc::new(StaticCredentialProvider::new(none)));
+    }
+    builder.build()
 }
 
 /// The access tokens of the Google identity that `options` and the environment give.
 pub(crate) fn google_tokens(options: &StorageOptions) -> object_store::Result<GcpCredentialProvider> {
-    Ok(Arc::clone(google_store("gs://identity", options)?.credentials()))
+    Ok(Arc::clone(google_store("gs://identity", options, Purpose::Catalog)?.credentials()))
 }
 
 pub(super) fn invalid(location: &str, why: &str) -> io::Error {
@@ -374,7 +381,10 @@ mod tests {
     use super::*;
     use skein_model::connection::HiveFiles;
 
-    fn at(warehouse: &str, storage: StorageOptions) -> Connection {
+    /// A connection with keys and an endpoint on loopback, so that no identity of this machine is looked for.
+    fn at(warehouse: &str, mut storage: StorageOptions) -> Connection {
+        let own = [("aws_endpoint", "http://127.0.0.1:1"), ("aws_access_key_id", "a"), ("aws_secret_access_key", "b")];
+        storage.extend(own.map(|(name, value)| (name.to_owned(), skein_model::secret::Secret::new(value))));
         Connection::HiveFiles(HiveFiles { storage, ..HiveFiles::at(warehouse) })
     }
 

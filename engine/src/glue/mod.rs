@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use skein_model::connection::{GlueCatalog, StorageOptions};
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::shortened;
 
@@ -74,7 +74,8 @@ impl From<GlueError> for Failure {
         let passing = "Check that the node can reach Glue, and the account's quotas; Skein retries automatically";
         match cause {
             GlueCause::Unclear if !is_read(operation) => Self::unknown(problem(passing)),
-            GlueCause::NotSent | GlueCause::Throttled | GlueCause::Unclear => Self::transient(problem(passing)),
+            GlueCause::Unclear => Self::transient(problem(passing)),
+            GlueCause::NotSent | GlueCause::Throttled => Self::transient(problem(passing)).outage_of(Service::Target),
             GlueCause::Refused(name) if name == CONCURRENT || name.starts_with("ExpiredToken") => {
                 Self::transient(problem(passing))
             }

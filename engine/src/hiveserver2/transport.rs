@@ -126,7 +126,7 @@ fn kind_of(status: reqwest::StatusCode) -> io::ErrorKind {
 
 fn http(config: &HiveServer2) -> io::Result<reqwest::Client> {
     let authorities = Authorities::with_file(config.ca_file.as_ref()).map_err(io::Error::other)?;
-    outgoing::client(&authorities).build().map_err(io::Error::other)
+    outgoing::client_without_timeout(&authorities).build().map_err(io::Error::other)
 }
 
 #[cfg(test)]

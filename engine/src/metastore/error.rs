@@ -2,7 +2,7 @@
 //!
 //! In: what was asked, what came. Out: [`MetastoreError`], and the failure that people get of it.
 
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
 
 use crate::kerberos::KerberosError;
@@ -82,7 +82,7 @@ impl MetastoreError {
     pub(crate) fn into_failure(self) -> Failure {
         let why = self.to_string();
         let problem = |code, what: &str, next: &str| Problem::new(code, what, why.clone(), next);
-        match &self {
+        let failure = match &self {
             Self::Kerberos(error) => Failure::transient(error.problem(Code::CatalogUnavailable)),
             Self::Unreachable { .. } | Self::Broken { .. } => Failure::transient(problem(
                 Code::CatalogUnavailable,
@@ -110,6 +110,12 @@ impl MetastoreError {
                 "The metastore cannot describe the table",
                 "Check the metastore's version",
             )),
-        }
+        };
+        if self.is_outage() { failure.outage_of(Service::Target) } else { failure }
+    }
+
+    /// Whether no call can succeed. An exception or a broken connection may be about one table.
+    pub(crate) fn is_outage(&self) -> bool {
+        matches!(self, Self::Unreachable { .. } | Self::Kerberos(_))
     }
 }

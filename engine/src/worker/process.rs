@@ -3,14 +3,14 @@
 //! In: orders. Out: what is done, or its [`Death`]. Holds: the process and its three streams. A worker that is dropped is
 //! killed: so is one whose caller went away in the middle of an order.
 
-use std::io::{self, Write};
+use std::io;
 use std::process::Stdio;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use skein_model::data_plane::StagedFile;
 use skein_model::plan::Plan;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 use tokio::task::JoinHandle;
 
@@ -156,13 +156,13 @@ impl WorkerProcess {
 }
 
 /// Passes what a worker writes to standard error on to the node's own, until its end; the last of it.
-async fn pass_on(mut errors: ChildStderr) -> String {
+async fn pass_on(errors: ChildStderr) -> String {
+    let mut errors = BufReader::new(errors);
     let mut last = Vec::new();
-    let mut words = [0; WORDS_BYTES];
-    while let Ok(read @ 1..) = errors.read(&mut words).await {
-        // A log that cannot be written is nothing that a worker's end depends on.
-        let _ = io::stderr().write_all(&words[..read]);
-        last.extend_from_slice(&words[..read]);
+    let mut line = Vec::new();
+    while let Ok(1..) = (&mut errors).take(WORDS_BYTES as u64).read_until(b'\n', &mut line).await {
+        skein_terminal::tell(&String::from_utf8_lossy(&line));
+        last.append(&mut line);
         let beyond = last.len().saturating_sub(LAST_WORDS_BYTES);
         last.drain(..beyond);
     }

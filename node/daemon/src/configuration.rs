@@ -7,6 +7,9 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 use skein_node::config::{Config, Reference, parse};
 use skein_protocol::connection::Connection;
+use skein_terminal::{one_line, tell};
+
+use crate::output;
 
 /// Reads the configuration, or says everything that is wrong with it.
 pub(crate) fn read(file: &Path) -> Result<Config> {
@@ -16,7 +19,7 @@ pub(crate) fn read(file: &Path) -> Result<Config> {
     match parse(&text, cores(), &lookup) {
         Ok(config) => Ok(config),
         Err(errors) => {
-            let list: Vec<String> = errors.iter().map(|error| format!("  {error}")).collect();
+            let list: Vec<String> = errors.iter().map(|error| format!("  {}", one_line(&error.to_string()))).collect();
             bail!("the configuration {} is refused:\n{}", file.display(), list.join("\n"))
         }
     }
@@ -38,13 +41,18 @@ pub(crate) fn check(file: &Path) -> Result<()> {
     let config = read(file)?;
     let missing = missing(&config);
     for warning in config.warnings().iter().chain(&missing) {
-        eprintln!("warning: {warning}");
+        tell(&format!("warning: {}\n", one_line(warning)));
     }
     let standing = match missing.len() {
         0 => "is valid".to_owned(),
         count => format!("is well-formed, but {count} of its paths cannot be found"),
     };
-    println!("{} {standing}: {} slots, {} connections", file.display(), config.slots, config.connections.len());
+    output::say(&format!(
+        "{} {standing}: {} slots, {} connections",
+        file.display(),
+        config.slots,
+        config.connections.len()
+    ))?;
     Ok(())
 }
 

@@ -1,6 +1,5 @@
 //! `init`: founds a fleet. Makes the authority, the first node's certificate and configuration, the first join token.
 
-use std::io::Write;
 use std::net::SocketAddr;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -73,7 +72,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<()> {
         "token": token,
         "expiresAt": expires_at,
     });
-    writeln!(std::io::stdout().lock(), "{made:#}").context("the document cannot be printed")
+    crate::output::json(&format!("{made:#}"))
 }
 
 /// The first node's configuration, checked as the node will check it.

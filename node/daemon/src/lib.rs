@@ -5,12 +5,15 @@
 //! Holds: what is process-wide: the runtime, the log, signals. Not here: what a node does (`skein-node`), how bytes move (`skein-engine`).
 
 mod configuration;
+mod data_disk;
 mod init;
 mod lines;
 mod otlp;
+mod output;
 mod programs;
 mod provider;
 mod recover;
+mod restart;
 mod run;
 mod sample;
 mod sql;
@@ -23,6 +26,7 @@ use std::sync::Arc;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use skein_node::config::Config;
 use skein_protocol::data_plane::DataPlane;
+use skein_terminal::Stream;
 
 pub use worker::worker_program;
 
@@ -138,11 +142,17 @@ enum Command {
 /// Does what the process' arguments say, with nodes that have such a data plane.
 #[must_use]
 pub fn main_with(plane: &MakePlane) -> ExitCode {
+    skein_terminal::neutralise_panics();
     let arguments = match Arguments::try_parse() {
         Ok(arguments) => arguments,
         Err(error) => {
+            // Only the help keeps its colours: an error quotes the arguments.
+            let (stream, text) = match error.use_stderr() {
+                true => (Stream::Err, error.render().to_string()),
+                false => (Stream::Out, skein_terminal::with_own_styles(&error.render().ansi().to_string())),
+            };
             // A reader that went away is no reason to complain.
-            let _ = error.print();
+            let _ = stream.write(&text);
             return ExitCode::from(if error.use_stderr() { 64 } else { 0 });
         }
     };
@@ -169,8 +179,7 @@ fn locations(uris: &str, include: &[String]) -> anyhow::Result<()> {
     let config =
         serde_json::from_value(serde_json::json!({ "uris": uris.split(',').collect::<Vec<_>>(), "allowedRoots": [] }))?;
     let include: Vec<_> = serde_json::from_value(include.into())?;
-    println!("{}", serde_json::json!(skein_engine::source::table_locations(config, &include)?));
-    Ok(())
+    output::json(&serde_json::to_string(&skein_engine::source::table_locations(config, &include)?)?)
 }
 
 /// Writes a page for the program and for each of its commands, in the section of daemons.
@@ -184,6 +193,6 @@ fn man_pages(folder: &Path) -> anyhow::Result<()> {
 }
 
 fn failed(error: anyhow::Error) -> ExitCode {
-    eprintln!("error: {error:#}");
+    skein_terminal::tell(&format!("error: {error:#}\n"));
     ExitCode::FAILURE
 }

@@ -25,17 +25,38 @@ use tracing_subscriber::registry::LookupSpan;
 
 /// Lines that are kept: those of the last thousands of batches.
 const LINES_KEPT: usize = 20_000;
-/// Longest line; together with their number that is a bound on memory. Most have a hundred characters.
+/// Bytes that their text may take.
+const BYTES_KEPT: usize = 2 << 20;
+/// Longest line. Most have a hundred characters.
 const LINE_CHARS: usize = 1000;
 
 /// The newest lines. Clones are the same.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Lines(Arc<Mutex<VecDeque<(MigrationId, LogLine)>>>);
+pub(crate) struct Lines(Arc<Mutex<KeptLines>>);
+
+#[derive(Debug, Default)]
+struct KeptLines {
+    /// The oldest first.
+    lines: VecDeque<(MigrationId, LogLine)>,
+    bytes: usize,
+}
+
+impl KeptLines {
+    fn push(&mut self, migration: MigrationId, line: LogLine) {
+        self.bytes += line.text.capacity();
+        while (self.lines.len() >= LINES_KEPT || self.bytes > BYTES_KEPT)
+            && let Some((_, oldest)) = self.lines.pop_front()
+        {
+            self.bytes -= oldest.text.capacity();
+        }
+        self.lines.push_back((migration, line));
+    }
+}
 
 impl LogLines for Lines {
     fn of(&self, migration: MigrationId, most: usize) -> Vec<LogLine> {
         let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let about = kept.iter().rev().filter(|(about, _)| *about == migration);
+        let about = kept.lines.iter().rev().filter(|(about, _)| *about == migration);
         let mut newest: Vec<LogLine> = about.take(most).map(|(_, line)| line.clone()).collect();
         newest.reverse();
         newest
@@ -56,11 +77,7 @@ impl Lines {
         let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         let at_millis = u64::try_from(since.as_millis()).unwrap_or(u64::MAX);
         let line = LogLine { at_millis, level, text: shown::shortened(text, LINE_CHARS) };
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if kept.len() >= LINES_KEPT {
-            kept.pop_front();
-        }
-        kept.push_back((migration, line));
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(migration, line);
     }
 }
 
@@ -174,6 +191,16 @@ mod tests {
             "{ended:?}"
         );
         assert_eq!(lines.of(other.parse().unwrap(), 1).len(), 1);
+    }
+
+    #[test]
+    fn fewer_long_lines_are_kept() {
+        let lines = Lines::default();
+        let id = "00000000-0000-0000-0000-000000000001".parse().unwrap();
+        let long = "é".repeat(LINE_CHARS);
+        (0..3_000).for_each(|_| lines.keep(id, LogLevel::Info, &long));
+        let bytes: usize = lines.of(id, usize::MAX).iter().map(|line| line.text.len()).sum();
+        assert!((BYTES_KEPT / 4..=BYTES_KEPT).contains(&bytes), "{bytes}");
     }
 
     #[test]

@@ -8,6 +8,8 @@ use skein_node::env::NoDataPlane;
 use skein_node::env::system::SystemEnv;
 use skein_node::recovery::{self, Recovered};
 
+use crate::output;
+
 pub(crate) fn recover(config: &Path, reason: &str, is_confirmed: bool) -> Result<()> {
     let config = crate::configuration::read(config)?;
     if !is_confirmed {
@@ -20,14 +22,19 @@ pub(crate) fn recover(config: &Path, reason: &str, is_confirmed: bool) -> Result
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let Recovered { node, removed, migrations, incomplete, has_new_authority } =
         runtime.block_on(recovery::recover(&env, config.ledger, reason))?;
-    println!("node {node} is the only voter now; its ledger has {migrations} migrations");
-    removed.iter().for_each(|other| println!("node {other} is removed"));
-    incomplete
-        .iter()
-        .for_each(|table| println!("{}: a plan or some evidence was only on the lost nodes", table.escape_debug()));
-    if has_new_authority {
-        println!("the fleet has a new certificate authority: give callers the new {}/ca.pem", config.data_dir);
+    output::say(&format!("node {node} is the only voter now; its ledger has {migrations} migrations"))?;
+    for other in removed {
+        output::say(&format!("node {other} is removed"))?;
     }
-    println!("next: start this node, then let others join it with empty data folders");
+    for table in incomplete {
+        output::say(&format!("{table}: a plan or some evidence was only on the lost nodes"))?;
+    }
+    if has_new_authority {
+        output::say(&format!(
+            "the fleet has a new certificate authority: give callers the new {}/ca.pem",
+            config.data_dir
+        ))?;
+    }
+    output::say("next: start this node, then let others join it with empty data folders")?;
     Ok(())
 }

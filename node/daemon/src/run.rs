@@ -1,7 +1,7 @@
 //! Runs the node until a signal ends it.
 
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,10 +22,14 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::lines::Lines;
 use crate::otlp::Traces;
-use crate::{MakePlane, RunArguments, provider};
+use crate::output::{self, LogWriter};
+use crate::{MakePlane, RunArguments, data_disk, provider, restart};
 
 /// Work that blocks may take so long to end when the process does; what is longer is done again after the next start.
 const LAST_WORK: Duration = Duration::from_secs(5);
+
+/// A command that has its own node, such as `skein copy`, must end. So that node gives up on an outage after this time.
+const COMMAND_PATIENCE_MILLIS: u64 = 90_000;
 
 /// How a node joins a fleet.
 struct Joining {
@@ -35,6 +39,8 @@ struct Joining {
 
 /// Runs a node as the arguments say.
 pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
+    // The node of a single command ends too soon to grow.
+    let arenas_limited = if arguments.attached { Ok(()) } else { restart::limit_arenas() };
     let mut config = super::configuration::read(&arguments.config)?;
     super::configuration::use_krb5_conf(&config)?;
     if let Some(dir) = &arguments.machine_dir {
@@ -51,6 +57,7 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
         );
     }
     if arguments.attached {
+        config.outage_patience_millis = Some(COMMAND_PATIENCE_MILLIS);
         // Stopping at any moment is safe, and the next command must find the data folder free.
         std::thread::spawn(|| {
             std::process::exit(std::io::copy(&mut std::io::stdin(), &mut std::io::sink()).map_or(1, |_| 0))
@@ -60,8 +67,15 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     let traces = arguments.otlp.as_deref().map(|url| Traces::start(url, ca_file)).transpose()?;
     let kept = Lines::default();
     start_log(&arguments.log, traces.as_ref(), Some(&kept))?;
+    if let Err(error) = arenas_limited {
+        tracing::warn!(%error, "the node may keep more memory than it needs; set MALLOC_ARENA_MAX to the number of cores");
+    }
     for warning in config.warnings() {
         tracing::warn!(%warning, "configuration");
+    }
+    let data_folder = PathBuf::from(&config.data_dir);
+    if !arguments.attached {
+        data_disk::wait(&data_folder);
     }
     let plane = plane(&mut config)?;
     let provider = provider::of(&config, arguments)?;
@@ -75,6 +89,15 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     if let Some(traces) = traces {
         traces.stop();
     }
+    if let Err(error) = &outcome
+        && matches!(error.downcast_ref(), Some(NodeError::Ledger(_)))
+        && !arguments.attached
+        && data_disk::outage(&data_folder).is_some()
+    {
+        tracing::error!(error = format!("{error:#}"), "the node starts again, and waits for its disk");
+        let failed = restart::start_again();
+        tracing::error!(error = %failed, "the node cannot start itself again");
+    }
     outcome
 }
 
@@ -82,8 +105,7 @@ pub(crate) fn start_log(filter: &str, traces: Option<&Traces>, kept: Option<&Lin
     let targets: Targets = filter.parse().with_context(|| {
         format!("{filter:?} is not a log filter; expected a level such as info, or warn,skein_engine=debug")
     })?;
-    let terminal = std::io::IsTerminal::is_terminal(&std::io::stderr());
-    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(terminal);
+    let lines = tracing_subscriber::fmt::layer().with_writer(LogWriter(None)).with_ansi(false);
     // The filter is the log's own: what is traced does not depend on what is logged.
     let log = tracing_subscriber::registry().with(lines.with_filter(targets));
     log.with(kept.map(Lines::layer)).with(traces.map(Traces::layer)).init();
@@ -118,12 +140,12 @@ async fn serve(
     if let Some(traces) = traces {
         traces.of_node(&node.id().to_string());
     }
-    println!("skein-node {} listens at {}; token: {data}/{}", node.id(), node.url(), node.token_file());
+    output::say(&format!("skein-node {} listens at {}; token: {data}/{}", node.id(), node.url(), node.token_file()))?;
     if let Some(authority) = node.authority_file() {
-        println!("callers trust it by {data}/{authority}: skein --ca-file, or SKEIN_CA_FILE");
+        output::say(&format!("callers trust it by {data}/{authority}: skein --ca-file, or SKEIN_CA_FILE"))?;
     }
     if let Some(address) = node.fleet_address() {
-        println!("fleet at {address}");
+        output::say(&format!("fleet at {address}"))?;
     }
     tokio::select! {
         biased;

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use skein_protocol::fleet::breaker::{Allow, Breaker, RetryBudget};
 use skein_protocol::ids::{BatchId, ConnectionName, MigrationId};
-use skein_protocol::ledger::{BatchState, State};
-use skein_protocol::problem::Code;
+use skein_protocol::ledger::outage::Resource;
+use skein_protocol::ledger::{Migration, State};
 use skein_protocol::schedule::Limits;
 
 /// What went wrong lately.
@@ -53,27 +53,15 @@ impl CircuitBreakers {
         }
     }
 
-    /// A batch came to its end; what its record says tells which connection did its part.
+    /// A batch came to its end. It counts against a connection only if a probe of that connection failed too.
     pub(super) fn ended(&mut self, state: &State, id: MigrationId, batch: BatchId, now: u64) {
-        let Some(record) = state.migration(id).and_then(|migration| migration.batch(batch)) else { return };
-        let [source, target] = connections(state, id);
-        let blamed = blamed(record);
-        for (connection, is_source) in [(source, true), (target, false)] {
-            match blamed {
-                None if record.done.is_some() => {
-                    if let Some(breaker) = self.breakers.get_mut(&connection) {
-                        breaker.ended(true, now);
-                    }
-                }
-                Some(of_source) if of_source == is_source => {
-                    let breaker = self.breakers.entry(connection.clone()).or_default();
-                    let before = breaker.is_open();
-                    breaker.ended(false, now);
-                    if breaker.is_open() && !before {
-                        tracing::warn!(%connection, "the connection keeps failing: its work is suspended for a while");
-                    }
-                }
-                _ => {}
+        let unavailable = state.migration(id).and_then(|migration| unavailable(migration, batch));
+        for connection in connections(state, id) {
+            let breaker = self.breakers.entry(connection.clone()).or_default();
+            let was_open = breaker.is_open();
+            breaker.ended(unavailable != Some(&connection), now);
+            if breaker.is_open() && !was_open {
+                tracing::warn!(%connection, "the connection keeps failing: its work is suspended for a while");
             }
         }
         self.breakers.retain(|_, breaker| *breaker != Breaker::default());
@@ -95,11 +83,11 @@ fn connections(state: &State, id: MigrationId) -> [ConnectionName; 2] {
     ]
 }
 
-/// Whether the source (true) or the target (false) is to blame for a batch's failure, if either is.
-fn blamed(record: &BatchState) -> Option<bool> {
-    match record.problem.as_ref().map(|problem| problem.code)? {
-        Code::Io | Code::SourceUnreadable => Some(true),
-        Code::CatalogUnavailable | Code::DiskFull => Some(false),
+/// The connection whose total outage has kept a batch from its end.
+fn unavailable(migration: &Migration, batch: BatchId) -> Option<&ConnectionName> {
+    let cause = &migration.outage.as_ref()?.cause;
+    match &cause.resource {
+        Resource::Connection(name) if cause.is_total && migration.batch(batch)?.done.is_none() => Some(name),
         _ => None,
     }
 }

@@ -14,6 +14,7 @@
 
 mod circuit_breakers;
 mod context;
+mod deaths;
 mod dispatcher;
 mod job;
 mod listener;

@@ -14,10 +14,12 @@ use skein_protocol::fleet::load::PeerLoad;
 use skein_protocol::ids::{BatchId, MigrationId, NodeId};
 use skein_protocol::ledger::{Migration, Phase};
 use skein_protocol::machine::{self, Step, outcome};
+use skein_protocol::problem::Problem;
 use skein_protocol::schedule::Running;
 use tokio::sync::{oneshot, watch};
 use tokio::time::sleep;
 
+use super::deaths::{self, ActorName, DeathCounts};
 use super::dispatcher::{Dispatcher, DispatcherMessage, Handover};
 use super::job::{End, Job};
 use super::listener::listen;
@@ -74,6 +76,7 @@ pub(super) struct SupervisorState {
     dispatcher_deaths: u32,
     dispatcher_pause: Option<Task>,
     children: BTreeMap<MigrationId, Child>,
+    deaths: DeathCounts,
     /// Failures in a row that no entry records.
     setbacks: BTreeMap<MigrationId, u32>,
     /// Pauses after them.
@@ -102,6 +105,7 @@ impl Actor for Supervisor {
             dispatcher_deaths: 0,
             dispatcher_pause: None,
             children: BTreeMap::new(),
+            deaths: DeathCounts::default(),
             setbacks: BTreeMap::new(),
             held: BTreeMap::new(),
             draining: false,
@@ -150,9 +154,9 @@ impl Actor for Supervisor {
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         let (who, why) = match event {
-            SupervisionEvent::ActorFailed(who, error) => (who, error.to_string()),
+            SupervisionEvent::ActorFailed(who, error) => (who, error),
             SupervisionEvent::ActorTerminated(who, _, reason) => {
-                (who, reason.unwrap_or_else(|| "it stopped".to_owned()))
+                (who, reason.unwrap_or_else(|| "it stopped".to_owned()).into())
             }
             SupervisionEvent::ActorStarted(_) | SupervisionEvent::ProcessGroupChanged(_) => return Ok(()),
         };
@@ -198,7 +202,10 @@ impl SupervisorState {
         Ok(())
     }
 
-    fn dispatcher_died(&mut self, myself: &ActorRef<SupervisorMessage>, why: &str) {
+    fn dispatcher_died(&mut self, myself: &ActorRef<SupervisorMessage>, why: &ActorProcessingErr) {
+        if self.deaths.count(ActorName::Dispatcher, why).is_some() {
+            deaths::show_in_status(&self.core);
+        }
         self.core.metrics.count(|stats| stats.dispatcher_restarts += 1);
         let pause = self.pause(self.dispatcher_deaths);
         tracing::error!(%why, pause_millis = pause.as_millis(), "the dispatcher died");
@@ -215,6 +222,7 @@ impl SupervisorState {
     ) -> Result<(), ActorProcessingErr> {
         // The dispatcher works: its next death is the first again.
         self.dispatcher_deaths = 0;
+        self.deaths.forget(ActorName::Dispatcher);
         if self.draining || self.held.contains_key(&id) {
             self.tell(DispatcherMessage::Ended(id, job));
             return Ok(());
@@ -306,10 +314,11 @@ impl SupervisorState {
         match end {
             End::Done | End::Superseded => {
                 self.setbacks.remove(&id);
+                self.deaths.forget(ActorName::Migration(id));
             }
             End::Later(problem) => {
                 tracing::warn!(migration = %id, code = %problem.code, why = %problem.why, "tried again later");
-                self.hold(myself, id);
+                self.hold(myself, id, None);
             }
         }
         self.tell(DispatcherMessage::Ended(id, job));
@@ -317,23 +326,37 @@ impl SupervisorState {
         self.tell_if_idle();
     }
 
-    fn child_died(&mut self, myself: &ActorRef<SupervisorMessage>, id: MigrationId, why: &str) {
+    fn child_died(&mut self, myself: &ActorRef<SupervisorMessage>, id: MigrationId, why: &ActorProcessingErr) {
         self.core.metrics.count(|stats| stats.migration_restarts += 1);
         tracing::error!(migration = %id, %why, "the migration's actor died");
-        self.hold(myself, id);
+        let problem = self.deaths.count(ActorName::Migration(id), why);
+        self.hold(myself, id, problem);
         for job in self.children.remove(&id).map(|child| child.jobs).unwrap_or_default().into_keys() {
             self.tell(DispatcherMessage::Ended(id, job));
         }
         self.tell_if_idle();
     }
 
-    /// Lets a migration rest after a failure that no entry records.
-    fn hold(&mut self, myself: &ActorRef<SupervisorMessage>, id: MigrationId) {
+    /// Lets a migration rest after a failure that no entry records. With `stop`, it is stopped with that problem instead.
+    fn hold(&mut self, myself: &ActorRef<SupervisorMessage>, id: MigrationId, stop: Option<Problem>) {
         let setbacks = self.setbacks.entry(id).or_default();
         let before = *setbacks;
         *setbacks += 1;
         let pause = self.pause(before);
-        self.held.insert(id, later(myself, pause, SupervisorMessage::Released(id)));
+        let core = self.core.clone();
+        let supervisor = myself.clone();
+        let rest = Task::start(async move {
+            let is_stopped = match stop {
+                Some(problem) => deaths::stop_migration(&core, id, problem).await,
+                None => false,
+            };
+            if !is_stopped {
+                sleep(pause).await;
+            }
+            // A supervisor that is gone needs it no more.
+            let _ = supervisor.cast(SupervisorMessage::Released(id));
+        });
+        self.held.insert(id, rest);
         self.tell(DispatcherMessage::Hold(id));
     }
 

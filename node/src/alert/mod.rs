@@ -1,4 +1,4 @@
-//! Alerts: a webhook is told when a migration needs a person, or this node has no quorum, and when that is over.
+//! Alerts: a webhook is told when a migration needs a person, an outage lasts, or this node has no quorum, and when that is over.
 //!
 //! The leader alone reports what the ledger knows; every node reports its own quorum. `skein_protocol::alert` decides what is due.
 
@@ -19,6 +19,9 @@ use delivery::Delivery;
 pub(crate) use delivery::refusal;
 pub use delivery::{DELIVERY_HEADER, SIGNATURE_HEADER};
 
+/// An outage becomes an incident, and ceases to be one, without any entry. It is judged again after this time.
+const PERIOD_MILLIS: u64 = 10_000;
+
 /// Starts to deliver alerts, if a webhook is configured.
 pub(crate) fn start(core: &Arc<Core>) -> Option<Courier> {
     let fleet = source::name(core);
@@ -34,8 +37,8 @@ struct Alerts {
 
 struct Watched {
     quorum: QuorumWatch,
-    /// The index of the ledger at which nothing was due.
-    settled_at: Option<u64>,
+    /// The index of the ledger and the period of time at which nothing was due.
+    settled_at: Option<(u64, u64)>,
 }
 
 /// Incidents that have all opened, or are all over.
@@ -43,6 +46,8 @@ struct Report {
     event: Event,
     incidents: Vec<Incident>,
     is_of_quorum: bool,
+    /// When they were found, milliseconds since 1970.
+    at_millis: u64,
 }
 
 impl Alerts {
@@ -62,25 +67,29 @@ impl Outbox for Alerts {
         let parcel = |event, incidents, is_of_quorum| Parcel {
             receiver: format!("{}{}", self.delivery.host(), if is_of_quorum { " (quorum)" } else { "" }),
             is_queued: !is_of_quorum,
-            contents: Report { event, incidents, is_of_quorum },
+            contents: Report { event, incidents, is_of_quorum, at_millis: core.now() },
         };
         let Watched { quorum, settled_at } = &mut *self.watched();
         quorum.look(source::has_quorum(core), core.now());
         let opened = quorum.opened(core.now()).map(|incident| parcel(Event::Opened, vec![incident], true));
         let resolved = || quorum.resolved().map(|incident| parcel(Event::Resolved, vec![incident], true));
         let mut parcels = Vec::from_iter(opened.or_else(resolved));
-        let read = |index, state: &State| (leads && *settled_at != Some(index)).then(|| (index, alert::due(state)));
+        let now = core.now();
+        let read = |index, state: &State| {
+            let moment = (index, now / PERIOD_MILLIS);
+            (leads && *settled_at != Some(moment)).then(|| (moment, alert::due(state, now)))
+        };
         match core.ledger.read_at(read) {
             Some((_, due)) if !due.resolved.is_empty() => parcels.push(parcel(Event::Resolved, due.resolved, false)),
             Some((_, due)) if !due.opened.is_empty() => parcels.push(parcel(Event::Opened, due.opened, false)),
-            Some((index, _)) => *settled_at = Some(index),
+            Some((moment, _)) => *settled_at = Some(moment),
             None => {}
         }
         parcels
     }
 
     fn is_waiting(&self, state: &State, report: &Report) -> bool {
-        let due = alert::due(state);
+        let due = alert::due(state, report.at_millis);
         let incidents = if report.event == Event::Resolved { due.resolved } else { due.opened };
         incidents.first().map(|one| one.id) == report.incidents.first().map(|one| one.id)
     }

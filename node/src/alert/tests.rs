@@ -87,6 +87,7 @@ fn incident() -> Incident {
         kind: IncidentKind::NoQuorum,
         since: 5,
         migration: None,
+        connection: None,
         node: Some(NodeId(7)),
         problem: None,
     }

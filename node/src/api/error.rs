@@ -65,6 +65,7 @@ fn status_of(code: Code) -> StatusCode {
         | Code::NodeBusy
         | Code::AuthorityUnavailable
         | Code::ConnectionResting => StatusCode::SERVICE_UNAVAILABLE,
+        Code::DocumentMissing => StatusCode::CONFLICT,
         Code::Internal => StatusCode::INTERNAL_SERVER_ERROR,
         Code::IdentityProviderUnavailable
         | Code::CatalogUnavailable

@@ -40,6 +40,7 @@ use lists::roster::MigrationIndex;
 use request::attempts::Attempts;
 pub use request::auth::TOKEN_FILE;
 use request::auth::{Tokens, Uses};
+use request::compatibility::{self, AnswerType};
 use request::middleware::{self, Guard};
 pub(crate) use server::certificate::entrance;
 pub(crate) use server::serve::Server;
@@ -127,7 +128,8 @@ pub(crate) async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Resu
                 dated.layer(from_fn_with_state(guard, middleware::authorize))
             }
         };
-        all = all.route(route.path, handler);
+        let answers = route.answer.documents().map(AnswerType::new);
+        all = all.route(route.path, handler.layer(from_fn_with_state(answers, compatibility::adapt)));
     }
     let all = all.merge((frontend.pages)(&api));
     let all = all.layer(from_fn_with_state(api.clone(), middleware::handle)).layer(from_fn(request::headers::guarded));

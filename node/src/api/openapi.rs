@@ -8,6 +8,7 @@ use axum::response::{IntoResponse, Response};
 use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
+use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use skein_protocol::api::{AGE_HEADER, APPLIED_INDEX_HEADER, CURRENT_PARAMETER, ProblemDocument};
 
 use super::error::PROBLEM_MEDIA_TYPE;
@@ -37,8 +38,12 @@ pub(super) fn document(frontend: Frontend) -> Value {
         "info": {
             "title": "Skein",
             "version": env!("CARGO_PKG_VERSION"),
-            "description": "Moves datasets from a legacy warehouse to Apache Iceberg. Errors are problem documents \
-                            with a stable code.",
+            "description": format!(
+                "Moves datasets from a legacy warehouse to Apache Iceberg. Errors are problem documents with a stable code. \
+                 Send the header `{API_VERSION_HEADER}: {}` to get all enum values of this document. Without it, most values \
+                 that release 0.3 does not know are replaced by older ones.",
+                ApiVersion::NEWEST
+            ),
             "license": { "name": "Apache-2.0", "identifier": "Apache-2.0" },
         },
         "servers": [{ "url": "/" }],

@@ -9,6 +9,7 @@ use skein_protocol::course;
 use skein_protocol::ids::{BatchId, BatchNo, Generation, StageNo};
 use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::migration::BatchState;
+use skein_protocol::ledger::outage::Outage;
 use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Migration, Phase, State};
 use skein_protocol::programme::PolicyScans;
@@ -57,6 +58,9 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
 pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> MigrationDetail {
     let row = migration_row(state, migration);
     let allowed = Action::ALL.into_iter().filter(|it| state.allows(migration, (*it).into()).is_ok()).collect();
+    let problem = migration.problem.as_deref().cloned().or_else(|| state.documents_problem(migration));
+    let problem = problem.or_else(|| state.outage_of(migration).map(Outage::problem));
+    let waits_for = course::waits_for(state, migration, now);
     let migration = &*migration.as_published();
     // Rounds write further metadata files, which only the catalog knows.
     let visible = migration.phase == Phase::Committed && migration.first_publication().is_none();
@@ -72,11 +76,11 @@ pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> Migra
         row,
         owner: migration.owner,
         epoch: migration.epoch,
-        waits_for: course::waits_for(state, migration, now),
+        waits_for,
         allowed,
         pace: course::pace(migration, now),
         spans: course::spans(migration),
-        problem: migration.problem.as_deref().cloned(),
+        problem,
         approved: migration.approved.as_deref().cloned(),
         difference: migration.difference,
         batches: batch_rows(migration),

@@ -105,7 +105,7 @@ pub fn parse(
         line: Some(fault.line),
         ..ConfigError::new("the file", fault.message, fault.hint.unwrap_or_default())
     });
-    let written: Value = serde_yaml_ng::from_str(text).map_err(|error| {
+    let written: Value = skein_protocol::policy::read_yaml(text).map_err(|error| {
         if let Some(cause) = &odd_space {
             return vec![cause.clone()];
         }
@@ -151,7 +151,7 @@ fn retype(value: &mut Value, written: &Value, path: &str) -> bool {
     let Some(found) = found.filter(|_| written.and_then(Value::as_str).is_some_and(|text| text.contains("${"))) else {
         return false;
     };
-    match found.as_str().map(serde_yaml_ng::from_str) {
+    match found.as_str().map(skein_protocol::policy::read_yaml) {
         Some(Ok(plain @ (Value::Number(_) | Value::Bool(_)))) => *found = plain,
         _ => return false,
     }
@@ -193,7 +193,9 @@ fn decode(
         small_tables: node
             .small_tables
             .map_or(if node.slots.is_some() { 0 } else { SMALL_TABLES_PER_SLOT * slots }, usize::from),
+        outage_patience_millis: None,
         packs_files: true,
+        poll_cache_bytes: super::POLL_CACHE_BYTES,
         batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
         outgoing_proxy: node.outgoing_proxy.inspect(|proxy| check_proxy(proxy, &mut errors)),

@@ -56,6 +56,8 @@ pub use tokens::NODE_TOKEN_NAME;
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7400";
 /// Working memory of a batch, unless configured: with two slots a node stays under a gigabyte.
 pub const DEFAULT_BATCH_MEMORY_BYTES: u64 = 256 << 20;
+/// Room for about a million partitions.
+const POLL_CACHE_BYTES: usize = 32 << 20;
 /// Less working memory than this is no use to a batch: readers and writers hold whole row groups.
 pub const MIN_BATCH_MEMORY_BYTES: u64 = 16 << 20;
 /// More slots than this is a slip of the keyboard.
@@ -80,10 +82,14 @@ pub struct Config {
     pub slots: usize,
     /// How many steps of small tables run beside the slots.
     pub small_tables: usize,
+    /// How long a job waits for an outage before it fails. Only the node of a single command, such as `skein copy`, has a limit.
+    pub outage_patience_millis: Option<u64>,
     /// Most working memory of a batch, bytes.
     pub batch_memory_bytes: u64,
     /// Whether the data plane can run a stage that packs files. Only test doubles cannot.
     pub packs_files: bool,
+    /// Memory for the partitions of followed tables between their polls.
+    pub poll_cache_bytes: usize,
     /// How long a tombstone stands.
     pub tombstone_millis: u64,
     /// Where data lives.
@@ -170,8 +176,10 @@ impl Config {
             data_dir: "/nowhere".to_owned(),
             slots: 2,
             small_tables: 0,
+            outage_patience_millis: None,
             batch_memory_bytes: DEFAULT_BATCH_MEMORY_BYTES,
             packs_files: false,
+            poll_cache_bytes: POLL_CACHE_BYTES,
             tombstone_millis: TOMBSTONE_MILLIS,
             connections: Connections::new(),
             connection_rules: BTreeMap::new(),

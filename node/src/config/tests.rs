@@ -65,7 +65,9 @@ fn what_is_not_written_has_its_default() {
             data_dir: "/d".to_owned(),
             slots: 5,
             small_tables: 40,
+            outage_patience_millis: None,
             packs_files: true,
+            poll_cache_bytes: 32 << 20,
             ..Config::for_tests()
         }
     );

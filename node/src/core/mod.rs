@@ -7,6 +7,7 @@ mod batches;
 pub(crate) mod drifts;
 pub(crate) mod inventory_cache;
 pub(crate) mod membership;
+pub(crate) mod outages;
 mod poll_times;
 mod readiness_cache;
 pub(crate) mod supervisor;
@@ -27,6 +28,7 @@ use skein_protocol::connection::Connection;
 use skein_protocol::data_plane::{DataPlane, Failure};
 use skein_protocol::hash::{Hash256, canonical_json};
 use skein_protocol::ids::{NodeId, PolicyName};
+use skein_protocol::ledger::documents::missing_document;
 use skein_protocol::ledger::{Answer, Entry, Migration, Seat, State};
 use skein_protocol::plan::{Plan, Planned};
 use skein_protocol::planner;
@@ -93,6 +95,8 @@ pub struct Core {
     pub(crate) model: Option<skein_agent::Model>,
     /// When DataHub last failed to answer for a plan, milliseconds since 1970.
     pub(crate) datahub_failed_at: std::sync::atomic::AtomicU64,
+    /// Until when `status` says that an actor keeps dying, milliseconds since 1970.
+    pub(crate) actor_dying_until: std::sync::atomic::AtomicU64,
     supervisor: OnceLock<SupervisorHandle>,
     /// Monotonic time of the start.
     pub(crate) started: Duration,
@@ -162,6 +166,7 @@ impl Core {
             first_peers,
             secrets,
             datahub_failed_at: Default::default(),
+            actor_dying_until: Default::default(),
             supervisor: OnceLock::new(),
             policies: Mutex::default(),
         }
@@ -283,7 +288,11 @@ impl Core {
         }
         let acting = AssertUnwindSafe(act(self.env.data_plane.as_ref())).catch_unwind();
         match acting.await {
-            Ok(Err(failure)) => Err(Failure { problem: self.secrets.hide_in(failure.problem), ..failure }),
+            Ok(Err(failure)) => {
+                let mut problem = self.secrets.hide_in(failure.problem);
+                problem.shorten();
+                Err(Failure { problem, ..failure })
+            }
             Ok(done) => done,
             Err(panic) => Err(Failure::unknown(Problem::new(
                 Code::Internal,
@@ -360,10 +369,10 @@ impl Core {
             let surroundings = self.surroundings(plan);
             planned = skein_protocol::guard::admit(planned, &surroundings);
         }
-        if let Planned::Ready(plan) = &mut planned
-            && self.may_pack()
-        {
-            planner::layout::arrange(plan);
+        match &mut planned {
+            Planned::Ready(plan) if self.may_pack() => planner::layout::arrange(plan),
+            Planned::Ready(_) => {}
+            Planned::Refused(refusal) => refusal.problems.iter_mut().for_each(Problem::shorten),
         }
         planner::format::admit(planned, self.ledger.read(skein_protocol::ledger::fold::Fold::format))
     }
@@ -383,14 +392,29 @@ impl Core {
         self.ledger.read(skein_protocol::ledger::fold::Fold::format) >= skein_protocol::wire::Format::PROGRAMME
     }
 
+    /// Earlier formats have no code for a missing document, and a failure that cannot be recorded would stay invisible.
+    fn missing_document(&self, what: &str, hash: Hash256) -> Problem {
+        let problem = missing_document(what, hash);
+        let format = self.ledger.read(skein_protocol::ledger::fold::Fold::format);
+        if format < skein_protocol::wire::Format::MISSING_DOCUMENTS {
+            return Problem { code: Code::Internal, ..problem };
+        }
+        problem
+    }
+
     async fn parsed<T: Send + 'static>(
         &self,
         what: &'static str,
         hash: Hash256,
         parse: impl FnOnce(&[u8]) -> Result<T, DocumentError> + Send + 'static,
     ) -> Result<T, DocumentError> {
-        let bytes = self.ledger.blobs().get(hash).await?;
-        let bytes = bytes.ok_or_else(|| bad(what, &format!("its blob {hash} is missing")))?;
+        let bytes = match self.ledger.blobs().get(hash).await {
+            Ok(Some(bytes)) => bytes,
+            Ok(None) | Err(LedgerError::BlobDamaged { .. }) => {
+                return Err(DocumentError::Bad(self.missing_document(what, hash)));
+            }
+            Err(error) => return Err(error.into()),
+        };
         if bytes.len() <= PARSED_IN_PLACE_BYTES {
             return parse(&bytes);
         }

@@ -69,6 +69,10 @@ impl SourceReader for NoDataPlane {
         refused()
     }
 
+    async fn probe(&self, _: ProbeRequest) -> Result<(), Failure> {
+        refused()
+    }
+
     async fn footprints(&self, _: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
         refused()
     }

@@ -1,18 +1,24 @@
-//! Keeps documents on the voters while these change: a voter fetches those that it lacks, and a node that stops hands over its own.
+//! Keeps this node's documents complete while it votes, records those that no node has, and hands them over when the node stops.
+//!
+//! The leader keeps every document on a majority of the voters (`Ledger::change_voters`). These copies add to that majority, and
+//! protect a fleet that a node of an earlier release leads.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use skein_protocol::defects::{self, Defect};
+use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::State;
 use skein_protocol::ledger::fold::Fold;
+use skein_protocol::problem::Code;
 use skein_protocol::wire::Format;
 use tokio::time::{sleep, timeout};
 
 use crate::core::Core;
-use crate::ledger::{BlobReplicator, HOLDERS, LedgerError};
+use crate::ledger::{HOLDERS, LedgerError};
 
 /// Interval between checks for missing documents.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -23,10 +29,10 @@ const HAND_OVER_DEADLINE: Duration = Duration::from_secs(15);
 
 /// Keeps a voter's documents complete, for as long as the node runs.
 pub(super) async fn keep(core: Arc<Core>) {
-    let mut keeper = BlobReplicator::default();
-    let mut seen: Option<(u64, _)> = None;
+    let mut holdings = Holdings::default();
+    let mut seen: Option<(u64, BTreeSet<NodeId>)> = None;
     loop {
-        // Documents from before a change of voters may be on one disk alone, so a new voter does not wait.
+        // A leader of an earlier release makes a node vote without its documents, so a new voter does not wait.
         let has_new_voters = || {
             let voters = core.ledger.raft_view().voters;
             voters.contains(&core.node) && seen.as_ref().is_none_or(|(_, known)| *known != voters)
@@ -38,37 +44,75 @@ pub(super) async fn keep(core: Arc<Core>) {
             }
         }
         let raft = core.ledger.raft_view();
-        let index = core.ledger.read_at(|index, _| index);
-        if !raft.voters.contains(&core.node) || seen == Some((index, raft.voters.clone())) {
+        let (index, has_missing) = core.ledger.read_at(|index, state| (index, state.has_missing_documents()));
+        let is_complete = holdings.absent == 0 && !has_missing;
+        let needs_documents = raft.voters.contains(&core.node) || has_earlier_leader(&core);
+        if !needs_documents || is_complete && seen == Some((index, raft.voters.clone())) {
             continue;
         }
-        match fetch_all(&core, &mut keeper).await {
+        match holdings.complete(&core).await {
+            // A node that is alone gains no documents from others, and stores each of its own before the entry.
+            Ok(()) if core.fleet.peers.fabric().is_none() && holdings.absent == 0 => return,
             Ok(()) => seen = Some((index, raft.voters)),
             Err(error) => tracing::warn!(%error, "documents of the ledger cannot be copied now"),
         }
     }
 }
 
-/// Fetches every document that the state names and this node lacks.
-pub(super) async fn fetch_all(core: &Core, keeper: &mut BlobReplicator) -> Result<(), LedgerError> {
-    let named = core.ledger.read(State::documents);
-    let fetched = keeper.fetch(core.ledger.blobs(), named, &others(core)).await?;
-    if fetched > 0 {
-        tracing::info!(fetched, "documents of the ledger were copied to this voter");
-        core.metrics.count(|stats| stats.documents_fetched += fetched as u64);
-    }
-    Ok(())
+/// Whether the leader is of a release that may make this node vote before it holds the documents.
+fn has_earlier_leader(core: &Core) -> bool {
+    let Some(leader) = core.ledger.leader() else { return false };
+    core.ledger.read(|state| state.member(leader).is_some_and(|member| member.seat.reads() < Format::MISSING_DOCUMENTS))
 }
 
-/// Saves the documents of a node that is about to be removed. A node that does not answer can be removed all the same.
-pub(super) async fn rescue(core: &Core, node: NodeId) {
+/// The result of the last check.
+#[derive(Default)]
+struct Holdings {
+    /// The documents of the state that are on this node, so that they are not looked up again.
+    here: BTreeSet<Hash256>,
+    /// The number of documents that no reachable node has.
+    absent: usize,
+}
+
+impl Holdings {
+    /// Fetches the state's documents that this node lacks. The leader also records which ones are missing.
+    async fn complete(&mut self, core: &Core) -> Result<(), LedgerError> {
+        let named = core.ledger.read(State::documents);
+        let unknown = named.iter().filter(|hash| !self.here.contains(hash)).copied().collect();
+        let gathered = core.ledger.blobs().gather(unknown).await?;
+        if gathered.fetched > 0 {
+            tracing::info!(fetched = gathered.fetched, "documents of the ledger were copied to this node");
+            core.metrics.count(|stats| stats.documents_fetched += gathered.fetched as u64);
+        }
+        let count = gathered.absent.len();
+        if let Some(first) = gathered.absent.first().filter(|_| count != self.absent) {
+            tracing::error!(code = %Code::DocumentMissing, count, %first, "no reachable node has some documents");
+        }
+        self.absent = count;
+        self.here = named.into_iter().filter(|hash| !gathered.absent.contains(hash)).collect();
+        let may_record = core.ledger.is_leader() && core.ledger.read(Fold::format) >= Format::MISSING_DOCUMENTS;
+        if may_record && let Some(entry) = core.ledger.read(|state| state.document_check(&gathered.absent)) {
+            core.record(entry).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Saves the documents of a node that is about to be removed.
+///
+/// # Errors
+/// When the node has a session and does not answer, although it may have the last copy of a document.
+pub(super) async fn rescue(core: &Core, node: NodeId) -> Result<(), LedgerError> {
     if node == core.node {
-        return hand_over(core).await;
+        hand_over(core).await;
+        return Ok(());
     }
-    let named = core.ledger.read(State::documents);
-    if let Err(error) = BlobReplicator::default().fetch(core.ledger.blobs(), named, &[node]).await {
-        tracing::warn!(%node, %error, "the documents of a node that is removed cannot be copied");
+    let gathered = core.ledger.blobs().gather(core.ledger.read(State::documents)).await?;
+    if !gathered.absent.is_empty() && gathered.silent.contains(&node) && others(core).contains(&node) {
+        let why = format!("node {node} does not answer, and may have the last copy of a document");
+        return Err(LedgerError::Unavailable { why });
     }
+    Ok(())
 }
 
 /// Copies this node's documents to the nodes that stay and lack them. The node may never return, and its successor among the voters

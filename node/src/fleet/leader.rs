@@ -14,12 +14,14 @@ use skein_protocol::fleet::voters::{self, Candidate, Change, Rules};
 use skein_protocol::ids::{NodeId, SessionNo};
 use skein_protocol::ledger::{Entry, Member, Standing};
 use skein_protocol::scaling::{self, Voting};
-use tokio::time::sleep;
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
 
 use super::history;
 use crate::config::ProviderConfig;
 use crate::core::Core;
-use crate::ledger::{LedgerError, RaftView};
+use crate::ledger::{LedgerError, PreparedVoters, RaftView};
+use crate::task::Task;
 
 /// The leader looks this often.
 const LOOK: Duration = Duration::from_millis(250);
@@ -43,6 +45,27 @@ struct LeaderTerm {
     sessions: BTreeMap<NodeId, SessionNo>,
     /// Until then it does not try again to let another node lead.
     leads_until: Duration,
+    preparation: Option<Preparation>,
+}
+
+/// Copies the documents to future voters. It is a task of its own, because sessions must go on expiring meanwhile.
+struct Preparation {
+    voters: BTreeSet<NodeId>,
+    outcome: oneshot::Receiver<Result<PreparedVoters, LedgerError>>,
+    _task: Task,
+}
+
+impl Preparation {
+    fn start(core: &Core, voters: BTreeSet<NodeId>) -> Self {
+        let (done, outcome) = oneshot::channel();
+        let ledger = core.ledger.clone();
+        let wanted = voters.clone();
+        let task = Task::start(async move {
+            // Ignore send errors: the leader wants other voters by now.
+            let _ = done.send(ledger.prepare_voters(wanted).await);
+        });
+        Self { voters, outcome, _task: task }
+    }
 }
 
 /// Serves for as long as the node runs; does something only while it leads.
@@ -69,6 +92,7 @@ pub(super) async fn serve(core: Arc<Core>) {
                 alive_since: BTreeMap::new(),
                 sessions: BTreeMap::new(),
                 leads_until: now,
+                preparation: None,
             });
         }
         let Some(leadership) = &mut leadership else { continue };
@@ -138,7 +162,7 @@ async fn keep_voters(
         && !defects::is(Defect::VoterChangeLeftOpen)
     {
         tracing::debug!(?voters, "completing an interrupted change of voters");
-        return core.ledger.change_voters(voters).await;
+        return change_when_prepared(core, leadership, voters).await;
     }
     let members: Vec<Member> = core.ledger.read(|state| state.members().values().cloned().collect());
     if let Some(gone) = removed(&members, raft, core.now()) {
@@ -161,14 +185,23 @@ async fn keep_voters(
         })
         .collect();
     let rules = Rules { most: voting.most, stable_millis: core.fleet.config.stable_millis };
-    match voters::next(&candidates, core.node, rules) {
-        None => Ok(()),
+    let mut change = voters::next(&candidates, core.node, rules);
+    if let Some(Change::Voters(voters)) = change {
+        change_voters(core, leadership, raft, voters, now).await?;
+        if leadership.preparation.is_none() {
+            return Ok(());
+        }
+        change = voters::next_for_learners(&candidates);
+    } else {
+        leadership.preparation = None;
+    }
+    match change {
+        None | Some(Change::Voters(_)) => Ok(()),
         Some(Change::AddLearner(node)) => {
             let address = members.iter().find(|member| member.node == node).map(|member| member.seat.address.clone());
             tracing::info!(%node, "adding the node as a learner");
             core.ledger.add_learner(node, &address.unwrap_or_default()).await
         }
-        Some(Change::Voters(voters)) => change_voters(core, leadership, raft, voters, now).await,
         Some(Change::RemoveLearner(node)) => core.ledger.remove_learners(BTreeSet::from([node])).await,
     }
 }
@@ -191,9 +224,7 @@ async fn change_voters(
     now: Duration,
 ) -> Result<(), LedgerError> {
     if let Some(voters) = voters::proposed(&raft.voters, wanted, core.node) {
-        tracing::info!(?voters, "other voters");
-        core.metrics.count(|stats| stats.voter_changes += 1);
-        return core.ledger.change_voters(voters).await;
+        return change_when_prepared(core, leadership, voters).await;
     }
     if now < leadership.leads_until {
         return Ok(());
@@ -201,6 +232,24 @@ async fn change_voters(
     tracing::info!("handing over leadership");
     leadership.leads_until = now + HAND_OVER_PAUSE;
     core.ledger.hand_over().await
+}
+
+/// Changes the voters if they hold the documents. Otherwise the preparation goes on, and the leader's next turn decides again.
+async fn change_when_prepared(
+    core: &Core,
+    leadership: &mut LeaderTerm,
+    voters: BTreeSet<NodeId>,
+) -> Result<(), LedgerError> {
+    leadership.preparation.take_if(|preparation| preparation.voters != voters);
+    let preparation = leadership.preparation.get_or_insert_with(|| Preparation::start(core, voters.clone()));
+    let Ok(outcome) = timeout(LOOK, &mut preparation.outcome).await else { return Ok(()) };
+    leadership.preparation = None;
+    let prepared = outcome.unwrap_or(Err(LedgerError::Stopping)).inspect_err(|error| {
+        tracing::warn!(?voters, %error, "the voters stay as they are until the new ones hold the documents");
+    })?;
+    tracing::info!(?voters, "other voters");
+    core.metrics.count(|stats| stats.voter_changes += 1);
+    core.ledger.change_voters(prepared).await
 }
 
 /// A node of the consensus that is no member any more.

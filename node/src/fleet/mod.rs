@@ -42,6 +42,7 @@ pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
         Task::start(session::keep(core.clone())),
         Task::start(leader::serve(core.clone())),
         Task::start(sealing::keep(core.clone())),
+        Task::start(copies::keep(core.clone())),
     ];
     if core.config.name.is_some()
         || core.ledger.read(|state| state.member(core.node).is_some_and(|own| own.name.is_some()))
@@ -51,7 +52,6 @@ pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
     if core.fleet.peers.fabric().is_some() {
         tasks.push(Task::start(gossip::talk(core.clone())));
         tasks.push(Task::start(steal::look_for_work(core.clone())));
-        tasks.push(Task::start(copies::keep(core.clone())));
         tasks.push(Task::start(drain::watch(core.clone())));
         tasks.push(Task::start(frame_router::follow(core.clone())));
         tasks.push(Task::start(admission::keep_certificate(core.clone())));

@@ -19,7 +19,6 @@ use super::{copies, has_quorum, issue_token};
 use crate::config::ScalingConfig;
 use crate::core::{ACTOR, Core};
 use crate::host::{Invitation, Provider};
-use crate::ledger::BlobReplicator;
 use crate::pki::JoinToken;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
@@ -33,7 +32,6 @@ const MAX_FAILURE_CHARS: usize = 400;
 struct Term {
     number: u64,
     scaler: Scaler,
-    documents: BlobReplicator,
     token: Option<String>,
     /// The last order, and the decisions since it was given.
     given: Option<(Order, u32)>,
@@ -53,7 +51,6 @@ pub(super) async fn serve(core: Arc<Core>, config: ScalingConfig) {
         let term = term.get_or_insert_with(|| Term {
             number,
             scaler: Scaler::new(config.settings.clone()),
-            documents: BlobReplicator::default(),
             token: None,
             given: None,
         });
@@ -78,7 +75,7 @@ impl Term {
                     let member = || core.ledger.read(|state| state.member(*node).cloned());
                     let before = member();
                     // A node that once voted may hold the last copy of a document.
-                    copies::fetch_all(core, &mut self.documents).await.map_err(|error| error.problem())?;
+                    copies::rescue(core, *node).await.map_err(|error| error.problem())?;
                     if member() != before {
                         return Ok(());
                     }

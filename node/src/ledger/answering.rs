@@ -92,7 +92,13 @@ impl<F: Fold> Ledger<F> {
 
     async fn get_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let hash: Hash256 = decode(Kind::BlobGet, frame)?;
-        let found = self.0.blobs.get_here(hash).await.map_err(|error: LedgerError| error.problem())?;
+        let found = match self.0.blobs.get_here(hash).await {
+            Err(error @ LedgerError::BlobDamaged { .. }) => {
+                tracing::error!(%error, "another node asked for a document that is damaged here");
+                None
+            }
+            outcome => outcome.map_err(|error| error.problem())?,
+        };
         encode(frame, &found)
     }
 }

@@ -1,6 +1,7 @@
 //! What can go wrong with a ledger, and whether a proposal may have become a fact.
 
 use skein_protocol::data_plane::Outcome;
+use skein_protocol::hash::Hash256;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::wire::WireError;
 
@@ -59,6 +60,14 @@ pub enum LedgerError {
         /// The limit.
         limit: usize,
     },
+    /// This node's copy of a blob has changed on the disk.
+    #[error("blob {hash} is damaged: its bytes have the hash {found}")]
+    BlobDamaged {
+        /// The blob's name.
+        hash: Hash256,
+        /// The hash of the stored bytes.
+        found: Hash256,
+    },
     /// The ledger is stopping or has stopped; the proposal was not made.
     #[error("the ledger is stopping")]
     Stopping,
@@ -91,6 +100,7 @@ impl LedgerError {
     pub fn code(&self) -> Code {
         match self {
             Self::Stopping => Code::ShuttingDown,
+            Self::BlobDamaged { .. } => Code::DocumentMissing,
             Self::NotStorable { source: WireError::NotInFormat { .. } } => Code::LedgerUnavailable,
             Self::NotStorable { .. } | Self::BlobTooLarge { .. } => Code::RequestInvalid,
             _ => Code::LedgerUnavailable,
@@ -106,7 +116,7 @@ impl LedgerError {
                  the node then joins as a new one"
             }
             Self::Identity { .. } => "restore the file that is missing or from elsewhere; do not delete the other",
-            Self::NodeFile { .. } | Self::Storage { .. } => {
+            Self::NodeFile { .. } | Self::Storage { .. } | Self::BlobDamaged { .. } => {
                 "check the disk (space, permissions, health), then restart the node"
             }
             Self::NotStorable { source: WireError::NotInFormat { .. } } => {

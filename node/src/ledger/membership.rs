@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use openraft::error::{CheckIsLeaderError, ClientWriteError, RaftError};
 use openraft::{BasicNode, ChangeMembers};
+use skein_protocol::defects::{self, Defect};
+use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::fold::Fold;
 use skein_protocol::wire::Kind;
@@ -18,6 +20,8 @@ use super::{Ledger, LedgerError};
 const READ_DEADLINE: Duration = Duration::from_secs(10);
 /// A change of the membership takes at most so long; the leader completes one that stopped half-way.
 const CHANGE_DEADLINE: Duration = Duration::from_secs(10);
+/// Entries with documents wait at most this long for a change of voters to begin. Then the change is prepared again.
+const LAST_DOCUMENTS_DEADLINE: Duration = Duration::from_secs(2);
 
 /// Another voter leads within this time: it waits for two election timeouts, and then needs an answer.
 const HAND_OVER_DEADLINE: Duration = Duration::from_secs(5);
@@ -43,6 +47,14 @@ pub struct RaftView {
     pub applied_log: u64,
     /// For a leader: milliseconds since a quorum answered.
     pub quorum_silent_millis: Option<u64>,
+}
+
+/// Future voters that hold the documents.
+#[derive(Debug)]
+pub struct PreparedVoters {
+    voters: BTreeSet<NodeId>,
+    /// The documents of the state when the preparation began.
+    copied: BTreeSet<Hash256>,
 }
 
 impl<F: Fold> Ledger<F> {
@@ -130,14 +142,61 @@ impl<F: Fold> Ledger<F> {
         changed(timeout(CHANGE_DEADLINE, adding).await.map(|outcome| outcome.map(|_| ())))
     }
 
-    /// Replaces the voters; those who voted until now go on as learners. Only a leader can.
+    /// Copies the state's documents to the nodes that are going to vote. This can take minutes, and holds up nothing else.
     ///
     /// # Errors
-    /// When this node does not lead, another change is under way, or a new voter is not a learner yet.
-    pub async fn change_voters(&self, voters: BTreeSet<NodeId>) -> Result<(), LedgerError> {
-        let ids: BTreeSet<u64> = voters.into_iter().map(|node| node.0).collect();
+    /// When a new voter, or a majority of `voters`, does not take them.
+    pub async fn prepare_voters(&self, voters: BTreeSet<NodeId>) -> Result<PreparedVoters, LedgerError> {
+        let documents = self.read(Fold::blobs);
+        self.copy_to_voters(&documents, &voters).await?;
+        Ok(PreparedVoters { voters, copied: documents.into_iter().collect() })
+    }
+
+    /// Replaces the voters; those who voted until now go on as learners. Only a leader can.
+    ///
+    /// Entries with documents wait meanwhile, so every document is either copied here or checked against the new voters.
+    ///
+    /// # Errors
+    /// When this node does not lead, another change is under way, a new voter is not a learner yet, or the newest documents
+    /// cannot be copied in time.
+    pub async fn change_voters(&self, prepared: PreparedVoters) -> Result<(), LedgerError> {
+        let closing = timeout(LAST_DOCUMENTS_DEADLINE, async {
+            let closed = self.0.funnel.gate.close().await;
+            self.copy_last_documents(&prepared).await.map(|()| closed)
+        });
+        let too_slow = |_| LedgerError::Unavailable { why: "the newest documents were not copied in time".to_owned() };
+        let _closed = closing.await.map_err(too_slow)??;
+        let ids: BTreeSet<u64> = prepared.voters.into_iter().map(|node| node.0).collect();
         let changing = self.0.raft.change_membership(ids, true);
         changed(timeout(CHANGE_DEADLINE, changing).await.map(|outcome| outcome.map(|_| ())))
+    }
+
+    /// Copies the documents that were recorded since the preparation.
+    async fn copy_last_documents(&self, prepared: &PreparedVoters) -> Result<(), LedgerError> {
+        let RaftView { term, last_log, .. } = self.raft_view();
+        // The log may end with entries of an earlier leader, or with entries whose proposers have given up.
+        let mut metrics = self.0.raft.metrics();
+        let is_applied =
+            metrics.wait_for(|now| now.last_applied.is_some_and(|log| log.index >= last_log)).await.is_ok();
+        if !is_applied {
+            return Err(LedgerError::Stopping);
+        }
+        let mut documents = self.read(Fold::blobs);
+        documents.retain(|hash| !prepared.copied.contains(hash));
+        self.copy_to_voters(&documents, &prepared.voters).await?;
+        if self.raft_view().term != term {
+            return Err(LedgerError::Unavailable { why: "the leader changed meanwhile".to_owned() });
+        }
+        Ok(())
+    }
+
+    /// Copies documents to a majority of `voters`, and to each of them that does not vote yet.
+    async fn copy_to_voters(&self, documents: &[Hash256], voters: &BTreeSet<NodeId>) -> Result<(), LedgerError> {
+        if defects::is(Defect::VoterWithoutDocuments) {
+            return Ok(());
+        }
+        let promoted = voters - &self.raft_view().voters;
+        self.0.blobs.replicate(documents, std::slice::from_ref(voters), &promoted).await
     }
 
     /// Lets another voter lead. Until one does, this node takes nothing into the log and is silent, so that the others elect. Only a leader

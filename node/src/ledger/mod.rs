@@ -14,7 +14,6 @@ mod error;
 mod format;
 #[cfg(test)]
 mod formats;
-mod keeper;
 mod membership;
 mod metrics;
 mod opening;
@@ -37,8 +36,7 @@ pub use blobs::{Blobs, MAX_BLOB_BYTES};
 pub use boot::{BOOT_FILE, Boot};
 pub use error::LedgerError;
 pub(crate) use format::FormatInUse;
-pub use keeper::BlobReplicator;
-pub use membership::RaftView;
+pub use membership::{PreparedVoters, RaftView};
 pub use metrics::{Latency, LedgerMetrics, LedgerStats};
 pub use peers::Peers;
 use proposals::funnel::LogAppender;
@@ -135,7 +133,8 @@ impl<F: Fold> Ledger<F> {
     ///
     /// # Errors
     /// [`LedgerError::outcome`] says whether it may have happened all the same.
-    pub async fn propose(&self, entry: F::Entry, actor: &str) -> Result<(u64, F::Answer), LedgerError> {
+    pub async fn propose(&self, mut entry: F::Entry, actor: &str) -> Result<(u64, F::Answer), LedgerError> {
+        F::shorten(&mut entry);
         self.0.proposer.propose(entry, actor).await
     }
 

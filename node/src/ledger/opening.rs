@@ -17,6 +17,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::blobs::{HOLDERS, Holders};
 use super::proposals::funnel::LogAppender;
+use super::proposals::gate::DocumentGate;
 use super::proposals::proposer::{Proposer, Way};
 use super::raft::{LogStore, Machine, Network, Types, View};
 use super::store::{Store, Stored, Write};
@@ -93,7 +94,6 @@ async fn start<F: Fold>(
         boot = env.clone().blocking.call(move || boot.found(&env).map(|()| boot)).await??;
     }
     tracing::info!(node = %boot.node, boots = boot.boots, index = view.read(|index, _| index), "ledger open");
-    let funnel = Arc::new(LogAppender::start(raft.clone()));
     let (voting, node) = (raft.metrics(), boot.node);
     let known = peers.clone();
     let holders = move || {
@@ -103,13 +103,17 @@ async fn start<F: Fold>(
         // A learner that never said where it is cannot take anything.
         let reachable = learners.filter(|learner| *learner == node || known.address(*learner).is_some());
         let helpers = reachable.take(HOLDERS.saturating_sub(voters.len())).collect();
-        Holders { voters, helpers }
+        let sets = seen.membership_config.membership().get_joint_config().iter();
+        let voter_sets = sets.map(|set| set.iter().copied().map(NodeId).collect()).collect();
+        Holders { voters, voter_sets, helpers }
     };
+    let blobs = Blobs::new(store.clone(), env.blocking.clone(), (node, peers.clone()), Arc::new(holders));
+    let funnel = Arc::new(LogAppender::start(raft.clone(), DocumentGate::new(blobs.clone(), raft.metrics())));
     let way =
         Way { node: boot.node.0, raft: raft.clone(), funnel: funnel.clone(), peers: peers.clone(), view: view.clone() };
     Ok(Inner {
         proposer: Proposer::start(boot.session(), env, way, metrics.clone()),
-        blobs: Blobs::new(store.clone(), env.blocking.clone(), (node, peers.clone()), Arc::new(holders)),
+        blobs,
         funnel,
         peers,
         boot,

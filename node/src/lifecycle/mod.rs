@@ -16,6 +16,7 @@ pub(crate) mod published;
 pub(crate) mod readiness;
 pub(crate) mod retirement;
 mod schedule;
+mod spread;
 mod sweep;
 
 use std::sync::Arc;
@@ -43,6 +44,7 @@ pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
         Task::start(poller::poll_all(core.clone())),
         Task::start(discovery::find_tables(core.clone())),
         Task::start(gather::gather(core.clone())),
+        Task::start(spread::spread(core.clone())),
         Task::start(sweep::keep(core.clone())),
         Task::start(cutover::drive(core.clone())),
         Task::start(probation::watch(core.clone())),
@@ -63,6 +65,14 @@ pub(crate) enum FollowError {
 }
 
 impl FollowError {
+    /// The failure of the data plane, if it is one.
+    pub(crate) fn failure(&self) -> Option<&Failure> {
+        match self {
+            Self::Failed(failure) => Some(failure),
+            Self::Document(_) => None,
+        }
+    }
+
     pub(crate) fn into_problem(self) -> skein_protocol::problem::Problem {
         match self {
             Self::Failed(Failure { problem, .. }) | Self::Document(DocumentError::Bad(problem)) => problem,

@@ -11,7 +11,7 @@ use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::following::Lag;
 use skein_protocol::ledger::{Entry, Migration, Phase, State};
 use skein_protocol::lifecycle::compaction::{self, Occasion};
-use skein_protocol::lifecycle::{Observation, Settled, SourceTables, TableWatch, next_slot};
+use skein_protocol::lifecycle::{CopiedPartitions, Observation, Packed, Settled, SourceTables, TableWatch, next_slot};
 use skein_protocol::policy::{Follow, Policy, Revision};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::rpc::calls::PollTime;
@@ -45,6 +45,8 @@ struct Memory {
     watch: TableWatch,
     /// The state of the table that `watch` knows, and its sources.
     learned: Option<(KnownState, SourceTables)>,
+    /// The partitions of that state, while the node has room for them. Otherwise each poll reads the index.
+    copied: Option<Packed<CopiedPartitions>>,
     next_at: u64,
     /// The policy's generation by which `next_at` was set.
     generation: Generation,
@@ -53,6 +55,16 @@ struct Memory {
     awaits_compaction: bool,
     /// When this node began to poll it. A lag from before may be no more than a poll that was not recorded.
     since: u64,
+}
+
+impl Memory {
+    /// Takes the room for the table's partitions from `room`, or forgets them if they do not fit.
+    fn fit_into(&mut self, room: &mut usize) {
+        match room.checked_sub(self.copied.as_ref().map_or(0, Packed::bytes)) {
+            Some(left) => *room = left,
+            None => self.copied = None,
+        }
+    }
 }
 
 /// One poll's copy of the ledger's facts.
@@ -100,7 +112,9 @@ impl Poll {
         let (mut settled, mut again_at, mut waiting) = (None, None, None);
         if !self.is_busy {
             memory.awaits_compaction = false;
-            match self.observe(core, &mut memory, (known.max(self.committed_at), began)).await {
+            let observed = self.observe(core, &mut memory, (known.max(self.committed_at), began)).await;
+            core.note_poll(self.fence, observed.as_ref().err().and_then(FollowError::failure)).await;
+            match observed {
                 Ok(found) => {
                     memory.failures = 0;
                     lag = Lag { behind: found.behind, as_of: found.as_of, problem: None, ..lag };
@@ -151,6 +165,7 @@ impl Poll {
             Some((_, sources)) => sources.clone(),
             None => {
                 let index = self.published.index(core).await?;
+                memory.copied = Some(Packed::new(&CopiedPartitions::of(&index)));
                 memory.watch.learn(&index);
                 has_piles = core.may_pack() && !compaction::bins(&index, &self.policy, Occasion::Following).is_empty();
                 let known = self.published.sources(core, &index);
@@ -164,14 +179,22 @@ impl Poll {
                 }
             }
         };
-        let (scope, known_version) = memory.watch.scope(&self.follow, began);
+        let copied = match &memory.copied {
+            Some(packed) => packed.unpack(),
+            None => {
+                let copied = CopiedPartitions::of(&self.published.index(core).await?);
+                memory.copied = Some(Packed::new(&copied));
+                copied
+            }
+        };
+        let (scope, known_version) = memory.watch.scope(&copied, &self.follow, began);
         let team = &self.policy.metadata.owner;
         let listing = super::list_all(core, team, &sources.under(&self.policy), scope, known_version.as_ref()).await?;
         let is_target_known = self.published.head(core).await?.is_some_and(|head| {
             self.published.is_as_recorded(&head) && self.published.forgotten_handover(core, &head).is_none()
         });
         let rules = (&self.follow, Revision::key(&self.policy, &self.dataset));
-        let mut found = memory.watch.observe(&listing, rules, in_step_at, (began, core.now()));
+        let mut found = memory.watch.observe(&copied, &listing, rules, in_step_at, (began, core.now()));
         if has_piles {
             memory.awaits_compaction = found.settled.is_some();
             found.settled.get_or_insert_default();
@@ -224,6 +247,12 @@ impl Poll {
 struct Tables(BTreeMap<MigrationId, Option<Box<Memory>>>);
 
 impl Tables {
+    /// Keeps the partitions of as many tables as fit. The same tables win each time: polls come in a cycle, so a cache that
+    /// dropped its oldest entry would never have the next one.
+    fn fit_into(&mut self, mut room: usize) {
+        self.0.values_mut().flatten().for_each(|memory| memory.fit_into(&mut room));
+    }
+
     /// Takes up to `room` polls that are due. Also returns when the next one is.
     fn due(&mut self, core: &Core, state: &State, room: usize) -> (Vec<(Poll, Box<Memory>)>, u64) {
         let now = core.now();
@@ -250,6 +279,7 @@ impl Tables {
             }
         }
         self.0.retain(|id, memory| owned.contains(id) || memory.is_none());
+        self.fit_into(core.config.poll_cache_bytes);
         waiting.sort_by_key(|(at, _)| *at);
         let polls = waiting.into_iter().filter_map(|(_, migration)| {
             let poll = Poll::of(core, state, migration)?;
@@ -293,5 +323,22 @@ pub(super) async fn poll_all(core: Arc<Core>) {
         if tables.0.is_empty() {
             sleep(SHORTEST_PAUSE).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_as_many_tables_keep_their_partitions_as_fit() {
+        let table = |number: u32| {
+            let id = MigrationId::derive(&"p".into(), Generation(1), &TableName::new("d", format!("t{number}")));
+            (id, Some(Box::new(Memory { copied: Some(Packed::default()), ..Memory::default() })))
+        };
+        let mut tables = Tables((0..5).map(table).collect());
+        tables.fit_into(3 * Packed::<CopiedPartitions>::default().bytes());
+        let kept: Vec<bool> = tables.0.values().flatten().map(|memory| memory.copied.is_some()).collect();
+        assert_eq!(kept, [true, true, true, false, false]);
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
+use skein_protocol::data_plane::Failure;
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::ids::{MigrationId, Run};
 use skein_protocol::ledger::cutover::CutoverStep;
@@ -95,7 +96,15 @@ pub(super) async fn watch(core: Arc<Core>) {
 
 async fn check(core: &Core, table: &Migration) -> Result<(), FollowError> {
     let Some(published) = Published::of(table) else { return Ok(()) };
-    let tables = retirement::facts(core, table, &published).await?;
+    let tables = retirement::facts(core, table, &published).await;
+    if table.can_open_round() {
+        let failure = match &tables {
+            Ok(tables) => tables.iter().find_map(|facts| facts.unreadable.clone()).map(Failure::transient),
+            Err(error) => error.failure().cloned(),
+        };
+        core.note_poll(table.fence(), failure.as_ref()).await;
+    }
+    let tables = tables?;
     let Findings { alert, files } = findings(core, table, &tables).await;
     let mut entries = Vec::new();
     if let Some(alert) = alert.filter(|_| may_be_alerted(table)) {

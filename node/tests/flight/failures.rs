@@ -271,6 +271,63 @@ fn an_actor_that_dies_is_built_again_from_the_ledger() {
     });
 }
 
+/// Panics at every second call. After a failure, the worker draws a pause and dies of it; the supervisor's draw succeeds.
+#[derive(Debug)]
+struct Alternating {
+    inner: Arc<dyn Entropy>,
+    is_armed: Arc<AtomicBool>,
+    has_panicked: AtomicBool,
+}
+
+impl Entropy for Alternating {
+    fn fill(&self, bytes: &mut [u8]) {
+        let panics = self.is_armed.load(Ordering::Relaxed) && !self.has_panicked.fetch_not(Ordering::Relaxed);
+        assert!(!panics, "a scripted panic inside of the node");
+        self.inner.fill(bytes);
+    }
+}
+
+#[test]
+fn an_actor_that_keeps_dying_quarantines_its_table_with_the_cause() {
+    simulate(async {
+        let ground = Ground::new(23);
+        add_tables(&ground.world, &["a", "b"], 1, 4);
+        let env = ground.env(DAWN);
+        let is_armed = Arc::new(AtomicBool::new(false));
+        let entropy = Alternating {
+            inner: env.entropy.clone(),
+            is_armed: is_armed.clone(),
+            has_panicked: AtomicBool::new(false),
+        };
+        let site = ground.start_in(Env { entropy: Arc::new(entropy), ..env }).await.unwrap();
+        site.world.fault(Fault::always(Call::Inspect, permanent()).of(&table("a")));
+        is_armed.store(true, Ordering::Relaxed);
+        site.apply(&policy("")).await;
+        site.until_phase("a", Phase::Quarantined).await;
+        is_armed.store(false, Ordering::Relaxed);
+        let problem = site.look("a", |migration| migration.problem.clone()).unwrap();
+        assert_eq!(problem.code, Code::Internal);
+        assert!(problem.why.contains("5 times in a row") && problem.why.contains("a scripted panic"), "{problem}");
+        site.until_committed_now(&["b"]).await;
+    });
+}
+
+#[test]
+fn a_problem_that_quotes_more_than_an_entry_holds_is_recorded_in_short() {
+    for call in [Call::Inspect, Call::RunBatch, Call::Stage] {
+        simulate(async {
+            let site = Site::with_tables(&["a"], 1, 3).await;
+            let long = Problem::new(Code::FileDamaged, "x".repeat(5 << 20), "it is damaged", "restore it");
+            site.world.fault(Fault::always(call, Effect::Fail(Failure::permanent(long))));
+            site.apply(&policy("")).await;
+            site.until_phase("a", Phase::Quarantined).await;
+            let problem = site.look("a", |migration| migration.problem.clone()).unwrap();
+            assert_eq!((problem.code, site.node.stats().migration_restarts), (Code::FileDamaged, 0));
+            assert!(problem.what.len() < 2_000);
+        });
+    }
+}
+
 #[test]
 fn a_node_whose_ledger_fails_says_so() {
     simulate(async {

@@ -3,8 +3,11 @@
 use std::time::Duration;
 
 use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::{Phase, State};
+use skein_protocol::ledger::following::Lag;
+use skein_protocol::ledger::{Answer, Entry, Phase, State};
+use skein_protocol::lifecycle::Settled;
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::wire::Format;
 use skein_testing::scripted::{Call, Effect, Fault};
 use tokio::time::{sleep, timeout};
 
@@ -56,12 +59,80 @@ fn a_node_that_stops_gives_its_documents_to_learners_before_they_vote() {
         let tables = plan_tables(&company).await;
         company.grow().await;
         sleep(Duration::from_secs(10)).await;
+        assert!(!holds_all(&company.sites[2]).await);
         company.stop(1).await;
+        assert!(holds_all(&company.sites[1]).await);
         company.stop(0).await;
         let heir = &company.sites[0];
         sleep(Duration::from_secs(10)).await;
         assert_eq!(heir.node.stats().documents_fetched, 0);
         publish(heir, &tables).await;
+    });
+}
+
+/// Whether a node's own disk has every document that its state refers to.
+async fn holds_all(site: &Site) -> bool {
+    let stored = site.node.ledger().blobs().hashes().await.unwrap();
+    site.node.read(State::documents).iter().all(|document| stored.contains(document))
+}
+
+/// One voter, which is going to promote the next two nodes that join.
+async fn founder_of_three() -> Company {
+    let mut company = Company::with(1, |_, config| config.fleet.as_mut().unwrap().voters = 3).await;
+    company.voters = 3;
+    company
+}
+
+#[test]
+fn plans_survive_the_death_of_the_founder_just_after_two_more_nodes_vote() {
+    simulate(async {
+        let mut company = founder_of_three().await;
+        let tables = plan_tables(&company).await;
+        company.grow().await;
+        company.grow().await;
+        let has_three_voters = |site: &Site| site.node.voters().len() == 3 && !site.node.is_changing_voters();
+        poll_until("three nodes vote", || company.sites.iter().all(has_three_voters)).await;
+        company.crash(0);
+        company.sites[0].until("the founder has expired", |state| state.active().count() == 2).await;
+        publish(&company.sites[0], &tables).await;
+    });
+}
+
+#[test]
+fn a_document_that_was_stored_before_a_change_of_voters_reaches_them_before_its_entry() {
+    simulate(async {
+        let mut company = founder_of_three().await;
+        add_tables(&company.world, &["a"], 1, 1);
+        company.sites[0].apply(&policy("  follow: { every: 1h, settle: 1s }")).await;
+        company.sites[0].until_committed().await;
+        let ledger = company.sites[0].node.ledger().clone();
+        let settled = ledger.blobs().put(serde_json::to_vec(&Settled::default()).unwrap()).await.unwrap();
+        company.grow().await;
+        company.grow().await;
+        let founder = &company.sites[0];
+        poll_until("three nodes vote", || founder.node.voters().len() == 3 && !founder.node.is_changing_voters()).await;
+
+        let fence = founder.look("a", |migration| migration.fence());
+        let entry = Entry::RoundOpened { fence, settled, polled_at: founder.clock.wall_millis(), lag: Lag::default() };
+        assert_eq!(ledger.propose(entry, "a slow poll").await.unwrap().1, Answer::Applied);
+        let mut holders = 0;
+        for site in &company.sites {
+            holders += usize::from(site.node.ledger().blobs().has(settled).await.unwrap());
+        }
+        assert!(holders >= 2, "{holders} of 3 voters hold the document");
+    });
+}
+
+#[test]
+fn a_learner_fetches_the_documents_by_itself_while_a_node_of_an_earlier_release_leads() {
+    simulate(async {
+        let mut company = Company::with(1, |_, config| config.reads = Format(8)).await;
+        plan_tables(&company).await;
+        company.grow().await;
+        let learner = &company.sites[1];
+        poll_until("the learner fetches", || learner.node.stats().documents_fetched > 0).await;
+        assert!(holds_all(learner).await);
+        assert!(!learner.node.voters().contains(&learner.node.id()));
     });
 }
 
@@ -116,7 +187,8 @@ fn a_plan_survives_the_death_of_the_node_that_has_just_made_it() {
         let site = &company.sites[0];
         site.until("another node owns it", |state| state.migrations().values().all(|one| one.owner != owner)).await;
         site.approve("a").await;
-        site.until_committed().await;
+        site.until("it has ended", |state| state.migrations().values().all(|one| one.phase.is_end())).await;
+        assert_eq!(site.phase("a"), Phase::Committed);
     });
 }
 
@@ -132,8 +204,7 @@ async fn poll_until(what: &str, holds: impl Fn() -> bool) {
 #[test]
 fn a_change_of_voters_that_is_interrupted_between_its_two_entries_is_completed() {
     simulate(async {
-        let mut company = Company::with(1, |_, config| config.fleet.as_mut().unwrap().voters = 3).await;
-        company.voters = 3;
+        let mut company = founder_of_three().await;
         company.grow().await;
         company.grow().await;
         let links = company.fabric.links();

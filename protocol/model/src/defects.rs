@@ -286,6 +286,12 @@ catalogue! {
         "A document is kept on the node that made it alone.", seen by "everything ends";
     LeaverKeepsDocuments "leaver-keeps-documents"
         "A node that stops for good hands over no document.", seen by "everything ends";
+    VoterWithoutDocuments "voter-without-documents"
+        "A node gets its vote as soon as it has the log, and fetches the documents later.",
+        seen by "a majority of the voters holds every document";
+    EntryAheadOfDocuments "entry-ahead-of-documents"
+        "An entry is recorded although only earlier voters hold its documents.",
+        seen by "a majority of the voters holds every document";
     KeyForgotten "key-forgotten"
         "A request with a known idempotency key is done again.", seen by "idempotency keys are honoured";
     HistoryWithoutActor "history-without-actor"

@@ -18,6 +18,7 @@ pub mod omission;
 pub mod outgoing;
 pub mod partitioning;
 pub mod plan;
+pub mod printable;
 pub mod problem;
 pub mod random;
 pub mod secret;

@@ -13,7 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
-use crate::ids::{MigrationId, NodeId, PolicyName, Run, TableName};
+use crate::ids::{ConnectionName, MigrationId, NodeId, PolicyName, Run, TableName};
+use crate::ledger::outage::Resource;
 use crate::ledger::{Migration, Phase, State};
 use crate::problem::Problem;
 pub use quorum::{QUORUM_GRACE_MILLIS, QuorumWatch};
@@ -39,6 +40,8 @@ pub enum IncidentKind {
     Quarantined,
     /// A node sees no majority of voters: nothing can be recorded.
     NoQuorum,
+    /// A connection or a node's disk has been down, full or read-only for a while.
+    Outage,
     /// One that was told and that no history tells of any more; only ever resolved.
     Forgotten,
 }
@@ -51,6 +54,7 @@ impl IncidentKind {
             Self::Paused => "paused",
             Self::Quarantined => "quarantined",
             Self::NoQuorum => "no_quorum",
+            Self::Outage => "outage",
             Self::Forgotten => "forgotten",
         }
     }
@@ -69,7 +73,10 @@ pub struct Incident {
     /// The migration that it is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub migration: Option<Subject>,
-    /// The node that noticed it.
+    /// The connection that is unavailable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub connection: Option<ConnectionName>,
+    /// The node that noticed it, or whose disk is unavailable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<NodeId>,
     /// Why; absent once it is over.
@@ -138,10 +145,10 @@ pub enum Event {
     Resolved,
 }
 
-/// What is to be told, given what [`State::alerts`] says was told. Costs what is paused and quarantined; only when something
+/// What is to be told at `now`, given what [`State::alerts`] says was told. Costs what is paused and quarantined; only when something
 /// that was told is over, the histories are looked through.
 #[must_use]
-pub fn due(state: &State) -> Due {
+pub fn due(state: &State, now: u64) -> Due {
     let mut due = Due::default();
     let mut open = BTreeSet::new();
     for phase in [Phase::Paused, Phase::Quarantined] {
@@ -153,12 +160,33 @@ pub fn due(state: &State) -> Due {
             }
         }
     }
+    for (resource, spell) in state.outages() {
+        let incident = outage(resource, spell.since);
+        open.insert(incident.id);
+        match state.alerts().get(&incident.id) {
+            None => {
+                let problem = spell.long_outage(state, now).map(|outage| outage.problem());
+                due.opened.extend(problem.map(|problem| Incident { problem: Some(problem), ..incident }));
+            }
+            Some(false) if spell.is_over(state, now) => due.resolved.push(incident),
+            Some(_) => {}
+        }
+    }
     let told = state.alerts().iter().filter(|(_, resolved)| !**resolved).map(|(id, _)| *id);
     let over: BTreeSet<Hash256> = told.filter(|id| !open.contains(id)).collect();
     if !over.is_empty() {
-        due.resolved = past(state, over);
+        due.resolved.extend(past(state, over));
     }
     due
+}
+
+fn outage(resource: &Resource, since: u64) -> Incident {
+    let (connection, node) = match resource {
+        Resource::Connection(name) => (Some(name.clone()), None),
+        Resource::NodeDisk(node) => (None, Some(*node)),
+    };
+    let id = Hash256::of(format!("skein incident\noutage\n{resource}\n{since}").as_bytes());
+    Incident { id, kind: IncidentKind::Outage, since, migration: None, connection, node, problem: None }
 }
 
 /// The incident that a paused or quarantined migration is.
@@ -183,6 +211,7 @@ fn incident(state: &State, migration: &Migration, phase: Phase, since: u64, run:
             run,
             phase: migration.phase,
         }),
+        connection: None,
         node: None,
         problem: None,
     }
@@ -204,8 +233,15 @@ fn past(state: &State, mut wanted: BTreeSet<Hash256>) -> Vec<Incident> {
             before = Some(item.phase);
         }
     }
-    let forgotten =
-        |id| Incident { id, kind: IncidentKind::Forgotten, since: 0, migration: None, node: None, problem: None };
+    let forgotten = |id| Incident {
+        id,
+        kind: IncidentKind::Forgotten,
+        since: 0,
+        migration: None,
+        connection: None,
+        node: None,
+        problem: None,
+    };
     found.extend(wanted.into_iter().map(forgotten));
     found
 }
@@ -242,6 +278,11 @@ fn text(event: Event, fleet: &str, incidents: &[Incident]) -> String {
 
 fn line(event: Event, incident: &Incident) -> String {
     let what = match (&incident.migration, incident.node) {
+        (_, node) if incident.kind == IncidentKind::Outage => {
+            let resource = incident.connection.clone().map(Resource::Connection).or(node.map(Resource::NodeDisk));
+            let state = if event == Event::Resolved { "no longer holds up any table" } else { "is unavailable" };
+            format!("{} {state}", resource.map(|resource| resource.to_string()).unwrap_or_default())
+        }
         (Some(subject), _) if event == Event::Resolved => {
             format!("{} was {} and is now in phase {}", subject.dataset, incident.kind.as_str(), subject.phase)
         }

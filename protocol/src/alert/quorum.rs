@@ -47,6 +47,7 @@ impl QuorumWatch {
             kind: IncidentKind::NoQuorum,
             since,
             migration: None,
+            connection: None,
             node: Some(self.node),
             problem: Some(Problem::new(
                 Code::LedgerUnavailable,

@@ -23,7 +23,7 @@ fn paused() -> (Scenario, MigrationId) {
 #[test]
 fn a_paused_migration_is_told_once_and_its_end_once() {
     let (mut scenario, id) = paused();
-    let found = due(&scenario.state);
+    let found = due(&scenario.state, 0);
     let [incident] = found.opened.as_slice() else { panic!("{found:?}") };
     assert_eq!((incident.kind, incident.since), (IncidentKind::Paused, scenario.migration(id).changed_at));
     assert_eq!(incident.problem.as_ref().map(|problem| problem.code), Some(Code::ByRequest));
@@ -31,27 +31,27 @@ fn a_paused_migration_is_told_once_and_its_end_once() {
     assert_eq!((subject.id, subject.labels.get("wave").map(String::as_str)), (id, Some("3")));
 
     told(&mut scenario, incident, false);
-    assert_eq!(due(&scenario.state), Due::default(), "it was told");
+    assert_eq!(due(&scenario.state, 0), Due::default(), "it was told");
 
     asked(&mut scenario, id, Request::Resume);
-    let over = due(&scenario.state);
+    let over = due(&scenario.state, 0);
     assert!(over.opened.is_empty());
     let [end] = over.resolved.as_slice() else { panic!("{over:?}") };
     assert_eq!((end.id, end.since, end.problem.as_ref()), (incident.id, incident.since, None));
     assert_eq!(end.migration.as_ref().map(|subject| subject.phase), Some(Phase::Queued));
 
     told(&mut scenario, end, true);
-    assert_eq!(due(&scenario.state), Due::default());
+    assert_eq!(due(&scenario.state, 0), Due::default());
 }
 
 #[test]
 fn a_second_pause_is_another_incident() {
     let (mut scenario, id) = paused();
-    let first = due(&scenario.state).opened.remove(0);
+    let first = due(&scenario.state, 0).opened.remove(0);
     told(&mut scenario, &first, false);
     asked(&mut scenario, id, Request::Resume);
     asked(&mut scenario, id, Request::Pause);
-    let found = due(&scenario.state);
+    let found = due(&scenario.state, 0);
     assert_eq!((found.opened.len(), found.resolved.len()), (1, 1));
     assert_eq!(found.resolved[0].id, first.id);
     assert_ne!(found.opened[0].id, first.id);
@@ -61,7 +61,7 @@ fn a_second_pause_is_another_incident() {
 fn an_incident_that_came_and_went_before_it_was_told_is_not_told() {
     let (mut scenario, id) = paused();
     asked(&mut scenario, id, Request::Resume);
-    assert_eq!(due(&scenario.state), Due::default());
+    assert_eq!(due(&scenario.state, 0), Due::default());
 }
 
 #[test]
@@ -69,14 +69,14 @@ fn an_incident_without_a_history_is_still_resolved() {
     let (mut scenario, _) = paused();
     let unknown = Hash256::of(b"something else");
     scenario.fact(Entry::AlertDelivered { incident: unknown, resolved: false });
-    let found = due(&scenario.state).resolved;
+    let found = due(&scenario.state, 0).resolved;
     assert_eq!(found.iter().map(|one| (one.id, one.kind)).collect::<Vec<_>>(), [(unknown, IncidentKind::Forgotten)]);
 }
 
 #[test]
 fn a_message_names_its_incidents_and_keeps_its_id_when_it_is_sent_again() {
     let (scenario, _) = paused();
-    let incidents = due(&scenario.state).opened;
+    let incidents = due(&scenario.state, 0).opened;
     let first = message(Event::Opened, "f00", &incidents, 1).unwrap();
     let again = message(Event::Opened, "f00", &incidents, 2).unwrap();
     assert_eq!(first.id, again.id);
@@ -92,7 +92,7 @@ fn a_message_names_its_incidents_and_keeps_its_id_when_it_is_sent_again() {
 #[test]
 fn a_message_is_bounded() {
     let (scenario, _) = paused();
-    let one = due(&scenario.state).opened.remove(0);
+    let one = due(&scenario.state, 0).opened.remove(0);
     let many: Vec<Incident> = (0..250_u64).map(|since| Incident { since, ..one.clone() }).collect();
     let message = message(Event::Opened, "f", &many, 1).unwrap();
     assert_eq!(message.incidents.len(), INCIDENTS_PER_MESSAGE);

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::audit::Record;
+use crate::audit::{Action, Record};
 
 /// A filter of the audit log. All given conditions must hold.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -30,9 +30,9 @@ pub struct AuditFilter {
 /// A page of the audit log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct AuditPage {
+pub struct AuditPage<A = Action> {
     /// The records. A filter that matches little may leave a page short, or empty, although more follow.
-    pub items: Vec<Record>,
+    pub items: Vec<Record<A>>,
     /// Ask for the next page with it; absent at the end.
     pub next: Option<String>,
 }

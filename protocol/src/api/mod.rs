@@ -7,6 +7,7 @@ mod actions;
 mod approvals;
 mod audit;
 mod bulk;
+pub mod compatibility;
 mod connections;
 mod events;
 mod fleet;
@@ -191,4 +192,7 @@ pub struct Status {
     /// A problem of the fleet or of its batches, with the cure; absent if there is none.
     #[serde(default)]
     pub trouble: Option<String>,
+    /// Migrations that wait for a connection or a disk that is down, full or read-only. `trouble` names it.
+    #[serde(default)]
+    pub waiting_for_outages: u32,
 }

@@ -68,9 +68,10 @@ actions! {
 }
 
 /// One change, and who made it.
+// Clients read the action as a `String`: the hash covers it, so that of a later release must stay as it is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Record {
+pub struct Record<A = Action> {
     /// Counts records without a gap, from 1.
     pub sequence: u64,
     /// Index of the ledger's entry that made the change. One that concerns several policies leaves a record for each.
@@ -80,7 +81,7 @@ pub struct Record {
     /// The name of the token that was used; `node` for what a node did by itself.
     pub actor: String,
     /// The action.
-    pub action: Action,
+    pub action: A,
     /// With what, in words.
     pub subject: String,
     /// The policy that it belongs to; none: it concerns everybody.
@@ -97,7 +98,7 @@ pub struct Record {
     pub hash: Hash256,
 }
 
-impl Record {
+impl<A: Serialize> Record<A> {
     /// Makes it the record after `head`.
     #[must_use]
     pub fn linked(mut self, head: Head) -> Self {
@@ -174,7 +175,7 @@ pub enum Misfit {
 ///
 /// # Errors
 /// What does not fit.
-pub fn follows(head: Head, record: &Record) -> Result<(), Misfit> {
+pub fn follows<A: Serialize>(head: Head, record: &Record<A>) -> Result<(), Misfit> {
     let sequence = record.sequence;
     if sequence != head.sequence + 1 {
         return Err(Misfit::Sequence { wanted: head.sequence + 1, found: sequence });

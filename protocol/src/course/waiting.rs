@@ -11,6 +11,10 @@ use crate::shown;
 /// where its run is over and nobody need do anything.
 #[must_use]
 pub fn waits_for(state: &State, migration: &Migration, now: u64) -> Option<String> {
+    if let Some(outage) = state.outage_of(migration) {
+        let again = again(migration, now).map(|again| format!(", and {again}")).unwrap_or_default();
+        return Some(format!("{} to work again{again}", outage.cause.resource));
+    }
     match migration.phase {
         Phase::Queued => Some("a node that inspects it".to_owned()),
         Phase::Ready => Some(match schedule::waits_for(state, migration) {

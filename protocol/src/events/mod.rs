@@ -50,16 +50,32 @@ impl Happened {
     /// The event of a proposal that was just applied, if it is one: `before` is of the state before, `state` is right after it.
     #[must_use]
     pub fn of(index: u64, proposal: &Proposal<Entry>, answer: &Answer, before: &Before, state: &State) -> Option<Self> {
-        of_entry::happened(index, proposal, answer, before, state)
+        of_entry::happened(index, proposal, answer, before, state).map(Self::shrunk)
     }
 
-    /// Bytes of memory that it takes, roughly.
+    /// Bytes of memory that it takes, with unused capacity and the allocator's overhead.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        let part = |part: &Part| {
-            size_of::<Part>() + part.policy.0.len() + part.migrations.len() * size_of::<(MigrationId, Phase)>()
-        };
-        let nodes = self.nodes.len() * size_of::<NodeId>();
-        size_of::<Self>() + self.actor.len() + self.detail.len() + nodes + self.parts.iter().map(part).sum::<usize>()
+        let part = |part: &Part| allocated(part.policy.0.capacity()) + allocated_by(&part.migrations);
+        let strings = allocated(self.actor.capacity()) + allocated(self.detail.capacity());
+        let lists = allocated_by(&self.nodes) + allocated_by(&self.parts);
+        allocated(size_of::<Self>()) + strings + lists + self.parts.iter().map(part).sum::<usize>()
     }
+
+    /// Gives up unused capacity: most lists have one element and room for four.
+    fn shrunk(mut self) -> Self {
+        self.detail.shrink_to_fit();
+        self.parts.shrink_to_fit();
+        self.parts.iter_mut().for_each(|part| part.migrations.shrink_to_fit());
+        self
+    }
+}
+
+/// What an allocation of so many bytes costs, with its header and padding.
+fn allocated(bytes: usize) -> usize {
+    if bytes == 0 { 0 } else { bytes.next_multiple_of(16) + 16 }
+}
+
+fn allocated_by<T>(list: &Vec<T>) -> usize {
+    allocated(list.capacity() * size_of::<T>())
 }

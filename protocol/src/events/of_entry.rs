@@ -7,6 +7,7 @@ use crate::api::{EventKind, Transfer, TransferCause};
 use crate::ids::{Generation, MigrationId, NodeId, PolicyName};
 use crate::ledger::entry::{BatchTotals, Request, TransferReason};
 use crate::ledger::fold::Proposal;
+use crate::ledger::outage::{BlockedJob, OutageChange};
 use crate::ledger::{Answer, Entry, Migration, Phase, State};
 use crate::problem::Problem;
 use crate::shown;
@@ -196,6 +197,14 @@ impl<'a> Moment<'a> {
             Entry::BatchFailed { fence, problem, .. } => {
                 one(EventKind::BatchFailed, fence.migration, because(fence.migration, problem))
             }
+            Entry::Outage(fence, OutageChange::Met { job, cause, .. }) => {
+                let kind = if let BlockedJob::Batch(..) = job { EventKind::BatchFailed } else { EventKind::WorkFailed };
+                let Problem { code, why, .. } = &cause.problem;
+                one(kind, fence.migration, format!("it waits for {}: {code}: {why}", cause.resource))
+            }
+            Entry::Outage(fence, OutageChange::Over) => {
+                one(EventKind::Round, fence.migration, "it no longer waits for an outage".to_owned())
+            }
             Entry::WorkFailed { fence, problem, .. } => {
                 one(EventKind::WorkFailed, fence.migration, because(fence.migration, problem))
             }
@@ -274,6 +283,8 @@ impl<'a> Moment<'a> {
                 let (cause, verb) = match reason {
                     TransferReason::Steal => (TransferCause::Steal, "stolen"),
                     TransferReason::Drain => (TransferCause::Drain, "taken over"),
+                    // Released clients know no third cause, and here too the new owner had less to do.
+                    TransferReason::Spread => (TransferCause::Steal, "taken over for following"),
                 };
                 let from = before.owner?;
                 let transfer = Some(Transfer { from, to: *to, cause });

@@ -4,8 +4,8 @@
 //! answer, no room, too many requests) is left alone for a while, then tried with a single batch. Retries are a share of
 //! all starts, so that they never become the load that keeps a system down. A failure that the data is to blame for is none here.
 
-/// Failures in a row after which a connection is left alone: one more than a batch's retries within the first seconds, so that a
-/// single bad batch does not close it.
+/// Failures in a row after which a connection is left alone. Only batches whose probe failed too count, so a fault of one table
+/// never holds up another.
 pub const FAILURES_TO_OPEN: u32 = 5;
 /// How long it is left alone at first: a restart of a metastore takes about that.
 pub const COOL_DOWN_MILLIS: u64 = 5_000;

@@ -8,6 +8,7 @@ pub mod breaker;
 pub mod expiry;
 pub mod load;
 pub mod outlook;
+pub mod spreading;
 pub mod stealing;
 pub mod voters;
 

@@ -76,6 +76,16 @@ impl AppliedChange<'_> {
         }
     }
 
+    /// The code with which the entry was refused for this migration.
+    #[must_use]
+    pub fn refusal(&self) -> Option<crate::problem::Code> {
+        match self.answer {
+            Answer::Applied | Answer::PolicyApplied { .. } | Answer::Unchanged => None,
+            Answer::Refused(problem) => Some(problem.code),
+            Answer::Partly(refused) => refused.iter().find(|(id, _)| *id == self.id).map(|(_, problem)| problem.code),
+        }
+    }
+
     /// Whether the entry names this migration more than once: then one of its parts may be refused and another not.
     #[must_use]
     pub fn is_named_twice(&self) -> bool {
@@ -130,6 +140,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::LateFilesListed { fence, .. }
         | Entry::RoundClosed { fence, .. }
         | Entry::LagChanged { fence, .. }
+        | Entry::Outage(fence, _)
         | Entry::Replanned { fence, .. }
         | Entry::Postponed { fence, .. }
         | Entry::BatchReturned { fence, .. } => vec![*fence],
@@ -158,6 +169,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::MessageSent { .. }
         | Entry::MessageRefused { .. }
         | Entry::Assessed { .. }
+        | Entry::DocumentsChecked(_)
         | Entry::ViewSaved { .. }
         | Entry::ProposalMade { .. }
         | Entry::ProposalDismissed { .. }

@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::defects::{self, Defect};
+use crate::hash::Hash256;
 use crate::wire::Format;
 
 /// Answers that are remembered for one session. A session has at most a quarter of this many proposals in
@@ -46,9 +47,22 @@ pub trait Fold: Default + Clone + Send + Sync + Serialize + DeserializeOwned + '
     /// Folds one proposal in. `index` counts applied proposals without a gap, from 1.
     fn apply(&mut self, index: u64, proposal: &Proposal<Self::Entry>) -> Self::Answer;
 
+    /// Shortens the text that an entry quotes. The proposer calls it, so every node folds the same entry.
+    fn shorten(_entry: &mut Self::Entry) {}
+
     /// The format that everybody reads who folds this log.
     fn format(&self) -> Format {
         Format::NEWEST
+    }
+
+    /// The blobs that the state refers to.
+    fn blobs(&self) -> Vec<Hash256> {
+        Vec::new()
+    }
+
+    /// The blobs that `entry` adds to those of the state.
+    fn new_blobs(_entry: &Self::Entry) -> Vec<Hash256> {
+        Vec::new()
     }
 }
 

@@ -7,6 +7,7 @@
 pub mod access;
 pub mod audit;
 pub mod cutover;
+pub mod documents;
 pub mod entry;
 pub mod expected;
 pub mod exports;
@@ -33,6 +34,6 @@ pub use apply::{Joining, Kept};
 pub use due::Queue;
 pub use entry::{Answer, Entry};
 pub use members::{Member, Seat, Standing};
-pub use migration::{BatchState, Migration, Phase, following, late_files, tasks};
+pub use migration::{BatchState, Migration, Phase, following, late_files, outage, tasks};
 pub use migrations::Migrations;
 pub use state::State;

@@ -28,6 +28,8 @@ pub enum Topic {
     Policy(PolicyName),
     /// A cut-over.
     Cutover(u64),
+    /// A connection or a disk that is unavailable.
+    Outage(super::outage::Resource),
 }
 
 /// Where one message goes.

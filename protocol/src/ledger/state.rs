@@ -14,6 +14,7 @@ use super::members::pool::{Pool, SizePoint};
 use super::members::{JoinToken, Member, Standing};
 use super::migration::{Migration, Phase, Tombstone};
 use super::migrations::Migrations;
+use super::outage::{OutageSpell, Resource};
 use super::outbox::Outbox;
 use super::policies::PolicyRecord;
 use super::tally::Tally;
@@ -68,6 +69,10 @@ pub struct State {
     pub(crate) consumers: BTreeMap<PolicyName, BTreeMap<String, crate::consumers::ScannedRepository>>,
     /// The totals of each database's last assessment.
     pub(crate) assessed: BTreeMap<(ConnectionName, String), crate::programme::AssessedDatabase>,
+    /// The last outage of each connection and disk.
+    pub(super) outages: BTreeMap<Resource, OutageSpell>,
+    /// Documents that no reachable node has, each with the time when that was found.
+    pub(super) missing_documents: BTreeMap<Hash256, u64>,
     /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -75,6 +80,7 @@ pub struct State {
 
 /// A state as it is stored, field by field in the same order.
 #[derive(Deserialize)]
+#[cfg_attr(test, derive(Default, Serialize))]
 struct Stored {
     policies: BTreeMap<PolicyName, PolicyRecord>,
     migrations: Migrations,
@@ -97,6 +103,8 @@ struct Stored {
     exports: BTreeMap<String, super::exports::ExportQueue>,
     consumers: BTreeMap<PolicyName, BTreeMap<String, crate::consumers::ScannedRepository>>,
     assessed: BTreeMap<(ConnectionName, String), crate::programme::AssessedDatabase>,
+    outages: BTreeMap<Resource, OutageSpell>,
+    missing_documents: BTreeMap<Hash256, u64>,
 }
 
 impl From<Stored> for State {
@@ -124,6 +132,8 @@ impl From<Stored> for State {
             exports: stored.exports,
             consumers: stored.consumers,
             assessed: stored.assessed,
+            outages: stored.outages,
+            missing_documents: stored.missing_documents,
             tally,
         }
     }
@@ -386,5 +396,17 @@ impl Claim {
         let mut short = [0; 16];
         short.copy_from_slice(&hash.0[..16]);
         Self(short)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Snapshots have no field names, and two empty maps look alike, so a round trip of a sample would not notice a swap.
+    #[test]
+    fn a_state_is_read_in_the_order_in_which_it_is_written() {
+        let written = serde_json::to_string(&State::default()).unwrap();
+        assert_eq!(written, serde_json::to_string(&Stored::default()).unwrap());
     }
 }

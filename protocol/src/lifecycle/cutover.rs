@@ -2,6 +2,7 @@
 
 use crate::api::partitions;
 use crate::ledger::cutover::{Cutover, CutoverStep};
+use crate::ledger::outage::Outage;
 use crate::ledger::tasks::Comparison;
 use crate::ledger::{Migration, Phase, State};
 use crate::problem::{Code, Problem};
@@ -131,7 +132,11 @@ fn obstacle(state: &State, cutover: &Cutover, now: u64) -> Option<String> {
     cutover.migrations(state).find_map(of_table).or_else(|| {
         cutover.waited_millis(now).filter(|waited| *waited > timeout)?;
         let lagging = cutover.migrations(state).find(|table| behind(table) > 0);
-        let cause = lagging.map(|table| format!("{} is {} behind", table.dataset, partitions(behind(table).into())));
+        let outage = cutover.migrations(state).find_map(|table| state.outage_of(table)).map(Outage::problem);
+        let cause = outage.map(|problem| format!("{}: {}", problem.what, problem.why));
+        let cause = cause.or_else(|| {
+            lagging.map(|table| format!("{} is {} behind", table.dataset, partitions(behind(table).into())))
+        });
         let cause = cause.or_else(|| cutover.problem.as_ref().map(|problem| problem.why.clone()));
         let cause = cause.unwrap_or_else(|| format!("it was at the step `{}`", cutover.step.name()));
         Some(format!("the writers have waited for longer than {}: {cause}", shown::seconds(timeout / 1_000)))

@@ -38,7 +38,7 @@ pub mod verify;
 pub use index::TableIndex;
 pub use index::hidden_values::HiddenValues;
 pub use outcome::RoundOutcome;
-pub use poll::{Observation, Settled, TableWatch, next_slot};
+pub use poll::{CopiedPartitions, Observation, Packed, Settled, TableWatch, next_slot};
 pub use record::{FirstRecord, RoundRecord};
 pub use round::{RoundPlanner, RoundPlanning, add_target_batches};
 pub use skein_model::lifecycle::*;

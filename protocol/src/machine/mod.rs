@@ -4,6 +4,8 @@
 //! Level-triggered: the next step follows from the recorded state alone, so an owner that starts anew goes on
 //! where the record ends. Not here: doing anything (the node), which migration gets a slot (`schedule`).
 
+mod giving_up;
+pub mod outage;
 pub mod outcome;
 mod precondition;
 pub mod publishing;
@@ -11,6 +13,7 @@ pub mod reserving;
 #[cfg(test)]
 mod tests;
 
+pub use giving_up::give_up;
 pub use precondition::Precondition;
 
 use crate::ids::{BatchId, BatchNo, StageNo};
@@ -113,6 +116,10 @@ fn batches(migration: &Migration, now: u64) -> Step {
 
 /// What is left to do for a run that has ended.
 fn rest(migration: &Migration, now: u64) -> Step {
+    let has_cleanup = migration.collects() || migration.tombstone.is_some();
+    if has_cleanup && migration.outage.is_some() && migration.work.not_before > now {
+        return Step::WaitUntil(migration.work.not_before);
+    }
     if migration.collects() {
         return Step::Collect;
     }

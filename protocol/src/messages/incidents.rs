@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Event;
 use crate::ids::PolicyName;
 use crate::ledger::cutover::CutoverStep;
+use crate::ledger::outage::Resource;
 use crate::ledger::outbox::Topic;
 use crate::ledger::policies::PolicyRecord;
 use crate::ledger::{Migration, Phase, Standing, State};
@@ -20,6 +21,7 @@ pub(super) enum Cause {
     Difference(Code),
     Quarantined(Code),
     NodeDown,
+    Outage(Resource),
     Done(PolicyName),
     Lagging(PolicyName),
     /// A cut-over waits for a person, has trouble, or has ended.
@@ -32,7 +34,7 @@ impl Cause {
             Self::Approval(_) => Event::Approval,
             Self::Difference(_) => Event::Difference,
             Self::Quarantined(_) => Event::Quarantined,
-            Self::NodeDown => Event::NodeDown,
+            Self::NodeDown | Self::Outage(_) => Event::NodeDown,
             Self::Done(_) => Event::Done,
             Self::Lagging(_) => Event::Lagging,
             Self::Cutover(_, event) => *event,
@@ -61,6 +63,7 @@ pub(super) fn by_cause(state: &State, now: u64) -> BTreeMap<Cause, Group<'_>> {
         .chain(of_lags(state))
         .chain(of_cutovers(state, now))
         .chain(of_nodes(state))
+        .chain(of_outages(state, now))
         .chain(of_policies(state, now))
     {
         let told = match (&cause, state.outbox().told(&incident.topic)) {
@@ -126,6 +129,14 @@ fn of_nodes(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
     down.map(|member| {
         let (topic, since) = (Topic::Node(member.node), member.changed_at);
         (Cause::NodeDown, Incident { topic, since, team: None, migration: None })
+    })
+}
+
+fn of_outages(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident<'_>)> {
+    let long = state.outages().filter(move |(_, spell)| spell.long_outage(state, now).is_some());
+    long.map(|(resource, spell)| {
+        let topic = Topic::Outage(resource.clone());
+        (Cause::Outage(resource.clone()), Incident { topic, since: spell.since, team: None, migration: None })
     })
 }
 

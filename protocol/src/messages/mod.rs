@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use crate::access::groups::TEAM;
 use crate::hash::Hash256;
+use crate::ledger::outage::LONG_OUTAGE_MILLIS;
 use crate::ledger::outbox::{QueuedMessage, Recipient};
 use crate::ledger::{Entry, State};
 use incidents::{Cause, Group, Incident};
@@ -41,7 +42,7 @@ pub enum Event {
     Difference,
     /// A migration is quarantined.
     Quarantined,
-    /// A node is down.
+    /// A node is down, or a connection has been unavailable for a while.
     NodeDown,
     /// A policy is done.
     Done,
@@ -112,6 +113,7 @@ pub fn decide(state: &State, rules: &[Rule], gather_millis: u64, now: u64) -> De
             decision.gathering = true;
         }
     }
+    decision.gathering |= state.outages().any(|(_, spell)| now < spell.since + LONG_OUTAGE_MILLIS);
     decision
 }
 

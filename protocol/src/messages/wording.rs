@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::incidents::{Cause, Incident, current};
 use crate::api::encoded;
 use crate::ids::PolicyName;
+use crate::ledger::outage::Resource;
 use crate::ledger::outbox::{MessageText, Topic};
 use crate::ledger::{Migration, Phase, State};
 use crate::policy::Approver;
@@ -27,6 +28,7 @@ pub(super) fn text(state: &State, cause: &Cause, incidents: &[&Incident<'_>], ea
         Cause::Lagging(policy) => lagging(policy, &migrations),
         Cause::Cutover(number, _) => cutover(state, *number),
         Cause::NodeDown => nodes_down(state, incidents),
+        Cause::Outage(resource) => outage(state, resource),
         Cause::Done(policy) => done(state, policy),
     };
     if earlier > 0 {
@@ -146,6 +148,20 @@ fn nodes_down(state: &State, incidents: &[&Incident<'_>]) -> MessageText {
     details.push(format!("Nodes that carry on its work: {}", state.active().count()));
     let next = "Start it again, or remove it with `skein node remove`.".to_owned();
     MessageText { title, details, next, page }
+}
+
+/// All teams get this message, so it names no table and no path.
+fn outage(state: &State, resource: &Resource) -> MessageText {
+    let spells = state.outages().filter(|(other, _)| *other == resource);
+    let waiting: Vec<_> = spells.flat_map(|(_, spell)| spell.waiting(state)).map(|(_, outage)| outage).collect();
+    let mut details = vec![format!("Tables that wait: {}", number(waiting.len() as u64))];
+    details.extend(waiting.first().map(|outage| format!("The error has the code {}", outage.cause.problem.code)));
+    MessageText {
+        title: format!("Outage: {resource} is unavailable"),
+        details,
+        next: waiting.first().map(|outage| outage.problem().next).unwrap_or_default(),
+        page: "/console/inbox".to_owned(),
+    }
 }
 
 fn done(state: &State, policy: &PolicyName) -> MessageText {

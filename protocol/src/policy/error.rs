@@ -7,6 +7,9 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// A path shows only the beginning of a longer key.
+const MAX_SHOWN_KEY_BYTES: usize = 1024;
+
 /// The kind of an error in a policy document. Codes are added, never renamed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
@@ -144,6 +147,10 @@ impl fmt::Display for Path {
         for (position, step) in self.0.iter().enumerate() {
             match step {
                 PathSegment::Index(index) => write!(f, "[{index}]")?,
+                // Every error below a key repeats it.
+                PathSegment::Key(key) if key.len() > MAX_SHOWN_KEY_BYTES => {
+                    write!(f, "[{:?}…]", &key[..key.floor_char_boundary(MAX_SHOWN_KEY_BYTES)])?;
+                }
                 PathSegment::Key(key)
                     if key.is_empty() || key.contains(|c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '_') =>
                 {

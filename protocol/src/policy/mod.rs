@@ -53,6 +53,7 @@ pub use target::{
     NameTemplate, PartitionBy, Partitioning, PartitioningMode, Target, Upsert,
 };
 pub use witness::{IfUnavailable, MAX_PARTITIONS, MAX_QUERIES, Witness};
+pub use yaml::bounded::read_yaml;
 pub use yaml::decode::BadText;
 use yaml::decode::{Decode as _, Decoder};
 pub use yaml::names::{

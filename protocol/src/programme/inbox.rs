@@ -9,6 +9,7 @@ use super::{PolicyScans, tables_of};
 use crate::api::{Filter, MissingRows};
 use crate::ids::{MigrationId, PolicyName, TableName};
 use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
+use crate::ledger::outage::{Outage, Resource};
 use crate::ledger::policies::PolicyRecord;
 use crate::ledger::proposals::ProposalState;
 use crate::ledger::{Migration, Phase, State};
@@ -26,9 +27,10 @@ pub enum InboxKind {
     Cutover,
     /// Migrations have failed permanently.
     Quarantined,
-    /// Migrations are paused, also for an anomaly.
+    /// Migrations are paused, also for an anomaly. With the code `DOCUMENT_MISSING`: tables in any phase lack plans or evidence.
     Paused,
     /// Followed tables lag by more than their `maxLag`. With the code `LATE_WRITE`: tables lack rows that were written after their cut-over.
+    /// With the code `CONNECTION_RESTING`: tables wait for a connection or a disk that is down, full or read-only.
     Lagging,
     /// Plans need an approval.
     Approval,
@@ -93,6 +95,9 @@ pub struct InboxExample {
     pub why: Option<String>,
 }
 
+/// What the waits of one item have in common.
+type ItemKey<'a> = (InboxKind, Option<Code>, Option<&'a Resource>);
+
 /// One reason for which a table waits.
 #[derive(Clone, Copy)]
 struct Wait<'a> {
@@ -100,15 +105,26 @@ struct Wait<'a> {
     kind: InboxKind,
     since: u64,
     problem: Option<&'a Problem>,
+    /// Outages share the kind `Lagging` too.
+    outage: Option<&'a Outage>,
 }
 
 impl Wait<'_> {
+    /// Such a table is listed once, by [`of_missing_documents`].
+    fn is_due_to_missing_documents(&self, state: &State) -> bool {
+        (self.code() == Some(Code::DocumentMissing) || self.kind == InboxKind::Retirement)
+            && state.documents_problem(self.table).is_some()
+    }
+
     /// Missing rows share the kind `Lagging`, because released clients fail on a kind that they do not know.
     fn missing_rows(&self) -> Option<MissingRows> {
-        if self.kind == InboxKind::Lagging { MissingRows::of(self.table) } else { None }
+        if self.kind == InboxKind::Lagging && self.outage.is_none() { MissingRows::of(self.table) } else { None }
     }
 
     fn code(&self) -> Option<Code> {
+        if self.outage.is_some() {
+            return Some(Code::ConnectionResting);
+        }
         if self.missing_rows().is_some() { Some(Code::LateWrite) } else { self.problem.map(|problem| problem.code) }
     }
 }
@@ -119,6 +135,12 @@ impl InboxItem {
     pub fn is_about_missing_rows(&self) -> bool {
         self.kind == InboxKind::Lagging && self.code == Some(Code::LateWrite)
     }
+
+    /// Whether its tables wait for a connection or a disk.
+    #[must_use]
+    pub fn is_about_outage(&self) -> bool {
+        self.kind == InboxKind::Lagging && self.code == Some(Code::ConnectionResting)
+    }
 }
 
 /// The items of these policies, by urgency and age. The caller sets [`InboxItem::is_mine`].
@@ -127,22 +149,29 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
     let mut items = Vec::new();
     for record in policies {
         let scans = PolicyScans::of(state, &record.policy.name);
-        let mut causes: BTreeMap<(InboxKind, Option<Code>), Vec<Wait<'_>>> = BTreeMap::new();
-        for wait in tables_of(state, record).flat_map(|table| waits(table, &scans, now)) {
-            causes.entry((wait.kind, wait.code())).or_default().push(wait);
+        let mut causes: BTreeMap<ItemKey<'_>, Vec<Wait<'_>>> = BTreeMap::new();
+        let all = tables_of(state, record).flat_map(|table| waits(state, table, &scans, now));
+        for wait in all.filter(|wait| !wait.is_due_to_missing_documents(state)) {
+            let resource = wait.outage.map(|outage| &outage.cause.resource);
+            causes.entry((wait.kind, wait.code(), resource)).or_default().push(wait);
         }
         items.extend(causes.values().filter_map(|waits| of_tables(record, waits)));
         let cutovers = state.cutovers().values().filter(|one| !one.step.is_end() && one.policy == record.policy.name);
         items.extend(cutovers.filter_map(|cutover| of_cutover(state, record, cutover)));
         items.extend(of_proposals(state, record));
+        items.extend(of_missing_documents(state, record));
     }
     items.sort_by_key(|item| (item.kind, item.since));
     items
 }
 
-fn waits<'a>(table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wait<'a>> {
+fn waits<'a>(state: &State, table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wait<'a>> {
     let mut waits = Vec::new();
-    let mut add = |kind, since, problem| waits.push(Wait { table, kind, since, problem });
+    let outage = state.outage_of(table);
+    if let Some(Outage { since, .. }) = outage {
+        waits.push(Wait { table, kind: InboxKind::Lagging, since: *since, problem: None, outage });
+    }
+    let mut add = |kind, since, problem| waits.push(Wait { table, kind, since, problem, outage: None });
     match (table.phase, table.handover(), table.following.as_deref()) {
         (Phase::Approval, ..) => add(InboxKind::Approval, table.changed_at, None),
         (Phase::Paused, ..) => add(InboxKind::Paused, table.changed_at, table.problem.as_deref()),
@@ -153,7 +182,9 @@ fn waits<'a>(table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wai
             add(InboxKind::Retirement, handover.probation_until, None);
         }
         (Phase::Committed, None, Some(following)) => {
-            if let Some(since) = following.lag.overdue_since {
+            if let Some(since) = following.lag.overdue_since
+                && outage.is_none()
+            {
                 add(InboxKind::Lagging, since, following.lag.problem.as_deref());
             }
             if let Some(state) = following.table.filter(|state| state.held > 0) {
@@ -188,7 +219,7 @@ fn words(command: &[&str]) -> Vec<String> {
 /// The item of some waits with one cause.
 fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
     let oldest = waits.iter().min_by_key(|wait| wait.since)?;
-    let Wait { table, kind, since, problem } = *oldest;
+    let Wait { table, kind, since, problem, outage } = *oldest;
     let missing = oldest.missing_rows();
     let policy = record.policy.name.0.as_str();
     let code = oldest.code();
@@ -202,6 +233,7 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
             "table lacks rows that were written after its cut-over",
             "tables lack rows that were written after their cut-over",
         ),
+        InboxKind::Lagging if outage.is_some() => ("table waits", "tables wait"),
         InboxKind::Lagging => ("table lags behind its source", "tables lag behind their sources"),
         InboxKind::Approval => ("plan waits for an approval", "plans wait for an approval"),
         InboxKind::Held => ("table has partitions that are rolled back", "tables have partitions that are rolled back"),
@@ -229,7 +261,13 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
         _ => words(&["show", &table.id.to_string()]),
     };
     let why = missing.as_ref().map(|missing| &missing.summary).or(problem.map(|problem| &problem.why));
-    let why = why.map(|why| shown::shortened(why, REASON_CHARS));
+    let mut why = why.map(|why| shown::shortened(why, REASON_CHARS));
+    let mut summary = counted(waits.len(), one, many);
+    if let Some(outage) = outage {
+        // The system's error follows a path, so the reason is not cut short.
+        why = Some(outage.problem().why);
+        summary = format!("{summary} for {}", outage.cause.resource);
+    }
     Some(InboxItem {
         tables: waits.len() as u64,
         code,
@@ -237,7 +275,7 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
         query: filter.query(),
         command,
         migrations: waits.iter().map(|wait| wait.table.id).collect(),
-        ..of_policy(record, kind, counted(waits.len(), one, many), since)
+        ..of_policy(record, kind, summary, since)
     })
 }
 
@@ -253,13 +291,34 @@ fn of_cutover(state: &State, record: &PolicyRecord, cutover: &Cutover) -> Option
     };
     let waits: Vec<Wait<'_>> = cutover
         .migrations(state)
-        .map(|table| Wait { table, kind: InboxKind::Cutover, since: cutover.since(), problem: None })
+        .map(|table| Wait { table, kind: InboxKind::Cutover, since: cutover.since(), problem: None, outage: None })
         .collect();
     Some(InboxItem {
         summary: format!("Cut-over {} of {} {what}", cutover.number, counted(waits.len(), "table", "tables")),
         cutover: Some(cutover.number),
         command: words(&["cutovers", &cutover.number.to_string()]),
         ..of_tables(record, &waits)?
+    })
+}
+
+/// The item of a policy's tables that have missing documents, whatever their phases.
+fn of_missing_documents(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+    if !state.has_missing_documents() {
+        return None;
+    }
+    let lacking: Vec<(u64, &Migration)> =
+        tables_of(state, record).filter_map(|table| Some((state.lacks_documents_since(table)?, table))).collect();
+    let (since, table) = *lacking.iter().min_by_key(|(since, _)| *since)?;
+    let why = state.documents_problem(table).map(|problem| problem.why);
+    let summary =
+        counted(lacking.len(), "table has missing plans or evidence", "tables have missing plans or evidence");
+    Some(InboxItem {
+        tables: lacking.len() as u64,
+        code: Some(Code::DocumentMissing),
+        example: Some(InboxExample { id: table.id, dataset: table.dataset.clone(), why }),
+        command: words(&["show", &table.id.to_string()]),
+        migrations: lacking.iter().map(|(_, table)| table.id).collect(),
+        ..of_policy(record, InboxKind::Paused, summary, since)
     })
 }
 

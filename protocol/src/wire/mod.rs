@@ -13,7 +13,7 @@
 mod format;
 mod kind;
 mod older;
-mod plain;
+pub(crate) mod plain;
 mod seal;
 #[cfg(test)]
 mod tests;

@@ -13,6 +13,7 @@ mod site;
 mod table;
 mod trial;
 mod trip;
+mod voters;
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
@@ -48,18 +49,21 @@ pub struct Arguments {
     /// its session; each trial in a process of its own.
     #[arg(long)]
     pub fleet: bool,
+    /// Kills a node at each point of a change of voters; with `--all`, every node at every point.
+    #[arg(long, conflicts_with = "fleet")]
+    pub voters: bool,
     /// Processes at once.
     #[arg(long, default_value_t = 2)]
     pub jobs: usize,
-    /// Tries one point alone, as in `publish/late/disk:7` or `fleet/publish/late/before:3/pause`, and shows every call of the
-    /// data plane.
+    /// Tries one point alone, as in `publish/late/disk:7`, `fleet/publish/late/before:3/pause` or `voters/drain/7:2`, and shows
+    /// its trace.
     #[arg(long)]
     pub only: Option<String>,
     /// Does not show them.
     #[arg(long, requires = "only")]
     pub brief: bool,
     /// Lets the node make this mistake; needs a debug build.
-    #[arg(long, conflicts_with = "fleet")]
+    #[arg(long, conflicts_with_all = ["fleet", "voters"])]
     pub defect: Option<String>,
 }
 
@@ -72,9 +76,18 @@ pub fn main(arguments: &Arguments) -> Result<ExitCode> {
         defect::choose(defect)?;
     }
     if let Some(only) = &arguments.only {
-        let (trace, failures) = if only.starts_with("fleet/") { company(only)? } else { alone(only)? };
+        let (trace, failures) = match only.split('/').next() {
+            Some("fleet") => company(only)?,
+            Some("voters") => voters::one(only)?,
+            _ => alone(only)?,
+        };
         let shown = if arguments.brief { trace.len().saturating_sub(2) } else { 0 };
         println!("{}", trace[shown..].join("\n"));
+        failures.iter().for_each(|failure| println!("failed: {failure}"));
+        return Ok(if failures.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
+    }
+    if arguments.voters {
+        let failures = voters::every(arguments.all)?;
         failures.iter().for_each(|failure| println!("failed: {failure}"));
         return Ok(if failures.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
     }

@@ -10,9 +10,9 @@ use async_trait::async_trait;
 use skein_protocol::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use skein_protocol::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
-    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader,
-    SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
-    WitnessRequest,
+    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
+    SourceReader, SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TargetCatalog, TargetStore,
+    TombstoneRequest, WitnessRequest,
 };
 use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
 use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
@@ -181,6 +181,10 @@ impl SourceReader for Tripwire {
 
     async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
         self.pass(Call::Inspect, self.inner.check_connection(name, options)).await
+    }
+
+    async fn probe(&self, request: ProbeRequest) -> Result<(), Failure> {
+        self.inner.probe(request).await
     }
 
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {

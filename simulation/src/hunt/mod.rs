@@ -100,7 +100,7 @@ pub fn main(arguments: Arguments) -> Result<ExitCode> {
     let starts = if arguments.pin { 1 } else { arguments.starts.max(1) };
     let earlier = if arguments.pin { pins::read(&arguments.into)? } else { Vec::new() };
     let is_scripted =
-        |known: &Known| earlier.iter().any(|pin| pin.defect == known.name && matches!(pin.subject, Subject::Test(..)));
+        |known: &Known| earlier.iter().any(|pin| pin.defect == known.name && !matches!(pin.subject, Subject::Seed(_)));
     wanted.retain(|known| !is_scripted(known));
     let plan = pursuit::Plan { seeds: arguments.seeds, starts, jobs: arguments.jobs.max(1), earlier };
     let log = log::Log::open(arguments.resume.as_deref())?;

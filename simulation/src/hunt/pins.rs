@@ -12,7 +12,7 @@ use super::trial::{End, Subject, Trial};
 
 const FILE: &str = "known_bad.txt";
 const HEAD: &str = "\
-# Each known mistake with a scripted test that it fails, or with a seed and words of the violation that it causes.
+# Each known mistake with a scripted test that it fails, or with a seed or crash point and words of the violation that it causes.
 # If that seed no longer shows the violation, others of its family are searched. `cargo sim hunt --pin` updates the seeds.
 ";
 /// Families of seeds begin at multiples of this.
@@ -78,9 +78,8 @@ fn parse(text: &str) -> Result<Vec<Pin>> {
         let (subject, violation) = rest.split_once(' ').unwrap_or((rest, ""));
         let subject = Subject::named(subject);
         match &subject {
-            Subject::Point(_) => bail!("{line:?} has neither a seed nor a test"),
-            Subject::Seed(_) if violation.is_empty() => bail!("{line:?} has no violation after its seed"),
-            Subject::Seed(_) | Subject::Test(..) => {}
+            Subject::Seed(_) | Subject::Point(_) if violation.is_empty() => bail!("{line:?} has no violation"),
+            Subject::Seed(_) | Subject::Point(_) | Subject::Test(..) => {}
         }
         Ok(Pin { defect: defect.to_owned(), subject, violation: violation.to_owned() })
     };

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 PATIENCE_SECONDS = int(os.environ.get("LIFE_PATIENCE_SECONDS", "60"))
+NO_CLOUDS = Path(__file__).resolve().parents[2] / "runner/no_clouds"
 
 
 class Fault(Exception):
@@ -71,7 +72,7 @@ class Node:
         config = self.folder / "node.yaml"
         config.write_text(json.dumps({"node": {"listen": self.address, "dataDir": str(self.folder / "data")}, "connections": connections}))
         with (self.folder / "node.log").open("ab") as log:
-            process = subprocess.Popen([self.programs / "skein-node", "--config", config], stdout=log, stderr=log)
+            process = subprocess.Popen([NO_CLOUDS, self.programs / "skein-node", "--config", config], stdout=log, stderr=log)
         self.process = process
         wait_until(lambda: process.poll() is not None or self.run("list").code == 0, "the node to answer")
         require(process.poll() is None, f"the node does not start: {(self.folder / 'node.log').read_text()[-900:]}")
@@ -89,7 +90,7 @@ class Node:
             "SKEIN_TOKEN_FILE": str(self.folder / "data" / "token"),
         }
         pipe = subprocess.PIPE
-        command = [str(self.programs / "skein"), *words]
+        command = [str(NO_CLOUDS), str(self.programs / "skein"), *words]
         return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, text=True, env=environment)
 
     def run(self, *words: str) -> Answer:

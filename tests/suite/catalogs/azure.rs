@@ -5,7 +5,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use serde_json::{Value, json};
-use skein_tests::{Options, Service, policy, python, run, until};
+use skein_tests::{Options, Service, policy, python, run, until, without_clouds};
 
 use crate::place::Place;
 
@@ -25,7 +25,7 @@ pub(crate) fn storage() -> Value {
 }
 
 fn script(program: &str) -> Command {
-    let mut command = Command::new(python());
+    let mut command = without_clouds(python());
     command.arg("-B").arg(format!("{}/python/{program}", env!("CARGO_MANIFEST_DIR")));
     command
 }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use serde_json::{Value, json};
 use skein_protocol::connection::{Connection, IcebergTarget, PostgresCatalog, StorageOptions};
 use skein_protocol::secret::Secret;
-use skein_tests::{Service, Store, World};
+use skein_tests::{Service, Store, World, without_clouds};
 
 use crate::cut::Cut;
 use crate::{azure, spark};
@@ -174,7 +174,13 @@ impl Place {
     /// The same, but the node has no key of the store: the catalog gives out one for each table.
     pub(crate) fn vended_rest_on_s3() -> Self {
         let mut place = Self::rest_on_s3();
-        place.target.storage = [("aws_allow_http".to_owned(), Secret::new("true"))].into();
+        // If the catalog named no endpoint, the client would call Amazon. The closed proxy keeps it on this machine.
+        let storage = [
+            ("aws_allow_http", "true"),
+            ("proxy_url", "http://127.0.0.1:1"),
+            ("proxy_excludes", "127.0.0.1,localhost"),
+        ];
+        place.target.storage = storage.map(|(name, value)| (name.to_owned(), Secret::new(value))).into();
         let rest = place.target.rest.as_mut().expect("it is a REST catalog");
         rest.vended_credentials = true;
         place
@@ -280,7 +286,7 @@ impl Place {
         let (code, printed) = if self.target.glue.is_some() {
             // Only the stand-in's Python has the library of AWS.
             let program = format!("{}/python/{program}", env!("CARGO_MANIFEST_DIR"));
-            let mut python = Command::new(MOTO.text("python"));
+            let mut python = without_clouds(MOTO.text("python"));
             let output = python.arg(program).args(arguments).stderr(Stdio::inherit()).output().expect("Python starts");
             (output.status.code().unwrap_or(-1), String::from_utf8_lossy(&output.stdout).into_owned())
         } else {

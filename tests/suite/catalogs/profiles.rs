@@ -47,7 +47,9 @@ fn a_table_is_copied_with_stored_keys_a_credential_process_and_single_sign_on() 
         // Even if the profile were ignored, no call would leave this machine.
         let variables =
             format!("PATH=$HOME:$PATH AWS_PROFILE={profile} AWS_METADATA_ENDPOINT=http://{}", store().listens());
-        let script = format!("unset ${{!AWS_*}}; {variables} skein copy {source} lake-{profile}");
+        let script = format!(
+            "unset AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE; {variables} skein copy {source} lake-{profile}"
+        );
         let mut command = Cli::alone().shell(&script);
         command.current_dir(home).env("HOME", home).env("https_proxy", front.text("url")).env("no_proxy", "127.0.0.1");
         command.env_remove("HTTPS_PROXY").env_remove("NO_PROXY").env("COLUMNS", "10000");

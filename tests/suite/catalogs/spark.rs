@@ -2,12 +2,12 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 use serde_json::{Value, json};
 use skein_protocol::data_plane::{Registered, Replaced};
-use skein_tests::{World, policy, spark};
+use skein_tests::{World, policy, spark, without_clouds};
 
 use crate::lake::Lake;
 use crate::place::Place;
@@ -25,10 +25,9 @@ struct Session {
 impl Session {
     fn start() -> Self {
         let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/spark/iceberg_spark.py");
-        let mut process = Command::new(spark())
+        let mut process = without_clouds(spark())
             .arg(program)
             .envs([("AWS_ACCESS_KEY_ID", "tester"), ("AWS_SECRET_ACCESS_KEY", "secret-of-the-test")])
-            .env("AWS_EC2_METADATA_DISABLED", "true")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()

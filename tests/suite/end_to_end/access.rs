@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::PermissionsExt;
 
-use skein_tests::{Cli, Node, Options, Program, World, policy};
+use skein_tests::{Cli, Node, Options, Program, World, policy, without_clouds};
 
 const SONGS: &str = "SELECT i AS id FROM range(10) t(i)";
 
@@ -74,8 +74,7 @@ fn a_wrong_configuration_is_refused_with_all_its_errors() {
     let world = World::empty();
     let config = world.root().join("wrong.yaml");
     std::fs::write(&config, "node: { dataDir: relative, slots: 0 }\nextra: 1\n").expect("it can be written");
-    let output =
-        std::process::Command::new(Program::Node.path()).arg("--config").arg(&config).output().expect("it starts");
+    let output = without_clouds(Program::Node.path()).arg("--config").arg(&config).output().expect("it starts");
     assert!(!output.status.success());
     let said = String::from_utf8_lossy(&output.stderr) + String::from_utf8_lossy(&output.stdout);
     for place in ["node.dataDir", "node.slots", "extra"] {

@@ -5,12 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::Command;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use skein_tests::{Node, Options, Program, World, contents, policy, until};
+use skein_tests::{Node, Options, Program, World, contents, policy, until, without_clouds};
 
 /// A stream that does not end is read for so long.
 const STREAM: Duration = Duration::from_secs(3);
@@ -164,13 +163,14 @@ fn work(node: &Node, found: &mut Found) {
         let rows = node.cli.document(&["list", "--limit", "100"]);
         let rows = rows["items"].as_array().expect("a list").clone();
         let resting = ["committed", "paused", "quarantined", "approval", "cancelled"];
-        (rows.len() >= 5 && rows.iter().all(|row| resting.contains(&row["phase"].as_str().expect("a phase"))))
-            .then_some(())
+        let moving = rows.iter().filter(|row| !resting.contains(&row["phase"].as_str().expect("a phase")));
+        (rows.len() >= 5 && node.cli.status()["waitingForOutages"] == moving.count()).then_some(())
     });
     for words in [
         &["status"][..],
         &["list", "-o", "yaml"],
         &["quarantine", "list"],
+        &["inbox", "--all"],
         &["show", "playlists.playlist_0001"],
         &["show", "playlists.playlist_0001", "--plan"],
         &["report", "playlists.playlist_0001", "--batches"],
@@ -234,7 +234,7 @@ fn no_secret_comes_out_anywhere() {
     let world = World::empty();
     let sample = world.root().join("legacy");
     std::fs::remove_dir_all(&sample).expect("it is empty");
-    let output = Command::new(Program::Node.path())
+    let output = without_clouds(Program::Node.path())
         .args(["sample", "--datasets", "2", "--rows", "50", "--dir"])
         .arg(&sample)
         .output()

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-use skein_tests::{Options, Program, Readers, World, policy};
+use skein_tests::{Options, Program, Readers, World, policy, until};
 
 const SONGS: &str = "SELECT i AS id, 'song ' || i AS title FROM range(2000) t(i)";
 /// About 24 MB that no codec makes smaller.
@@ -19,7 +19,7 @@ fn is_root() -> bool {
 }
 
 #[test]
-fn a_full_disk_stops_the_table_that_does_not_fit_and_no_other() {
+fn a_full_disk_holds_up_the_table_that_does_not_fit_until_there_is_room() {
     // A mount namespace of the node's own: as root, or with a user namespace where that is allowed.
     let unshare: &[&str] = if is_root() { &["unshare", "--mount"] } else { &["unshare", "--mount", "--map-root-user"] };
     let allowed =
@@ -43,23 +43,29 @@ fn a_full_disk_stops_the_table_that_does_not_fit_and_no_other() {
     if !is_root() {
         enter.extend(["--user".to_owned(), "--preserve-credentials".to_owned()]);
     }
-    world.readers = Readers { launcher: enter };
+    world.readers = Readers { launcher: enter.clone() };
 
-    let run = |attempts: u32| format!("approval: {{ required: false }}\nrun: {{ attempts: {attempts} }}");
-    node.cli.run_with(&["apply", "-"], &policy("large", "music.noise", &run(2))).ended_with(0);
-    let small = policy("small", "music.songs", &run(20)).replace("\"music.songs\"", "\"music.songs\", \"music.a*\"");
+    let run = "approval: { required: false }\nrun: { attempts: 1 }";
+    node.cli.run_with(&["apply", "-"], &policy("large", "music.noise", run)).ended_with(0);
+    let small = policy("small", "music.songs", run).replace("\"music.songs\"", "\"music.songs\", \"music.a*\"");
     node.cli.run_with(&["apply", "-"], &small).ended_with(0);
-    node.cli.rest();
+    let status = until("only the large table waits", || {
+        Some(node.cli.status()).filter(|status| status["phases"]["committed"] == 3 && status["waitingForOutages"] == 1)
+    });
+    assert!(status["trouble"].to_string().contains("connection lake is unavailable"), "{status:#}");
 
     let noise = node.cli.show("music.noise");
-    assert_eq!(noise["row"]["phase"], "quarantined", "{noise:#}");
+    assert_eq!(noise["problem"]["code"], "CONNECTION_RESTING", "{noise:#}");
     assert!(noise["problem"].to_string().contains("DISK_FULL"), "{noise:#}");
     assert_eq!(noise["batches"][0]["problem"]["code"], "DISK_FULL", "{noise:#}");
-    for name in ["music.songs", "music.artists", "music.albums"] {
-        node.cli.expect(name, "committed", "");
-    }
-    world.agrees(&["music.songs", "music.artists", "music.albums"], &[]);
     assert_eq!(world.names(), ["music.albums", "music.artists", "music.songs"]);
+
+    let mut grow = Command::new(&enter[0]);
+    grow.args(&enter[1..]).args(["mount", "-o", "remount,size=128m"]).arg(world.lake());
+    assert!(grow.status().expect("mount runs").success());
+    node.cli.rest();
+    node.cli.expect("music.noise", "committed", "");
+    world.agrees(&["music.noise", "music.songs", "music.artists", "music.albums"], &[]);
 }
 
 #[test]

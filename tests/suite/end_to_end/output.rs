@@ -1,9 +1,7 @@
 //! What the command line says: exit codes, documents, plans, reports.
 
-use std::process::Command;
-
 use serde_json::Value;
-use skein_tests::{Cli, Options, Program, World, configuration, policy};
+use skein_tests::{Cli, Options, Program, World, configuration, policy, without_clouds};
 
 const SONGS: &str = "SELECT i AS id, 'song ' || i AS title, i % 7 AS stars FROM range(500) t(i)";
 
@@ -111,7 +109,7 @@ fn a_configuration_whose_folders_are_not_there_is_told_so() {
     let check = |text: &str| {
         let file = world.root().join("checked.yaml");
         std::fs::write(&file, text).expect("it can be written");
-        let mut command = Command::new(Program::Node.path());
+        let mut command = without_clouds(Program::Node.path());
         command.arg("check-config").arg("--config").arg(file);
         skein_tests::run(command, "").ended_with(0)
     };
@@ -204,4 +202,34 @@ fn completions_and_the_schema_are_printed() {
     let shipped = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/policy.schema.json"));
     let shipped: Value = serde_json::from_str(&shipped.expect("it is shipped")).expect("it is JSON");
     assert_eq!(printed, shipped, "docs/policy.schema.json is what the types say");
+}
+
+#[test]
+fn names_and_reasons_neither_steer_the_terminal_nor_begin_a_line() {
+    const HOSTILE: &str = "x\u{1b}[2J\u{9b}\u{202e}\nforged";
+    let query = format!("SELECT i AS id, i AS \"{HOSTILE}\" FROM range(5) t(i)");
+    let world = World::with(&[("music.db/songs/part-0", query.as_str())]);
+    let node = world.start();
+    node.cli.apply(&policy("songs", "music.songs", "approval: { required: true }"));
+    node.cli.rest();
+    let printed = |arguments: &[&str]| {
+        let answer = node.cli.run(arguments).ended_with(0);
+        let text = format!("{}\n{}", answer.stdout, answer.stderr);
+        assert!(
+            !text.contains(['\u{1b}', '\u{9b}', '\u{202e}']) && !text.contains("\nforged"),
+            "{arguments:?}: {text}"
+        );
+        answer
+    };
+    printed(&["pause", "music.songs", "--reason", HOSTILE]);
+    for view in [&[][..], &["--plan"], &["--script"], &["-o", "yaml"]] {
+        let shown = printed(&[&["show", "music.songs"], view].concat()).stdout;
+        assert!(shown.contains("forged"), "{view:?}: {shown}");
+    }
+    for command in [&["status"][..], &["inbox", "--all"], &["events"], &["report", "music.songs"]] {
+        printed(command);
+    }
+    let plan = printed(&["show", "music.songs", "--plan", "-o", "json"]).json();
+    assert!(plan.to_string().contains(&Value::from(HOSTILE).to_string()), "JSON has the exact name: {plan}");
+    node.stop();
 }

@@ -87,6 +87,8 @@ fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_i
     }
     let cli = fleet.nodes[0].cli();
     let run = |verb: &str, name: &str, more: &[&str]| cli.run(&[&[verb, "--policy", name], more].concat());
+    // Scripts keep the released command line during the upgrade, and for a while after it.
+    let run_released = |verb: &str, name: &str, flag: &str| cli.run_released(&[verb, "--policy", name, flag]);
     let publish = |name: &str, target: &str, more: &str| {
         let tables = lake.write(name, 2);
         let document =
@@ -101,7 +103,7 @@ fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_i
     publish("merged", ", name: merged.all", "strategy: merge");
     publish("upserted", ", name: 'base.{table}', ifExists: upsert, upsert: { key: [id] }", "");
     publish("rejecting", "", "validate: { rows: [{ sql: id % 10 <> 0 }] }\n  rejects: { maxPercent: 50 }");
-    run("cutover", "leaving", &["--yes"]).ended_with(3);
+    run_released("cutover", "leaving", "--yes").ended_with(3);
     let write_late = |database: &str, name: &str| {
         let folder = lake.warehouse().join(format!("{database}.db/t_0000"));
         std::fs::copy(folder.join("part-0"), folder.join(".late")).unwrap();
@@ -114,9 +116,9 @@ fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_i
         fleet.nodes[place].kill();
         fleet.nodes[place].restart_as(program);
         fleet.active(NODES);
-        run("sync", "followed", &["--wait"]).ended_with(0);
+        run_released("sync", "followed", "--wait").ended_with(0);
     }
-    run("cutover", "leaving", &["--confirm"]).ended_with(0);
+    run_released("cutover", "leaving", "--confirm").ended_with(0);
     until("all nodes read the newest format", || {
         (fleet.client().fleet()["format"] == skein_protocol::wire::VERSION).then_some(())
     });
@@ -132,4 +134,103 @@ fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_i
     others.extend(followed.into_iter().chain(leaving));
     lake.agrees(&others);
     fleet.assert_agreement();
+}
+
+/// What the scripts of a release run. `POLICY` stands for the file of a policy that is not applied.
+const RELEASED_COMMANDS: [&str; 27] = [
+    "plan POLICY",
+    "plan POLICY --dataset large.large",
+    "status",
+    "list",
+    "list --facets",
+    "policies",
+    "approvals",
+    "cutovers",
+    "cutovers 1",
+    "fleet show",
+    "node list",
+    "whoami",
+    "events",
+    "audit list",
+    "audit export",
+    "audit verify",
+    "show gaps.t",
+    "show large.large --plan",
+    "show kinds.csv --plan",
+    "show kinds.ids --plan",
+    "report",
+    "report gaps.t",
+    "report leaving.t_0000",
+    "anomalies gaps.t",
+    "rounds leaving.t_0000",
+    "verify gaps.t",
+    "retire leaving.t_0000 --dry-run",
+];
+
+/// Tables whose plans and reports have values that release 0.3 does not know.
+fn write_tables_with_new_values(lake: &Lake) {
+    lake.write_large("large", 2, 300_000);
+    let day = |day| {
+        (format!("gaps.db/t/dt=2026-01-{day:02}/f"), format!("SELECT {day} * 100 + i AS id FROM range(100) t(i)"))
+    };
+    let ids = ("kinds.db/ids/f".to_owned(), "SELECT [uuid()] AS ids, TIME '12:00:00' AS noon".to_owned());
+    lake.write_files((1..=31).filter(|day| *day != 28).map(day).chain([ids]));
+    let csv = lake.warehouse().join("kinds.db/csv");
+    std::fs::create_dir_all(&csv).expect("a folder can be made");
+    std::fs::write(csv.join("f.csv"), "id,title\n1,a\n2,b\n").expect("it can be written");
+}
+
+#[test]
+#[ignore = "it needs a released command line: run tests/upgrade"]
+fn a_released_command_line_works_with_this_node() {
+    let scratch = Scratch::new("upgrade-client");
+    let lake = Lake::new(scratch.path());
+    let fleet = Fleet::start(scratch.path(), 1, Options::new(Program::Node, 2, lake.connections()));
+    let cli = fleet.nodes[0].cli();
+    write_tables_with_new_values(&lake);
+    lake.write("leaving", 1);
+    let file = |name: &str, document: String| {
+        let path = scratch.path().join(format!("{name}.yaml"));
+        std::fs::write(&path, document).unwrap();
+        path.display().to_string()
+    };
+    let waiting = |name: &str, include: &str| policy(name, include).replace("required: false", "required: true");
+    let sorted =
+        |name| waiting(name, "large.*").replace("connection: lake", "connection: lake, sortBy: [{ column: id }]");
+    let with_uuids = "connection: legacy, read: [{ datasets: [kinds.ids], fileTypes: true }]";
+    let policies = [
+        ("gaps", policy("gaps", "gaps.*"), 0),
+        (
+            "leaving",
+            policy("leaving", "leaving.*") + "  follow: { every: 1s, settle: 1s }\n  cutover: { quiet: 1s }\n",
+            0,
+        ),
+        ("kinds", waiting("kinds", "kinds.*").replace("connection: legacy", with_uuids), 3),
+        ("large", sorted("large"), 3),
+    ];
+    for (name, document, code) in policies {
+        cli.run_released(&["apply", &file(name, document), "--wait"]).ended_with(code);
+    }
+    cli.run_released(&["approve", "--policy", "kinds", "--yes"]).ended_with(0);
+    cli.run_released(&["wait", "kinds"]).ended_with(0);
+    cli.run_released(&["cutover", "--policy", "leaving", "--yes"]).ended_with(3);
+    cli.run_released(&["cutover", "--policy", "leaving", "--confirm"]).ended_with(0);
+
+    let unapplied =
+        file("unapplied", sorted("other").replace("connection: lake", "connection: lake, name: 'other.{table}'"));
+    let mut answers = String::new();
+    for command in RELEASED_COMMANDS {
+        for format in ["table", "json"] {
+            let mut words: Vec<&str> =
+                command.split(' ').map(|word| if word == "POLICY" { &unapplied } else { word }).collect();
+            words.extend(["-o", format]);
+            let today = cli.run(&words).ended_with(if command.starts_with("plan") { 2 } else { 0 });
+            let released = cli.run_released(&words);
+            assert_eq!(released.code, today.code, "{words:?}: {released:?}");
+            answers.push_str(&today.stdout);
+        }
+    }
+    for value in [r#""kind": "pack""#, r#""statistic": "missing""#, r#""kind": "plain""#, "array<uuid>", r#""time""#] {
+        assert!(answers.contains(value), "no answer had {value}");
+    }
 }

@@ -46,8 +46,12 @@ fn watched(node: &Node, work: impl FnOnce()) -> BTreeMap<i32, u64> {
             }
             peaks
         });
-        work();
+        // The scope waits for the watcher, so a failed test must stop it too.
+        let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(work));
         over.store(true, Ordering::Relaxed);
+        if let Err(panic) = outcome {
+            std::panic::resume_unwind(panic);
+        }
         watch.join().expect("it only looks")
     })
 }

@@ -5,11 +5,11 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{LazyLock, Mutex, OnceLock, PoisonError};
 
 use serde_json::{Value, json};
-use skein_tests::{Node, Options, World, spark};
+use skein_tests::{Node, Options, World, spark, without_clouds};
 
 static SHARED: LazyLock<Metastore> = LazyLock::new(|| Metastore::start(&[]));
 /// The client's end of a connection keeps a port where nothing listens. A port that is merely free can go to another test's node,
@@ -55,7 +55,7 @@ impl Metastore {
 
     fn start(arguments: &[&str]) -> Self {
         let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/spark/metastore.py");
-        let mut process = Command::new(spark())
+        let mut process = without_clouds(spark())
             .arg(program)
             .args(arguments)
             .stdin(Stdio::piped())

@@ -20,7 +20,7 @@ use skein_protocol::inspection::Inspection;
 use skein_protocol::plan::{Plan, Planned};
 use skein_protocol::problem::Code;
 use skein_protocol::{judge, planner, policy};
-use skein_tests::Program;
+use skein_tests::{NO_CLOUDS, Program};
 use tempfile::TempDir;
 
 const DATABASE: &str = "radio";
@@ -89,7 +89,7 @@ impl Site {
         .into_iter()
         .map(|(name, value)| (name.into(), serde_json::from_value::<Connection>(value).expect("it is a connection")))
         .collect();
-        let program = WorkerProgram::new(Program::Node.path(), ["worker"]);
+        let program = WorkerProgram::new(NO_CLOUDS, [Program::Node.path(), "worker".into()]);
         let engine =
             Engine::isolated(connections, EngineSettings::default(), program).expect("connections have a form");
         let file = root.join("warehouse").join(format!("{DATABASE}.db")).join(name).join(file);

@@ -13,6 +13,9 @@ use crate::edit::{Edit, Nesting};
 use crate::names::{Legacy, Named, Tables};
 use crate::sql::Use;
 
+/// Most memory for the paths of a file's scalars. Each scalar repeats all keys above it.
+const MAX_PATH_BYTES: usize = 256 << 20;
+
 /// A scalar, with the keys and list positions that lead to it.
 struct Leaf {
     path: Vec<String>,
@@ -32,6 +35,7 @@ fn leaves(text: &str) -> Result<Vec<Leaf>, String> {
     let offsets: Vec<usize> = text[text_start..].char_indices().map(|(at, _)| text_start + at).collect();
     let offset = |chars: usize| offsets.get(chars).copied().unwrap_or(text.len());
     let (mut levels, mut leaves) = (Vec::new(), Vec::new());
+    let mut path_bytes = 0;
     for event in Parser::new_from_str(&text[text_start..]) {
         let (event, span) = event.map_err(|error| format!("it is no YAML: {error}"))?;
         let start = offset(span.start.index());
@@ -55,7 +59,12 @@ fn leaves(text: &str) -> Result<Vec<Leaf>, String> {
                     Level::Map(key) => key.as_ref().map(|(key, _)| key.clone()).unwrap_or_default(),
                     Level::List(position) => position.to_string(),
                 };
-                let (path, range) = (levels.iter().map(name).collect(), start..start + value.len());
+                let path: Vec<String> = levels.iter().map(name).collect();
+                path_bytes += path.iter().map(|key| size_of::<String>() + key.len()).sum::<usize>();
+                if path_bytes > MAX_PATH_BYTES {
+                    return Err("its keys are too long or nested too deeply".to_owned());
+                }
+                let range = start..start + value.len();
                 leaves.push(Leaf { path, range, key, text: value.into_owned() });
             }
             (Event::MappingEnd | Event::SequenceEnd, _) => drop(levels.pop()),

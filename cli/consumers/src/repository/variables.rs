@@ -14,6 +14,10 @@ use crate::edit::Edit;
 
 /// How many variables a value may pass through.
 const MAX_DEPTH: usize = 8;
+/// A value that grows beyond this when its variables are filled in counts as unknown.
+const MAX_EXPANDED_BYTES: usize = 1 << 20;
+/// The same for the number of settings that a value is made of.
+const MAX_PARTS: usize = 1_000;
 /// A value that is known only at run time.
 pub(crate) const UNKNOWN: &str = "${?}";
 
@@ -231,6 +235,9 @@ impl<'a> Variables<'a> {
             let [part] = <[Value; 1]>::try_from(inner(hole)?).ok()?;
             value.text.replace_range(hole.range.clone(), &part.text);
             value.parts.extend(part.places());
+            if value.text.len() > MAX_EXPANDED_BYTES || value.parts.len() > MAX_PARTS {
+                return None;
+            }
             value.is_guess |= part.is_guess;
             // The last part of a name is the table's.
             if hole.range.end == template.len() {

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use serde::Serialize;
 use skein_protocol::access::{Permission, Rights};
-use skein_protocol::api::{AuditPage, MAX_PAGE, WhoAmI};
-use skein_protocol::audit::{Head, Record, follows};
+use skein_protocol::api::{self, MAX_PAGE, WhoAmI};
+use skein_protocol::audit::{self, Head, follows};
 use skein_protocol::hash::Hash256;
 
 use crate::args::{AuditCommand, AuditFilterArgs, Connection, Format};
@@ -17,6 +17,10 @@ use crate::client::{Client, sessions};
 use crate::exit::Exit;
 use crate::output::{self, Table, note};
 use crate::progress::Progress;
+
+/// Actions are read as strings, so that records with the actions of a later release keep their hashes.
+type Record = audit::Record<String>;
+type AuditPage = api::AuditPage<String>;
 
 /// What takes longer shows how far it is.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -66,7 +70,7 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -
             record.sequence.to_string().into(),
             output::time(record.at_millis).into(),
             record.actor.clone().into(),
-            record.action.as_str().replace('_', " ").into(),
+            record.action.replace('_', " ").into(),
             match record.reason.as_str() {
                 "" => record.subject.clone().into(),
                 reason => format!("{} ({reason})", record.subject).into(),

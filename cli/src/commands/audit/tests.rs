@@ -64,3 +64,12 @@ fn what_a_node_says_is_the_newest_must_be_among_the_records() {
     let ahead = Head { sequence: 9, hash: Hash256::of(b"another") };
     assert_eq!(verified("ahead", LINES, &answering(ahead), &[]), Exit::Altered);
 }
+
+#[test]
+fn a_record_with_the_action_of_a_later_release_is_verified() {
+    let last: Record = serde_json::from_str(LINES.lines().last().unwrap()).unwrap();
+    let later = Record { action: "tables_frozen".to_owned(), ..last.clone() }.linked(last.head());
+    let lines = format!("{LINES}{}\n", serde_json::to_string(&later).unwrap());
+    assert_eq!(verified("later", &lines, &[], &[later.hash]), Exit::Success);
+    assert_eq!(verified("renamed", &lines.replace("tables_frozen", "tables_thawed"), &[], &[]), Exit::Altered);
+}

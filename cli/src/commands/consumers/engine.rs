@@ -53,7 +53,7 @@ pub(super) fn with_verifier<T>(
 ) -> Result<T> {
     let Some(server) = &arguments.hiveserver2 else { return work(None) };
     let mut connection: serde_json::Map<String, Value> = match Path::new(server).is_file() {
-        true => serde_yaml_ng::from_str(&input::read_document(Path::new(server))?)
+        true => skein_protocol::policy::read_yaml(&input::read_document(Path::new(server))?)
             .with_context(|| format!("{server} is no connection"))?,
         false => [("address".to_owned(), json!(server))].into_iter().collect(),
     };

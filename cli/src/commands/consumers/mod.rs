@@ -124,6 +124,7 @@ fn read_json<T: serde::de::DeserializeOwned>(file: &Path, command: &str) -> Resu
 fn planned(client: &Client, file: &Path) -> Result<Mapping> {
     let document = input::read_policy(file)?;
     let (planned, ..) = super::plan::planned(client, &document)?;
+    client.require_known_values("a plan of the policy")?;
     let policy = skein_protocol::policy::parse(&document)
         .map_err(|_| anyhow!("{} has errors\nnext: run `skein lint`", file.display()))?;
     let tables = planned.into_iter().flat_map(|one| match one.planned {
@@ -172,7 +173,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             let scan = tables.scan_to_edit(&files)?;
             let new = scan.rewritten(&files);
             if *diff {
-                output::print(&report::diff(&files, &new))?;
+                output::patch(&report::diff(&files, &new))?;
             } else {
                 report::changed(&files, &new).try_for_each(|(_, file)| file.save())?;
                 show::scan(&scan, format)?;
@@ -212,7 +213,8 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
         }
         ConsumersCommand::Views { tables, bridges: true, .. } => {
             let bridges = views::bridges(&Tables::of(&client, tables)?.options);
-            output::print(&bridges.into_iter().map(|line| line + "\n").collect::<String>()).map(|()| Exit::Success)
+            output::print(&bridges.into_iter().map(|line| output::sql(&line) + "\n").collect::<String>())
+                .map(|()| Exit::Success)
         }
         ConsumersCommand::Views { tables, engine, create, all, .. } => {
             let mut tables = Tables::of(&client, tables)?;

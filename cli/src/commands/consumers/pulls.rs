@@ -83,7 +83,7 @@ pub(super) fn forge(
 }
 
 fn wait(pause: Duration) {
-    eprintln!("The forge's rate limit is reached; waiting {} s.", pause.as_secs());
+    output::tell(&format!("The forge's rate limit is reached; waiting {} s.\n", pause.as_secs()));
     std::thread::sleep(pause);
 }
 

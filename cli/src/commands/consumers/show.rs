@@ -61,7 +61,7 @@ pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
                 .join(", ")
         );
     }
-    output::print(&format!("{text}{}{}", if text.is_empty() { "" } else { "\n" }, output::fitted(&summary)))
+    output::print(&format!("{text}{}{}", if text.is_empty() { "" } else { "\n" }, output::fitted_lines(&summary)))
 }
 
 /// One line for each use.
@@ -85,8 +85,11 @@ pub(super) fn views(views: &[NewView], format: Format) -> Result<()> {
             (_, true) => "created",
             (_, false) => view.level.map_or("not verified", ProofLevel::name),
         };
-        let statement =
-            view.statement.as_ref().filter(|_| !view.is_created).map(|statement| format!("{statement}\n;\n"));
+        let statement = view
+            .statement
+            .as_ref()
+            .filter(|_| !view.is_created)
+            .map(|statement| format!("{}\n;\n", output::sql(statement)));
         format!(
             "-- {}\n{}\n",
             one_line(format!("{}: {state}. {}", view.view, view.note).trim_end()),

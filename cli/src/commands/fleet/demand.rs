@@ -43,7 +43,8 @@ pub(crate) fn run(client: &Client, format: Format) -> Result<Exit> {
     } else {
         "this fleet does not scale; see `skein docs scaling`\n".to_owned()
     };
-    output::say(&format!("{}\n\n{end}", lines.join("\n")))?;
+    let lines: Vec<String> = lines.iter().map(|line| output::one_line(line)).collect();
+    output::say_lines(&format!("{}\n\n{end}", lines.join("\n")))?;
     Ok(Exit::Success)
 }
 

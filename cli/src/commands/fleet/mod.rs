@@ -120,9 +120,8 @@ fn token(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str, fo
     }
     note!("valid until {}, for {admits}:", output::time(token.expires_at));
     output::print(&format!("{}\n", token.token))?;
-    note!(
-        "next: start the new node, with the ADDRESS of any node in `skein node list`\n  skein-node --config FILE --join ADDRESS --token TOKEN"
-    );
+    note!("next: start the new node, with the ADDRESS of any node in `skein node list`");
+    note!("  skein-node --config FILE --join ADDRESS --token TOKEN");
     Ok(Exit::Success)
 }
 
@@ -195,7 +194,7 @@ fn show(client: &Client, format: Format) -> Result<Exit> {
     }
     let trouble = view.trouble().map(|trouble| format!("{}\n\n", output::bold(&trouble))).unwrap_or_default();
     let upgrade = view.upgrade().map(|upgrade| format!("{upgrade}\n")).unwrap_or_default();
-    output::say(&format!("{trouble}{}\n{upgrade}\n", head(&view)))?;
+    output::say_lines(&format!("{trouble}{}\n{upgrade}\n", output::one_line(&head(&view))))?;
     output::print(&node::table(&view.nodes, false))?;
     suggest_silent(&view);
     Ok(Exit::Success)

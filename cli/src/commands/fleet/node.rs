@@ -57,7 +57,7 @@ fn title(row: &NodeRow) -> String {
 fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) -> Result<Exit> {
     let detail: NodeDetail = client.get(&path(client, node)?, &[])?;
     let row = &detail.row;
-    eprint!("{}", table(std::slice::from_ref(row), true));
+    output::tell(&table(std::slice::from_ref(row), true));
     let question = format!(
         "remove node {} for good? It is {} and owns {} migrations; it can only come back as a new node.",
         title(row),

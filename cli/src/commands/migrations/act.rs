@@ -73,7 +73,7 @@ pub(super) fn carry_out(
 ) -> Result<Exit> {
     let chosen = selection.tables.as_slice();
     if action == Action::Resume && chosen.iter().any(|row| row.missing_rows().is_some()) {
-        eprint!("{}", warnings::missing_rows(chosen));
+        output::tell(&warnings::missing_rows(chosen));
         note!("resume copies nothing, so these rows stay missing");
     }
     let verb = BulkAction::from(action).as_str();
@@ -133,7 +133,7 @@ pub(crate) fn finish(
         if let Some(until) = answer.empty_until.filter(|_| answer.done + answer.pending > 0) {
             note!("{}", shown::empty_until(until));
         }
-        eprint!("{}", refusals(&answer.refused));
+        output::tell(&refusals(&answer.refused));
         // A preview holds only the first of those that a filter chose.
         let all_known = chosen.len() >= answer.done as usize;
         match (then, list::only_policy(chosen).filter(|_| all_known)) {

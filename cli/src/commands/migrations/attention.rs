@@ -17,7 +17,7 @@ pub(crate) fn tell(client: &Client, status: &Status, policy: Option<&str>) -> bo
     let scope = Scope { client, policy };
     let mut told = false;
     for phase in [Phase::Quarantined, Phase::Paused, Phase::Approval].into_iter().filter(|phase| count(*phase) > 0) {
-        eprintln!();
+        output::tell("\n");
         let outcome = match phase {
             Phase::Quarantined => scope.quarantined(),
             Phase::Paused => scope.paused(),
@@ -34,7 +34,7 @@ pub(crate) fn tell(client: &Client, status: &Status, policy: Option<&str>) -> bo
         told = true;
     }
     if status.lacking_rows > 0 {
-        eprintln!();
+        output::tell("\n");
         if let Err(error) = scope.missing_rows() {
             note!("the tables that lack rows cannot be listed: {error:#}");
         }
@@ -58,7 +58,7 @@ impl Scope<'_> {
     fn missing_rows(&self) -> Result<()> {
         let query = self.query(&[("state", "attention"), ("stage", "handed-over,retired")]);
         let rows = self.client.migrations(&query, u32::MAX)?.items;
-        eprint!("{}", warnings::missing_rows(&rows));
+        output::tell(&warnings::missing_rows(&rows));
         if let Some(row) = rows.iter().find(|row| row.missing_rows().is_some()) {
             let purpose = format!("copy the late writes of {}", output::one_line(&row.dataset.to_string()));
             output::next(&purpose, &["sync", &row.id.to_string(), "--late"]);
@@ -70,7 +70,7 @@ impl Scope<'_> {
         let causes: Vec<CauseRow> = self.client.get("/v1/quarantine/causes", &self.query(&[]))?;
         for cause in causes.iter().take(SHOWN_CAUSES) {
             note!("{} quarantined with {}", output::number(cause.count.into()), cause.code);
-            eprint!("{}", output::explained(&cause.example, true));
+            output::tell(&output::explained(&cause.example, true));
             output::next_within(
                 self.policy,
                 "see the tables with this cause",
@@ -95,7 +95,7 @@ impl Scope<'_> {
             let id = row.id.to_string();
             let detail: MigrationDetail = self.client.get(&format!("/v1/migrations/{id}"), &[])?;
             note!("{} paused with {}", output::number(code.count), code.value);
-            eprint!("{}", detail.problem.map(|problem| output::explained(&problem, true)).unwrap_or_default());
+            output::tell(&detail.problem.map(|problem| output::explained(&problem, true)).unwrap_or_default());
             output::next(&format!("look at {}", output::one_line(&row.dataset.to_string())), &["show", &id]);
             told += 1;
         }

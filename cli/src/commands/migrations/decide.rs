@@ -1,14 +1,19 @@
 //! `approve` and `reject`: always by the hash of the plan that was seen.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context, Result, bail};
+use serde::Deserialize;
+use serde_json::value::RawValue;
 use skein_protocol::api::{ActionAnswer, DecisionRequest, MigrationRow, PlanDecision};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::Phase;
+use skein_protocol::{planner, wire};
 
 use super::act::{Then, finish};
 use super::selection::Selection;
 use crate::args::{Choice, Format};
-use crate::client::Client;
+use crate::client::{Client, UPGRADE};
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::confirm;
@@ -16,6 +21,8 @@ use crate::output;
 
 /// Decisions in one request: keeps an entry of the ledger under a megabyte.
 const DECISIONS_PER_REQUEST: usize = 5_000;
+/// More plans than this are read before their approval only if the fleet's format allows plans of a later release.
+const ALWAYS_READ: usize = 20;
 
 /// How to decide.
 pub(crate) struct Options<'a> {
@@ -43,7 +50,8 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
         }
     }
     if options.approve {
-        eprint!("{}", rows.iter().map(warnings::of_row).collect::<String>());
+        require_known_plans(client, &rows)?;
+        output::tell(&rows.iter().map(warnings::of_row).collect::<String>());
     }
     let bytes: u64 = rows.iter().map(|row| row.bytes).sum();
     let question =
@@ -53,6 +61,32 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
     }
     let then = if options.approve { Then::Wait } else { Then::List };
     finish(&send(client, options.approve, &items, options.reason)?, verb, then, &rows, &skipped, format)
+}
+
+/// Fails if this release could not show all of a plan, because then the approver may not have seen all of it.
+fn require_known_plans(client: &Client, rows: &[MigrationRow]) -> Result<()> {
+    #[derive(Deserialize)]
+    struct UnreadPlan {
+        planned: BTreeMap<String, Box<RawValue>>,
+    }
+
+    if rows.len() > ALWAYS_READ && client.fleet()?.format <= wire::Format::NEWEST.0 {
+        return Ok(());
+    }
+    for row in rows {
+        let answer = client.get_text(&format!("/v1/migrations/{}/plan", row.id), &[])?;
+        let UnreadPlan { planned } =
+            serde_json::from_str(&answer).with_context(|| format!("the plan of {} is not understood", row.dataset))?;
+        let why = match planned.get("ready").map(|plan| planner::format::read(plan.get().as_bytes())) {
+            Some(Ok(_)) => continue,
+            Some(Err(problem)) => problem.why,
+            // It was planned again a moment ago, and the node will refuse the approval.
+            None if planned.contains_key("refused") => continue,
+            None => "it is of an unknown kind".to_owned(),
+        };
+        bail!("nothing was approved: this release cannot show all of the plan of {}: {why}\n{UPGRADE}", row.dataset);
+    }
+    Ok(())
 }
 
 fn items(rows: &[MigrationRow]) -> Result<Vec<PlanDecision>> {

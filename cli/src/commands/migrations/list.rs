@@ -38,7 +38,7 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
         return Ok(Exit::Success);
     }
     output::print(&table(&page.items))?;
-    eprint!("{}", warnings::missing_rows(&page.items));
+    output::tell(&warnings::missing_rows(&page.items));
     let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
     output::end_of_page(&page, "migrations", filtered);
     if let Some(row) = page.items.iter().find(|row| row.problem.is_some()) {

@@ -98,7 +98,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
         bail!("nothing is chosen: skein quarantine list shows what there is");
     }
     if !action.yes {
-        eprint!("{}", table(&chosen[..chosen.len().min(PREVIEW)]));
+        output::tell(&table(&chosen[..chosen.len().min(PREVIEW)]));
         if total > PREVIEW as u64 {
             note!("… and {} more", total - PREVIEW as u64);
         }

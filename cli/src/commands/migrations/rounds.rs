@@ -23,9 +23,9 @@ const READ_SINGLY: usize = 10;
 
 pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format) -> Result<Exit> {
     let Selection { tables, skipped } = published(client, choice, format)?;
-    eprint!("{}", warnings::missing_rows(&tables));
+    output::tell(&warnings::missing_rows(&tables));
     let (rows, answer) = request(client, tables, wait)?;
-    eprint!("{}", refusals(&answer.refused));
+    output::tell(&refusals(&answer.refused));
     let accepted = if answer.refused.is_empty() { Exit::Success } else { Exit::Failure };
     if !wait {
         if !output::document(format, &WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
@@ -36,7 +36,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
     }
     if !output::document(format, &serde_json::json!({ "tables": rows, "refused": answer.refused, "skipped": skipped }))?
     {
-        eprint!("{}", rows.iter().map(warnings::of_row).collect::<String>());
+        output::tell(&rows.iter().map(warnings::of_row).collect::<String>());
         output::print(&outcomes(&rows))?;
     }
     let is_in_step =
@@ -47,7 +47,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
         _ if behind.phase != Phase::Committed => {
             output::next("see what it waits for", &["show", &behind.id.to_string()])
         }
-        Some(FollowStatus { problem: Some(problem), .. }) => eprint!("{}", output::explained(problem, true)),
+        Some(FollowStatus { problem: Some(problem), .. }) => output::tell(&output::explained(problem, true)),
         Some(follow) if follow.held > 0 => {
             note!("{table} has partitions that a rollback holds, or that a job is still writing");
             output::next("copy the held ones again", &["resume", &behind.id.to_string()]);

@@ -84,7 +84,7 @@ impl Selection {
 
     /// Names the skipped tables on standard error. Fails with `if_empty` when no table is left.
     pub(crate) fn announced(self, format: Format, if_empty: &str) -> Result<Self> {
-        eprint!("{}", skipped_text(&self.skipped));
+        output::tell(&skipped_text(&self.skipped));
         if self.tables.is_empty() {
             output::document(format, &serde_json::json!({ "skipped": self.skipped }))?;
             bail!("{if_empty}");

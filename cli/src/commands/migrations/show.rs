@@ -21,7 +21,8 @@ const SHOWN_BATCHES: usize = 20;
 
 pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, format: Format) -> Result<Exit> {
     if script {
-        output::print(&client.get_text(&format!("/v1/migrations/{migration}/script"), &[])?)?;
+        let script = client.get_text(&format!("/v1/migrations/{migration}/script"), &[])?;
+        output::print(&output::sql(&script))?;
         return Ok(Exit::Success);
     }
     if plan {

@@ -12,7 +12,7 @@ use skein_model::data_plane::Failure;
 
 use super::distinct::distinct;
 use crate::batch::work::Work;
-use crate::failure::of_io;
+use crate::failure::of_temporary_file;
 
 /// A hash and its row's number.
 const ENTRY_BYTES: usize = 20;
@@ -131,5 +131,5 @@ impl DistinctHashes {
 }
 
 fn failed(error: io::Error) -> Failure {
-    of_io("keeping row hashes in a temporary file", &std::env::temp_dir().display().to_string(), &error)
+    of_temporary_file("keeping row hashes in a temporary file", &error)
 }

@@ -1,6 +1,7 @@
 //! Checks a connection step by step, with the clients that migrations use.
 
 mod abilities;
+mod probe;
 mod steps;
 
 use std::io;
@@ -19,7 +20,7 @@ use uuid::Uuid;
 use super::{Engine, Target};
 use crate::blocking::blocking;
 use crate::failure::of_io;
-use crate::files::{Files, identity};
+use crate::files::{Files, glue_identity, identity};
 use crate::hiveserver2::LegacyServer;
 use crate::metastore::Session;
 use crate::source::{HiveSource, Source};
@@ -111,7 +112,7 @@ impl Check {
             }
             Client::Lake(config, target) => {
                 // Listing a metastore's Iceberg tables would ask for each of its tables.
-                let loaded = target.catalog.load(&TableName::new("default", "skein_check"));
+                let loaded = target.catalog.load(&absent_table());
                 self.steps
                     .record(("catalog", name), loaded.map_err(|failure| failure.problem), |_| "answers".to_owned())?;
                 if let Some(place) = &config.tables_at {
@@ -140,10 +141,12 @@ impl Check {
 
     fn identities(&mut self, connection: &Connection) -> Result<(), Stopped> {
         let (roots, storage) = connection.stores();
-        let glue = connection.glue().map(|_| ("s3", "Glue"));
-        for (root, subject) in glue.into_iter().chain(roots.iter().map(|root| (root.as_str(), root.as_str()))) {
-            let unfit = |why| Problem::new(Code::Io, "The environment cannot be used", why, "Correct the variable");
-            self.steps.record(("identity", subject), identity(root, storage).map_err(unfit), String::clone)?;
+        let glue = connection.glue().map(|_| ("Glue", glue_identity(storage)));
+        let stores = roots.iter().map(|root| (root.as_str(), identity(root, storage)));
+        for (subject, found) in glue.into_iter().chain(stores) {
+            let next = "Correct the connection's storage, the variable or the profile; see `skein docs identity`";
+            let unfit = |why| Problem::new(Code::Io, "The connection has no usable identity", why, next);
+            self.steps.record(("identity", subject), found.map_err(unfit), String::clone)?;
         }
         Ok(())
     }
@@ -220,10 +223,7 @@ impl Check {
         }
         let written = write_and_remove(&self.files, warehouse);
         if let Err(error) = &written
-            && error.kind() == io::ErrorKind::PermissionDenied
-            && config.rest.is_some()
-            && !is_hdfs(warehouse)
-            && is_object(warehouse)
+            && may_be_catalogs_rule(config, error)
         {
             let next = "A catalog that owns its store allows only files of tables, which is fine; otherwise check the keys in `storage`";
             self.steps.warn(
@@ -237,8 +237,19 @@ impl Check {
     }
 }
 
+/// A name that a catalog is asked for only to hear it answer.
+fn absent_table() -> TableName {
+    TableName::new("default", "skein_check")
+}
+
+/// Whether a write outside of any table may have been refused because the catalog owns its store.
+fn may_be_catalogs_rule(config: &IcebergTarget, error: &io::Error) -> bool {
+    let is_bucket = is_object(&config.warehouse) && !is_hdfs(&config.warehouse);
+    error.kind() == io::ErrorKind::PermissionDenied && config.rest.is_some() && is_bucket
+}
+
 fn write_and_remove(files: &Files, folder: &str) -> io::Result<()> {
-    const CONTENT: &[u8] = b"Written by `skein connections check`. It can be removed.\n";
+    const CONTENT: &[u8] = b"Written by Skein to check its connection. It can be removed.\n";
     let location = &format!("{}/_skein_check_{}", folder.trim_end_matches('/'), Uuid::new_v4().simple());
     files.write_new(location, CONTENT)?;
     let read = files.read(location);

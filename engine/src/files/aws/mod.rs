@@ -6,10 +6,10 @@ use object_store::StaticCredentialProvider;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsAuthorizer, AwsCredential, AwsCredentialProvider};
 use object_store::client::HttpRequest;
 use skein_model::connection::{StorageOptions, is_region};
-use skein_model::secret::Secrets;
+use skein_model::secret::{Secret, Secrets};
 use skein_trust::Authorities;
 
-use super::environment::{CHECKSUM, Cloud, STS_ENDPOINT, StoreSettings};
+use super::environment::{CHECKSUM, Cloud, Purpose, STS_ENDPOINT, StoreSettings};
 use super::objects::{configured, generic};
 use crate::failure::sentence;
 use profile::ProfileKeys;
@@ -30,7 +30,7 @@ pub(crate) struct AwsSigner {
 impl AwsSigner {
     /// A signer with the identity that `storage` and the environment give. Nothing is called yet.
     pub(crate) fn new(service: &str, region: Option<&str>, storage: &StorageOptions) -> Result<Self, String> {
-        let settings = StoreSettings::here(Cloud::Aws, storage, false).map_err(|error| error.to_string())?;
+        let settings = StoreSettings::here(Cloud::Aws, storage, Purpose::Catalog).map_err(|error| error.to_string())?;
         let authorities = settings.authorities().map_err(|error| error.to_string())?;
         let builder = s3_builder("s3://identity", &settings, None).map_err(|error| error.to_string())?;
         let region = region.map(str::to_owned).or_else(|| builder.get_config_value(&AmazonS3ConfigKey::Region));
@@ -87,6 +87,10 @@ pub(super) fn s3_builder(
     }
     if let Some(profile) = &settings.profile {
         builder = builder.with_credentials(provider_of(&profile.keys)?);
+    } else if let Some((uri, token)) = settings.container_endpoint() {
+        let authorities = settings.authorities()?;
+        let issuer = KeyIssuer::Container { uri: uri.to_owned(), token: token.map(Secret::new), authorities };
+        builder = builder.with_credentials(issuer.into_provider());
     }
     for role in settings.roles() {
         let region = builder.get_config_value(&AmazonS3ConfigKey::Region).filter(|region| is_region(region));

@@ -6,6 +6,8 @@ use skein_model::secret::Secret;
 
 /// Settings of a profile that need a sign-in, whose session only the AWS CLI keeps.
 const SIGN_INS: [&str; 3] = ["sso_session", "sso_start_url", "login_session"];
+/// Settings that say with which identity a profile's role is assumed.
+const ROLE_SOURCES: [&str; 3] = ["source_profile", "credential_source", "web_identity_token_file"];
 
 /// The settings of a section. A nested one is named `outer.inner`.
 type IniSection = BTreeMap<String, String>;
@@ -132,12 +134,29 @@ impl AwsProfiles {
 
     fn keys(&self, profile: &str) -> Result<Option<ProfileKeys>, String> {
         let has = |setting: &str| self.get(profile, setting).is_some();
-        if has("role_arn") || SIGN_INS.into_iter().any(has) {
+        let signs_in = SIGN_INS.into_iter().any(has);
+        if has("role_arn") && !signs_in && !ROLE_SOURCES.into_iter().any(has) {
+            return Err(incomplete(profile, "role_arn", &ROLE_SOURCES.join(" or ")));
+        }
+        if has("role_arn") || signs_in {
             return Ok(Some(ProfileKeys::Program(KeyProgram::AwsCli { profile: profile.to_owned() })));
         }
         let process = self.get(profile, "credential_process").map(Secret::new);
         let process = process.map(|command| KeyProgram::CredentialProcess { profile: profile.to_owned(), command });
-        Ok(self.stored_keys(profile)?.or(process.map(ProfileKeys::Program)))
+        if let Some(keys) = self.stored_keys(profile)?.or(process.map(ProfileKeys::Program)) {
+            return Ok(Some(keys));
+        }
+        let companions: [(&[&str], &str); 3] = [
+            (&["aws_session_token", "aws_security_token"], "aws_access_key_id and aws_secret_access_key"),
+            (&ROLE_SOURCES, "role_arn"),
+            (&["sso_account_id", "sso_role_name"], "sso_session or sso_start_url"),
+        ];
+        for (settings, missing) in companions {
+            if let Some(given) = settings.iter().find(|setting| has(setting)) {
+                return Err(incomplete(profile, given, missing));
+            }
+        }
+        Ok(None)
     }
 
     fn stored_keys(&self, profile: &str) -> Result<Option<ProfileKeys>, String> {
@@ -147,9 +166,14 @@ impl AwsProfiles {
                 Ok(Some(ProfileKeys::Stored { id: id.to_owned(), secret: Secret::new(secret), token }))
             }
             (None, None) => Ok(None),
-            _ => Err(format!("the AWS profile {profile} needs both aws_access_key_id and aws_secret_access_key")),
+            (Some(_), None) => Err(incomplete(profile, "aws_access_key_id", "aws_secret_access_key")),
+            (None, Some(_)) => Err(incomplete(profile, "aws_secret_access_key", "aws_access_key_id")),
         }
     }
+}
+
+fn incomplete(profile: &str, given: &str, missing: &str) -> String {
+    format!("the credentials are incomplete: the AWS profile {profile} has {given} but no value for {missing}")
 }
 
 /// The sections of an INI file, with their headings.

@@ -1,4 +1,4 @@
-//! Temporary AWS keys from STS or from a program, renewed before they expire.
+//! Temporary AWS keys from STS, a container's endpoint or a program, renewed before they expire.
 
 use std::process::Stdio;
 use std::sync::Arc;
@@ -8,6 +8,8 @@ use async_trait::async_trait;
 use object_store::CredentialProvider;
 use object_store::aws::{AwsCredential, AwsCredentialProvider};
 use serde::Deserialize;
+use skein_model::secret::Secret;
+use skein_trust::Authorities;
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
@@ -26,6 +28,7 @@ const QUOTED_CHARACTERS: usize = 400;
 #[derive(Debug)]
 pub(super) enum KeyIssuer {
     Sts { role: AwsRole, signer: AwsSigner, endpoint: String },
+    Container { uri: String, token: Option<Secret>, authorities: Authorities },
     Program(KeyProgram),
 }
 
@@ -54,6 +57,10 @@ impl KeyIssuer {
                 let refused = |why| format!("{} cannot be assumed: {why}", role.arn);
                 let credential = assume(role, signer, endpoint).await.map_err(refused)?;
                 IssuedKeys::new(credential, SystemTime::now(), SESSION)
+            }
+            Self::Container { uri, token, authorities } => {
+                let issued = ask_container(uri, token.as_ref(), authorities).await;
+                issued.map_err(|why| format!("the container's credentials endpoint gave no keys: {why}"))
             }
             Self::Program(program) => {
                 let issued = run(program).await.and_then(|printed| printed_keys(&printed, SystemTime::now()));
@@ -109,6 +116,19 @@ async fn assume(role: &AwsRole, signer: &AwsSigner, endpoint: &str) -> Result<Aw
     }
 }
 
+async fn ask_container(uri: &str, token: Option<&Secret>, authorities: &Authorities) -> Result<IssuedKeys, String> {
+    let failed = |error: reqwest::Error| sentence(&error.without_url());
+    // The endpoint is on this machine, and its token is not for a proxy.
+    let mut request = outgoing::client(authorities).no_proxy().build().map_err(failed)?.get(uri);
+    if let Some(token) = token {
+        request = request.header(reqwest::header::AUTHORIZATION, token.expose());
+    }
+    let response = request.send().await.and_then(reqwest::Response::error_for_status).map_err(failed)?;
+    let body = outgoing::body_of(response).await.map_err(failed)?.unwrap_or_default();
+    let keys = serde_json::from_slice::<PrintedKeys>(&body);
+    keys.map_err(|_| "its answer is not JSON with AccessKeyId and SecretAccessKey")?.issued(SystemTime::now())
+}
+
 /// The standard output of a program that has succeeded.
 async fn run(program: &KeyProgram) -> Result<Vec<u8>, String> {
     let words = program.words();
@@ -129,30 +149,38 @@ async fn run(program: &KeyProgram) -> Result<Vec<u8>, String> {
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct PrintedKeys {
-    version: u32,
+    /// A container's endpoint sends none.
+    version: Option<u32>,
     access_key_id: String,
     secret_access_key: String,
+    #[serde(alias = "Token")]
     session_token: Option<String>,
     expiration: Option<String>,
 }
 
 /// Decodes the output of a `credential_process`. The decoder's own error is left out, because it could quote a key.
 fn printed_keys(printed: &[u8], now: SystemTime) -> Result<IssuedKeys, String> {
-    let Ok(keys @ PrintedKeys { version: 1, .. }) = serde_json::from_slice(printed) else {
+    let Ok(keys @ PrintedKeys { version: Some(1), .. }) = serde_json::from_slice(printed) else {
         return Err("its output is not JSON with Version 1, AccessKeyId and SecretAccessKey".to_owned());
     };
-    let lifetime = match keys.expiration.as_deref() {
-        None | Some("") => SESSION,
-        Some(expiration) => {
-            let end = expiration.parse::<chrono::DateTime<chrono::FixedOffset>>();
-            let end = end.map_err(|_| "its Expiration is not a time such as 2030-01-31T12:00:00Z")?;
-            let end = UNIX_EPOCH + Duration::from_secs(end.timestamp().max(0).unsigned_abs());
-            end.duration_since(now).map_err(|_| format!("its keys expired at {expiration}"))?
-        }
-    };
-    let token = keys.session_token.filter(|token| !token.is_empty());
-    let credential = AwsCredential { key_id: keys.access_key_id, secret_key: keys.secret_access_key, token };
-    IssuedKeys::new(credential, now, lifetime)
+    keys.issued(now)
+}
+
+impl PrintedKeys {
+    fn issued(self, now: SystemTime) -> Result<IssuedKeys, String> {
+        let lifetime = match self.expiration.as_deref() {
+            None | Some("") => SESSION,
+            Some(expiration) => {
+                let end = expiration.parse::<chrono::DateTime<chrono::FixedOffset>>();
+                let end = end.map_err(|_| "its Expiration is not a time such as 2030-01-31T12:00:00Z")?;
+                let end = UNIX_EPOCH + Duration::from_secs(end.timestamp().max(0).unsigned_abs());
+                end.duration_since(now).map_err(|_| format!("its keys expired at {expiration}"))?
+            }
+        };
+        let token = self.session_token.filter(|token| !token.is_empty());
+        let credential = AwsCredential { key_id: self.access_key_id, secret_key: self.secret_access_key, token };
+        IssuedKeys::new(credential, now, lifetime)
+    }
 }
 
 #[cfg(test)]
@@ -171,6 +199,37 @@ mod tests {
             assert_eq!(renewed_after(&format!(r#""Expiration": "2030-01-01T{end}""#)), Ok(900));
         }
         assert_eq!(renewed_after(r#""Expiration": null"#), Ok(2_700));
+    }
+
+    #[tokio::test]
+    async fn a_containers_endpoint_gives_keys_without_a_token_file() {
+        use std::io::{BufRead, BufReader, Write};
+
+        use crate::files::environment::{Cloud, Purpose, StoreSettings};
+
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let uri = format!("http://{}/keys", listener.local_addr().unwrap());
+        let endpoint = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            let lines = BufReader::new(&stream).lines().map(Result::unwrap);
+            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+            let keys =
+                r#"{"AccessKeyId": "a", "SecretAccessKey": "b", "Token": "c", "Expiration": "2999-01-01T00:00:00Z"}"#;
+            write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{keys}", keys.len()).unwrap();
+            head
+        });
+        let options = [
+            ("aws_container_credentials_full_uri", uri.as_str()),
+            ("aws_container_authorization_token", "pass"),
+            // A client that ignored the container would still stay on loopback.
+            ("aws_metadata_endpoint", "http://127.0.0.1:1"),
+        ];
+        let options = options.map(|(name, value)| (name.to_owned(), Secret::new(value))).into();
+        let settings = StoreSettings::here(Cloud::Aws, &options, Purpose::Store).unwrap();
+        let store = crate::files::aws::s3_builder("s3://lake", &settings, None).unwrap().build().unwrap();
+        let keys = store.credentials().get_credential().await.unwrap();
+        assert_eq!((keys.key_id.as_str(), keys.token.as_deref()), ("a", Some("c")));
+        assert!(endpoint.join().unwrap().contains(&"authorization: pass".to_owned()));
     }
 
     #[test]

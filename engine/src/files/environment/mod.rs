@@ -13,7 +13,9 @@ use skein_trust::Authorities;
 
 use super::aws::profile::{AwsProfiles, AwsRole, ProfileIdentity};
 use super::objects::generic;
+use identity::{CONTAINER_ROLE, CONTAINER_TOKEN, UNSIGNED};
 
+mod identity;
 #[cfg(test)]
 mod tests;
 
@@ -23,37 +25,21 @@ const PROFILE: &str = "aws_profile";
 const CA_FILE: &str = "ca_file";
 pub(super) const CHECKSUM: &str = "aws_checksum_algorithm";
 /// Options that Skein reads itself, and does not pass to `object_store`.
-const OWN_OPTIONS: [&str; 5] = [ASSUMED_ROLE, EXTERNAL_ID, PROFILE, CA_FILE, CHECKSUM];
+const OWN_OPTIONS: [&str; 6] = [ASSUMED_ROLE, EXTERNAL_ID, PROFILE, CA_FILE, CHECKSUM, CONTAINER_TOKEN];
 
 pub(super) const STS_ENDPOINT: &str = "aws_endpoint_url_sts";
 const STORE_ENDPOINTS: [&str; 4] = ["aws_endpoint_url_s3", "aws_endpoint", "azure_storage_endpoint", "google_base_url"];
 const REGIONS: [&str; 2] = ["aws_region", "aws_default_region"];
-const CLIENT_ID: &str = "azure_storage_client_id";
-const TENANT_ID: &str = "azure_storage_tenant_id";
-const CONTAINER_ROLE: &str = "the container's role";
 
-/// Each identity with the options that it needs, in the order in which the library looks. The first option is its credential.
-const IDENTITIES: [(&str, &[&str]); 19] = [
-    ("no signature", &["aws_skip_signature"]),
-    ("an access key", &["aws_access_key_id"]),
-    ("an access key", &["aws_secret_access_key"]),
-    ("a web identity", &["aws_web_identity_token_file", "aws_role_arn"]),
-    (CONTAINER_ROLE, &["aws_container_credentials_relative_uri"]),
-    (CONTAINER_ROLE, &["aws_container_credentials_full_uri", "aws_container_authorization_token_file"]),
-    ("no signature", &["azure_skip_signature"]),
-    ("the emulator's account", &["azure_storage_use_emulator"]),
-    ("a session of Fabric", &["azure_fabric_session_token"]),
-    ("a bearer token", &["azure_storage_token"]),
-    ("the account's key", &["azure_storage_account_key"]),
-    ("a workload identity", &["azure_federated_token_file", CLIENT_ID, TENANT_ID]),
-    ("a client secret", &["azure_storage_client_secret", CLIENT_ID, TENANT_ID]),
-    ("a shared access signature", &["azure_storage_sas_key"]),
-    ("the Azure CLI's account", &["azure_use_azure_cli"]),
-    ("no signature", &["google_skip_signature"]),
-    ("a service account", &["google_service_account"]),
-    ("a service account", &["google_service_account_key"]),
-    ("a credentials file", &["google_application_credentials"]),
-];
+/// What the settings are resolved for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Store,
+    /// A store whose credentials come from a catalog.
+    VendedStore,
+    /// A cloud's catalog, which needs an identity even if the connection's stores are read without one.
+    Catalog,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cloud {
@@ -78,6 +64,7 @@ impl Cloud {
         }
         match (self, name.to_ascii_lowercase().as_str()) {
             (_, "cafile") | (Self::Aws, "aws_ca_bundle") => Some(CA_FILE.to_owned()),
+            (Self::Aws, CONTAINER_TOKEN) => Some(CONTAINER_TOKEN.to_owned()),
             (Self::Aws, name) => known::<AmazonS3ConfigKey>(name),
             (Self::Azure, name) => known::<AzureConfigKey>(name),
             (Self::Google, name) => known::<GoogleConfigKey>(name),
@@ -139,11 +126,18 @@ struct StoreOption {
 }
 
 /// Everything that a store's client is made from.
-#[derive(Default)]
 pub(super) struct StoreSettings {
+    purpose: Purpose,
     options: BTreeMap<String, StoreOption>,
     /// Present if the keys come from an AWS profile.
     pub(super) profile: Option<ProfileIdentity>,
+    /// The hosts of the platform's service that gives out the credentials, if there is one.
+    pub(super) identity_hosts: Vec<String>,
+}
+
+/// Says whom Glue is called as.
+pub(crate) fn glue_identity(own: &StorageOptions) -> Result<String, String> {
+    Ok(StoreSettings::resolve(Cloud::Aws, own, Purpose::Catalog, &ProcessEnvironment::here())?.describe_identity())
 }
 
 /// Says whom the store at `root` is called as.
@@ -153,35 +147,36 @@ pub(crate) fn identity(root: &str, own: &StorageOptions) -> Result<String, Strin
         Some("gs") => Cloud::Google,
         _ => Cloud::Azure,
     };
-    Ok(StoreSettings::resolve(cloud, own, false, &ProcessEnvironment::here())?.describe_identity())
+    Ok(StoreSettings::resolve(cloud, own, Purpose::Store, &ProcessEnvironment::here())?.describe_identity())
 }
 
 impl StoreSettings {
     /// The settings of a connection in this process.
-    pub(super) fn here(cloud: Cloud, own: &StorageOptions, is_vended: bool) -> object_store::Result<Self> {
-        Self::resolve(cloud, own, is_vended, &ProcessEnvironment::here()).map_err(|why| generic("environment", why))
+    pub(super) fn here(cloud: Cloud, own: &StorageOptions, purpose: Purpose) -> object_store::Result<Self> {
+        Self::resolve(cloud, own, purpose, &ProcessEnvironment::here()).map_err(|why| generic("environment", why))
     }
 
     /// A connection with credentials of its own, or from its catalog, takes only the region and the CA file from the variables.
     fn resolve(
         cloud: Cloud,
         own: &StorageOptions,
-        is_vended: bool,
+        purpose: Purpose,
         environment: &ProcessEnvironment<'_>,
     ) -> Result<Self, String> {
-        let mut settings = Self::default();
+        let mut settings = Self { purpose, options: BTreeMap::new(), profile: None, identity_hosts: Vec::new() };
+        let applies = |name: &str| purpose != Purpose::Catalog || !UNSIGNED.contains(&name);
         for (name, value) in own {
             let name = cloud.option(name).unwrap_or_else(|| name.to_ascii_lowercase());
             settings.options.insert(name, StoreOption { value: value.expose().to_owned(), is_inherited: false });
         }
+        settings.options.retain(|name, _| applies(name));
         let own_profile = settings.get(PROFILE).map(str::to_owned);
-        let has_credentials =
-            is_vended || own_profile.is_some() || IDENTITIES.iter().any(|(_, needs)| settings.is_set(needs[0]));
+        let has_credentials = purpose == Purpose::VendedStore || own_profile.is_some() || settings.identity().is_some();
 
         // In reverse, AWS_ENDPOINT_URL_S3 goes before AWS_ENDPOINT_URL, and AZURE_STORAGE_CLIENT_ID before AZURE_CLIENT_ID.
         for variable in environment.variables.keys().rev().filter(|variable| variable.starts_with(cloud.prefix())) {
             // Other programs have variables with this prefix, too.
-            let Some(name) = cloud.option(variable) else { continue };
+            let Some(name) = cloud.option(variable).filter(|name| applies(name)) else { continue };
             if !has_credentials || name == CA_FILE || REGIONS.contains(&name.as_str()) {
                 settings.inherit(&name, environment.get(variable), variable)?;
             }
@@ -206,6 +201,8 @@ impl StoreSettings {
             }
         }
         settings.complete_addresses();
+        settings.check_identity(cloud, environment)?;
+        settings.identity_hosts = settings.find_identity_hosts(cloud, environment);
         Ok(settings)
     }
 
@@ -227,7 +224,7 @@ impl StoreSettings {
         let profiles = environment.aws_profiles(named)?;
         let name = named.unwrap_or("default");
         // As in AWS's own tools, a profile goes after keys and a web identity, and before the container's role.
-        if matches!(self.identity(), None | Some((CONTAINER_ROLE, _))) {
+        if self.identity().is_none_or(|(identity, _)| identity.name == CONTAINER_ROLE) {
             self.profile = profiles.identity(name)?;
         }
         let origin = format!("an endpoint_url of the AWS profile {name}");
@@ -266,8 +263,7 @@ impl StoreSettings {
     }
 
     fn is_set(&self, name: &str) -> bool {
-        const OFF: [&str; 5] = ["false", "0", "off", "no", "n"];
-        self.get(name).is_some_and(|value| !OFF.iter().any(|off| value.eq_ignore_ascii_case(off)))
+        self.get(name).is_some_and(is_on)
     }
 
     /// The options for `object_store`.
@@ -286,25 +282,9 @@ impl StoreSettings {
         let own = self.get(ASSUMED_ROLE).map(|arn| AwsRole { arn: arn.to_owned(), external_id, session_name: None });
         self.profile.iter().flat_map(|profile| profile.roles.clone()).chain(own).collect()
     }
+}
 
-    fn identity(&self) -> Option<(&'static str, &'static [&'static str])> {
-        IDENTITIES.into_iter().find(|(_, needs)| needs.iter().all(|name| self.is_set(name)))
-    }
-
-    fn describe_identity(&self) -> String {
-        let mut said = match (&self.profile, self.identity()) {
-            (Some(profile), _) => format!("the AWS profile {}", profile.name),
-            (None, None) => "the machine's own identity".to_owned(),
-            (None, Some((identity, needs))) => {
-                let origin = if self.options[needs[0]].is_inherited { "environment" } else { "connection" };
-                let account = ["aws_role_arn", CLIENT_ID].into_iter().find(|name| needs.contains(name));
-                match account.and_then(|name| self.get(name)) {
-                    Some(account) => format!("{identity}, from the {origin} ({account})"),
-                    None => format!("{identity}, from the {origin}"),
-                }
-            }
-        };
-        said.extend(self.roles().iter().map(|role| format!("; it assumes {}", role.arn)));
-        said
-    }
+fn is_on(value: &str) -> bool {
+    const OFF: [&str; 5] = ["false", "0", "off", "no", "n"];
+    !OFF.iter().any(|off| value.eq_ignore_ascii_case(off))
 }

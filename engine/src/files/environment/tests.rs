@@ -2,6 +2,7 @@
 
 use skein_model::secret::Secret;
 
+use super::identity::{COMPANIONS, IDENTITIES};
 use super::*;
 use crate::files::aws::profile::{KeyProgram, ProfileKeys};
 
@@ -17,6 +18,8 @@ const POD_IDENTITY: &str = "AWS_CONTAINER_CREDENTIALS_FULL_URI=http://127.0.0.1:
     AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=/var/run/secrets/pods.eks.amazonaws.com/serviceaccount/eks-pod-identity-token";
 const AKS: &str = "AZURE_CLIENT_ID=7 AZURE_TENANT_ID=8 AZURE_AUTHORITY_HOST=https://login.example/
     AZURE_FEDERATED_TOKEN_FILE=/var/run/secrets/azure/tokens/azure-identity-token AZURE_USE_FABRIC_ENDPOINT=false";
+const KEYS: &str = "AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=b";
+const SWITCHES: &str = "AWS_EC2_METADATA_DISABLED=True AZURE_METADATA_DISABLED=true GOOGLE_METADATA_DISABLED=1";
 const GKE: &str = "GOOGLE_CLOUD_PROJECT=lake GOOGLE_API_USE_MTLS_ENDPOINT=never";
 
 const CONFIG: &str = "
@@ -55,6 +58,14 @@ role_arn = lost
 source_profile = gone
 [profile half]
 aws_access_key_id = id
+[profile token]
+aws_session_token = token
+[profile sourceless]
+role_arn = lonely
+[profile roleless]
+web_identity_token_file = /token
+[profile signless]
+sso_role_name = reader
 [profile ftp]
 endpoint_url = ftp://127.0.0.1
 ";
@@ -65,6 +76,10 @@ fn pairs(text: &str) -> impl Iterator<Item = (String, String)> {
 }
 
 fn resolve(cloud: Cloud, variables: &[&str], own: &str) -> Result<StoreSettings, String> {
+    resolve_for(Purpose::Store, cloud, variables, own)
+}
+
+fn resolve_for(purpose: Purpose, cloud: Cloud, variables: &[&str], own: &str) -> Result<StoreSettings, String> {
     let keys = |name| format!("[{name}]\r\naws_access_key_id={name}\r\naws_secret_access_key = a#b=\r\n");
     let read = |path: &str| match path {
         "/home/me/.aws/config" => Ok(CONFIG.to_owned()),
@@ -74,7 +89,7 @@ fn resolve(cloud: Cloud, variables: &[&str], own: &str) -> Result<StoreSettings,
     };
     let variables = pairs(ANY_POD).chain(variables.iter().copied().flat_map(pairs)).collect();
     let own = pairs(own).map(|(name, value)| (name, Secret::new(value))).collect();
-    StoreSettings::resolve(cloud, &own, false, &ProcessEnvironment { variables, read: &read })
+    StoreSettings::resolve(cloud, &own, purpose, &ProcessEnvironment { variables, read: &read })
 }
 
 fn named(cloud: Cloud, variables: &[&str], own: &str) -> String {
@@ -87,7 +102,8 @@ fn laptop(profile: &str) -> Result<StoreSettings, String> {
 
 #[test]
 fn options_are_named_as_the_library_names_them() {
-    let needed = IDENTITIES.into_iter().flat_map(|(_, needs)| needs.iter().copied());
+    let needed = IDENTITIES.iter().flat_map(|identity| [identity.credentials, identity.needs].concat());
+    let needed = needed.chain(COMPANIONS.map(|(companion, _)| companion));
     for name in needed.chain(STORE_ENDPOINTS).chain(REGIONS).chain([STS_ENDPOINT, CHECKSUM, "allow_http"]) {
         let known = [Cloud::Aws, Cloud::Azure, Cloud::Google].into_iter().find_map(|cloud| cloud.option(name));
         assert_eq!(known.as_deref(), Some(name));
@@ -120,18 +136,22 @@ fn only_a_credential_turns_the_identity_of_the_environment_off() {
     ] {
         assert_eq!(named(Cloud::Aws, &[EKS, IRSA], own), "a web identity, from the environment (pod)", "{own}");
     }
-    assert_eq!(named(Cloud::Aws, &[EKS, IRSA], "ACCESS_KEY_ID=a"), "an access key, from the connection");
+    assert_eq!(
+        named(Cloud::Aws, &[EKS, IRSA], "ACCESS_KEY_ID=a secret_access_key=b"),
+        "an access key, from the connection"
+    );
     assert_eq!(named(Cloud::Azure, &[AKS], "sas_token=a"), "a shared access signature, from the connection");
     assert_eq!(named(Cloud::Azure, &[AKS], "use_azure_cli=true"), "the Azure CLI's account, from the connection");
 }
 
 #[test]
 fn the_environment_gives_what_the_connection_leaves_open() {
-    let variables = ["AWS_REGION=r AWS_ACCESS_KEY_ID=a AWS_ENDPOINT_URL_S3=https://s3.example AWS_CA_BUNDLE=/ca"];
+    let variables = ["AWS_REGION=r AWS_ENDPOINT_URL_S3=https://s3.example AWS_CA_BUNDLE=/ca", KEYS];
     let taken = |own| Vec::from_iter(resolve(Cloud::Aws, &variables, own).unwrap().options.into_keys());
-    assert_eq!(taken(""), ["aws_access_key_id", "aws_endpoint_url_s3", "aws_region", CA_FILE]);
-    assert_eq!(taken("endpoint=http://own.example"), ["aws_access_key_id", "aws_endpoint", "aws_region", CA_FILE]);
-    assert_eq!(taken("aws_access_key_id=own caFile=/own"), ["aws_access_key_id", "aws_region", CA_FILE]);
+    let (id, secret) = ("aws_access_key_id", "aws_secret_access_key");
+    assert_eq!(taken(""), [id, "aws_endpoint_url_s3", "aws_region", secret, CA_FILE]);
+    assert_eq!(taken("endpoint=http://own.example"), [id, "aws_endpoint", "aws_region", secret, CA_FILE]);
+    assert_eq!(taken("access_key_id=own secret_access_key=own caFile=/own"), [id, "aws_region", secret, CA_FILE]);
     let error = resolve(Cloud::Aws, &["AWS_ENDPOINT_URL=ftp://127.0.0.1"], "").err().unwrap();
     assert!(error.contains("AWS_ENDPOINT_URL"), "{error}");
 }
@@ -154,7 +174,7 @@ fn a_profile_gives_keys_region_endpoints_and_authorities() {
 
 #[test]
 fn keys_in_variables_go_before_a_profile_unless_the_connection_names_it() {
-    let variables = ["HOME=/home/me AWS_PROFILE=sso AWS_ACCESS_KEY_ID=a"];
+    let variables = ["HOME=/home/me AWS_PROFILE=sso", KEYS];
     assert_eq!(named(Cloud::Aws, &variables, ""), "an access key, from the environment");
     assert_eq!(named(Cloud::Aws, &variables, "aws_profile=minio"), "the AWS profile minio");
 }
@@ -178,10 +198,100 @@ fn a_broken_profile_is_an_error_and_not_the_machines_identity() {
         ("typo", "which have cycle, default"),
         ("cycle", "form a cycle"),
         ("orphan", "gone"),
-        ("half", "needs both"),
+        ("half", "no value for aws_secret_access_key"),
+        ("token", "no value for aws_access_key_id and aws_secret_access_key"),
+        ("sourceless", "no value for source_profile or"),
+        ("roleless", "no value for role_arn"),
+        ("signless", "no value for sso_session or"),
         ("ftp", "endpoint_url"),
     ] {
         let error = laptop(name).err().unwrap();
         assert!(error.contains(name) && error.contains(why), "{error}");
     }
+}
+
+#[test]
+fn each_clouds_switch_refuses_the_machines_identity_and_no_other() {
+    for (cloud, switch) in [
+        (Cloud::Aws, "AWS_EC2_METADATA_DISABLED"),
+        (Cloud::Azure, "AZURE_METADATA_DISABLED"),
+        (Cloud::Google, "GOOGLE_METADATA_DISABLED"),
+        (Cloud::Google, "NO_GCE_CHECK"),
+    ] {
+        let error = resolve(cloud, &[&format!("{switch}=true")], "").err().unwrap();
+        assert!(error.contains(switch), "{error}");
+        assert_eq!(named(cloud, &[&format!("{switch}=false")], ""), "the machine's own identity");
+        assert_eq!(named(cloud, &[SWITCHES], "skip_signature=true"), "no signature, from the connection");
+    }
+    for (cloud, own) in [
+        (Cloud::Aws, "aws_assume_role_arn=lake"),
+        (Cloud::Aws, "metadata_endpoint=http://127.0.0.1:1"),
+        (Cloud::Azure, "client_id=7 msi_endpoint=http://127.0.0.1:1"),
+    ] {
+        assert!(resolve(cloud, &[SWITCHES], own).err().unwrap().contains("METADATA_DISABLED"), "{own}");
+    }
+    for variables in [KEYS, IRSA, POD_IDENTITY, "HOME=/home/me"] {
+        assert_eq!(named(Cloud::Aws, &[SWITCHES, variables], ""), named(Cloud::Aws, &[variables], ""));
+    }
+    assert!(resolve_for(Purpose::VendedStore, Cloud::Aws, &[SWITCHES], "").is_ok());
+}
+
+#[test]
+fn a_catalog_needs_an_identity_even_if_its_stores_are_read_without_one() {
+    let catalog = |cloud, variables: &[&str], own| resolve_for(Purpose::Catalog, cloud, variables, own);
+    for (cloud, variable) in [(Cloud::Aws, "AWS_SKIP_SIGNATURE=true"), (Cloud::Google, "GOOGLE_SKIP_SIGNATURE=true")] {
+        assert!(catalog(cloud, &[SWITCHES], "skip_signature=true").err().unwrap().contains("METADATA_DISABLED"));
+        assert!(catalog(cloud, &[SWITCHES, variable], "").err().unwrap().contains("METADATA_DISABLED"));
+    }
+    let glue = catalog(Cloud::Aws, &[KEYS], "skip_signature=true").unwrap();
+    assert_eq!(glue.describe_identity(), "an access key, from the environment");
+}
+
+#[test]
+fn half_a_set_of_credentials_is_an_error_that_names_the_rest() {
+    for (cloud, variables, own, missing) in [
+        (Cloud::Aws, "HOME=/home/me AWS_ACCESS_KEY_ID=a", "", "AWS_SECRET_ACCESS_KEY"),
+        (Cloud::Aws, "AWS_ACCESS_KEY_ID= AWS_SECRET_ACCESS_KEY=b", "", "AWS_ACCESS_KEY_ID"),
+        (Cloud::Aws, "AWS_SESSION_TOKEN=t", "", "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"),
+        (Cloud::Aws, "HOME=/home/me AWS_WEB_IDENTITY_TOKEN_FILE=/t", "", "AWS_ROLE_ARN"),
+        (Cloud::Aws, "AWS_ROLE_ARN=pod", "", "AWS_WEB_IDENTITY_TOKEN_FILE"),
+        (Cloud::Aws, "AWS_CONTAINER_AUTHORIZATION_TOKEN=t", "", "AWS_CONTAINER_CREDENTIALS_FULL_URI"),
+        (Cloud::Aws, KEYS, "access_key_id=a", "aws_secret_access_key"),
+        (Cloud::Aws, KEYS, "access_key_id=a secret_access_key=", "aws_secret_access_key"),
+        (Cloud::Aws, KEYS, "session_token=t", "aws_access_key_id and aws_secret_access_key"),
+        (Cloud::Aws, KEYS, "role_arn=lake", "aws_web_identity_token_file"),
+        (Cloud::Aws, IRSA, "web_identity_token_file=/t", "aws_role_arn"),
+        (Cloud::Azure, "AZURE_CLIENT_SECRET=s AZURE_CLIENT_ID=7", "", "AZURE_TENANT_ID"),
+        (Cloud::Azure, "AZURE_FEDERATED_TOKEN_FILE=/t", "", "AZURE_CLIENT_ID and AZURE_TENANT_ID"),
+        (Cloud::Azure, "AZURE_TENANT_ID=8 AZURE_CLIENT_ID=7", "", "AZURE_CLIENT_SECRET or AZURE_FEDERATED_TOKEN_FILE"),
+        (Cloud::Azure, AKS, "client_secret=s tenant_id=8 sas_token=a", "azure_storage_client_id"),
+        (
+            Cloud::Azure,
+            "",
+            "fabric_session_token=t fabric_token_service_url=u fabric_workload_host=h",
+            "azure_fabric_cluster_identifier",
+        ),
+        (Cloud::Google, "", "service_account_key=", "google_service_account_key"),
+    ] {
+        let error = resolve(cloud, &[variables], own).err().unwrap_or_else(|| panic!("{variables} {own} is accepted"));
+        assert!(error.ends_with(&format!("no value for {missing}")), "{error}");
+    }
+    assert_eq!(named(Cloud::Aws, &[IRSA], "role_arn=lake"), "a web identity, from the environment (lake)");
+    assert_eq!(named(Cloud::Aws, &[KEYS, "AWS_ROLE_ARN=pod"], ""), "an access key, from the environment");
+    assert_eq!(named(Cloud::Azure, &["AZURE_CLIENT_ID=7"], ""), "the machine's own identity");
+}
+
+#[test]
+fn only_the_service_of_the_identity_in_use_is_exempt_from_the_check_of_addresses() {
+    let hosts = |cloud, variables: &str, own| resolve(cloud, &[variables], own).unwrap().identity_hosts;
+    assert_eq!(hosts(Cloud::Aws, "", ""), ["169.254.169.254"]);
+    assert_eq!(hosts(Cloud::Aws, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI=/keys", ""), ["169.254.170.2"]);
+    assert_eq!(hosts(Cloud::Aws, POD_IDENTITY, ""), ["127.0.0.1"]);
+    assert_eq!(hosts(Cloud::Azure, "IDENTITY_ENDPOINT=http://localhost:1/token", ""), ["localhost"]);
+    assert_eq!(hosts(Cloud::Google, "", ""), ["metadata.google.internal", "169.254.169.254"]);
+    assert_eq!(
+        hosts(Cloud::Google, "GCE_METADATA_HOST=a:1 GCE_METADATA_IP=127.0.0.1", "base_url=http://A"),
+        ["127.0.0.1"]
+    );
+    assert!(hosts(Cloud::Aws, KEYS, "").is_empty() && hosts(Cloud::Aws, "", "skip_signature=true").is_empty());
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use hdfs_native::file::FileReader;
 use hdfs_native::{Client, HdfsError};
 
-use super::service::transfer;
+use super::service::receive;
 use super::{HdfsPath, stat_of};
 use crate::files::Stat;
 use crate::files::opened::Ranges;
@@ -46,7 +46,7 @@ impl HdfsReader {
 
 /// Gathers the packets in a task beside the one that receives them: waking the caller's thread for each costs more than its bytes.
 async fn fetch(blocks: Arc<FileReader>, start: usize, length: usize) -> Result<Bytes, HdfsError> {
-    let task = tokio::spawn(async move { transfer(blocks.read_range(start, length)).await });
+    let task = tokio::spawn(async move { receive(blocks.read_range_stream(start, length), length).await });
     task.await.map_err(|error| HdfsError::InternalError(error.to_string()))?
 }
 

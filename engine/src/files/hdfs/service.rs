@@ -5,6 +5,8 @@ use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use bytes::{Bytes, BytesMut};
+use futures::{Stream, TryStreamExt};
 use hdfs_native::{Client, ClientBuilder, HdfsError};
 use skein_model::connection::Hadoop;
 
@@ -17,8 +19,12 @@ const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 /// How long a call may take, unless `ipc.client.rpc-timeout.ms` says otherwise.
 const CALL_TIME: Duration = Duration::from_secs(60);
-/// How long bytes of data nodes may take. The library leaves a silent one after a minute, and a block has three.
+/// How long data nodes may go without progress. The library leaves a silent one after a minute, and a block has three.
 const TRANSFER_TIME: Duration = Duration::from_secs(300);
+/// The library queues 100 packets of a write, and the socket more. Their progress cannot be seen from here.
+const MAX_QUEUED_BYTES: u32 = 10 << 20;
+/// The lowest rate at which that queue is expected to drain. The library itself notices data nodes that stop acknowledging.
+const MIN_BYTES_PER_SECOND: u32 = 4096;
 
 #[derive(Debug)]
 pub(super) struct NameService {
@@ -141,12 +147,52 @@ impl NameService {
     }
 }
 
-/// Waits for bytes to or from data nodes.
-pub(super) async fn transfer<T>(work: impl Future<Output = Result<T, HdfsError>>) -> Result<T, HdfsError> {
-    within(TRANSFER_TIME, work).await
+/// Gathers `length` bytes from data nodes, however long that takes while packets arrive.
+pub(super) async fn receive(
+    packets: impl Stream<Item = Result<Bytes, HdfsError>>,
+    length: usize,
+) -> Result<Bytes, HdfsError> {
+    let mut packets = std::pin::pin!(packets);
+    let mut bytes = BytesMut::with_capacity(length);
+    while let Some(packet) = within(TRANSFER_TIME, packets.try_next()).await? {
+        bytes.extend_from_slice(&packet);
+    }
+    Ok(bytes.freeze())
+}
+
+/// Waits for a step of a write that has reached `written` bytes. Any step may have to wait for the queued ones.
+pub(super) async fn send<T>(written: usize, work: impl Future<Output = Result<T, HdfsError>>) -> Result<T, HdfsError> {
+    let queued = u32::try_from(written).unwrap_or(u32::MAX).min(MAX_QUEUED_BYTES);
+    within(TRANSFER_TIME + Duration::from_secs((queued / MIN_BYTES_PER_SECOND).into()), work).await
 }
 
 async fn within<T>(time: Duration, work: impl Future<Output = Result<T, HdfsError>>) -> Result<T, HdfsError> {
     let late = |_| io::Error::new(io::ErrorKind::TimedOut, format!("no answer came within {time:?}"));
     tokio::time::timeout(time, work).await.map_err(late)?
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::{StreamExt, stream};
+    use tokio::time::sleep;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_transfers_succeed_and_stalled_ones_fail() {
+        let packet = |_| async {
+            sleep(Duration::from_secs(50)).await;
+            Ok::<_, HdfsError>(Bytes::from_static(b"x"))
+        };
+        let packets = || stream::iter(0..100).then(packet);
+        assert_eq!(receive(packets(), 100).await.unwrap().len(), 100);
+        assert!(receive(packets().chain(stream::pending()), 101).await.is_err());
+
+        let drained = async {
+            sleep(2 * TRANSFER_TIME).await;
+            Ok(())
+        };
+        assert!(send(8 << 20, drained).await.is_ok());
+        assert!(send::<()>(usize::MAX, std::future::pending()).await.is_err());
+    }
 }

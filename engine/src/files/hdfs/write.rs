@@ -13,7 +13,7 @@ use skein_model::connection::Hadoop;
 use tempfile::SpooledTempFile;
 use uuid::Uuid;
 
-use super::service::{NameService, transfer};
+use super::service::{NameService, send};
 use super::{HdfsPath, HdfsReader};
 use crate::files::opened::Ranges;
 use crate::io_runtime::IoRuntime;
@@ -78,11 +78,13 @@ impl HdfsWriter {
         let HdfsPath { service, path } = &self.file;
         let mut writer = service.call(CALLS_A_FILE, client.create(hidden, options)).await?;
         self.bytes.borrow_mut().rewind()?;
+        let mut written = 0;
         while let Some(chunk) = self.next_chunk()? {
-            transfer(writer.write_bytes(chunk)).await?;
+            written += chunk.len();
+            send(written, writer.write_bytes(chunk)).await?;
         }
         // The library asks the data nodes to sync each block with its last packet. Its `hsync` can hang when one of them dies.
-        transfer(writer.close()).await?;
+        send(written, writer.close()).await?;
         if !service.hadoop.reed_solomon {
             refuse_erasure_coding(service, client, hidden).await?;
         }

@@ -98,6 +98,14 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
         Ok(CatalogAbilities::all(Ability::Present))
     }
 
+    /// Sends a commit that cannot be applied, to hear whether the catalog handles commits at all. Only REST has such a commit.
+    ///
+    /// # Errors
+    /// When the catalog fails instead of refusing it.
+    fn probe_commit(&self, _name: &TableName) -> Result<(), Failure> {
+        Ok(())
+    }
+
     /// Whether the catalog is known to refuse or drop the tags of snapshots.
     ///
     /// # Errors

@@ -19,6 +19,9 @@ use crate::source::location::{Roots, forbidden, places, unreadable};
 use crate::source::schema::decoding::DecodeFailure;
 use crate::source::schema::partitions::decode;
 
+/// No file system has a longer path, even with every byte percent-encoded.
+const MAX_PATH_BYTES: usize = 32 << 10;
+
 /// The log of one table, at the version that was the newest when it was listed.
 pub(super) struct DeltaLog<'a> {
     pub(super) roots: &'a Roots,
@@ -208,6 +211,10 @@ impl<'a> DeltaLog<'a> {
 
     /// The place that a URI in the log means, spelt in one way so that a `remove` finds its `add`.
     fn place_of(&self, uri: &str, folder: &Path) -> Result<PathBuf, String> {
+        if uri.len() > MAX_PATH_BYTES {
+            let start = skein_model::shown::shortened(uri, 60);
+            return Err(format!("the path {start:?} has {} bytes; at most {MAX_PATH_BYTES} are possible", uri.len()));
+        }
         let decoded = decode(uri)?;
         let is_absolute = uri.split_once('/').is_some_and(|(first, _)| first.is_empty() || first.ends_with(':'));
         if !is_absolute {

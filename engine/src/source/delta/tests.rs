@@ -234,3 +234,11 @@ fn a_column_that_only_the_files_have_is_listed_as_omitted() {
     let found: Vec<_> = omissions.entries().iter().map(|one| (one.column.as_deref(), one.count)).collect();
     assert_eq!(found, [(Some("N"), 2)]);
 }
+
+#[test]
+fn a_path_that_no_file_can_have_is_refused_in_a_few_words() {
+    let table = TestTable::new("long");
+    table.commit(1, &[json!({ "add": { "path": "x".repeat(100_000), "size": 1, "partitionValues": {} } })]);
+    table.assert_refused(Code::FileDamaged, "has 100000 bytes");
+    assert!(table.inspect().problems[0].why.len() < 200);
+}

@@ -18,6 +18,7 @@ use skein_model::connection::{HiveFiles, HiveMetastore, Relocation, is_object};
 use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
 
+use crate::failure::is_outage;
 use crate::kerberos::KerberosError;
 use places::Places;
 
@@ -159,7 +160,8 @@ pub(super) fn unreadable(path: &Path, error: &io::Error) -> Problem {
     if let Some(kerberos) = KerberosError::inside(error) {
         return kerberos.problem(Code::Io);
     }
-    if places::object(path).is_some() && !matches!(error.kind(), InvalidInput | NotFound | PermissionDenied) {
+    let is_in_store = places::object(path).is_some();
+    if is_outage(error) || is_in_store && !matches!(error.kind(), InvalidInput | NotFound | PermissionDenied) {
         let next = "Check that the store can be reached; Skein retries automatically";
         return Problem::new(Code::Io, format!("{} cannot be read", path.display()), error.to_string(), next);
     }

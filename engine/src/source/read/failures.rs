@@ -5,11 +5,12 @@
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, Service};
 use skein_model::ids::TableName;
 use skein_model::inspection::{SourceColumn, SourceFile};
 use skein_model::problem::{Code, Problem};
 
+use crate::failure::is_outage;
 use crate::files::{ARCHIVED, Opened};
 use crate::kerberos::KerberosError;
 use crate::source::formats::text::TextError;
@@ -57,7 +58,7 @@ fn changed(file: &SourceFile, why: &str, dataset: &TableName) -> Failure {
 
 pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) -> Failure {
     if let Some(kerberos) = KerberosError::inside(error) {
-        return Failure::transient(kerberos.problem(Code::Io).of(dataset));
+        return Failure::transient(kerberos.problem(Code::Io).of(dataset)).outage_of(Service::Source);
     }
     let what = format!("{} cannot be read", path.display());
     match error.kind() {
@@ -76,10 +77,11 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
         io::ErrorKind::PermissionDenied => Failure::permanent(
             Problem::new(Code::SourceUnreadable, what, error.to_string(), "Let the node's user read it").of(dataset),
         ),
-        _ => Failure::transient(
-            Problem::new(Code::Io, what, error.to_string(), "Check the disk or the store; the batch is retried")
-                .of(dataset),
-        ),
+        _ => {
+            let next = "Check the disk or the store; the batch is retried";
+            let failure = Failure::transient(Problem::new(Code::Io, what, error.to_string(), next).of(dataset));
+            if is_outage(error) { failure.outage_of(Service::Source) } else { failure }
+        }
     }
 }
 

@@ -1,10 +1,12 @@
 //! One batch: its start is recorded already; run it, store what it gave, record its end.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile};
 use skein_protocol::ids::{BatchId, BatchNo, StageNo};
 use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::outage::BlockedJob;
 use skein_protocol::ledger::tasks::Task;
 use skein_protocol::machine::{RunKind, outcome};
 use skein_protocol::packing;
@@ -19,7 +21,16 @@ use crate::lifecycle::published::documents;
 
 impl Worker {
     pub(super) async fn batch(&self, batch: BatchId) -> Result<End, JobError> {
-        let entry = match self.run_batch(batch).await {
+        let result = match self.run_batch(batch).await {
+            Err(BatchError::Failed(failure)) => {
+                match self.wait_out(BlockedJob::Batch(batch, self.attempt), failure).await {
+                    ControlFlow::Break(end) => return end,
+                    ControlFlow::Continue(failure) => Err(BatchError::Failed(failure)),
+                }
+            }
+            result => result,
+        };
+        let entry = match result {
             Ok(entry) => entry,
             Err(BatchError::Returned(why)) => {
                 tracing::info!(dataset = %self.context.dataset, %batch, %why, "the batch came back unfinished");

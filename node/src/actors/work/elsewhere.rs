@@ -16,8 +16,9 @@ use crate::actors::context::results_of;
 use crate::core::DocumentError;
 use crate::fabric::CallError;
 
-/// No batch takes longer. A runner that dies is noticed long before, by its connection and its session.
-const RUN_DEADLINE: Duration = Duration::from_secs(12 * 60 * 60);
+/// As good as no deadline, which a local batch does not have either. A runner that dies is noticed by its connection and its
+/// session, and a transfer that stalls fails on the runner.
+const RUN_DEADLINE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// A dead node's session ends within this many session times, also if it was the leader.
 const SESSIONS_UNTIL_EXPIRY: u64 = 3;
 

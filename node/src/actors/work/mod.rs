@@ -10,6 +10,7 @@ mod error;
 mod guard;
 mod guest;
 mod lifecycle;
+mod outage;
 mod prepare;
 mod replan;
 mod rest;
@@ -17,6 +18,7 @@ mod stage;
 mod validate;
 mod witness;
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -24,6 +26,7 @@ use skein_protocol::data_plane::{BatchResult, Failure, LoadedTable};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Attempt, BatchId, NodeId, StageNo};
 use skein_protocol::ledger::entry::{Fence, Work};
+use skein_protocol::ledger::outage::BlockedJob;
 use skein_protocol::ledger::{Entry, Migration, Phase};
 use skein_protocol::machine::{RunKind, outcome};
 use skein_protocol::plan::Plan;
@@ -186,6 +189,10 @@ impl Worker {
         if outcome::is_of_the_fleet(failure) {
             return Ok(End::Later(failure.problem.clone()));
         }
+        let failure = &match self.wait_out(BlockedJob::Work(work), failure.clone()).await {
+            ControlFlow::Break(end) => return end,
+            ControlFlow::Continue(failure) => failure,
+        };
         self.core.metrics.count(|stats| stats.work_failed += 1);
         tracing::warn!(dataset = %self.context.dataset, ?work, code = %failure.code(), why = %failure.problem.why, "failed");
         let JobContext { fence, failures, .. } = self.context;
@@ -251,6 +258,13 @@ impl Worker {
 
     /// Records the outcome of work that is not a batch.
     async fn finish(&self, work: Work, outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
+        // A source that is down can look like a table that cannot be read, or that has lost its files.
+        if let Ok(Entry::Refused { problem, .. } | Entry::Differs { problem, .. }) = &outcome
+            && let ControlFlow::Break(end) =
+                self.wait_out(BlockedJob::Work(work), Failure::permanent(problem.clone())).await
+        {
+            return end;
+        }
         match outcome {
             Ok(entry) => self.close(entry).await,
             Err(WorkError::Failed(failure)) => self.failed(work, &failure).await,

@@ -1,6 +1,6 @@
 //! What is left after the end of a run: staged files that nothing refers to, a tombstone whose time is over.
 //!
-//! Failures here end nothing and are recorded nowhere: the work is done later.
+//! Failures here end nothing, and only outages are recorded: the work is done later.
 
 use crate::actors::context::results_of;
 use crate::lifecycle::published::documents;
@@ -33,7 +33,7 @@ impl Worker {
                 }
                 // If something else stands there by now, the tombstone is gone already.
                 Ok(_) => {}
-                Err(failure) => return Ok(End::Later(failure.problem)),
+                Err(failure) => return self.cleanup_failed(failure).await,
             }
         }
         self.close(Entry::TombstoneReleased { fence }).await
@@ -56,11 +56,11 @@ impl Worker {
         }
         let keep = match self.files_to_keep(&migration).await {
             Ok(keep) => keep,
-            Err(error) => return Ok(End::Later(sort(error)?)),
+            Err(error) => return self.skip_collection(error).await,
         };
         let plan = match self.load_plan().await {
             Ok(plan) => plan,
-            Err(error) => return Ok(End::Later(sort(error)?)),
+            Err(error) => return self.skip_collection(error).await,
         };
         let (mut files, mut bytes) = (0, 0);
         let runs = migration.earlier.as_ref().map_or(fence.run, |earlier| earlier.first_run).0..=fence.run.0;
@@ -82,21 +82,32 @@ impl Worker {
             };
             match self.core.act(|plane| plane.collect(request)).await {
                 Ok(collected) => (files, bytes) = (files + collected.files, bytes + collected.bytes),
-                Err(failure) => return Ok(End::Later(failure.problem)),
+                Err(failure) => return self.cleanup_failed(failure).await,
             }
         }
         if plan.strategy.spark.is_some()
             && let Err(failure) = self.core.drop_staging(fence).await
         {
-            return Ok(End::Later(failure.problem));
+            return self.cleanup_failed(failure).await;
         }
         match self.release_tables(&plan).await {
             Ok(()) => self.close(Entry::Collected { fence, files, bytes }).await,
-            Err(WorkError::Failed(failure)) => Ok(End::Later(failure.problem)),
+            Err(WorkError::Failed(failure)) => self.cleanup_failed(failure).await,
             Err(WorkError::Later(problem) | WorkError::Outdated(problem)) => Ok(End::Later(problem)),
             Err(WorkError::Document(error)) => Ok(End::Later(sort(error)?)),
             Err(WorkError::Superseded) => Ok(End::Superseded),
         }
+    }
+
+    /// Only the run's documents tell which of its files are live, so without them every file stays. Waiting for a missing document
+    /// would block the table's next round, and the release of its tombstone.
+    pub(super) async fn skip_collection(&self, error: DocumentError) -> Result<End, JobError> {
+        let problem = sort(error)?;
+        if problem.code != Code::DocumentMissing {
+            return Ok(End::Later(problem));
+        }
+        tracing::warn!(dataset = %self.context.dataset, %problem, "unreferenced files of the run are not removed");
+        self.close(Entry::Collected { fence: self.context.fence, files: 0, bytes: 0 }).await
     }
 
     /// Every file in a recorded batch, in the intent, or in a tombstone. An intended table refers to what its last stage

@@ -15,6 +15,7 @@ use skein_protocol::api::Status;
 use skein_protocol::fleet::outlook::Outlook;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::outage::{Outage, Resource};
 use skein_protocol::ledger::{Migration, Phase, State as LedgerState};
 use skein_protocol::policy;
 use skein_protocol::problem::{Code, Problem};
@@ -88,28 +89,61 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         status.ends_in_seconds = outlook.ends_in(workers.map(|member| member.seat.slots).fold(0, u32::saturating_add));
     });
     status.trouble = status.trouble.or_else(|| failing.told());
+    if status.trouble.is_none() && core.now() < core.actor_dying_until.load(std::sync::atomic::Ordering::Relaxed) {
+        let trouble = "INTERNAL: a part of this node keeps crashing; search its log for \"died\", and report this bug";
+        status.trouble = Some(trouble.to_owned());
+    }
+    if let Some(missing) = missing_documents(core, policy, rights) {
+        // It comes first, because other trouble may advise removing the node that has the last copies.
+        status.trouble = Some(status.trouble.map_or(missing.clone(), |other| format!("{missing}. Also, {other}")));
+    }
     status
 }
 
-/// Batches that failed and will be tried again, by the codes of their problems; and the last problem of each.
+fn missing_documents(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> Option<String> {
+    core.ledger.read(|state| {
+        let seen = state.migrations().values().filter(|one| sees(state, rights, one));
+        state.documents_trouble(seen.filter(|one| policy.is_none_or(|name| *name == one.policy)))
+    })
+}
+
+/// Work that failed and will be tried again.
 #[derive(Default)]
-struct Failing(BTreeMap<Code, (u32, Problem)>);
+struct Failing {
+    /// How many migrations wait for each resource, and the outage that began first.
+    outages: BTreeMap<Resource, (u32, Outage)>,
+    /// How many batches failed with each code, and one of their problems.
+    batches: BTreeMap<Code, (u32, Problem)>,
+}
 
 impl Failing {
-    fn add(&mut self, migration: &Migration) {
-        if migration.phase != Phase::Execution {
-            return;
-        }
-        let waiting = migration.stages.iter().flatten().filter(|batch| batch.done.is_none() && batch.running.is_none());
-        for problem in waiting.filter_map(|batch| batch.problem.as_deref()) {
-            let (count, _) = self.0.entry(problem.code).or_insert_with(|| (0, problem.clone()));
+    fn add(&mut self, state: &LedgerState, migration: &Migration) {
+        if let Some(outage) = state.outage_of(migration) {
+            let (count, first) =
+                self.outages.entry(outage.cause.resource.clone()).or_insert_with(|| (0, outage.clone()));
             *count += 1;
+            first.since = first.since.min(outage.since);
+        } else if migration.step() == Phase::Execution {
+            let waiting =
+                migration.stages.iter().flatten().filter(|batch| batch.done.is_none() && batch.running.is_none());
+            for problem in waiting.filter_map(|batch| batch.problem.as_deref()) {
+                let (count, _) = self.batches.entry(problem.code).or_insert_with(|| (0, problem.clone()));
+                *count += 1;
+            }
         }
     }
 
-    /// The most frequent one, in a line.
+    /// Every outage, or else the most frequent problem of batches, in a line.
     fn told(self) -> Option<String> {
-        let (count, Problem { code, why, next, .. }) = self.0.into_values().max_by_key(|(count, _)| *count)?;
+        if !self.outages.is_empty() {
+            let lines = self.outages.into_values().map(|(count, outage)| {
+                let Problem { what, why, next, .. } = outage.problem();
+                let tables = if count == 1 { "1 table waits".to_owned() } else { format!("{count} tables wait") };
+                format!("{tables}: {what} ({why}). {next}")
+            });
+            return Some(lines.collect::<Vec<_>>().join(". "));
+        }
+        let (count, Problem { code, why, next, .. }) = self.batches.into_values().max_by_key(|(count, _)| *count)?;
         let batches = if count == 1 { "1 batch waits".to_owned() } else { format!("{count} batches wait") };
         Some(format!("{batches} for another try ({code}: {why}); {next}"))
     }
@@ -120,7 +154,8 @@ fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state:
         return;
     }
     outlook.add(migration);
-    failing.add(migration);
+    failing.add(state, migration);
+    status.waiting_for_outages += u32::from(state.outage_of(migration).is_some());
     *status.phases.entry(migration.phase).or_default() += 1;
     // Rounds and verifications have batches of their own, by which the totals would shrink.
     let totals = migration.totals_of(migration.first_stages());

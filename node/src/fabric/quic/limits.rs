@@ -68,8 +68,8 @@ pub(super) const HEAD_DEADLINE: Duration = Duration::from_secs(5);
 const BODY_DEADLINE: Duration = Duration::from_secs(10);
 /// The slowest network on which a fleet makes sense: one that carries this in a second.
 const SLOWEST_BYTES: usize = 1 << 20;
-/// No call is worked on for longer, whatever its caller says.
-pub(super) const LONGEST_CALL: Duration = Duration::from_secs(6 * 3600);
+/// No call is worked on for longer, whatever its caller says. A batch on a slow store can take days.
+pub(super) const LONGEST_CALL: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// One-way frames to one peer that wait for their connection or its window; further ones are dropped.
 pub(super) const MAX_CASTS_WAITING: usize = 64;

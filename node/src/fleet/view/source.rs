@@ -30,8 +30,10 @@ pub(crate) async fn drain(core: &Core, node: NodeId, cancel: bool, reason: &str,
 /// Removes a node for good: its credentials are refused from now on.
 pub(crate) async fn remove(core: &Core, node: NodeId, reason: &str, actor: &str) -> Result<(), Problem> {
     // A node that once voted may hold the last copy of a document. One that has no session cannot be asked.
-    if core.ledger.read(|state| state.active().any(|member| member.node == node)) {
-        copies::rescue(core, node).await;
+    if core.ledger.read(|state| state.active().any(|member| member.node == node))
+        && let Err(error) = copies::rescue(core, node).await
+    {
+        tracing::warn!(%node, %error, "the documents of a node that is removed cannot be copied");
     }
     record(core, Entry::MemberRemoved { node, reason: reason.to_owned() }, actor).await
 }

@@ -15,6 +15,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
+use super::gate::{Admission, DocumentGate};
 use super::gather::{Most, Weighed, gather};
 use crate::ledger::raft::{Batch, Group, Types};
 
@@ -45,6 +46,8 @@ struct Offer<F: Fold> {
     batch: Arc<Batch<F::Entry>>,
     bytes: usize,
     answers: oneshot::Sender<Answers<F>>,
+    /// It travels with the batch, which is written even if its proposer gives up.
+    _admission: Option<Admission>,
 }
 
 /// Takes batches into the log, if this node leads.
@@ -54,16 +57,18 @@ pub(crate) struct LogAppender<F: Fold> {
     task: Mutex<Option<JoinHandle<()>>>,
     /// Another node is about to lead: each entry would keep it from that.
     hands_over: AtomicBool,
+    pub(crate) gate: DocumentGate,
 }
 
 impl<F: Fold> LogAppender<F> {
     /// Starts on the current runtime.
-    pub(crate) fn start(raft: Raft<Types<F>>) -> Self {
+    pub(crate) fn start(raft: Raft<Types<F>>, gate: DocumentGate) -> Self {
         let (queue, queued) = mpsc::unbounded_channel();
         Self {
             queue: Mutex::new(Some(queue)),
             task: Mutex::new(Some(tokio::spawn(run(raft, queued)))),
             hands_over: AtomicBool::new(false),
+            gate,
         }
     }
 
@@ -74,11 +79,13 @@ impl<F: Fold> LogAppender<F> {
 
     /// Offers a batch whose frame has so many bytes.
     pub(crate) async fn offer(&self, batch: Arc<Batch<F::Entry>>, bytes: usize) -> Answers<F> {
+        let documents: Vec<_> = batch.proposals.iter().flat_map(|proposal| F::new_blobs(&proposal.entry)).collect();
+        let admission = self.gate.admit(&documents).await?;
         if self.hands_over.load(Ordering::Acquire) {
             return Err(Missed::NotLeader);
         }
         let (answers, answered) = oneshot::channel();
-        let offer = Offer { batch, bytes, answers };
+        let offer = Offer { batch, bytes, answers, _admission: admission };
         let stopping = || Missed::Fatal("the ledger is stopping".to_owned());
         {
             let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);

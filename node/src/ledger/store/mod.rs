@@ -43,7 +43,7 @@ pub(crate) enum Write {
     Identity(Vec<u8>),
     /// Replaces the snapshot.
     Snapshot { meta: Vec<u8>, data: Vec<u8> },
-    /// Adds blobs that are not there yet.
+    /// Adds blobs that are not there yet, and replaces damaged copies.
     Blobs(Vec<(Hash256, Vec<u8>)>),
     /// Removes those of the blobs that are still in the shared set when the write is applied.
     RemoveBlobs(Vec<Hash256>, Doomed),

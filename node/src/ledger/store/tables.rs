@@ -148,7 +148,7 @@ pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(),
         Write::Blobs(blobs) => {
             let mut table = transaction.open_table(BLOBS)?;
             for (hash, bytes) in blobs {
-                if table.get(hash.0)?.is_none() {
+                if table.get(hash.0)?.is_none_or(|stored| stored.value() != bytes.as_slice()) {
                     table.insert(hash.0, bytes.as_slice())?;
                 }
             }

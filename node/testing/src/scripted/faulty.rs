@@ -13,9 +13,9 @@ use async_trait::async_trait;
 use skein_protocol::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use skein_protocol::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
-    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader,
-    SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
-    WitnessRequest,
+    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
+    SourceReader, SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TargetCatalog, TargetStore,
+    TombstoneRequest, WitnessRequest,
 };
 use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
 use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
@@ -223,6 +223,10 @@ impl<P: DataPlane> SourceReader for Faulty<P> {
 
     async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
         Ok(self.call(Call::Inspect, None, self.inner.check_connection(name, options)).await?.0)
+    }
+
+    async fn probe(&self, request: ProbeRequest) -> Result<(), Failure> {
+        self.inner.probe(request).await
     }
 
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {

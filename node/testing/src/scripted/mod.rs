@@ -30,6 +30,7 @@ pub use clock::VirtualClock;
 pub use data::recipe::{Contents, Recipe};
 pub use expectations::Arrival;
 pub use faults::fault::{Call, Effect, Fault, Hold};
+pub use faults::outage::Outage;
 pub use faults::weather::{Storm, Weather};
 pub use faulty::Faulty;
 pub use lifecycle::owners::ForeignCommit;

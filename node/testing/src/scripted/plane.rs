@@ -11,9 +11,9 @@ use async_trait::async_trait;
 use skein_protocol::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
 use skein_protocol::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
-    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader,
-    SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
-    WitnessRequest,
+    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
+    SourceReader, SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TargetCatalog, TargetStore,
+    TombstoneRequest, WitnessRequest,
 };
 use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
 use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
@@ -263,6 +263,10 @@ impl SourceReader for ScriptedPlane {
 
     async fn check_connection(&self, _: ConnectionName, _: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
         unscripted("a check of a connection")
+    }
+
+    async fn probe(&self, request: ProbeRequest) -> Result<(), Failure> {
+        self.world.lock().faults.probe(&request)
     }
 
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {

@@ -13,6 +13,7 @@ use skein_protocol::ids::{ConnectionName, TableName, TableUuid};
 use super::data::recipe::{Contents, Recipe};
 use super::expectations::{Arrival, Expectation};
 use super::faults::fault::{Call, Effect, Fault, Hold};
+use super::faults::outage::Outage;
 use super::faults::weather::Storm;
 use super::inner::{Ambush, Inner, Name};
 use super::lifecycle::owners::{self, ForeignCommit};
@@ -114,6 +115,11 @@ impl World {
     /// Lets something go wrong.
     pub fn fault(&self, fault: Fault) {
         self.lock().faults.add(fault);
+    }
+
+    /// Makes a connection unavailable until [`World::heal`].
+    pub fn begin_outage(&self, outage: Outage) {
+        self.lock().faults.begin_outage(outage);
     }
 
     /// Lets the weather turn bad for a while.

@@ -3,4 +3,5 @@
 mod missing_rows;
 mod programme;
 pub(crate) mod rounds;
+mod spread;
 mod tasks;

@@ -2,13 +2,14 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use skein_node::config::{Config, FleetConfig};
 use skein_node::env::Env;
 use skein_node::fleet::PEERS_FILE;
 use skein_node::founding;
-use skein_node::host::FileMode;
+use skein_node::host::{Clock, FileMode};
 use skein_node::ledger::Boot;
 use skein_node::pki::{self, JoinToken};
 use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
@@ -32,6 +33,24 @@ pub(crate) struct Company {
     pub(crate) hosts: Vec<MemoryHost>,
     /// The nodes that run.
     pub(crate) sites: Vec<Site>,
+    skipped_millis: Arc<AtomicU64>,
+}
+
+/// A wall clock that [`Company::skip`] moves on.
+#[derive(Debug)]
+struct SkippingClock {
+    running: VirtualClock,
+    skipped_millis: Arc<AtomicU64>,
+}
+
+impl Clock for SkippingClock {
+    fn wall_millis(&self) -> u64 {
+        self.running.wall_millis() + self.skipped_millis.load(Ordering::Relaxed)
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.running.monotonic()
+    }
 }
 
 pub(crate) fn at(number: usize) -> SocketAddr {
@@ -52,6 +71,7 @@ impl Company {
             voters: many,
             hosts: Vec::new(),
             sites: Vec::new(),
+            skipped_millis: Arc::default(),
         };
         for _ in 0..many {
             company.add(&change).await;
@@ -83,8 +103,13 @@ impl Company {
         let mut config = Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() };
         change(number, &mut config);
         let plane = Arc::new(ScriptedPlane::new(self.world.clone()));
-        let wall = self.sites.first().map_or(DAWN, |site| site.clock.wall_millis());
-        let env = Env { clock: Arc::new(VirtualClock::starting_at(wall)), ..host.env(plane) };
+        let wall = self
+            .sites
+            .first()
+            .map_or(DAWN, |site| site.clock.wall_millis() - self.skipped_millis.load(Ordering::Relaxed));
+        let clock =
+            SkippingClock { running: VirtualClock::starting_at(wall), skipped_millis: self.skipped_millis.clone() };
+        let env = Env { clock: Arc::new(clock), ..host.env(plane) };
         match self.sites.first() {
             None => drop(founding::found(&env, 60 * 60 * 1000).unwrap()),
             Some(founder) => {
@@ -98,6 +123,11 @@ impl Company {
         for site in &self.sites {
             site.until("all are there", |state| state.active().count() == number + 1).await;
         }
+    }
+
+    /// Moves every wall clock on at once, without the heartbeats that this time would cost.
+    pub(crate) fn skip(&self, time: Duration) {
+        self.skipped_millis.fetch_add(time.as_millis().try_into().unwrap(), Ordering::Relaxed);
     }
 
     /// A node stops as on SIGTERM, and never returns.

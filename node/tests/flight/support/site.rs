@@ -11,6 +11,7 @@ use skein_node::config::Config;
 use skein_node::env::Env;
 use skein_node::host::Clock;
 use skein_node::{Node, NodeError, NodeHandle};
+use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, TableName};
 use skein_protocol::ledger::{Migration, Phase, State};
@@ -91,6 +92,7 @@ impl Site {
     pub(crate) async fn call(&self, method: Method, path: &str, body: impl Into<Body>) -> (StatusCode, String) {
         let request = Request::builder().method(method).uri(path);
         let request = request.header("authorization", format!("Bearer {}", self.token));
+        let request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());
         self.send(request.body(body.into()).unwrap()).await
     }
 

@@ -3,6 +3,7 @@
 //! Every call is repeatable: with the same arguments it may be made again after a crash. Calls that create
 //! files create new names only (`run`, `epoch`, `batch`, `attempt` are part of the name).
 
+mod availability;
 mod placed;
 mod spark;
 mod traits;
@@ -19,6 +20,7 @@ use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, Tabl
 use crate::lifecycle::{FileShare, Partition, PartitionScope, VerifiedBatch};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
+pub use availability::{ProbeRequest, Service};
 pub use placed::{Placement, Reservation, ReserveRequest, is_placed, placed_location};
 pub use spark::{SparkExport, SparkRequest, StagingId, StagingScope, StagingTable};
 pub use traits::{BatchRunner, DataPlane, SourceReader, TargetCatalog, TargetStore};
@@ -53,25 +55,28 @@ pub struct Failure {
     pub outcome: Outcome,
     /// Whether to try again.
     pub class: Class,
+    /// The service that is down, full or read-only, if the error itself shows that. Otherwise only a probe can tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unavailable: Option<Service>,
 }
 
 impl Failure {
     /// It did not happen, and trying again does not help.
     #[must_use]
     pub fn permanent(problem: Problem) -> Self {
-        Self { problem, outcome: Outcome::NotDone, class: Class::Permanent }
+        Self { problem, outcome: Outcome::NotDone, class: Class::Permanent, unavailable: None }
     }
 
     /// It did not happen, and trying again may help.
     #[must_use]
     pub fn transient(problem: Problem) -> Self {
-        Self { problem, outcome: Outcome::NotDone, class: Class::Transient }
+        Self { problem, outcome: Outcome::NotDone, class: Class::Transient, unavailable: None }
     }
 
     /// Nobody knows whether it happened.
     #[must_use]
     pub fn unknown(problem: Problem) -> Self {
-        Self { problem, outcome: Outcome::Unknown, class: Class::Transient }
+        Self { problem, outcome: Outcome::Unknown, class: Class::Transient, unavailable: None }
     }
 
     /// The stable code.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use super::{
-    BatchRequest, BatchResult, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, ReadRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SparkRequest, StageRequest,
-    StagedTable, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
+    BatchRequest, BatchResult, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, ProbeRequest,
+    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SparkRequest,
+    StageRequest, StagedTable, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
 };
 use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use crate::evidence::testimonies::testimony::Answer;
@@ -64,6 +64,9 @@ pub trait SourceReader: Send + Sync + 'static {
 
     /// Tries each step that a migration needs of a connection. A step that fails is part of the answer.
     async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure>;
+
+    /// Makes the cheapest calls that show whether a connection works at all. A transient failure means that it does not.
+    async fn probe(&self, request: ProbeRequest) -> Result<(), Failure>;
 
     /// The locations that each table of a connection uses.
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure>;

@@ -4,6 +4,7 @@
 //! Holds: [`Problem`] and [`Code`]. Every code has a page under `docs/errors/`.
 
 mod cause;
+mod shortening;
 
 use std::fmt;
 
@@ -11,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use cause::Cause;
+pub use shortening::shorten;
 
 macro_rules! codes {
     ($($(#[$doc:meta])* $name:ident = $text:literal,)*) => {
@@ -114,6 +116,7 @@ codes! {
     /** A cut-over could not go on, or a step of it failed. */ CutoverFailed = "CUTOVER_FAILED",
     /** A partition is unlike its table's history. */ Anomaly = "ANOMALY",
     /** Spark cannot be reached, or a statement failed there. */ SparkFailed = "SPARK_FAILED",
+    /** No reachable node has a plan or evidence that the ledger refers to. */ DocumentMissing = "DOCUMENT_MISSING",
 }
 
 impl fmt::Display for Code {

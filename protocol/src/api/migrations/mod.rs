@@ -145,7 +145,7 @@ pub struct MigrationDetail {
     /// The phases of all its runs.
     #[serde(default)]
     pub spans: Vec<Span>,
-    /// Its problem.
+    /// Its problem, or the outage that it waits for (`CONNECTION_RESTING`).
     pub problem: Option<Problem>,
     /// The approval that holds: plan, by whom, when.
     pub approved: Option<(Hash256, String, u64)>,

@@ -10,6 +10,7 @@ use crate::evidence::TableEvidence;
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, TableName};
 use crate::ledger::cutover::CutoverStep;
+use crate::ledger::outage::Outage;
 use crate::ledger::tasks::Comparison;
 use crate::ledger::{Migration, Phase, State};
 use crate::lifecycle::{PartitionChanges, RoundRecord};
@@ -38,7 +39,7 @@ pub struct FollowStatus {
     pub scanned_at: Option<u64>,
     /// Whether the lag exceeds the policy's `maxLag`.
     pub is_overdue: bool,
-    /// Why polls fail, or why the table is overdue.
+    /// The outage that it waits for, why polls fail, or why the table is overdue.
     pub problem: Option<Problem>,
     /// The change of the source that waits for an approval.
     pub question: Option<String>,
@@ -89,7 +90,10 @@ impl FollowStatus {
             as_of: Some(following.lag.as_of).filter(|at| *at > 0),
             scanned_at: None,
             is_overdue: following.lag.overdue_since.is_some(),
-            problem: following.lag.problem.as_deref().cloned(),
+            problem: state
+                .outage_of(migration)
+                .map(Outage::problem)
+                .or_else(|| following.lag.problem.as_deref().cloned()),
             question: rules.filter(|_| migration.phase == Phase::Approval).and_then(|rules| rules.question.clone()),
             rounds: following.rounds,
             step: migration.round().map(|round| round.step),

@@ -20,8 +20,8 @@ use crate::schedule::backlog::merged;
 use crate::schedule::usage::Usage;
 use crate::schedule::{Running, Waits};
 
-/// Seconds for each slot that a node has to have to spare before it is asked at all: a transfer costs two round trips and an
-/// entry in the ledger, which is some hundredths of a second. More would leave slots idle at the end of a run.
+/// Seconds for each slot that a node with free slots must have to spare before it is asked: it is about to begin that work
+/// itself, and a transfer costs two round trips and an entry in the ledger.
 pub const WORTH_STEALING_SECONDS: u64 = 1;
 /// Migrations that are given away at once: the entry stays below 10 KiB, and who is through with them comes again.
 pub const MOST_GIVEN: usize = 256;
@@ -39,7 +39,9 @@ pub fn wants(me: &PeerLoad) -> bool {
 #[must_use]
 pub fn choose_victim(peers: &[PeerLoad], me: NodeId, random: u64) -> Option<NodeId> {
     let worth = |peer: &&PeerLoad| {
-        let least = if peer.draining { 1 } else { WORTH_STEALING_SECONDS * u64::from(peer.slots.max(1)) };
+        // Work that waits for a slot is always worth asking for. Estimates know nothing of slow or throttled connections.
+        let least =
+            if peer.draining || peer.free == 0 { 1 } else { WORTH_STEALING_SECONDS * u64::from(peer.slots.max(1)) };
         peer.node != me && peer.spare_seconds() >= least
     };
     let loaded: Vec<&PeerLoad> = peers.iter().filter(worth).collect();

@@ -53,8 +53,9 @@ fn of_two_random_peers_the_one_with_more_for_each_slot_is_asked() {
     let me = NodeId(1);
     assert_eq!(choose_victim(&[], me, 7), None);
     assert_eq!(choose_victim(&[peer(1, 1, 900), peer(2, 1, 0)], me, 7), None, "not itself, nobody who has nothing");
-    assert_eq!(choose_victim(&[peer(2, 4, 3)], me, 7), None, "not worth it");
-    assert_eq!(choose_victim(&[peer(2, 4, 4)], me, 7), Some(NodeId(2)));
+    assert_eq!(choose_victim(&[PeerLoad { free: 1, ..peer(2, 4, 3) }], me, 7), None, "not worth it");
+    assert_eq!(choose_victim(&[PeerLoad { free: 1, ..peer(2, 4, 4) }], me, 7), Some(NodeId(2)));
+    assert_eq!(choose_victim(&[peer(2, 4, 1)], me, 7), Some(NodeId(2)), "its work waits for a slot");
     let two = [peer(2, 1, 100), peer(3, 10, 900)];
     let draining = PeerLoad { draining: true, ..peer(4, 10, 1) };
     for random in [0, 1, u64::MAX, 1 << 32, 12_345_678_901_234] {

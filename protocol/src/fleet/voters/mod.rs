@@ -84,12 +84,24 @@ pub fn next(fleet: &[Candidate], leader: NodeId, rules: Rules) -> Option<Change>
     if voters != present && has_quorum(&present) && has_quorum(&voters) {
         return Some(Change::Voters(voters));
     }
+    next_for_learners(fleet)
+}
+
+/// The next change that leaves the voters as they are. It need not wait while future voters receive the documents.
+#[must_use]
+pub fn next_for_learners(fleet: &[Candidate]) -> Option<Change> {
     let gone = fleet.iter().filter(|node| node.gone && node.is_learner && !node.is_voter);
     if let Some(node) = gone.map(|node| node.node).min() {
         return Some(Change::RemoveLearner(node));
     }
     let new = fleet.iter().filter(|node| node.alive && !node.gone && !node.is_voter && !node.is_learner);
     new.map(|node| node.node).min().map(Change::AddLearner)
+}
+
+/// Whether `nodes` include a majority of each of `sets`.
+#[must_use]
+pub fn has_majorities(sets: &[BTreeSet<NodeId>], nodes: &BTreeSet<NodeId>) -> bool {
+    sets.iter().all(|set| set.intersection(nodes).count() > set.len() / 2)
 }
 
 /// The voters that complete an interrupted change; `None` unless `sets` is a joint configuration, the old set first.

@@ -8,6 +8,7 @@ use crate::invariant::step::{AppliedChange, is_about_nodes};
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::{Answer, Entry, Request};
 use crate::ledger::migration::Phase;
+use crate::ledger::outage::{BlockedJob, OutageChange};
 
 /// Epochs and runs only grow; a new owner, or a new session of the old one, has a higher epoch, and what the old epoch had
 /// handed out is over.
@@ -64,6 +65,7 @@ pub(crate) fn stale_is_refused(step: &AppliedChange<'_>) -> Verdict {
         Entry::BatchDone { batch, attempt, .. }
         | Entry::BatchFailed { batch, attempt, .. }
         | Entry::BatchReturned { batch, attempt, .. }
+        | Entry::Outage(_, OutageChange::Met { job: BlockedJob::Batch(batch, attempt), .. })
         | Entry::Differs { batch: Some((batch, attempt)), .. } => Some((batch, attempt)),
         _ => None,
     };
@@ -92,8 +94,9 @@ pub(crate) fn attempts_are_fresh(step: &AppliedChange<'_>) -> Verdict {
         }
     }
     let works = matches!(after.phase, Phase::Preparation | Phase::Validation | Phase::Commit | Phase::RollingBack);
-    let again =
-        works && step.is_fact() && (before.phase != after.phase || matches!(step.entry, Entry::WorkFailed { .. }));
+    let again = works
+        && step.is_fact()
+        && (before.phase != after.phase || matches!(step.entry, Entry::WorkFailed { .. } | Entry::Outage(..)));
     ensure(!again || fresh(after.work_attempt), || {
         format!("{} begins with attempt {}, which is not new", after.phase, after.work_attempt)
     })

@@ -43,6 +43,7 @@ fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
         Entry::WorkFailed { .. } => matches!(phase, P::Preparation | P::Validation | P::Commit | P::RollingBack),
         // A table joins a published merge.
         Entry::TablesFound { .. } => step.after.is_published(),
+        Entry::Outage(..) => !matches!(phase, P::Queued | P::Approval | P::Ready | P::Paused),
         Entry::Postponed { .. } => phase == P::Preparation,
         Entry::LateFilesListed { .. } => step.after.has_handover,
         Entry::LagChanged { .. } | Entry::SyncRequested { .. } | Entry::TaskRequested { .. } => true,

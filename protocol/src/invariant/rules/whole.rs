@@ -109,7 +109,9 @@ pub(crate) fn targets_have_one_migration(whole: &Whole<'_>) -> Verdict {
             ensure(migration.intent.is_none(), || format!("comparison {} publishes a table", migration.id))?;
             continue;
         }
-        if matches!(migration.phase, Phase::RolledBack | Phase::Cancelled | Phase::Quarantined) {
+        // A policy with `ifExists` may change the table of another migration.
+        let shares = whole.state.policies().get(&migration.policy).is_some_and(|record| record.policy.changes_tables);
+        if shares || matches!(migration.phase, Phase::RolledBack | Phase::Cancelled | Phase::Quarantined) {
             continue;
         }
         if let Some(other) = held.insert((&migration.target_connection, &migration.target), migration.id) {

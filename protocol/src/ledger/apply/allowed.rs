@@ -52,8 +52,11 @@ impl State {
     /// Refuses what a migration's phase, or what became of its target and policy, does not allow.
     ///
     /// # Errors
-    /// `WRONG_PHASE` or `TARGET_COLLISION`.
+    /// `WRONG_PHASE`, `TARGET_COLLISION` or `DOCUMENT_MISSING`.
     pub fn allows(&self, migration: &Migration, request: Request) -> Result<(), Problem> {
+        if matches!(request, Request::Resume | Request::Retry | Request::Rollback) {
+            self.has_essential_documents(migration, request.verb())?;
+        }
         // A table that was paused while it was followed stays paused when its policy loses `follow`.
         let has_rounds =
             migration.following.is_some() || migration.phase != Phase::Committed || self.follows(migration);
@@ -109,6 +112,7 @@ impl State {
     /// `WRONG_PHASE`.
     pub fn allows_sync(&self, migration: &Migration) -> Result<(), Problem> {
         self.has_rounds(migration, "sync")?;
+        self.has_essential_documents(migration, "sync")?;
         match migration.phase {
             _ if migration.is_handed_over() && self.is_frozen(migration) => {
                 Err(super::tasks::handed_over(migration, "sync"))

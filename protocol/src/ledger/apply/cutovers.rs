@@ -26,6 +26,7 @@ impl State {
         let refuse =
             |why: String, next| Err(Problem::new(Code::WrongPhase, "the cut-over", why, next).of(&migration.dataset));
         self.has_rounds(migration, "the cut-over")?;
+        self.has_essential_documents(migration, "the cut-over")?;
         if let Some(open) = self.cutover_of(migration).filter(|cutover| !cutover.step.is_end()) {
             return refuse(format!("cut-over {} is under way", open.number), "`skein cutovers` shows it");
         }

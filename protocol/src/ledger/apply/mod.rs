@@ -8,6 +8,7 @@ mod cutovers;
 mod joins;
 mod kept;
 mod members;
+mod outages;
 mod ownership;
 mod policy;
 mod progress;
@@ -44,8 +45,20 @@ impl Fold for State {
         apply(self, index, proposal)
     }
 
+    fn shorten(entry: &mut Entry) {
+        entry.shorten_prose();
+    }
+
     fn format(&self) -> Format {
         self.raised_to.unwrap_or(Format::OLDEST)
+    }
+
+    fn blobs(&self) -> Vec<Hash256> {
+        self.documents()
+    }
+
+    fn new_blobs(entry: &Entry) -> Vec<Hash256> {
+        entry.new_documents()
     }
 }
 
@@ -118,6 +131,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::AnomaliesMarked { migration, patterns, expected, reason: _ } => {
             super::expected::marked(state, stamp.actor, *migration, (patterns, *expected))
         }
+        Entry::DocumentsChecked(check) => Ok(super::documents::checked(state, stamp.at_millis, check)),
         Entry::Assessed { databases } => Ok(crate::programme::record_assessment(state, databases)),
         Entry::ConsumersReported { policy, report } => {
             crate::consumers::reported(state, stamp.at_millis, policy, report)
@@ -185,6 +199,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             tasks::written_late(state, stamp, *fence, *late, problem, files.as_deref())
         }
         Entry::LateFilesListed { fence, files } => tasks::late_files_listed(state, stamp, *fence, files),
+        Entry::Outage(fence, change) => outages::changed(state, stamp, *fence, change),
         Entry::CutoverRequested { migrations, settings, reason } => {
             cutovers::requested(state, stamp, migrations, *settings, reason)
         }
@@ -329,7 +344,12 @@ impl State {
         let Some(migration) = self.migrations.get_mut(&id) else { return };
         let (before, place, part) = (migration.phase, Place::owned(migration), Part::of(migration));
         let had_round = migration.round().is_some();
+        let (progress, awaited) = ((migration.run, migration.step()), outages::awaited(migration));
         let said = change(migration);
+        if progress != (migration.run, migration.step()) {
+            migration.outage = None;
+        }
+        let awaits = outages::awaited(migration);
         let after = migration.phase;
         // A round that needs nobody leaves no line: there are thousands of them.
         let is_routine = (before, after) == (Phase::Committed, Phase::Committed);
@@ -351,6 +371,9 @@ impl State {
             if self.claims.get(&key) == Some(&id) {
                 self.claims.remove(&key);
             }
+        }
+        if awaited != awaits {
+            outages::moved(self, stamp, id, awaited, awaits);
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::{Stamp, enter, quarantine};
 use crate::defects::{self, Defect};
 use crate::ids::{MigrationId, NodeId, SessionNo};
+use crate::ledger::cutover::CutoverStep;
 use crate::ledger::due::Place;
 use crate::ledger::entry::{Answer, Fence, TransferReason};
 use crate::ledger::migration::{Migration, Phase};
@@ -119,6 +120,16 @@ pub(super) fn transferred(
     })
 }
 
+impl State {
+    /// Whether a published table can change its owner without disturbing any work: it has no open round, no files to
+    /// collect, and no cut-over that has got past its approval.
+    #[must_use]
+    pub fn is_between_rounds(&self, migration: &Migration) -> bool {
+        let step = self.cutover_of(migration).map(|cutover| cutover.step);
+        migration.can_open_round() && step.is_none_or(|step| step == CutoverStep::Approval || step.is_end())
+    }
+}
+
 fn transfer(
     state: &mut State,
     stamp: Stamp<'_>,
@@ -127,9 +138,13 @@ fn transfer(
     reason: TransferReason,
 ) -> Result<(), Problem> {
     let migration = state.fenced(fence)?;
-    let unstarted = matches!(migration.step(), Phase::Queued | Phase::Ready);
-    // A drained node hands over whatever it does not work on at the moment.
-    if migration.running() > 0 || reason == TransferReason::Steal && !unstarted {
+    let may_move = match reason {
+        TransferReason::Steal => matches!(migration.step(), Phase::Queued | Phase::Ready),
+        // A drained node hands over whatever it does not work on at the moment.
+        TransferReason::Drain => true,
+        TransferReason::Spread => state.is_between_rounds(migration),
+    };
+    if migration.running() > 0 || !may_move {
         return Err(super::wrong_phase(migration, "transfer"));
     }
     let from = migration.owner;
@@ -137,7 +152,7 @@ fn transfer(
         migration.owner = to;
         let verb = match reason {
             TransferReason::Steal => "stolen",
-            TransferReason::Drain => "taken over",
+            TransferReason::Drain | TransferReason::Spread => "taken over",
         };
         adopt(migration, &Death::none(), || format!("{verb} by node {to} from node {from}"))
     });

@@ -281,6 +281,7 @@ fn create(
         merged,
         compares: policy.compares,
         compared: None,
+        outage: None,
     };
     let key = Claim::of(&policy.target_connection, target);
     let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));

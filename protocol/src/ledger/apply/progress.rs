@@ -113,6 +113,7 @@ pub(super) fn postponed(state: &mut State, stamp: Stamp<'_>, fence: Fence, until
         return Err(wrong_phase(migration, "postponement"));
     }
     state.change(fence.migration, stamp, |migration| {
+        migration.outage = None;
         let is_first = std::mem::replace(&mut migration.work.not_before, until) == 0;
         is_first.then(|| why.to_owned())
     });
@@ -222,6 +223,10 @@ pub(super) fn batch_done(
         (batch.runner, batch.started_at) = by;
         (batch.done, batch.ended_at) = (Some(done), stamp.at_millis);
         batch.problem = None;
+        // A batch that began before an outage, or that is small enough for a full disk, does not end it for the others.
+        if migration.outage.is_some() && migration.stages.iter().flatten().all(|batch| batch.problem.is_none()) {
+            migration.outage = None;
+        }
         if migration.open_stage().is_some() {
             return None;
         }
@@ -247,6 +252,7 @@ pub(super) fn batch_failed(
     }
     state.change(fence.migration, stamp, |migration| {
         migration.uncollected = true;
+        migration.outage = None;
         let attempts = match migration.attempts {
             _ if defects::is(Defect::QuarantineTooEarly) => 1,
             attempts => attempts + u32::from(defects::is(Defect::OneAttemptMore)),
@@ -294,6 +300,7 @@ pub(super) fn work_failed(
     }
     state.change(fence.migration, stamp, |migration| {
         migration.uncollected = true;
+        migration.outage = None;
         migration.work.failures += 1;
         migration.work.not_before = retry_at;
         migration.work.attempt = migration.next_attempt;
@@ -370,7 +377,7 @@ fn exhausted(stamp: Stamp<'_>, last: &Problem, what: &str, failures: u32) -> Pro
     )
 }
 
-fn batch_mut(migration: &mut Migration, id: BatchId) -> &mut BatchState {
+pub(super) fn batch_mut(migration: &mut Migration, id: BatchId) -> &mut BatchState {
     &mut migration.stages[id.stage.0 as usize][id.batch.0 as usize]
 }
 
@@ -379,7 +386,7 @@ fn no_batch(migration: &Migration, id: BatchId) -> Problem {
         .of(&migration.dataset)
 }
 
-fn stale_attempt(migration: &Migration, id: BatchId, attempt: Attempt) -> Problem {
+pub(super) fn stale_attempt(migration: &Migration, id: BatchId, attempt: Attempt) -> Problem {
     Problem::new(
         Code::Stale,
         format!("attempt {attempt} of batch {id}"),

@@ -125,6 +125,7 @@ pub(super) fn tombstone_released(state: &mut State, stamp: Stamp<'_>, fence: Fen
     }
     state.change(fence.migration, stamp, |migration| {
         migration.tombstone = None;
+        migration.outage = None;
         Some("the name is free again".to_owned())
     });
     Ok(Answer::Applied)
@@ -134,6 +135,7 @@ pub(super) fn collected(state: &mut State, stamp: Stamp<'_>, fence: Fence, files
     state.fenced(fence)?;
     state.change(fence.migration, stamp, |migration| {
         migration.uncollected = false;
+        migration.outage = None;
         let is_news = files > 0 && migration.first_publication().is_none();
         is_news.then(|| format!("removed {files} staged files of {bytes} bytes that nothing refers to"))
     });

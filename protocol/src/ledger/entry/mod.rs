@@ -1,5 +1,4 @@
-//! Entries: every fact that is recorded. Adding a variant at the end keeps stored logs readable; changing
-//! or moving one does not (a test on golden bytes watches).
+//! Entries: every fact that is recorded. New variants go to the end; changing or moving one makes stored logs unreadable.
 //!
 //! Entries hold no documents: plans, evidence and readings are blobs, named here by their hash. Types in here
 //! must survive a format that does not describe itself: no tagged enums, no skipped fields.
@@ -22,15 +21,14 @@ use crate::problem::Problem;
 
 mod answer;
 mod parts;
+mod prose;
 
 pub use answer::Answer;
 pub use parts::{
     AppliedPolicy, BatchTotals, Fence, KeptBatch, PlanSummary, Request, RequestKey, RulesApproval, TransferReason, Work,
 };
 
-/// One fact.
-///
-/// Formats name it otherwise: openraft has an `Entry`, too.
+/// One fact. Formats name it otherwise: openraft has an `Entry`, too.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename = "LedgerEntry")]
 pub enum Entry {
@@ -595,4 +593,8 @@ pub enum Entry {
         /// The files that have not been copied.
         files: Box<super::late_files::LateFiles>,
     },
+    /// The leader found that documents are missing, or are available again.
+    DocumentsChecked(Box<super::documents::DocumentCheck>),
+    /// A job met an outage, or a poll no longer does.
+    Outage(Fence, super::outage::OutageChange),
 }

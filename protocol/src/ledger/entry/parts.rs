@@ -126,6 +126,8 @@ pub enum TransferReason {
     Steal,
     /// The owner is drained.
     Drain,
+    /// The other node follows fewer tables.
+    Spread,
 }
 
 /// The parts of a plan that the ledger keeps.

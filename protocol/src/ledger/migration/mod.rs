@@ -2,6 +2,7 @@
 
 pub mod following;
 pub mod late_files;
+pub mod outage;
 pub mod tasks;
 
 use schemars::JsonSchema;
@@ -303,6 +304,8 @@ pub struct Migration {
     pub compares: bool,
     /// The verdict of the present run's comparison.
     pub compared: Option<Box<tasks::Verified>>,
+    /// The outage that its last job met. Read it through [`State::outage_of`](super::State::outage_of).
+    pub outage: Option<Box<outage::Outage>>,
 }
 
 impl Migration {

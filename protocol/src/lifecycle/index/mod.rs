@@ -55,7 +55,7 @@ pub struct TableIndex {
 }
 
 /// What the index knows of a source partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Known {
     pub(super) fingerprint: Fingerprint,
     /// The last run that changed it.

@@ -2,7 +2,7 @@ mod source_changes;
 
 use std::collections::BTreeSet;
 
-use super::{Partition, PartitionScope, SourceListing, TableWatch, Writer, next_slot};
+use super::{CopiedPartitions, Partition, PartitionScope, SourceListing, TableWatch, Writer, next_slot};
 use crate::hash::Hash256;
 use crate::ids::{Generation, MigrationId, TableName};
 use crate::inspection::SourceFile;
@@ -32,7 +32,8 @@ fn listing(bytes: u64) -> SourceListing {
 /// Whether a poll at this minute hands the partition to a round.
 fn is_settled(watch: &mut TableWatch, listing: &SourceListing, minute: u64) -> bool {
     let now = minute * MINUTE;
-    let found = watch.observe(listing, (&Follow::default(), Hash256::default()), 0, (now, now));
+    let copied = CopiedPartitions::default();
+    let found = watch.observe(&copied, listing, (&Follow::default(), Hash256::default()), 0, (now, now));
     found.settled.is_some_and(|settled| !settled.partitions.is_empty())
 }
 

@@ -96,6 +96,25 @@ fn aliases_stand_for_what_they_name() {
 }
 
 #[test]
+fn the_bytes_of_aliases_count_towards_the_limit() {
+    let long = "x".repeat(MAX_DOCUMENT_BYTES / 5);
+    for anchored in [long.clone(), format!("[[{long}]]"), format!("{{ ? {long} : 1 }}")] {
+        let is_too_large = |aliases: usize| {
+            let errors = parse(&format!("a: &a {anchored}\nspec: [{}]", "*a,".repeat(aliases))).unwrap_err();
+            errors.iter().any(|error| error.code.as_str() == "POLICY_TOO_LARGE")
+        };
+        assert_eq!([is_too_large(3), is_too_large(5), is_too_large(6_000)], [false, true, true]);
+    }
+}
+
+#[test]
+fn errors_below_a_long_key_do_not_repeat_all_of_it() {
+    let errors = parse(&format!("? {}\n: {{ {} }}", "k".repeat(100_000), "a: 1, ".repeat(5_000))).unwrap_err();
+    assert!(errors.iter().any(|error| error.code.as_str() == "POLICY_DUPLICATE"));
+    assert!(errors.iter().all(|error| error.path.len() < 2_000));
+}
+
+#[test]
 fn documents_are_bounded() {
     let code = |text: &str| parse(text).unwrap_err().last().unwrap().code.as_str();
     assert_eq!(code(&format!("a: {}", "x".repeat(MAX_DOCUMENT_BYTES))), "POLICY_TOO_LARGE");

@@ -1,5 +1,6 @@
 //! From YAML text to typed values, with the line and column of every error.
 
+pub(super) mod bounded;
 pub(crate) mod decode;
 mod fields;
 pub(crate) mod keys;

@@ -8,9 +8,10 @@ use std::collections::HashMap;
 use saphyr_parser::{Event, Marker, Parser, ScanError, Span, Tag};
 
 use super::scalar::{Scalar, Style};
+use crate::policy::MAX_ERRORS;
 use crate::policy::error::{Path, PathSegment, PolicyCode, PolicyError};
 
-/// Largest document, bytes. A policy with a thousand column rules has about a tenth of it.
+/// Largest document in bytes, both as written and after aliases are expanded. A policy with a thousand column rules has about a tenth of it.
 pub const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 /// Deepest nesting of lists and mappings. The deepest place of a policy is 7.
 pub const MAX_DOCUMENT_DEPTH: usize = 16;
@@ -87,6 +88,15 @@ impl Node {
         }
     }
 
+    /// Bytes of all keys and scalars.
+    fn bytes(&self) -> usize {
+        match &self.value {
+            Value::Scalar(scalar) => scalar.text().len(),
+            Value::List(items) => items.iter().map(Self::bytes).sum(),
+            Value::Map(entries) => entries.iter().map(|entry| entry.key.len() + entry.value.bytes()).sum(),
+        }
+    }
+
     fn depth(&self) -> usize {
         match &self.value {
             Value::Scalar(_) => 0,
@@ -104,7 +114,7 @@ pub(crate) fn read(text: &str, errors: &mut Vec<PolicyError>) -> Result<Node, Po
     }
     refuse_control_characters(text)?;
     let mut builder =
-        Builder { open: Vec::new(), anchors: HashMap::new(), values: 0, root: None, documents: 0, errors };
+        Builder { open: Vec::new(), anchors: HashMap::new(), values: 0, bytes: 0, root: None, documents: 0, errors };
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| syntax(text, &error))?;
         builder.event(event, span)?;
@@ -179,6 +189,7 @@ struct Builder<'e> {
     open: Vec<Open>,
     anchors: HashMap<usize, Node>,
     values: usize,
+    bytes: usize,
     root: Option<Node>,
     documents: usize,
     errors: &'e mut Vec<PolicyError>,
@@ -199,6 +210,7 @@ impl Builder<'_> {
             }
             Event::Scalar(text, style, anchor, tag) => {
                 let as_text = text_tag(tag.as_deref(), at)?;
+                self.add_bytes(text.len(), at)?;
                 let scalar = Scalar::new(text.into_owned(), Style::of(style), as_text, span);
                 self.close(Node { at, value: Value::Scalar(scalar) }, anchor, 1)
             }
@@ -229,10 +241,21 @@ impl Builder<'_> {
                 if self.open.len() + node.depth() > MAX_DOCUMENT_DEPTH {
                     return Err(too_deep(at));
                 }
+                self.add_bytes(node.bytes(), at)?;
                 let count = node.count();
                 self.close(Node { at, value: node.value }, 0, count)
             }
         }
+    }
+
+    fn add_bytes(&mut self, bytes: usize, at: Position) -> Result<(), PolicyError> {
+        self.bytes += bytes;
+        if self.bytes > MAX_DOCUMENT_BYTES {
+            let message =
+                format!("the document has more than {MAX_DOCUMENT_BYTES} bytes after its aliases are expanded");
+            return Err(fault(PolicyCode::PolicyTooLarge, at, message, None));
+        }
+        Ok(())
     }
 
     fn open(&mut self, open: Open, at: Position) -> Result<(), PolicyError> {
@@ -264,6 +287,8 @@ impl Builder<'_> {
                     }
                 },
                 Some((key, key_at)) => match entries.iter().find(|entry| entry.key == key) {
+                    // Only the first errors are shown, and each costs a copy of its path.
+                    Some(_) if self.errors.len() >= MAX_ERRORS => {}
                     Some(first) => {
                         let message =
                             format!("the key `{key}` is repeated; it first appears in line {}", first.key_at.line);

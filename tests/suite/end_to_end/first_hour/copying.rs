@@ -154,6 +154,17 @@ fn a_table_that_stops_costs_only_itself_and_is_retried_by_the_next_run() {
 }
 
 #[test]
+fn a_store_without_complete_credentials_is_refused_and_no_identity_of_this_machine_is_used() {
+    let world = World::empty();
+    let on_loopback = "--storage aws_endpoint=https://127.0.0.1:1 --storage aws_metadata_endpoint=http://127.0.0.1:1";
+    for (variables, why) in [("", "AWS_EC2_METADATA_DISABLED"), ("AWS_ACCESS_KEY_ID=half", "incomplete")] {
+        let answer = shell(world.root(), &format!("{variables} skein copy s3://bucket/x new {on_loopback}"));
+        let said = answer.ended_with(1).stderr;
+        assert!(said.contains(why) && said.contains("AWS_SECRET_ACCESS_KEY"), "{said}");
+    }
+}
+
+#[test]
 fn wrong_places_and_rules_are_refused_by_name_and_leave_nothing() {
     let world = World::with(&[("a.db/t/x", FEW)]);
     for (command, why) in [

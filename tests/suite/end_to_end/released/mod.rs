@@ -2,6 +2,7 @@
 //!
 //! `data/released/` has a folder for each release.
 
+mod clients;
 mod schema;
 mod stored;
 
@@ -11,8 +12,9 @@ use std::process::Command;
 
 use schema::{Comparison, Written};
 use serde_json::{Value, json};
+use skein_protocol::api::compatibility::ApiVersion;
 use skein_protocol::ledger::{Entry, Standing};
-use skein_tests::{Node, Options, Program, World, free_address, until};
+use skein_tests::{Cli, Node, Options, Program, World, free_address, until};
 use tempfile::TempDir;
 
 /// Release 0.1.
@@ -28,6 +30,9 @@ const RELEASES: [(&str, &str, &str); 4] = [
     (WITH_ROUNDS, "committed.t0", "plain.t2"),
     (WITH_COMPARISONS, "committed.t0", "plain.t2"),
 ];
+/// The releases whose clients must be able to read today's answers.
+const SUPPORTED_CLIENTS: [(&str, ApiVersion); 2] =
+    [(WITH_ROUNDS, ApiVersion::V0_3), (WITH_COMPARISONS, ApiVersion::V0_4)];
 /// Where the released node had its folders.
 const FOLDERS: &str = "/srv/skein";
 
@@ -41,6 +46,15 @@ fn text(path: &Path) -> String {
 
 fn document(path: &Path) -> Value {
     serde_json::from_str(&text(path)).expect("it is JSON")
+}
+
+/// Asks a node as a program other than `skein` would.
+fn get(cli: &Cli, path: &str, headers: &[(&str, &str)]) -> Value {
+    let token = text(cli.token_file.as_ref().expect("there is a token"));
+    let request =
+        ureq::get(format!("{}{path}", cli.server)).header("authorization", format!("Bearer {}", token.trim()));
+    let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+    request.call().expect("it answers").body_mut().read_json().expect("it is JSON")
 }
 
 /// The folders of a released node, somewhere else.
@@ -251,13 +265,7 @@ fn what_a_released_node_stored_reads_into_types_that_have_grown() {
 fn programs_find_all_that_a_release_offered_them() {
     let world = World::empty();
     let node = world.start();
-    let today: Value = {
-        let mut answer = ureq::get(format!("{}/v1/openapi.json", node.cli.server))
-            .header("authorization", format!("Bearer {}", text(&world.root().join("node/token")).trim()))
-            .call()
-            .expect("it answers");
-        answer.body_mut().read_json().expect("it is JSON")
-    };
+    let today = get(&node.cli, "/v1/openapi.json", &[]);
     let policies = document(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/policy.schema.json"));
     let program = Program::CommandLine.path();
     let (code, commands) = world.readers.run("checks/cli_tree.py", &[program.to_str().expect("it is a text")], "");
@@ -267,6 +275,12 @@ fn programs_find_all_that_a_release_offered_them() {
     help.arg("--help");
     let node_options = offered(&skein_tests::run(help, "").ended_with(0).stdout);
 
+    let unhandled = schema::enums_without_a_rule_for_unknown_values(&today);
+    assert!(unhandled.is_empty(), "{}", unhandled.join("\n"));
+    for (release, version) in SUPPORTED_CLIENTS {
+        let unreadable = schema::unreadable_values(&document(&file(release, "openapi.json")), &today, version);
+        assert!(unreadable.is_empty(), "the clients of {version} cannot read:\n{}", unreadable.join("\n"));
+    }
     for (release, ..) in RELEASES {
         let lost = schema::lost_endpoints(&document(&file(release, "openapi.json")), &today);
         assert!(lost.is_empty(), "the API of {release}:\n{}", lost.join("\n"));

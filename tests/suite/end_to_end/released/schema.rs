@@ -3,9 +3,10 @@
 //! In: JSON Schemas and OpenAPI documents, a release's and today's. Out: a sentence for each loss.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
+use skein_protocol::api::compatibility::{ADDITIONS, ApiVersion, ForOlder, stand_in_for_unknown};
 
 /// Who writes the documents that a schema describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -114,6 +115,7 @@ impl<'a> Comparison<'a> {
     }
 
     fn values(&mut self, old: &Value, new: &Value, at: &str) {
+        // `unreadable_values` compares the values of answers.
         if self.written == Written::ByNodes {
             return;
         }
@@ -261,6 +263,167 @@ fn endpoint(old: &Value, new: &Value, released: &Value, today: &Value, place: &s
     }
 }
 
+/// The enums of answers that have no stand-in for unknown values. Our clients leave out the part that has such a value,
+/// which must never turn a failure into a success.
+#[rustfmt::skip]
+const LEFT_OUT_IF_UNKNOWN: &[&str] = &[
+    // A permission, an offer or a detail is missing.
+    "Action", "Audience", "BulkAction", "CutoverDecision", "FacetName", "HistorySpan", "PlanLine", "ProofLevel", "Role", "Rows",
+    "SparkRole", "TransferCause",
+    // Parts of plans. `skein approve` refuses such a plan.
+    "ChangeMode", "Conversion", "DeletionVector", "GroupKind", "LineReader", "Origin", "PackMode", "Planned", "RecordFormat",
+    "Rule", "SparkReading", "TextEncoding",
+    // Parts of proposals, which are neither shown for acceptance nor written to files then.
+    "EditScope", "MaskWith", "PolicyEdit", "Tolerance",
+    // The actions of the audit log are read as strings.
+    "Action2",
+];
+
+/// The variants of an enum by their values or tags. Empty for other schemas.
+fn variants(schema: &Value) -> BTreeMap<&str, &Value> {
+    let mut all = BTreeMap::new();
+    for variant in alternatives(schema) {
+        let mut names: Vec<&str> = values(variant).into_iter().filter_map(Value::as_str).collect();
+        if schema.get("oneOf").is_some() && names.is_empty() {
+            let mut fields = variant["properties"].as_object().into_iter().flatten();
+            names.extend(fields.find_map(|(_, field)| field["const"].as_str()).or(variant["required"][0].as_str()));
+        }
+        all.extend(names.into_iter().map(|name| (name, variant)));
+    }
+    all
+}
+
+/// Whether `json` is a variant of the enum `schema`, with all the fields that the variant requires.
+fn is_variant(root: &Value, schema: &Value, json: &str) -> bool {
+    let given: Value = serde_json::from_str(json).expect("a stand-in is JSON");
+    let name = given.as_str().or(given["kind"].as_str()).unwrap_or_default();
+    let has_fields =
+        |variant: &&Value| required(&resolved(root, variant).1).iter().all(|field| given.get(field).is_some());
+    variants(schema).get(name).is_some_and(has_fields)
+}
+
+/// Pairs the schemas of a release's answers with today's, and finds what the release's clients would fail to read.
+struct NewValues<'a> {
+    old: &'a Value,
+    new: &'a Value,
+    release: ApiVersion,
+    followed: BTreeSet<(String, String)>,
+    unreadable: BTreeSet<String>,
+}
+
+impl NewValues<'_> {
+    fn compare(&mut self, old: &Value, new: &Value) {
+        let (old, new) = (without_null(old), without_null(new));
+        let name = new["$ref"].as_str().and_then(|place| place.rsplit('/').next()).unwrap_or("a type without a name");
+        let ((old_name, old), (new_name, new)) = (resolved(self.old, old), resolved(self.new, new));
+        if let (Some(old_name), Some(new_name)) = (old_name, new_name)
+            && !self.followed.insert((old_name, new_name))
+        {
+            return;
+        }
+        let before = variants(&old);
+        if !before.is_empty() {
+            for (value, variant) in variants(&new) {
+                match before.get(value) {
+                    Some(released) if values(released).is_empty() => self.compare(released, variant),
+                    Some(_) => {}
+                    None => self.added(name, value, &old),
+                }
+            }
+        }
+        if old.get("pattern").is_some() && old["pattern"] != new["pattern"] {
+            self.unreadable.insert(format!("{name} has another pattern"));
+        }
+        for (field, schema) in new["properties"].as_object().into_iter().flatten() {
+            if let Some(released) = old["properties"].get(field) {
+                self.compare(released, schema);
+            } else if old["additionalProperties"] == false {
+                self.unreadable.insert(format!("the field {field} of {name}, which refuses unknown fields"));
+            }
+        }
+        let tuple = (0..).map_while(|position| old["prefixItems"].get(position).zip(new["prefixItems"].get(position)));
+        let inner = ["items", "additionalProperties"].into_iter().filter_map(|word| old.get(word).zip(new.get(word)));
+        for (old, new) in tuple.chain(inner) {
+            self.compare(old, new);
+        }
+    }
+
+    fn added(&mut self, name: &str, value: &str, released: &Value) {
+        let addition = ADDITIONS.iter().find(|one| one.name == name && one.value == value && one.since > self.release);
+        let fault = match addition.map(|addition| addition.for_older) {
+            None => "add it to protocol/src/api/compatibility/additions.rs",
+            Some(ForOlder::StandIn(json)) if !is_variant(self.old, released, json) => "its stand-in is unknown too",
+            Some(ForOlder::Unchanged) if !UPGRADING.contains(&format!("`{value}`")) => "name it in docs/upgrading.md",
+            Some(_) => return,
+        };
+        self.unreadable.insert(format!("the {name} {value}: {fault}"));
+    }
+}
+
+const UPGRADING: &str = include_str!("../../../../docs/upgrading.md");
+
+fn without_null(schema: &Value) -> &Value {
+    if schema["anyOf"][1]["type"] == "null" { &schema["anyOf"][0] } else { schema }
+}
+
+/// The schemas of all answers of an OpenAPI document, by route, status and media type.
+fn answers(api: &Value) -> BTreeMap<String, Value> {
+    let mut all = BTreeMap::new();
+    for (path, methods) in api["paths"].as_object().expect("it has paths") {
+        for (method, operation) in methods.as_object().expect("a path has methods") {
+            for (status, answer) in operation["responses"].as_object().into_iter().flatten() {
+                for (kind, body) in resolved(api, answer).1["content"].as_object().into_iter().flatten() {
+                    all.insert(format!("{method} {path} {status} {kind}"), body["schema"].clone());
+                }
+            }
+        }
+    }
+    all
+}
+
+/// The values in today's answers that the clients of a release neither know nor get a stand-in for.
+pub(super) fn unreadable_values(old: &Value, new: &Value, release: ApiVersion) -> Vec<String> {
+    let mut search = NewValues { old, new, release, followed: BTreeSet::new(), unreadable: BTreeSet::new() };
+    let today = answers(new);
+    for (place, released) in answers(old) {
+        if let Some(now) = today.get(&place) {
+            search.compare(&released, now);
+        }
+    }
+    search.unreadable.into_iter().collect()
+}
+
+/// The enums of answers for which nobody has decided what our clients do with the values of later releases.
+pub(super) fn enums_without_a_rule_for_unknown_values(api: &Value) -> Vec<String> {
+    let mut open: Vec<Value> = answers(api).into_values().collect();
+    let mut reached = BTreeSet::new();
+    while let Some(schema) = open.pop() {
+        if let Some(name) = schema["$ref"].as_str().and_then(|place| place.rsplit('/').next())
+            && reached.insert(name.to_owned())
+        {
+            open.push(api["components"]["schemas"][name].clone());
+        }
+        match schema {
+            Value::Object(fields) => open.extend(fields.into_values()),
+            Value::Array(items) => open.extend(items),
+            _ => {}
+        }
+    }
+    let fault = |name: &String| {
+        let schema = &api["components"]["schemas"][name];
+        match stand_in_for_unknown(name) {
+            _ if variants(schema).is_empty() => None,
+            Some(json) if is_variant(api, schema, json) => None,
+            Some(json) => Some(format!("the stand-in {json} is no {name}")),
+            None if LEFT_OUT_IF_UNKNOWN.contains(&name.as_str()) => None,
+            None => {
+                Some(format!("add {name} to protocol/src/api/compatibility/stand_ins.rs, or to LEFT_OUT_IF_UNKNOWN"))
+            }
+        }
+    };
+    reached.iter().filter_map(fault).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -287,6 +450,34 @@ mod tests {
         let demanding = json!({ "required": ["a", "b"], "type": "object", "properties": old["properties"] });
         assert_eq!(losses(old.clone(), demanding.clone(), Written::ByCallers), [".b must be given now"]);
         assert_eq!(losses(demanding, old, Written::ByNodes), [".b may be missing now"]);
+    }
+
+    /// An API whose only answer has a list of optional values of one enum.
+    fn api(name: &str, values: &[&str]) -> Value {
+        let optional = json!({ "anyOf": [{ "$ref": format!("#/components/schemas/{name}") }, { "type": "null" }] });
+        let schema = json!({ "properties": { "all": { "type": "array", "items": optional } } });
+        let answer = json!({ "content": { "application/json": { "schema": schema } } });
+        let variants: Vec<Value> = values.iter().map(|value| json!({ "const": value })).collect();
+        json!({
+            "paths": { "/v1/x": { "get": { "responses": { "200": answer } } } },
+            "components": { "schemas": { name: { "oneOf": variants } } },
+        })
+    }
+
+    #[test]
+    fn a_new_value_needs_a_stand_in_that_the_release_knows_and_a_new_enum_needs_a_rule() {
+        let faults = |before: &[&str], after: &[&str], release| {
+            unreadable_values(&api("Statistic", before), &api("Statistic", after), release).len()
+        };
+        assert_eq!(faults(&["rows"], &["rows", "missing"], ApiVersion::V0_3), 0);
+        assert_eq!(faults(&["rows"], &["rows", "skew"], ApiVersion::V0_3), 1, "it is no addition");
+        assert_eq!(faults(&["rows"], &["rows", "missing"], ApiVersion::V0_4), 1, "0.4 would get it as it is");
+        assert_eq!(faults(&["mean"], &["mean", "missing"], ApiVersion::V0_3), 1, "its stand-in is unknown");
+        let faults = |name, values: &[&str]| enums_without_a_rule_for_unknown_values(&api(name, values)).len();
+        assert_eq!(
+            [faults("Statistic", &["rows"]), faults("Statistic", &["mean"]), faults("Mood", &["glad"])],
+            [0, 1, 1]
+        );
     }
 
     #[test]

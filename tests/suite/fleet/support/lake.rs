@@ -93,6 +93,14 @@ impl Lake {
         format!("{database}.large")
     }
 
+    /// Writes Parquet files, each from a path below the warehouse and a DuckDB query.
+    pub(crate) fn write_files(&self, files: impl Iterator<Item = (String, String)>) {
+        let files: Value =
+            files.map(|(path, sql)| json!({ "path": self.warehouse().join(path), "sql": sql })).collect();
+        let (code, text) = self.readers.run("write_parquet.py", &[], &files.to_string());
+        assert_eq!(code, 0, "{text}");
+    }
+
     /// Compares tables with their sources through both pairs of independent readers.
     #[track_caller]
     pub(crate) fn agrees(&self, tables: &[String]) {

@@ -2,11 +2,11 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
-use skein_tests::{Cli, Program, run, until};
+use skein_tests::{Cli, Program, run, until, without_clouds};
 
 /// A node votes after so long: fleets of tests are young.
 const STABLE_SECONDS: u64 = 1;
@@ -89,7 +89,7 @@ impl Node {
             Cli::alone().run(&words)
         } else {
             // The command line knows only the real one.
-            let mut command = Command::new(self.config.program.path());
+            let mut command = without_clouds(self.config.program.path());
             command.arg("init").args(words);
             run(command, "")
         };
@@ -114,7 +114,7 @@ impl Node {
         let log = File::options().create(true).append(true).open(self.log_file()).expect("the log can be written");
         let program = self.config.program.path();
         let mut words = self.config.launcher.iter().map(PathBuf::from).chain([program]);
-        let mut command = Command::new(words.next().expect("there is at least the program"));
+        let mut command = without_clouds(words.next().expect("there is at least the program"));
         command.args(words).arg("--config").arg(self.folder.join("node.yaml")).env("RUST_BACKTRACE", "1");
         command.env("SKEIN_PACED_NAME", &self.name);
         if let Some((address, token)) = join {

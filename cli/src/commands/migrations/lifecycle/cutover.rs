@@ -58,7 +58,7 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         return Ok(if preview.problem.is_some() { Exit::Failure } else { Exit::Success });
     }
     if !arguments.yes {
-        eprint!("{}", text(&preview));
+        output::tell(&text(&preview));
     } else {
         for item in preview.readiness.iter().filter(|item| item.state == ReadinessState::Open) {
             note!("warning: \"{}\" is open: {}", item.name, output::one_line(&item.cure));
@@ -193,7 +193,10 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
         matches!(cutover.step, CutoverStep::Approval | CutoverStep::HandOver)
             && cutover.tables.iter().any(|table| table.problem.is_some())
     };
-    while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) {
+    // A step of a later release may be an end, or may wait for a person.
+    let is_unknown =
+        || client.unknown_values().iter().any(|one| ["CutoverStep", "CutoverDecision"].contains(&&*one.name));
+    while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) && !is_unknown() {
         if let Some(problem) = cutover.problem.as_ref().filter(|_| told != cutover.problem) {
             progress.end(&output::one_line(&format!("{}: {}", problem.what, problem.why)));
             told.clone_from(&cutover.problem);

@@ -24,7 +24,11 @@ pub(crate) fn run(client: &Client, all: bool, format: Format) -> Result<Exit> {
         table.row(cells.map(Into::into).into());
     }
     output::print(&table.render())?;
-    for example in shown.iter().filter(|item| item.is_about_missing_rows()).filter_map(|item| item.example.as_ref()) {
+    for example in shown
+        .iter()
+        .filter(|item| item.is_about_missing_rows() || item.is_about_outage())
+        .filter_map(|item| item.example.as_ref())
+    {
         let why = example.why.as_deref().unwrap_or_default();
         note!("warning: {}", output::one_line(&format!("{}: {why}", example.dataset)));
     }

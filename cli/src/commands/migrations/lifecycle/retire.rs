@@ -19,7 +19,7 @@ use crate::output::{self, Table, note};
 pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Result<Exit> {
     let Selection { tables, skipped } =
         select(client, &arguments.choice, format, "handed over", |row| handover(row).is_some())?;
-    eprint!("{}", warnings::missing_rows(&tables));
+    output::tell(&warnings::missing_rows(&tables));
     // The statements of a table that is retired already are proved and printed again.
     let is_shown = |row: &MigrationRow| arguments.dry_run || handover(row).is_some_and(|one| one.retired_at.is_some());
     let (mut shown, open): (Vec<_>, Vec<_>) = tables.into_iter().partition(is_shown);
@@ -54,7 +54,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
             );
         }
     }
-    eprint!("{}", refusals(&refused));
+    output::tell(&refusals(&refused));
     Ok(if refused.is_empty() { Exit::Success } else { Exit::Failure })
 }
 

@@ -28,7 +28,7 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs, format: Format) -> 
         return Ok(Exit::Success);
     }
     if format == Format::Table {
-        eprint!("{}", targets(&chosen[..chosen.len().min(LISTED)]));
+        output::tell(&targets(&chosen[..chosen.len().min(LISTED)]));
     }
     act::carry_out(client, Action::Rollback, &selection, &arguments.action, format)
 }
@@ -77,7 +77,7 @@ fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<E
         .post::<RollbackPreview>(&path, &RollbackRequest { dry_run: false, seen: Some(preview.rounds), ..request })?;
     let refused = await_tasks(client, tables)?.refused;
     if !refused.is_empty() {
-        eprint!("{}", refusals(&refused));
+        output::tell(&refusals(&refused));
         return Ok(Exit::Failure);
     }
     note!("rollback: done for {count}, which rounds now leave alone");

@@ -31,7 +31,7 @@ pub(crate) fn copy_late(client: &Client, choice: &Choice, partitions: &[String],
     let outcome = run_tasks(client, "/v1/late", tables, request)?;
     let remark = "`skein rounds` has the evidence, and any other late change is alerted again";
     let exit = tell("sync --late", &outcome, &skipped, remark, format)?;
-    eprint!("{}", warnings::missing_rows(&outcome.done));
+    output::tell(&warnings::missing_rows(&outcome.done));
     Ok(exit)
 }
 
@@ -78,6 +78,6 @@ pub(super) fn tell(
 }
 
 fn end(refused: &[RefusedAction]) -> Exit {
-    eprint!("{}", refusals(refused));
+    output::tell(&refusals(refused));
     if refused.is_empty() { Exit::Success } else { Exit::Failure }
 }

@@ -32,7 +32,7 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
     };
     let none = "none of these tables can be verified: they are handed over, or not published\nnext: `skein list` shows how far they are";
     let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, none)?;
-    eprint!("{}", warnings::missing_rows(&tables));
+    output::tell(&warnings::missing_rows(&tables));
     let TaskOutcome { done, refused } = if *last {
         TaskOutcome { done: tables, refused: Vec::new() }
     } else {
@@ -58,7 +58,7 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
         let tables: Vec<VerifiedTable> = done.iter().map(read).collect::<Result<_>>()?;
         output::document(format, &serde_json::json!({ "tables": tables, "refused": refused, "skipped": skipped }))?;
     }
-    eprint!("{}", refusals(&refused));
+    output::tell(&refusals(&refused));
     if let Some(row) = unequal.iter().max_by_key(|row| result(row)) {
         let name = row.id.to_string();
         match result(row) {

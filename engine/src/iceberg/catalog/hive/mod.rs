@@ -11,7 +11,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, OnceLock};
 
 use skein_model::connection::{HiveCatalog as Config, Kerberos};
-use skein_model::data_plane::{Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::data_plane::{
+    Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, Service,
+};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 
@@ -307,6 +309,7 @@ fn changing(error: MetastoreError) -> Failure {
     let problem = Problem::new(Code::CatalogUnavailable, "using the catalog failed", why, next);
     match error {
         MetastoreError::Broken { .. } | MetastoreError::Malformed { .. } => Failure::unknown(problem),
+        _ if error.is_outage() => Failure::transient(problem).outage_of(Service::Target),
         _ => Failure::transient(problem),
     }
 }

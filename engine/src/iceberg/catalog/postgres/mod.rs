@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use skein_model::connection::PostgresCatalog as Config;
-use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, Service};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 use tokio_postgres::{Error, Transaction};
@@ -81,6 +81,9 @@ impl PostgresCatalog {
                 *slot = Some(open);
                 return Ok(done);
             }
+            Ok(Ok(Err(StatementError::NotDone(error)))) if is_about_values(&error) => {
+                return Err(Failure::transient(self.problem(&connection::sentence(&error))));
+            }
             Ok(Ok(Err(StatementError::NotDone(error)))) => {
                 Failure::transient(self.problem(&connection::sentence(&error)))
             }
@@ -94,7 +97,7 @@ impl PostgresCatalog {
             Ok(Err(_)) => Failure::unknown(self.problem("no answer in time")),
             Err(error) => Failure::transient(self.problem(&error.to_string())),
         };
-        Err(failure)
+        Err(failure.outage_of(Service::Target))
     }
 
     /// The connection, taken out of its slot; its tables exist.
@@ -105,7 +108,7 @@ impl PostgresCatalog {
                 .runtime
                 .wait(connection::open(&self.config))
                 .map_err(|error| Failure::transient(self.problem(&error.to_string())))?
-                .map_err(|why| Failure::transient(self.problem(&why))),
+                .map_err(|why| Failure::transient(self.problem(&why)).outage_of(Service::Target)),
         }
     }
 
@@ -115,6 +118,11 @@ impl PostgresCatalog {
         let why = format!("catalog {} on PostgreSQL: {why}", self.name);
         Problem::new(Code::CatalogUnavailable, "using the catalog failed", why, next)
     }
+}
+
+/// Whether the database refuses one table's values: SQLSTATE class 22 (data) or 23 (constraints). Its other errors strike all tables.
+fn is_about_values(error: &tokio_postgres::Error) -> bool {
+    error.code().is_some_and(|state| matches!(state.code().get(..2), Some("22" | "23")))
 }
 
 impl Catalog for PostgresCatalog {

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex};
 use serde::Deserialize;
 use skein_model::connection::{CatalogAbilities, CloudLogin, IcebergTarget, RestCatalog as Config, StorageOptions};
 use skein_model::data_plane::{
-    Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
+    Class, Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
 };
 use skein_model::ids::TableName;
 
@@ -220,6 +220,13 @@ impl Catalog for RestCatalog {
             make_namespace(&self.client, &name.database)?;
         }
         self.probe(name)
+    }
+
+    fn probe_commit(&self, name: &TableName) -> Result<(), Failure> {
+        match abilities::impossible_commit(&self.client, name) {
+            Err(failure) if failure.class == Class::Permanent => Ok(()),
+            answer => answer.map(drop),
+        }
     }
 
     fn abilities(&self, name: &TableName, new_format: Option<u8>) -> Result<CatalogAbilities, Failure> {

@@ -243,6 +243,18 @@ fn a_list_that_never_ends_and_one_that_is_not_given_are_failures() {
 }
 
 #[test]
+fn a_status_that_may_be_about_one_table_is_no_outage_until_the_probe_fails() {
+    for (status, is_outage) in [(503, true), (429, true), (500, false), (403, false)] {
+        let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(status, "{}")]);
+        assert_eq!(catalog.load(&name()).unwrap_err().unavailable.is_some(), is_outage, "{status}");
+    }
+    for (status, works) in [(404, true), (403, true), (400, true), (500, false)] {
+        let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(status, "{}")]);
+        assert_eq!(catalog.probe_commit(&name()).is_ok(), works, "{status}");
+    }
+}
+
+#[test]
 fn a_catalog_sends_its_callers_to_no_other_machine() {
     for elsewhere in
         ["http://169.254.169.254/", "http://127.0.0.2:1", "http://127.1", "http://u@127.0.0.1", "file:///etc"]

@@ -23,6 +23,7 @@ use skein_model::shown::form;
 use skein_model::types::{DataType, union_member};
 
 use super::keys::Key;
+use super::lines::MAX_VALUES;
 use super::serdes::timestamp;
 use super::{fields, split, unescape};
 use crate::source::schema::char_length::{limit, pad};
@@ -408,6 +409,15 @@ fn separator(format: &TextFormat, level: usize) -> u8 {
     format.separators.get(level).or(format.separators.last()).copied().unwrap_or(1)
 }
 
+/// Finds the items of an array, or the entries of a map.
+fn split_items(field: &[u8], level: usize, format: &TextFormat, ranges: &mut Vec<(usize, usize)>) -> Result<(), Unfit> {
+    split(field, separator(format, level), format.escape, MAX_VALUES + 1, false, ranges);
+    if ranges.len() > MAX_VALUES {
+        return Err(Unfit(format!("it has more than {MAX_VALUES} items").into()));
+    }
+    Ok(())
+}
+
 fn list(
     parts: &mut Parts,
     child: &mut TextColumn,
@@ -419,7 +429,7 @@ fn list(
     parts.nulls.append(field.is_some());
     let mut items = 0;
     if let Some(field) = field.filter(|field| !field.is_empty()) {
-        split(field, separator(format, level), format.escape, usize::MAX, false, &mut parts.ranges);
+        split_items(field, level, format, &mut parts.ranges)?;
         items = parts.ranges.len();
         for (start, end) in &parts.ranges {
             child.push(Some(&field[*start..*end]), level + 1, format, tally)?;
@@ -442,7 +452,7 @@ fn map(
         parts.close(None);
         return Ok(());
     };
-    split(field, separator(format, level), format.escape, usize::MAX, false, &mut parts.ranges);
+    split_items(field, level, format, &mut parts.ranges)?;
     let (mut keys, mut kept): (HashMap<Key<'_>, &[u8]>, usize) = Default::default();
     for (start, end) in &parts.ranges {
         let entry = &field[*start..*end];

@@ -49,11 +49,12 @@ pub(super) fn split_long(
     let mut joined = String::with_capacity(line.len() + 1);
     fields.clear();
     for field in line.split(delimiter) {
-        fields.push((joined.len(), joined.len() + field.len()));
+        if fields.len() < most {
+            fields.push((joined.len(), joined.len() + field.len()));
+        }
         joined.extend([field, "\u{1}"]);
     }
     joined.pop();
-    fields.truncate(most);
     if let (HiveVersion::V2 | HiveVersion::V3, Some(last)) = (version, fields.last_mut()) {
         last.1 = joined.len();
     }

@@ -10,6 +10,7 @@ use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::json_flat;
+use super::lines::MAX_VALUES;
 
 /// Deepest nesting; a type's text may nest 24 levels.
 pub(super) const MAX_DEPTH: usize = 64;
@@ -28,6 +29,28 @@ pub(super) enum Json<'a> {
     Array(Vec<Json<'a>>),
     /// An object.
     Object(Members<'a>),
+}
+
+/// Refuses a line whose tree would have too many values. It counts the commas and opening brackets outside of strings.
+#[inline]
+pub(super) fn check_size(line: &str) -> Result<(), String> {
+    if line.len() <= MAX_VALUES {
+        return Ok(());
+    }
+    let mut bytes = line.bytes();
+    let mut is_in_string = false;
+    let mut values = 0;
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'\\' => {
+                bytes.next();
+            }
+            b'"' => is_in_string = !is_in_string,
+            b',' | b'[' | b'{' if !is_in_string => values += 1,
+            _ => {}
+        }
+    }
+    if values > MAX_VALUES { Err(format!("it has more than {MAX_VALUES} values")) } else { Ok(()) }
 }
 
 /// The members of the object that `line` begins with; as in Hive, nothing counts that follows it. An error says what is wrong,
@@ -262,5 +285,12 @@ mod tests {
             assert!(parse(line).unwrap_err().contains("at byte"), "{line:.20}");
         }
         assert_eq!(parse("[{}]").unwrap_err(), "it is JSON, and no object");
+    }
+
+    #[test]
+    fn a_line_with_too_many_values_is_refused_and_a_long_string_is_not() {
+        let items = "0,".repeat(MAX_VALUES);
+        assert_eq!(check_size(&format!("{{\"a\":[{items}0]}}")).unwrap_err(), "it has more than 8000000 values");
+        assert_eq!(check_size(&format!("{{\"a\":\"\\\"{items}0,0\"}}")), Ok(()));
     }
 }

@@ -8,6 +8,10 @@ use super::TextError;
 
 /// Longest line. Longer ones are more likely a binary file than a row.
 pub(super) const MAX_LINE_BYTES: usize = 64 << 20;
+/// Most fields of a line. A field takes many times the memory of its separator.
+pub(super) const MAX_FIELDS: usize = 100_000;
+/// Most values of a JSON line, and most items of an array or map in delimited text, for the same reason.
+pub(super) const MAX_VALUES: usize = 8_000_000;
 /// Bytes asked from the stream at once.
 const READ_BYTES: usize = 1 << 18;
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
@@ -53,6 +57,9 @@ impl<R: Read> Lines<R> {
             }
             if let Some(length) = memchr::memchr2(b'\n', b'\r', &self.buffer[searched..self.filled]) {
                 let (start, end) = (self.start, searched + length);
+                if end - start > MAX_LINE_BYTES {
+                    return Err(TextError::LineTooLong { line: self.number + 1 });
+                }
                 self.after_return = self.buffer[end] == b'\r';
                 self.start = end + 1;
                 self.number += 1;
@@ -164,5 +171,12 @@ mod tests {
     fn a_line_without_end_is_refused() {
         let mut lines = Lines::new(std::io::repeat(b'x'));
         assert!(matches!(lines.next_line(), Err(TextError::LineTooLong { line: 1 })));
+    }
+
+    #[test]
+    fn a_line_that_ends_just_beyond_the_limit_is_refused() {
+        let line = |bytes: usize| Lines::new(std::io::repeat(b'x').take(bytes as u64 - 1).chain(&b"x\n"[..]));
+        assert_eq!(line(MAX_LINE_BYTES).next_line().unwrap().map(<[u8]>::len), Some(MAX_LINE_BYTES));
+        assert!(matches!(line(MAX_LINE_BYTES + 1).next_line(), Err(TextError::LineTooLong { line: 1 })));
     }
 }

@@ -234,7 +234,7 @@ impl LineParser {
                 let members = match line {
                     "" if format.null_empty_lines => Vec::new(),
                     "" => return Err(invalid(BLANK_JSON_LINE.to_owned())),
-                    line => json_tree::parse(line).map_err(invalid)?,
+                    line => json_tree::check_size(line).and_then(|()| json_tree::parse(line)).map_err(invalid)?,
                 };
                 let positions = self.keys.members_of_columns(&members);
                 for (index, described) in columns {

@@ -9,6 +9,7 @@
 use skein_model::inspection::OpenCsvFormat;
 
 use super::fields::near;
+use super::lines::MAX_FIELDS;
 
 /// Before this many characters a quote is never kept.
 const FIRST_KEPT_QUOTE: usize = 2;
@@ -51,7 +52,7 @@ impl CsvFields {
         self.spans.last().map_or(0, |(_, end)| *end)
     }
 
-    /// Cuts `line`. An empty line has no fields.
+    /// Cuts `line`. An empty line has no fields. Hive ignores fields without a column, so those beyond [`MAX_FIELDS`] are dropped.
     pub(crate) fn cut(&mut self, line: &[u8], format: &OpenCsvFormat) {
         self.text.clear();
         self.spans.clear();
@@ -75,7 +76,7 @@ impl CsvFields {
                 near(line, start + quotes, format.quote, if quotes == 1 { format.quote } else { format.separator });
             self.spans.push((start + quotes, end));
             match line.get(end + quotes) {
-                Some(next) if *next == format.separator => start = end + quotes + 1,
+                Some(next) if *next == format.separator && self.spans.len() < MAX_FIELDS => start = end + quotes + 1,
                 None if end + quotes == line.len() => break,
                 _ => return false,
             }
@@ -122,6 +123,9 @@ impl CsvFields {
                 in_field = !in_field;
             } else if byte == format.separator && !quoted {
                 self.spans.push((self.start(), self.text.len()));
+                if self.spans.len() == MAX_FIELDS {
+                    return;
+                }
                 in_field = false;
             } else {
                 // Dropping a quote or an escape must not join broken bytes into a character that Hive does not show.
@@ -218,5 +222,11 @@ mod tests {
         for (line, fields) in table {
             assert_eq!(cut(line), *fields, "{line}");
         }
+    }
+
+    #[test]
+    fn a_line_of_separators_keeps_only_its_first_fields() {
+        let fields = cut(&format!("a,b{}", ",".repeat(3 * MAX_FIELDS)));
+        assert_eq!((fields.len(), fields[1].as_str()), (MAX_FIELDS, "b"));
     }
 }

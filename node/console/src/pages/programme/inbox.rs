@@ -33,6 +33,7 @@ pub(super) fn line(item: &InboxItem) -> Markup {
         InboxKind::Quarantined => ("bad", "quarantined"),
         InboxKind::Paused => ("held", "paused"),
         InboxKind::Lagging if item.is_about_missing_rows() => ("bad", "rows missing"),
+        InboxKind::Lagging if item.is_about_outage() => ("bad", "outage"),
         InboxKind::Lagging => ("bad", "lagging"),
         InboxKind::Approval => ("asks", "approval"),
         InboxKind::Proposal => ("asks", "proposal"),

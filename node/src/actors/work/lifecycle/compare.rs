@@ -7,7 +7,7 @@ use skein_protocol::ledger::tasks::{Comparison, Depth, Verified};
 use skein_protocol::lifecycle::verify::{Findings, comparison_problem};
 use skein_protocol::plan::source_changes;
 
-use crate::actors::job::{End, JobError, sort};
+use crate::actors::job::{End, JobError};
 use crate::actors::work::witness::Heard;
 use crate::actors::work::{WorkError, Worker, defect};
 
@@ -70,7 +70,7 @@ impl Worker {
         let fence = self.context.fence;
         let plan = match self.load_plan().await {
             Ok(plan) => plan,
-            Err(error) => return Ok(End::Later(sort(error)?)),
+            Err(error) => return self.skip_collection(error).await,
         };
         let mut all = Collected::default();
         if let Some(scratch) = plan.comparison.as_ref().and_then(|planned| planned.scratch.as_ref()) {

@@ -64,7 +64,7 @@ impl Worker {
         }
         let sources = published.sources(core, index).under(&planner.policy);
         match list_all(core, &planner.policy.metadata.owner, &sources, PartitionScope::All, None).await {
-            Err(failure) => findings.add(Comparison::Unknown, unreadable_source(migration, failure)?),
+            Err(failure) => findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?),
             Ok(listing) if depth == Depth::Full => {
                 match self.plan_verification(migration, &planner, &sources, listing, &others.target).await? {
                     Ok(entry) => return Ok(entry),
@@ -120,7 +120,7 @@ impl Worker {
                 }
             }
             Ok(Some((_, tables))) => findings.joining(&tables),
-            Err(failure) => findings.add(Comparison::Unknown, unreadable_source(migration, failure)?),
+            Err(failure) => findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?),
         }
         Ok(())
     }
@@ -172,7 +172,7 @@ impl Worker {
                 }
             }
             Err(FollowError::Failed(failure)) => {
-                findings.add(Comparison::Unknown, unreadable_source(migration, failure)?)
+                findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?)
             }
             Err(error) => return Err(error.into()),
         }
@@ -302,7 +302,7 @@ impl Worker {
             })
             .await?;
         let inspection = match self.inspect(planner, sources, scope, InspectionPurpose::Verification).await {
-            Err(WorkError::Failed(failure)) => return Ok(Err(unreadable_source(migration, failure)?)),
+            Err(WorkError::Failed(failure)) => return Ok(Err(unreadable_source(self, migration, failure).await?)),
             outcome => outcome?,
         };
         if let Some(problem) = inspection.problems.first()
@@ -427,8 +427,9 @@ fn has_attempts_left(migration: &Migration) -> bool {
 }
 
 /// The finding about a source that cannot be read, or its failure while another attempt may succeed.
-fn unreadable_source(migration: &Migration, failure: Failure) -> Result<String, Failure> {
-    if failure.class != Class::Permanent && has_attempts_left(migration) {
+async fn unreadable_source(worker: &Worker, migration: &Migration, failure: Failure) -> Result<String, Failure> {
+    let may_pass = failure.class != Class::Permanent && has_attempts_left(migration);
+    if may_pass || worker.diagnose(&failure).await.is_some() {
         return Err(failure);
     }
     Ok(format!("{}: {}", failure.problem.what, failure.problem.why))

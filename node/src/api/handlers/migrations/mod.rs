@@ -152,7 +152,14 @@ pub(crate) fn find_among<'a>(
         !refused && !matches!(migration.phase, Phase::Cancelled | Phase::RolledBack)
     };
     let is_migrated = named.iter().filter(standing).any(|one| !one.compares);
-    let mut meant = named.iter().filter(standing).filter(|one| !(is_migrated && one.compares));
+    // Nor is one that was given up for its lost documents, once another has taken its table over.
+    let is_given_up = |one: &Migration| one.left_out().is_some() && state.documents_problem(one).is_some();
+    let has_successor = named.iter().filter(standing).any(|one| !one.compares && !is_given_up(one));
+    let mut meant = named
+        .iter()
+        .filter(standing)
+        .filter(|one| !(is_migrated && one.compares))
+        .filter(|one| !(has_successor && is_given_up(one)));
     match (named.as_slice(), meant.next(), meant.next()) {
         ([], ..) => Err(none(name)),
         ([one], ..) | (_, Some(one), None) => Ok(one.id),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-use skein_protocol::data_plane::Failure;
+use skein_protocol::data_plane::{Failure, Service};
 use skein_protocol::ids::TableName;
 use skein_protocol::problem::{Code, Problem};
 
@@ -27,7 +27,7 @@ pub enum Weather {
     StoreSlow,
     /// The object store says "slow down", and is fine again.
     StoreThrottles,
-    /// The object store fails after some of a batch's files.
+    /// The store is full after some of a batch's files. That is an outage.
     StoreHalfWay,
     /// What was asked for was done, and no answer says so.
     StoreAnswerLost,
@@ -47,7 +47,7 @@ pub enum Weather {
     CatalogSlow,
     /// The catalog says 409 though nobody else was there.
     CatalogConflict,
-    /// The catalog says 5xx, and has done nothing.
+    /// The catalog says 503, and has done nothing. That is an outage.
     Catalog5xx,
     /// The catalog does not answer, and does what was asked later.
     CatalogLate,
@@ -189,14 +189,14 @@ impl Weather {
                 Effect::Slow(up_to(SLOWEST, random))
             }
             Self::StoreThrottles | Self::SourceUnreadable | Self::StagingThrottles => Effect::Fail(busy(Code::Io)),
-            Self::StoreHalfWay => Effect::HalfWay(busy(Code::Io)),
+            Self::StoreHalfWay => Effect::HalfWay(busy(Code::DiskFull).outage_of(Service::Target)),
             Self::StoreAnswerLost => Effect::FailAfter(unknown(Code::Io)),
             Self::ReadBackDiffers => Effect::Misread,
             Self::BatchLosesRow | Self::SparkLosesRow => Effect::LoseRow,
             Self::BatchLosesNull => Effect::LoseNull,
             Self::StagedFileDamaged => Effect::DamageFile,
             Self::CatalogConflict => Effect::Conflict,
-            Self::Catalog5xx => Effect::Fail(busy(Code::CatalogUnavailable)),
+            Self::Catalog5xx => Effect::Fail(busy(Code::CatalogUnavailable).outage_of(Service::Target)),
             Self::CatalogLate => Effect::LateBy(unknown(Code::CatalogUnavailable), up_to(LATEST, random)),
             Self::CatalogAppliedAnswerLost => Effect::FailAfter(unknown(Code::CatalogUnavailable)),
             Self::CatalogLostBeforeApplied => Effect::Fail(unknown(Code::CatalogUnavailable)),

@@ -207,6 +207,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::MessageSent { .. }
         | Entry::MessageRefused { .. }
         | Entry::Assessed { .. }
+        | Entry::DocumentsChecked(_)
         | Entry::SessionOpened { .. }
         | Entry::SessionClosed { .. }
         | Entry::SessionsExpired { .. }
@@ -223,6 +224,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::RoundClosed { .. }
         | Entry::SyncRequested { .. }
         | Entry::LagChanged { .. }
+        | Entry::Outage(..)
         | Entry::Replanned { .. }
         | Entry::Postponed { .. }
         | Entry::TablesFound { .. }

@@ -23,8 +23,11 @@ pub(super) fn obstacle(migration: &Migration) -> Option<(&'static str, &'static 
 
 pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, id: MigrationId, reason: &str) {
     state.change(id, stamp, |migration| {
-        rounds::discard(migration);
-        tasks::give_up(migration, "the table is no longer followed");
+        // A table with missing documents may be left out while a commit is in doubt. The files of that round must stay.
+        if migration.round().is_none() || migration.intent.is_none() {
+            rounds::discard(migration);
+            tasks::give_up(migration, "the table is no longer followed");
+        }
         mark(migration, migration.left_out().unwrap_or(LeftOut::ByRequest));
         None
     });

@@ -42,6 +42,9 @@ impl State {
             );
         }
         let needs_round = !matches!(task, Task::Unfollow | Task::Follow);
+        if needs_round {
+            self.has_essential_documents(migration, &format!("the {}", task.name()))?;
+        }
         if let Some(other) = migration.task().filter(|_| needs_round && !is_stopped) {
             return refuse(format!("its {} is under way", other.name()), "wait until that has ended");
         }
@@ -60,6 +63,8 @@ impl State {
                 | Task::DropEntry,
                 _,
             ) => refuse("only Skein begins it".to_owned(), "report this bug"),
+            // Neither a retirement nor the end of a round may be possible without the documents.
+            (Task::Unfollow, _) if self.documents_problem(migration).is_some() => Ok(()),
             (Task::Unfollow, _) => {
                 left_out::obstacle(migration).map_or(Ok(()), |(why, next)| refuse(why.to_owned(), next))
             }

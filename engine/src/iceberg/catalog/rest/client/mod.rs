@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use skein_model::connection::{CloudLogin, RestCatalog as Config, StorageOptions};
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, Service};
 use skein_model::outgoing::destination;
 use skein_model::problem::{Code, Problem};
 use skein_trust::Authorities;
@@ -264,17 +264,23 @@ impl Client {
             StatusCode::BAD_REQUEST if said().contains("invalid_scope") => {
                 Err(Failure::permanent(self.problem(&said(), "Set rest.scope; Polaris takes PRINCIPAL_ROLE:ALL")))
             }
-            StatusCode::TOO_MANY_REQUESTS | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
-                Err(Failure::transient(self.unavailable(&said())))
-            }
+            StatusCode::TOO_MANY_REQUESTS => Err(self.passing(&said()).outage_of(Service::Target)),
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(self.passing(&said())),
             status if status.as_u16() == AUTHENTICATION_TIMEOUT => Err(Failure::transient(self.unavailable(&said()))),
             // What a catalog does not have, it did not do.
             StatusCode::NOT_IMPLEMENTED => Err(self.refused(&said())),
             // What failed in the catalog or on the way may have been done before it failed.
-            status if status.is_server_error() || status == StatusCode::REQUEST_TIMEOUT => Err(match effect {
-                Effect::Changes => Failure::unknown(self.unavailable(&said())),
-                Effect::Repeatable | Effect::Probe => Failure::transient(self.unavailable(&said())),
-            }),
+            status if status.is_server_error() || status == StatusCode::REQUEST_TIMEOUT => {
+                let failure = match effect {
+                    Effect::Changes => Failure::unknown(self.unavailable(&said())),
+                    Effect::Repeatable | Effect::Probe => self.passing(&said()),
+                };
+                let is_outage = matches!(
+                    status,
+                    StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE | StatusCode::INSUFFICIENT_STORAGE
+                );
+                Err(if is_outage { failure.outage_of(Service::Target) } else { failure })
+            }
             _ => Err(self.refused(&said())),
         }
     }
@@ -299,9 +305,8 @@ impl Client {
             let why = sentence(&error);
             match effect {
                 // Nothing was sent on a connection that was never made.
-                Effect::Changes if !error.is_connect() && !error.is_builder() => {
-                    Failure::unknown(self.unavailable(&why))
-                }
+                _ if error.is_connect() => self.passing(&why).outage_of(Service::Target),
+                Effect::Changes if !error.is_builder() => Failure::unknown(self.unavailable(&why)),
                 _ => Failure::transient(self.unavailable(&why)),
             }
         })?;

@@ -9,6 +9,7 @@ use super::decoded::{DecodedText, line_breaks};
 use super::invalid;
 use crate::source::formats::text::TextError;
 use crate::source::formats::text::fields::near;
+use crate::source::formats::text::lines::MAX_FIELDS;
 
 pub(super) struct CsvRows {
     dialect: CsvDialect,
@@ -129,7 +130,7 @@ impl CsvRows {
                 line.clone_into(&mut self.row);
                 return true;
             }
-            if at > bytes.len() || bytes[at] != separator {
+            if at > bytes.len() || bytes[at] != separator || self.fields.len() >= MAX_FIELDS {
                 return false;
             }
             at += 1;
@@ -139,9 +140,13 @@ impl CsvRows {
     fn take_quoted(&mut self, text: &mut DecodedText) -> Result<(), TextError> {
         loop {
             let (length, malformed) = self.parse(text.unread());
+            if self.fields.len() > MAX_FIELDS {
+                return Err(invalid(text.line(), format!("it has more than {MAX_FIELDS} fields")));
+            }
             if length + 1 >= text.unread().len() && text.extend()? {
                 continue;
             }
+            text.check_length(length)?;
             if malformed {
                 let why = format!(
                     "field {} has a quote that is not closed, or text behind the closing one. A quote within quotes is written twice, \
@@ -185,7 +190,7 @@ impl CsvRows {
                 at += length;
             }
             self.fields.push(CsvField { range: start..self.row.len(), is_quoted });
-            if text.as_bytes().get(at) != Some(&separator) {
+            if text.as_bytes().get(at) != Some(&separator) || self.fields.len() > MAX_FIELDS {
                 return (at, false);
             }
             at += 1;
@@ -214,5 +219,29 @@ mod tests {
                 assert_eq!(values(&rows), split, "{line}");
             }
         }
+    }
+
+    #[test]
+    fn a_line_of_separators_is_refused_before_all_its_fields_are_kept() {
+        let format = detect(b"a,b\n1,2\n", &PlainSettings::default()).unwrap();
+        let line = std::io::Cursor::new(",".repeat(5 * MAX_FIELDS));
+        let mut text = DecodedText::new(Box::new(line), &format).unwrap();
+        let mut rows = CsvRows::new(&format.csv.unwrap());
+        let error = rows.next_row(&mut text).unwrap_err().to_string();
+        assert_eq!(error, "line 1: it has more than 100000 fields");
+        assert_eq!(rows.fields.len(), MAX_FIELDS + 1);
+    }
+
+    #[test]
+    fn a_row_that_ends_beyond_the_limit_is_refused() {
+        use std::io::Read;
+
+        use crate::source::formats::text::lines::MAX_LINE_BYTES;
+
+        let format = detect(b"a,b\n1,2\n", &PlainSettings::default()).unwrap();
+        let line = std::io::repeat(b'x').take(MAX_LINE_BYTES as u64 + 1).chain(&b"\nnext\n"[..]);
+        let mut text = DecodedText::new(Box::new(line), &format).unwrap();
+        let error = CsvRows::new(&format.csv.unwrap()).next_row(&mut text).unwrap_err().to_string();
+        assert!(error.contains("the row is longer than"), "{error}");
     }
 }

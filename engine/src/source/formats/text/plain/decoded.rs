@@ -77,9 +77,20 @@ impl DecodedText {
             let end = memchr::memchr2(b'\n', b'\r', unread).unwrap_or(unread.len());
             // A CR at the window's end may be half of a line break.
             if end + 1 < unread.len() || !self.extend()? {
+                self.check_length(end)?;
                 return Ok((!self.unread().is_empty()).then_some(end));
             }
         }
+    }
+
+    /// Refuses a row of `length` bytes that begins with the next line, if that is too long.
+    #[inline]
+    pub(super) fn check_length(&self, length: usize) -> Result<(), TextError> {
+        if length > MAX_LINE_BYTES {
+            let why = format!("the row is longer than {MAX_LINE_BYTES} bytes, or a quote is not closed");
+            return Err(invalid(self.line, why));
+        }
+        Ok(())
     }
 
     /// Takes `length` bytes, which are so many `lines`, and the line break behind them.
@@ -91,18 +102,17 @@ impl DecodedText {
         taken
     }
 
-    /// Reads on; false at the end. The window at least doubles, so that searching it again takes linear time.
+    /// Reads on; false at the end. The window doubles up to the limit, so that searching it again takes linear time.
     pub(super) fn extend(&mut self) -> Result<bool, TextError> {
         if self.is_ended {
             return Ok(false);
         }
         self.window.drain(..self.start);
         self.dropped += std::mem::take(&mut self.start);
-        if self.window.len() > MAX_LINE_BYTES {
-            let why = format!("the row is longer than {MAX_LINE_BYTES} bytes, or a quote is not closed");
-            return Err(invalid(self.line, why));
-        }
-        let wanted = READ_BYTES.max(self.window.len());
+        // The window's last byte may be the line break.
+        self.check_length(self.window.len().saturating_sub(1))?;
+        let room_left = MAX_LINE_BYTES.saturating_sub(self.window.len());
+        let wanted = READ_BYTES.max(self.window.len().min(room_left));
         self.bytes.clear();
         self.is_ended = self.stream.by_ref().take(wanted as u64).read_to_end(&mut self.bytes)? < wanted;
         let room = self.decoder.max_utf8_buffer_length_without_replacement(self.bytes.len());

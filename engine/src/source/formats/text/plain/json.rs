@@ -21,7 +21,9 @@ pub(super) fn next_object(text: &mut DecodedText) -> Result<Option<(u64, Members
         text.take(length, 1);
     };
     let line = text.line();
-    let members = json_tree::parse_whole(text.take(length, 1)).map_err(|why| {
+    let json = text.take(length, 1);
+    json_tree::check_size(json).map_err(|why| invalid(line, why))?;
+    let members = json_tree::parse_whole(json).map_err(|why| {
         let hint = "NaN and comments are not JSON; `jq -c .` rewrites indented objects, and `jq -c '.[]'` an array";
         invalid(line, format!("{why}. Each line must be one JSON object: {hint}"))
     })?;

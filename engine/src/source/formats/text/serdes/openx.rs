@@ -14,7 +14,7 @@ use super::openx_syntax::{parse, printed};
 use super::{in_column, java_trim, push_read, push_unread, wall_clock};
 use crate::source::formats::text::BatchBuilder;
 use crate::source::formats::text::columns::{TextColumn, Values};
-use crate::source::formats::text::json_tree::Json;
+use crate::source::formats::text::json_tree::{self, Json};
 use crate::source::schema::scalars::{self, Read, Scalar, integer_range, java_value};
 
 /// The forms of times with a zone that the SerDe reads. It shows them in UTC.
@@ -39,6 +39,7 @@ impl OpenX<'_> {
         batch: &mut BatchBuilder,
     ) -> Result<(), String> {
         let line = java_trim(line);
+        json_tree::check_size(line)?;
         let row = match line.starts_with(['{', '[']).then(|| parse(line, self.options.case_insensitive)) {
             Some(Ok(row)) => row,
             Some(Err(why)) if !self.options.ignore_malformed => {

@@ -99,6 +99,7 @@ impl SparkValues<'_> {
         columns: &[SourceColumn],
         batch: &mut BatchBuilder,
     ) -> Result<(), String> {
+        json_tree::check_size(line)?;
         let members = match json_tree::parse(line) {
             Ok(members) => members,
             Err(why)

@@ -4,10 +4,15 @@ use std::borrow::Cow;
 
 use skein_model::inspection::SparkCsvOptions;
 
+use crate::source::formats::text::lines::MAX_FIELDS;
+
 /// The fields of `line`; none for null. An error for quotes that Spark's versions repair in different ways.
 pub(super) fn fields<'a>(line: &'a str, options: &SparkCsvOptions) -> Result<Vec<Option<Cow<'a, str>>>, String> {
     let (mut fields, mut rest) = (Vec::new(), Some(line));
     while let Some(text) = rest {
+        if fields.len() == MAX_FIELDS {
+            return Err(format!("it has more than {MAX_FIELDS} fields"));
+        }
         let field = match options.quote.and_then(|quote| Some((quote, text.strip_prefix(quote)?))) {
             Some((quote, inside)) => {
                 let number = fields.len() + 1;

@@ -1,9 +1,14 @@
 //! Polls of one table: which partitions to list, which of them have settled, and how far the table is behind.
 
+mod packed;
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+pub use self::packed::Packed;
 use super::index::{Known, differences};
 use super::{Fingerprint, Partition, PartitionScope, PlanFollow, SourceListing, TableIndex, partition_name};
 use crate::defects::{self, Defect};
@@ -26,7 +31,7 @@ pub struct Settled {
 }
 
 /// A partition that differs from the table.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Pending {
     fingerprint: Fingerprint,
     /// When a listing first showed this fingerprint.
@@ -35,16 +40,37 @@ struct Pending {
     behind_since: u64,
 }
 
-/// What the owner remembers between the polls of a table. Losing it costs one complete listing and one `settle`.
+/// The part of a table's index that a poll compares with a listing. It grows with the table, so a node keeps it between
+/// polls only [`Packed`], or reads the index again.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct CopiedPartitions {
+    known: BTreeMap<Partition, Known>,
+    held: BTreeSet<Partition>,
+}
+
+impl CopiedPartitions {
+    /// The partitions of an index.
+    #[must_use]
+    pub fn of(index: &TableIndex) -> Self {
+        Self { known: index.partitions(), held: index.left_alone().clone() }
+    }
+
+    /// The partitions that a partial poll skips: all but those that changed last.
+    fn cold(&self) -> impl Iterator<Item = &Partition> {
+        let mut by_age: Vec<_> = self.known.iter().map(|(partition, known)| (known.run, partition)).collect();
+        by_age.sort_unstable();
+        by_age.truncate(by_age.len().saturating_sub(RECENT));
+        by_age.into_iter().map(|(_, partition)| partition)
+    }
+}
+
+/// What the owner remembers between the polls of a table. It names only the partitions that differ from the table.
+/// Losing it costs one complete listing and one `settle`.
 #[derive(Debug, Default)]
 pub struct TableWatch {
-    known: BTreeMap<Partition, Known>,
-    /// The partitions that a partial poll skips.
-    cold: BTreeSet<Partition>,
-    held: BTreeSet<Partition>,
     keys: Vec<SourceColumn>,
     planned: Option<PlanFollow>,
-    pending: BTreeMap<Partition, Pending>,
+    pending: Packed<BTreeMap<Partition, Pending>>,
     /// The source's version at the last poll, if nothing differed then.
     version: Option<String>,
     /// When the last successful poll began, milliseconds since 1970.
@@ -78,24 +104,19 @@ pub fn next_slot(id: MigrationId, every_millis: u64, now: u64) -> u64 {
 impl TableWatch {
     /// Takes the index after a round.
     pub fn learn(&mut self, index: &TableIndex) {
-        self.known = index.partitions();
-        let mut by_age: Vec<_> = self.known.iter().map(|(partition, known)| (known.run, partition)).collect();
-        by_age.sort_unstable();
-        by_age.truncate(if by_age.len() > LISTED_COMPLETELY { by_age.len() - RECENT } else { 0 });
-        self.cold = by_age.into_iter().map(|(_, partition)| partition.clone()).collect();
         self.keys = index.rules.source.columns.iter().filter(|column| column.partition).cloned().collect();
         self.planned.clone_from(&index.rules.follow);
-        self.held.clone_from(index.left_alone());
         self.version = None;
     }
 
     /// The partitions that the next poll lists, and the version at which it may skip all.
     #[must_use]
-    pub fn scope(&self, follow: &Follow, now: u64) -> (PartitionScope, Option<String>) {
-        if self.cold.is_empty() || now >= self.scanned_at + follow.rescan.millis() {
+    pub fn scope(&self, copied: &CopiedPartitions, follow: &Follow, now: u64) -> (PartitionScope, Option<String>) {
+        if copied.known.len() <= LISTED_COMPLETELY || now >= self.scanned_at + follow.rescan.millis() {
             return (PartitionScope::All, self.version.clone());
         }
-        let cold = self.cold.iter().filter(|partition| !self.pending.contains_key(*partition));
+        let pending = self.pending.unpack();
+        let cold = copied.cold().filter(|partition| !pending.contains_key(*partition));
         (PartitionScope::Except(cold.cloned().collect()), self.version.clone())
     }
 
@@ -103,24 +124,26 @@ impl TableWatch {
     /// known to be in step at `in_step_at`.
     pub fn observe(
         &mut self,
+        copied: &CopiedPartitions,
         listing: &SourceListing,
         (follow, policy): (&Follow, Hash256),
         in_step_at: u64,
         (began, now): (u64, u64),
     ) -> Observation {
-        let before = std::mem::take(&mut self.pending);
+        let before = self.pending.unpack();
+        let mut pending = BTreeMap::new();
         let last_poll = if self.polled_at > 0 { self.polled_at } else { in_step_at };
         let mut found = Observation { settled: None, behind: 0, as_of: began, waiting: None, again_at: None };
         let (mut settled, mut oldest) = (Settled::default(), u64::MAX);
         for (partition, fingerprint) in
-            differences(&self.known, listing).into_iter().filter(|(one, _)| !self.held.contains(one))
+            differences(&copied.known, listing).into_iter().filter(|(one, _)| !copied.held.contains(one))
         {
             let earlier = before.get(&partition);
             let same = earlier.filter(|earlier| earlier.fingerprint == fingerprint);
             let unchanged_since = same.map_or(now, |same| same.unchanged_since);
             // After a round has copied the state that the last poll saw, only the change since then is missing.
             let is_copied = |earlier: &&Pending| {
-                self.known.get(&partition).map_or(0, |known| known.fingerprint) == earlier.fingerprint
+                copied.known.get(&partition).map_or(0, |known| known.fingerprint) == earlier.fingerprint
             };
             let behind_since =
                 earlier.filter(|earlier| !is_copied(earlier)).map_or(last_poll, |earlier| earlier.behind_since);
@@ -143,12 +166,13 @@ impl TableWatch {
                 }
             }
             found.as_of = found.as_of.min(behind_since);
-            self.pending.insert(partition, Pending { fingerprint, unchanged_since, behind_since });
+            pending.insert(partition, Pending { fingerprint, unchanged_since, behind_since });
         }
         let is_as_planned = self.planned.as_ref().is_some_and(|planned| planned.describes(listing, policy));
-        found.behind = u32::try_from(self.pending.len()).unwrap_or(u32::MAX);
+        found.behind = u32::try_from(pending.len()).unwrap_or(u32::MAX);
         found.settled = Some(settled).filter(|settled| !settled.partitions.is_empty() || !is_as_planned);
-        self.version = listing.version.clone().filter(|_| self.pending.is_empty() && is_as_planned);
+        self.version = listing.version.clone().filter(|_| pending.is_empty() && is_as_planned);
+        self.pending = Packed::new(&pending);
         self.polled_at = began;
         if listing.skipped.is_empty() || listing.version.is_some() {
             self.scanned_at = began;

@@ -1,8 +1,11 @@
 //! Blobs: immutable documents (plans, evidence, reports) that are named by the hash of their bytes.
 //!
-//! In: bytes. Out: their hash, once they are durable here and at a quorum of the voters (and, where those are few, at
-//! learners); bytes that were checked against their hash, fetched from others if need be. A blob is durable before the entry that names it is proposed. Blobs share
-//! the ledger's commits: many puts, or a put and an append, cost one sync. Not here: what is in them, and when they may go.
+//! A blob is durable on a majority of the voters before an entry refers to it, and is checked against its hash when it is read.
+//! Blobs share the ledger's commits, so many puts, or a put and an append, cost one sync.
+
+mod replication;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, MutexGuard, PoisonError};
@@ -29,11 +32,6 @@ const COPY_DEADLINE: Duration = Duration::from_secs(20);
 /// A holder without which it goes gets less: work waits for it.
 const HELP_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Hashes in one question about missing blobs: half of what its frame holds.
-const ASKED_AT_ONCE: usize = 16 << 10;
-/// Small blobs are given to another node together, up to this many bytes.
-const GIVEN_AT_ONCE_BYTES: usize = 4 << 20;
-
 /// Nodes that should hold a copy of each document, while there are as many: fewer voters than this are helped by learners, so
 /// that a fleet that begins with one voter can lose it.
 pub(crate) const HOLDERS: usize = 3;
@@ -43,6 +41,8 @@ pub(crate) const HOLDERS: usize = 3;
 pub(crate) struct Holders {
     /// All voters: a quorum of them must have a document.
     pub(crate) voters: Vec<NodeId>,
+    /// The sets of which each needs a majority: one, or the old and the new one during a change.
+    pub(crate) voter_sets: Vec<BTreeSet<NodeId>>,
     /// Learners that can be reached, where voters are few. What they cannot take is not refused for it: a fleet whose only
     /// other node is down goes on, as its ledger does.
     pub(crate) helpers: Vec<NodeId>,
@@ -92,7 +92,7 @@ impl Blobs {
             return Ok(self.hash(blobs).await?.into_iter().map(|(hash, _)| hash).collect());
         }
         // A plan may have 200 MB, so a node that is alone makes no copy of it.
-        let Holders { voters, helpers } = (self.holders)();
+        let Holders { voters, helpers, .. } = (self.holders)();
         if helpers.is_empty() && voters == [self.node] {
             return self.put_here(blobs).await;
         }
@@ -117,7 +117,7 @@ impl Blobs {
 
     /// Copies blobs to the other holders, until enough of them have them that a quorum is left when this node is lost.
     async fn copy(&self, blobs: &[Vec<u8>]) -> Result<(), LedgerError> {
-        let Holders { voters, helpers } = (self.holders)();
+        let Holders { voters, helpers, .. } = (self.holders)();
         let quorum = |of: usize, ours: bool| (of / 2 + 1).saturating_sub(usize::from(ours));
         let needed = quorum(voters.len(), voters.contains(&self.node));
         let all: Vec<NodeId> = voters.iter().chain(&helpers).copied().collect();
@@ -159,52 +159,18 @@ impl Blobs {
         Err(LedgerError::Unavailable { why })
     }
 
-    /// Copies to `other` those of `hashes` that are here and that it lacks. Returns how many.
-    pub(crate) async fn give(&self, other: NodeId, hashes: &[Hash256]) -> Result<usize, LedgerError> {
-        let mut given = 0;
-        for hashes in hashes.chunks(ASKED_AT_ONCE) {
-            let answer = self.peers.call(other, Kind::BlobsMissing, hashes, COPY_DEADLINE).await;
-            let missing: Vec<Hash256> = answer.map_err(|error| unanswered(other, &error))?;
-            let mut blobs: Vec<Vec<u8>> = Vec::new();
-            let mut size = 0;
-            for hash in missing {
-                let Some(bytes) = self.get_here(hash).await? else { continue };
-                if size + bytes.len() > GIVEN_AT_ONCE_BYTES {
-                    given += self.put_at(other, std::mem::take(&mut blobs)).await?;
-                    size = 0;
-                }
-                size += bytes.len();
-                blobs.push(bytes);
-            }
-            given += self.put_at(other, blobs).await?;
-        }
-        Ok(given)
-    }
-
-    async fn put_at(&self, other: NodeId, blobs: Vec<Vec<u8>>) -> Result<usize, LedgerError> {
-        if blobs.is_empty() {
-            return Ok(0);
-        }
-        let answer = self.peers.call::<_, Vec<Hash256>>(other, Kind::BlobPut, blobs.as_slice(), COPY_DEADLINE).await;
-        answer.map(|stored| stored.len()).map_err(|error| unanswered(other, &error))
-    }
-
-    /// The bytes with this hash, or nothing if they are nowhere. What is fetched from another node stays here.
+    /// The bytes with this hash, or nothing if no reachable node has them. A copy that is fetched from another node stays here,
+    /// and replaces a damaged one.
     ///
     /// # Errors
-    /// When reading failed, the stored bytes have another hash (damage), or a node that may have them cannot be asked.
+    /// When reading failed, the only copy is damaged, or too few voters answer to tell that it is missing.
     pub async fn get(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
-        match self.get_here(hash).await? {
-            Some(bytes) => Ok(Some(bytes)),
-            None => {
-                // Whoever made it has it too, and those who voted once.
-                let Holders { mut voters, helpers } = (self.holders)();
-                voters.extend(helpers);
-                let mut others = voters;
-                others.extend(self.peers.known().into_iter().filter(|node| !others.contains(node)).collect::<Vec<_>>());
-                self.fetch(hash, &others).await
-            }
+        let here = self.get_here(hash).await;
+        if !matches!(here, Ok(None) | Err(LedgerError::BlobDamaged { .. })) {
+            return here;
         }
+        let gathered = self.fetch_all(BTreeSet::from([hash])).await?;
+        if gathered.absent.is_empty() { self.get_here(hash).await } else { here }
     }
 
     /// Fetches a blob from `other`, unless it is here.
@@ -213,35 +179,23 @@ impl Blobs {
     /// As for [`Blobs::get`].
     pub async fn fetch_missing(&self, hash: Hash256, other: NodeId) -> Result<(), LedgerError> {
         if !self.has(hash).await? {
-            self.fetch(hash, &[other]).await?;
+            self.fetch(hash, other).await?;
         }
         Ok(())
     }
 
-    /// The bytes with this hash, from `others`; stays here.
-    ///
-    /// # Errors
-    /// As for [`Blobs::get`].
-    pub async fn fetch(&self, hash: Hash256, others: &[NodeId]) -> Result<Option<Vec<u8>>, LedgerError> {
-        let mut silent = None;
-        for other in others.iter().filter(|other| **other != self.node) {
-            let answer = self.peers.call::<_, Option<Vec<u8>>>(*other, Kind::BlobGet, &hash, COPY_DEADLINE).await;
-            match answer {
-                Ok(Some(bytes)) => {
-                    let stored = self.put_here(vec![bytes.clone()]).await?;
-                    if stored.first() == Some(&hash) {
-                        return Ok(Some(bytes));
-                    }
-                    tracing::error!(%hash, %other, "a node gave other bytes than were asked for");
-                }
-                Ok(None) => {}
-                Err(error) => silent = Some(format!("node {other}: {error}")),
-            }
+    /// Fetches a blob from `other` and stores it here. Returns whether `other` had it.
+    async fn fetch(&self, hash: Hash256, other: NodeId) -> Result<bool, LedgerError> {
+        let Some(bytes) = self.get_from(other, hash).await? else { return Ok(false) };
+        let is_right = self.put_here(vec![bytes]).await? == [hash];
+        if !is_right {
+            tracing::error!(%hash, %other, "a node gave other bytes than were asked for");
         }
-        match silent {
-            Some(why) => Err(LedgerError::Unavailable { why: format!("blob {hash} is not here, and {why}") }),
-            None => Ok(None),
-        }
+        Ok(is_right)
+    }
+
+    async fn get_from(&self, other: NodeId, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
+        self.peers.call(other, Kind::BlobGet, &hash, COPY_DEADLINE).await.map_err(|error| unanswered(other, &error))
     }
 
     /// The bytes with this hash, if they are on this node.
@@ -249,7 +203,7 @@ impl Blobs {
         let Some(bytes) = self.store.blob(hash).await? else { return Ok(None) };
         let (found, bytes) = self.hash(vec![bytes]).await?.remove(0);
         if found != hash {
-            return Err(LedgerError::storage(format!("blob {hash} is damaged: its bytes have the hash {found}")));
+            return Err(LedgerError::BlobDamaged { hash, found });
         }
         Ok(Some(bytes))
     }
@@ -271,7 +225,10 @@ impl Blobs {
     }
 
     /// The hashes of the blobs that are here.
-    pub(crate) async fn hashes(&self) -> Result<Vec<Hash256>, LedgerError> {
+    ///
+    /// # Errors
+    /// When reading failed.
+    pub async fn hashes(&self) -> Result<Vec<Hash256>, LedgerError> {
         self.store.blob_hashes().await
     }
 
@@ -281,14 +238,15 @@ impl Blobs {
     }
 
     /// Removes those of `unnamed` that are doomed, and dooms the others. Returns how many went.
-    pub(crate) async fn remove_doomed(&self, unnamed: BTreeSet<Hash256>) -> Result<usize, LedgerError> {
-        let (old, new): (BTreeSet<Hash256>, _) = unnamed.into_iter().partition(|hash| self.is_doomed(*hash));
-        let count = old.len();
-        if count > 0 {
-            self.store.write(Write::RemoveBlobs(old.into_iter().collect(), self.doomed.clone())).await?;
+    pub(crate) async fn remove_doomed(&self, mut unnamed: BTreeSet<Hash256>) -> Result<usize, LedgerError> {
+        /// A commit holds the pages that it changes in memory, and entries of the ledger wait for it.
+        const REMOVED_AT_ONCE: usize = 256;
+        let old: Vec<Hash256> = unnamed.extract_if(.., |hash| self.is_doomed(*hash)).collect();
+        for hashes in old.chunks(REMOVED_AT_ONCE) {
+            self.store.write(Write::RemoveBlobs(hashes.to_vec(), self.doomed.clone())).await?;
         }
-        *self.doomed() = new;
-        Ok(count)
+        *self.doomed() = unnamed;
+        Ok(old.len())
     }
 
     fn doomed(&self) -> MutexGuard<'_, BTreeSet<Hash256>> {

@@ -1,0 +1,108 @@
+//! The stores' clients against a server on loopback. Other addresses are only judged here, and never called.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+
+use object_store::{ObjectStoreExt, PutPayload, RetryConfig};
+use skein_model::secret::Secret;
+
+use super::*;
+use crate::failure::sentence;
+use crate::files::aws::s3_builder;
+use crate::files::environment::{Cloud, Purpose, StoreSettings};
+
+#[test]
+fn a_store_sends_its_callers_to_itself_alone() {
+    let same = |one: &str, other: &str| is_same_store(&one.parse().unwrap(), &other.parse().unwrap());
+    assert!(same("https://b.s3.amazonaws.com/k", "https://b.s3.eu-central-1.amazonaws.com/k"));
+    assert!(same("http://minio:9000/b", "http://minio:9000/b/"));
+    for (one, other) in [
+        ("http://minio:9000/b", "http://minio:7400/v1/status"),
+        ("http://minio:9000/b", "http://169.254.169.254/latest"),
+        ("https://b.s3.amazonaws.com/k", "http://b.s3.amazonaws.com/k"),
+        ("https://b.s3.amazonaws.com/k", "https://amazonaws.com.evil.example/k"),
+    ] {
+        assert!(!same(one, other), "{one} {other}");
+    }
+}
+
+#[test]
+fn only_the_host_of_the_identity_may_have_a_link_local_address() {
+    let rule = AddressRule { identity_hosts: vec!["identity.example".to_owned(), "169.254.0.1".to_owned()] };
+    let usable = |name, address: &str| rule.usable(name, [address.parse().unwrap()].into_iter()).is_ok();
+    assert!(usable("store.example", "10.0.0.1:0") && usable("identity.example", "169.254.0.2:0"));
+    assert!(!usable("store.example", "169.254.0.1:0") && !usable("store.example", "[fe80::1]:0"));
+    for (url, allowed) in [
+        ("http://store.example/b", true),
+        ("http://[::1]:9000/b", true),
+        ("http://169.254.0.1/token", true),
+        ("http://169.254.0.2/b", false),
+        ("http://0xa9fe0002/b", false),
+        ("http://[fe80::1]/b", false),
+    ] {
+        assert_eq!(rule.check_literal(url).is_ok(), allowed, "{url}");
+    }
+}
+
+/// The length of the one object.
+const BYTES: usize = 1024 * 1024;
+/// A slow transfer has this many pieces, and takes longer than the client's timeout in all.
+const PIECES: usize = 64;
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Answers one request. The object `slow` moves piece by piece; any other stops after its first piece.
+fn answer(stream: &TcpStream) -> io::Result<()> {
+    let (mut input, mut output) = (BufReader::new(stream), stream);
+    let head: Vec<String> = input.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
+    let is_upload = head[0].starts_with("PUT");
+    let reply =
+        |length| format!("HTTP/1.1 200 OK\r\nETag: \"1\"\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n");
+    if !is_upload {
+        output.write_all(reply(BYTES).as_bytes())?;
+    }
+    let mut piece = [7; BYTES / PIECES];
+    for _ in 0..PIECES {
+        if is_upload {
+            input.read_exact(&mut piece)?
+        } else {
+            output.write_all(&piece)?
+        }
+        if !head[0].contains("/slow ") {
+            return io::copy(&mut input, &mut io::sink()).map(drop);
+        }
+        std::thread::sleep(PAUSE);
+    }
+    if is_upload { output.write_all(reply(0).as_bytes()) } else { Ok(()) }
+}
+
+#[tokio::test]
+async fn slow_transfers_outlast_the_timeout_and_stalled_ones_fail() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for stream in listener.incoming().take(4) {
+            std::thread::spawn(move || answer(&stream.unwrap()));
+        }
+    });
+    let options = [
+        ("aws_endpoint", endpoint.as_str()),
+        ("aws_allow_http", "true"),
+        ("aws_access_key_id", "tester"),
+        ("aws_secret_access_key", "secret"),
+        ("timeout", "3s"),
+    ];
+    let options = options.map(|(name, value)| (name.to_owned(), Secret::new(value))).into();
+    let settings = StoreSettings::here(Cloud::Aws, &options, Purpose::Store).unwrap();
+    let once = RetryConfig { max_retries: 0, ..RetryConfig::default() };
+    let store = s3_builder("s3://lake", &settings, None).unwrap().with_retry(once).build().unwrap();
+
+    let get = async |key: &str| store.get(&key.into()).await?.bytes().await;
+    let put = async |key: &str| store.put(&key.into(), PutPayload::from(vec![7; BYTES])).await;
+    let (slow_get, slow_put, stalled_get, stalled_put) =
+        tokio::join!(get("slow"), put("slow"), get("stalled"), put("stalled"));
+    assert_eq!(slow_get.unwrap(), vec![7; BYTES]);
+    assert_eq!(slow_put.unwrap().e_tag.as_deref(), Some("\"1\""));
+    for error in [stalled_get.unwrap_err(), stalled_put.unwrap_err()] {
+        assert!(sentence(&error).contains("made no progress"), "{error}");
+    }
+}

@@ -1,0 +1,78 @@
+//! Lets a job that met an outage wait for its end, without using up an attempt.
+
+use std::ops::ControlFlow;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::outage::{BlockedJob, OutageCause, OutageChange};
+use skein_protocol::ledger::tasks::Task;
+use skein_protocol::machine::{RunKind, outage};
+
+use super::Worker;
+use crate::actors::job::{End, JobError};
+use crate::core::outages::{self, FailedJob};
+
+impl Worker {
+    /// The outage behind a failure of this job; `None` if the table is to blame.
+    pub(super) async fn diagnose(&self, failure: &Failure) -> Option<OutageCause> {
+        let job = FailedJob {
+            migration: self.context.id,
+            runner: self.runner.unwrap_or(self.core.node),
+            writes: !matches!(self.context.kind, RunKind::Comparison | RunKind::Task(Task::Verify { .. })),
+        };
+        // Boxed: every job's future would have room for it.
+        Box::pin(self.core.diagnose(job, failure)).await
+    }
+
+    /// Ends the job if its failure is an outage. Otherwise it returns the failure to count.
+    pub(super) async fn wait_out(
+        &self,
+        job: BlockedJob,
+        failure: Failure,
+    ) -> ControlFlow<Result<End, JobError>, Failure> {
+        let Some(cause) = self.diagnose(&failure).await else { return ControlFlow::Continue(failure) };
+        let (core, now) = (&self.core, self.core.now());
+        let known = core.known_outage(self.context.id).filter(|known| known.is_continued_by(job, &cause.resource));
+        let lasted = known.as_ref().map_or(0, |known| now.saturating_sub(known.since));
+        if core.config.outage_patience_millis.is_some_and(|patience| lasted > patience) {
+            return ControlFlow::Continue(Failure::permanent(cause.problem));
+        }
+        if known.is_none_or(|known| {
+            known.cause.resource != cause.resource || known.cause.problem.code != cause.problem.code
+        }) {
+            outages::log(self.context.id, &cause);
+        }
+        core.metrics.count(|stats| match job {
+            BlockedJob::Batch(..) => stats.batches_failed += 1,
+            _ => stats.work_failed += 1,
+        });
+        if !core.records_outages() {
+            return ControlFlow::Break(self.wait_unrecorded(job, cause).await);
+        }
+        let retry_at = now + outage::wait_millis(lasted, core.random());
+        let change = OutageChange::Met { job, cause: Box::new(cause), retry_at };
+        ControlFlow::Break(self.close(Entry::Outage(self.context.fence, change)).await)
+    }
+
+    /// While the fleet has nodes of release 0.4, only this node's supervisor knows of the wait.
+    async fn wait_unrecorded(&self, job: BlockedJob, cause: OutageCause) -> Result<End, JobError> {
+        if let BlockedJob::Batch(batch, attempt) = job {
+            self.close(Entry::BatchReturned { fence: self.context.fence, batch, attempt }).await?;
+        }
+        Ok(End::Later(cause.problem))
+    }
+
+    /// Ends a clean-up that failed. It has no attempts, so it is repeated whatever the cause.
+    pub(super) async fn cleanup_failed(&self, failure: Failure) -> Result<End, JobError> {
+        match self.wait_out(BlockedJob::Cleanup, failure).await {
+            ControlFlow::Break(end) => end,
+            ControlFlow::Continue(failure) => {
+                // This failure has no entry, so the ledger would go on naming an outage that is over.
+                if self.core.known_outage(self.context.id).is_some() {
+                    self.close(Entry::Outage(self.context.fence, OutageChange::Over)).await?;
+                }
+                Ok(End::Later(failure.problem))
+            }
+        }
+    }
+}

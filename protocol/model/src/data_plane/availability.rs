@@ -1,0 +1,43 @@
+//! Facts that tell an outage from a fault of one table.
+
+use serde::{Deserialize, Serialize};
+
+use super::Failure;
+use crate::ids::ConnectionName;
+
+/// Something that a migration depends on, named by its role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Service {
+    /// The source's store, metastore or catalog.
+    Source,
+    /// The target's store or catalog.
+    Target,
+    /// The folder of Spark's staging tables.
+    Staging,
+    /// The disk that has the node's temporary files.
+    NodeDisk,
+}
+
+/// Asks whether a connection works, without touching any table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ProbeRequest {
+    /// The connection.
+    pub connection: ConnectionName,
+    /// Whether it must also accept a new file.
+    pub writes: bool,
+}
+
+impl Failure {
+    /// The same failure, with the fact that `service` is down, full or read-only.
+    #[must_use]
+    pub fn outage_of(self, service: Service) -> Self {
+        Self { unavailable: Some(service), ..self }
+    }
+
+    /// The same failure; if it is an outage, then of `service`. The client of a store or catalog does not know its role, but its
+    /// caller does.
+    #[must_use]
+    pub fn within(self, service: Service) -> Self {
+        if self.unavailable.is_some() { self.outage_of(service) } else { self }
+    }
+}

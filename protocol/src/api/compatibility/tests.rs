@@ -1,0 +1,146 @@
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::*;
+use crate::anomaly::Statistic;
+use crate::api::{Action, PlanLine, Status};
+use crate::inspection::{DescribedBy, SourceFormat};
+use crate::ledger::Phase;
+use crate::ledger::cutover::{CutoverDecision, CutoverStep};
+use crate::plan::StageKind;
+use crate::problem::Code;
+use crate::types::DataType;
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+struct Sample {
+    name: String,
+    code: Option<Code>,
+    statistics: Vec<Statistic>,
+    stages: Vec<StageKind>,
+    formats: Vec<SourceFormat>,
+    described: DescribedBy,
+    types: Vec<DataType>,
+    allowed: Vec<Action>,
+    waits_for: Option<CutoverDecision>,
+    cutover: Option<(u64, CutoverStep)>,
+    phase: Phase,
+}
+
+/// A document with values of release 0.4, and a name that looks like one.
+fn sample() -> Value {
+    json!({
+        "name": "missing",
+        "code": "SPARK_FAILED",
+        "statistics": ["nulls", "missing", "upperCase"],
+        "stages": [{ "kind": "identify", "ranges": 2 }, { "kind": "pack" }],
+        "formats": [{ "kind": "opaque", "what": "Hudi", "location": "/t", "keys": [] }],
+        "described": { "delta": { "version": u64::MAX, "said": "0".repeat(64) } },
+        "types": ["timestamp", "map<int,array<uuid>>", "struct<time:int>"],
+        "allowed": ["pause"],
+        "waits_for": null,
+        "cutover": [7, "done"],
+        "phase": "compared",
+    })
+}
+
+fn with(mut document: Value, changes: &Value) -> Value {
+    for (name, value) in changes.as_object().unwrap() {
+        document[name] = value.clone();
+    }
+    document
+}
+
+#[test]
+fn the_newest_version_is_that_of_the_programs() {
+    assert_eq!(ApiVersion::parse(env!("CARGO_PKG_VERSION")), Some(ApiVersion::NEWEST));
+    assert!(ADDITIONS.iter().all(|addition| addition.since <= ApiVersion::NEWEST));
+    assert!(ApiVersion::parse("0.10") > ApiVersion::parse("0.9.1"));
+    assert_eq!([ApiVersion::parse("5"), ApiVersion::parse("0.x")], [None, None]);
+}
+
+#[test]
+fn an_earlier_release_gets_stand_ins_and_nothing_else_changes() {
+    let downgraded = Downgrade::to(ApiVersion::V0_3).unwrap().apply(&Shape::of::<Sample>(), &sample().to_string());
+    let downgraded = downgraded.unwrap().unwrap();
+    let stand_ins = json!({
+        "code": "IO",
+        "statistics": ["nulls", "rows", "commonest"],
+        "stages": [{ "kind": "identify", "ranges": 2 }, { "kind": "write" }],
+        "formats": [{ "kind": "parquet" }],
+        "described": "description",
+        "types": ["timestamp", "string", "struct<time:int>"],
+    });
+    assert_eq!(serde_json::from_str::<Value>(&downgraded).unwrap(), with(sample(), &stand_ins));
+    assert!(read::<Sample>(&downgraded).unwrap().unknown.is_empty());
+}
+
+#[test]
+fn a_release_gets_the_values_that_it_knows() {
+    assert!(Downgrade::to(ApiVersion::NEWEST).is_none());
+    let changed = Downgrade { caller: ApiVersion::V0_4 }.apply(&Shape::of::<Sample>(), &sample().to_string());
+    assert_eq!(changed.unwrap(), None);
+}
+
+#[test]
+fn unknown_values_are_replaced_or_left_out_and_are_named() {
+    let later = json!({
+        "code": "MELTED",
+        "stages": [{ "kind": "shuffle", "by": ["id"] }],
+        "formats": [{ "kind": "rcFile", "serde": "thrift" }],
+        "described": { "paimon": { "snapshot": 3 } },
+        "types": ["array<variant>"],
+        "allowed": ["freeze", "pause"],
+        "waits_for": "sign",
+        "cutover": [7, "party"],
+        "phase": "archived",
+    });
+    let Tolerated { document, unknown } = read::<Sample>(&with(sample(), &later).to_string()).unwrap();
+    let stand_ins = json!({
+        "code": "INTERNAL",
+        "stages": [{ "kind": "write" }],
+        "formats": [{ "kind": "opaque", "what": "unknown", "location": "", "keys": [] }],
+        "described": "description",
+        "types": ["binary"],
+        "cutover": [7, "verify"],
+        "phase": "paused",
+    });
+    let expected: Sample = serde_json::from_value(with(sample(), &stand_ins)).unwrap();
+    assert_eq!(json!(document), json!(expected));
+    let values: Vec<&str> = unknown.iter().map(|one| one.value.as_str()).collect();
+    let expected = ["freeze", "MELTED", "sign", "party", "array<variant>", "paimon", "archived", "thrift", "shuffle"];
+    assert_eq!(values, expected);
+}
+
+#[test]
+fn migrations_in_an_unknown_phase_are_still_counted() {
+    let phases = json!({ "phases": { "committed": 4, "paused": 1, "archived": 2 } });
+    let status = read::<Status>(&with(json!(Status::default()), &phases).to_string()).unwrap().document.unwrap();
+    assert_eq!(status.phases, [(Phase::Committed, 4), (Phase::Paused, 3)].into());
+}
+
+#[test]
+fn a_new_kind_of_line_is_no_document_and_a_wrong_answer_is_still_an_error() {
+    assert_eq!(read::<PlanLine>(r#"{"costs":{"dollars":3}}"#).unwrap().document, None);
+    assert!(read::<Sample>(&with(sample(), &json!({ "name": 3 })).to_string()).is_err());
+    assert!(read::<Sample>(&with(sample(), &json!({ "name": 3, "phase": "archived" })).to_string()).is_err());
+    assert!(read::<Status>("<html>").is_err());
+}
+
+/// The OpenAPI document describes a column's type as any string, so the tests that compare it with releases miss new types.
+#[test]
+fn column_types_since_the_oldest_supported_release_are_additions() {
+    use DataType::*;
+    for data_type in [Time, Uuid, Int] {
+        let is_added = match data_type {
+            // A new type belongs in this arm, and in the list above.
+            Time | Uuid => true,
+            Boolean | TinyInt | SmallInt | Int | BigInt | Float | Double | Decimal { .. } => false,
+            String | Char { .. } | Varchar { .. } | Binary | Date | Timestamp | TimestampTz => false,
+            Array(_) | Map(..) | Struct(_) => false,
+        };
+        let stand_in = Downgrade { caller: ApiVersion::V0_3 }.stand_in("DataType", &data_type.to_string());
+        assert_eq!(stand_in.is_some(), is_added, "{data_type}");
+    }
+}

@@ -1,0 +1,115 @@
+//! Migrations begin and cease to wait for outages. However long one lasts, the state does not grow.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use super::progress::{batch_mut, stale_attempt};
+use super::{Stamp, wrong_phase};
+use crate::ids::MigrationId;
+use crate::ledger::entry::{Answer, Fence};
+use crate::ledger::migration::Migration;
+use crate::ledger::outage::{BlockedJob, Outage, OutageCause, OutageChange, OutageSpell, Resource};
+use crate::ledger::state::State;
+use crate::problem::Problem;
+
+pub(super) fn changed(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    fence: Fence,
+    change: &OutageChange,
+) -> Result<Answer, Problem> {
+    let migration = state.fenced(fence)?;
+    let job = match change {
+        OutageChange::Met { job, .. } => *job,
+        // Polls also run only at the end of a run.
+        OutageChange::Over => BlockedJob::Cleanup,
+    };
+    let is_present_job = match job {
+        BlockedJob::Batch(id, attempt) if migration.batch(id).and_then(|batch| batch.running) != Some(attempt) => {
+            return Err(stale_attempt(migration, id, attempt));
+        }
+        BlockedJob::Batch(..) => true,
+        BlockedJob::Work(work) => migration.current_work() == Some(work),
+        BlockedJob::Cleanup => migration.step().is_end(),
+        BlockedJob::Poll => migration.can_open_round(),
+    };
+    if !is_present_job {
+        return Err(wrong_phase(migration, "outage"));
+    }
+    state.change(fence.migration, stamp, |migration| match change {
+        OutageChange::Met { cause, retry_at, .. } => {
+            postpone(migration, stamp, job, cause, *retry_at);
+            wait(migration, stamp, job, cause)
+        }
+        OutageChange::Over => {
+            migration.outage = None;
+            None
+        }
+    });
+    Ok(Answer::Applied)
+}
+
+/// Ends a hand-out as a failure does, without counting it.
+fn postpone(migration: &mut Migration, stamp: Stamp<'_>, job: BlockedJob, cause: &OutageCause, retry_at: u64) {
+    match job {
+        BlockedJob::Batch(id, _) => {
+            migration.uncollected = true;
+            let batch = batch_mut(migration, id);
+            batch.close();
+            batch.ended_at = stamp.at_millis;
+            batch.problem = Some(Box::new(cause.problem.clone()));
+            // The other batches would meet the same outage, and a table can have thousands.
+            for batch in migration.stages.iter_mut().flatten().filter(|batch| batch.done.is_none()) {
+                batch.not_before = batch.not_before.max(retry_at);
+            }
+        }
+        BlockedJob::Work(_) => {
+            migration.uncollected = true;
+            migration.work.not_before = retry_at;
+            migration.work.attempt = migration.next_attempt;
+            migration.next_attempt = migration.next_attempt.next();
+        }
+        BlockedJob::Cleanup => migration.work.not_before = retry_at,
+        BlockedJob::Poll => {}
+    }
+}
+
+/// Notes the outage, and returns the line for the history. A published table gets none: it can meet outages for years.
+fn wait(migration: &mut Migration, stamp: Stamp<'_>, job: BlockedJob, cause: &OutageCause) -> Option<String> {
+    let known = migration.outage.take().filter(|known| known.is_continued_by(job, &cause.resource));
+    let since = known.as_ref().map_or(stamp.at_millis, |known| known.since);
+    migration.outage = Some(Box::new(Outage { cause: cause.clone(), since }));
+    let is_news = known.is_none() && !migration.is_published();
+    is_news.then(|| format!("it waits for {}, which failed with {}", cause.resource, cause.problem.code))
+}
+
+/// The resource that a migration's record names.
+pub(super) fn awaited(migration: &Migration) -> Option<Resource> {
+    migration.outage.as_ref().map(|outage| outage.cause.resource.clone())
+}
+
+/// Keeps the spells in step with a migration that waited for `from` and now waits for `to`.
+pub(super) fn moved(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    id: MigrationId,
+    from: Option<Resource>,
+    to: Option<Resource>,
+) {
+    let now = stamp.at_millis;
+    if let Some(spell) = from.and_then(|resource| state.outages.get_mut(&resource)) {
+        spell.migrations.remove(&id);
+        spell.changed_at = now;
+    }
+    let Some(resource) = to else { return };
+    let is_new = state.outages.get(&resource).is_none_or(|spell| spell.is_over(state, now));
+    let empty = OutageSpell { since: now, changed_at: now, migrations: BTreeSet::new() };
+    let spell = state.outages.entry(resource).or_insert(empty);
+    if is_new {
+        spell.since = now;
+    }
+    spell.changed_at = now;
+    spell.migrations.insert(id);
+}

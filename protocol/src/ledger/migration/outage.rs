@@ -1,0 +1,168 @@
+//! What the ledger keeps of outages: which migrations wait for what, and since when.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::Migration;
+use crate::ids::{Attempt, BatchId, ConnectionName, MigrationId, NodeId};
+use crate::ledger::entry::Work;
+use crate::ledger::state::State;
+use crate::problem::{Code, Problem};
+use crate::shown;
+
+/// An outage that has lasted this long raises an alert.
+pub const LONG_OUTAGE_MILLIS: u64 = 2 * 60_000;
+/// An outage is over when no migration has waited for this long. A shorter gap may be a table between two steps.
+const QUIET_MILLIS: u64 = 60_000;
+
+/// Something that can be down, full or read-only.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Resource {
+    /// The store, catalog or metastore of a connection.
+    Connection(ConnectionName),
+    /// The disk that has a node's temporary files.
+    NodeDisk(NodeId),
+}
+
+impl fmt::Display for Resource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Connection(name) => write!(f, "connection {name}"),
+            Self::NodeDisk(node) => write!(f, "the disk of node {node}"),
+        }
+    }
+}
+
+/// Why work has to wait.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutageCause {
+    /// What is unavailable.
+    pub resource: Resource,
+    /// Its last error.
+    pub problem: Problem,
+    /// Whether a probe failed too. Otherwise other tables may still work, for example small ones on a disk that is nearly full.
+    pub is_total: bool,
+}
+
+/// The outage that a migration waits for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outage {
+    /// Its cause.
+    pub cause: OutageCause,
+    /// The migration's first failure in it, milliseconds since 1970.
+    pub since: u64,
+}
+
+impl Outage {
+    /// Whether a job that now fails because of `resource` continues this wait. Batches can meet different resources in turn, such
+    /// as the disks of their runners. If each began a new wait, their pauses would never grow.
+    #[must_use]
+    pub fn is_continued_by(&self, job: BlockedJob, resource: &Resource) -> bool {
+        self.cause.resource == *resource || matches!(job, BlockedJob::Batch(..))
+    }
+
+    /// The outage as people are told of it.
+    #[must_use]
+    pub fn problem(&self) -> Problem {
+        let OutageCause { resource, problem, .. } = &self.cause;
+        let next = match resource {
+            Resource::Connection(name) => {
+                format!(
+                    "Repair its store or catalog (`skein connections check {name}`); the work then continues by itself"
+                )
+            }
+            Resource::NodeDisk(_) => {
+                "Repair the node's folder for temporary files; the work then continues by itself".to_owned()
+            }
+        };
+        let what = format!("{resource} is unavailable since {}", shown::time(self.since));
+        Problem::new(
+            Code::ConnectionResting,
+            what,
+            format!("{}: {}: {}", problem.code, problem.what, problem.why),
+            next,
+        )
+    }
+}
+
+/// The job that met an outage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BlockedJob {
+    /// A hand-out of a batch.
+    Batch(BatchId, Attempt),
+    /// Other work of a run.
+    Work(Work),
+    /// The removal of staged files or of a tombstone, after a run.
+    Cleanup,
+    /// A poll of a followed table, or a listing during its probation.
+    Poll,
+}
+
+/// What an owner reports.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OutageChange {
+    /// A job failed because of an outage. It uses up no attempt.
+    Met {
+        /// The job.
+        job: BlockedJob,
+        /// The outage.
+        cause: Box<OutageCause>,
+        /// The job is not repeated before this time, milliseconds since 1970. Polls have their own schedule.
+        retry_at: u64,
+    },
+    /// A poll or a clean-up no longer meets the outage. Other jobs show that by their own entries.
+    Over,
+}
+
+/// The last outage of one resource, over all migrations. It gives an alert one identity while tables come and go.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutageSpell {
+    /// Its first failure, milliseconds since 1970.
+    pub since: u64,
+    /// When a migration last began or ceased to wait, milliseconds since 1970.
+    pub changed_at: u64,
+    /// The migrations whose [`Migration::outage`] names the resource.
+    pub migrations: BTreeSet<MigrationId>,
+}
+
+impl OutageSpell {
+    /// The migrations that wait, with their outages.
+    pub fn waiting<'a>(&'a self, state: &'a State) -> impl Iterator<Item = (&'a Migration, &'a Outage)> {
+        let migrations = self.migrations.iter().filter_map(|id| state.migration(*id));
+        migrations.filter_map(|migration| Some((migration, state.outage_of(migration)?)))
+    }
+
+    /// Whether it has ended at `now`.
+    #[must_use]
+    pub fn is_over(&self, state: &State, now: u64) -> bool {
+        now >= self.changed_at + QUIET_MILLIS && self.waiting(state).next().is_none()
+    }
+
+    /// The error of one migration that waits, if the outage has lasted long enough to tell people.
+    #[must_use]
+    pub fn long_outage(&self, state: &State, now: u64) -> Option<Outage> {
+        if now < self.since + LONG_OUTAGE_MILLIS {
+            return None;
+        }
+        let (_, outage) = self.waiting(state).next()?;
+        Some(Outage { cause: outage.cause.clone(), since: self.since })
+    }
+}
+
+impl State {
+    /// The outage that a migration waits for. A table that is no longer polled waits for none, whatever its last poll met.
+    #[must_use]
+    pub fn outage_of<'a>(&self, migration: &'a Migration) -> Option<&'a Outage> {
+        let outage = migration.outage.as_deref()?;
+        let has_job = migration.step().is_active() || migration.collects() || migration.tombstone.is_some();
+        let is_on_probation = migration.handover().is_some_and(|handover| handover.retired.is_none());
+        (has_job || is_on_probation || self.follows(migration)).then_some(outage)
+    }
+
+    /// The last outage of each resource that has had one.
+    pub fn outages(&self) -> impl Iterator<Item = (&Resource, &OutageSpell)> {
+        self.outages.iter()
+    }
+}
