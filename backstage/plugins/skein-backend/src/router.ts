@@ -10,6 +10,7 @@ import {
 } from '@skein/backstage-plugin-common';
 import express, { type NextFunction, type Request, type Response } from 'express';
 import Router from 'express-promise-router';
+import { decide } from './skein/decisions';
 import type { Caller, People } from './skein/People';
 import { applyPolicy, planPolicy } from './skein/policies';
 
@@ -47,7 +48,6 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   },
   { method: 'get', path: /^\/(policies|proposals(\/\d+)?)$/, permission: skeinReadPermission, slow: true },
   { method: 'post', path: /^\/proposals(\/\d+\/(accept|dismiss))?$/, permission: skeinApplyPermission, slow: true },
-  { method: 'post', path: /^\/decisions$/, permission: skeinApprovePermission },
 ];
 
 export function createRouter(people: People, httpAuth: HttpAuthService): express.Router {
@@ -68,6 +68,9 @@ export function createRouter(people: People, httpAuth: HttpAuthService): express
     const permission = text(request, 'decision') === 'approve' ? skeinApprovePermission : skeinOperatePermission;
     const call = await caller(request, permission);
     response.json(await call({ path: `/v1${request.path}`, body: JSON.stringify(request.body) }));
+  });
+  router.post('/decisions', async (request, response) => {
+    response.json(await decide(await caller(request, skeinApprovePermission), request.body));
   });
   router.post('/plan', async (request, response) => {
     response.json(await planPolicy(await caller(request, skeinApplyPermission), text(request, 'policy')));

@@ -4,6 +4,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import type { LoggerService } from '@backstage/backend-plugin-api';
 import {
+  API_VERSION,
   isProblemDocument,
   type Page,
   type Query,
@@ -68,7 +69,11 @@ export class Fleet {
   /** Writes are repeated too: a policy has an idempotency key, and an action names the phase that was seen. */
   async call<T>(token: string, call: Call<T>): Promise<T> {
     const { nodes } = this.#settings;
-    const headers = { authorization: `Bearer ${token}`, 'idempotency-key': randomUUID() };
+    const headers = {
+      authorization: `Bearer ${token}`,
+      'idempotency-key': randomUUID(),
+      'skein-api-version': API_VERSION,
+    };
     const deadline = Date.now() + ELECTION_MILLIS;
     for (;;) {
       let unavailable: SkeinError | undefined;

@@ -62,7 +62,7 @@ async function readPlans(input: Readable): Promise<Plans> {
     if (!dataset) continue;
     if ('refused' in dataset.planned) {
       if (shown.refusals.length < SHOWN) shown.refusals.push(dataset.planned.refused);
-    } else if (shown.plans.length < SHOWN) {
+    } else if ('ready' in dataset.planned && shown.plans.length < SHOWN) {
       // A whole plan names every file of its table.
       const { source, target, strategy, rules, notes, script, undo } = dataset.planned.ready;
       shown.plans.push({

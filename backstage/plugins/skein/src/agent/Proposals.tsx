@@ -28,7 +28,13 @@ const EFFECTS: Record<ProposalEffect, [string, 'success' | 'warning' | 'danger']
 const NAMED_TABLES = 30;
 
 function effectOf({ effect }: ProposalRow): [string, 'success' | 'warning' | 'danger' | 'info'] {
-  return effect ? EFFECTS[effect] : ['No change', 'info'];
+  if (!effect) return ['No change', 'info'];
+  // A newer Skein may know more effects.
+  return EFFECTS[effect] ?? [effect, 'danger'];
+}
+
+function isRisky(row: ProposalRow): boolean {
+  return effectOf(row)[1] === 'danger';
 }
 
 export function ProposalsPage(): JSX.Element {
@@ -163,7 +169,7 @@ function Proposal({ path }: { path: string }): JSX.Element {
             {row.state === 'open' && rights.mayApply && rights.may('retry', row.team) && (
               <div className={styles.wrap}>
                 {generation && (
-                  <Ask verb="Accept" path={`${path}/accept`} body={{ generation }} destructive={row.effect === 'loses'}>
+                  <Ask verb="Accept" path={`${path}/accept`} body={{ generation }} destructive={isRisky(row)}>
                     <Text as="p">
                       {effectOf(row)[0]}: {row.summary}. This makes a new generation of the policy, whose plans need
                       approval as any others.

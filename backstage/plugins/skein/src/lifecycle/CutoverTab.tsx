@@ -115,6 +115,7 @@ function Last({ of, team }: { of: number; team: string }): JSX.Element {
           </Text>
           <div className={styles.wrap}>
             {cutover.allowed
+              .filter(decision => decision in DECISIONS)
               .filter(decision => rights.may(decision === 'approve' ? 'approve' : 'resume', team))
               .map(decision => (
                 <Ask

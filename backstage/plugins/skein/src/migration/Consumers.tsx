@@ -40,8 +40,8 @@ export function Consumers({ row }: { row: MigrationRow }): JSX.Element {
                 rows={consumers.map(({ file, line, writes, state, byModel, level, note }) => [
                   `${file}:${line}`,
                   writes ? 'Writes' : 'Reads',
-                  STATES[state] + (byModel ? ', by a model' : ''),
-                  level && LEVELS[level],
+                  (STATES[state] ?? state) + (byModel ? ', by a model' : ''),
+                  level && (LEVELS[level] ?? level),
                   note,
                 ])}
               />

@@ -10,15 +10,13 @@ export function PlanTab({ row }: { row: MigrationRow }): JSX.Element {
     return <Text color="secondary">There is no plan yet.</Text>;
   return (
     <Await loaded={loaded}>
-      {({ planned }) =>
-        'ready' in planned ? (
-          <PlanView plan={planned.ready} />
-        ) : (
-          planned.refused.problems.map((problem, index) => (
-            <ProblemAlert key={index} title="No plan can be made" problem={problem} />
-          ))
-        )
-      }
+      {({ planned }) => {
+        if ('ready' in planned) return <PlanView plan={planned.ready} />;
+        if (!('refused' in planned)) return <Text>These plugins are too old to show this plan.</Text>;
+        return planned.refused.problems.map((problem, index) => (
+          <ProblemAlert key={index} title="No plan can be made" problem={problem} />
+        ));
+      }}
     </Await>
   );
 }

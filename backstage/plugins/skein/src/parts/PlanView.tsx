@@ -23,7 +23,8 @@ export function PlanView({ plan }: { plan: PlanOutline }): JSX.Element {
   const originOf = ({ origin }: TargetColumn): string => {
     if (origin.kind === 'source') return `${origin.column} ${types.get(origin.column)}`;
     if (origin.kind === 'computed') return origin.sql;
-    return origin.kind === 'table' ? "the name of the row's table" : `added, with ${JSON.stringify(origin.value)}`;
+    if (origin.kind === 'constant') return `added, with ${JSON.stringify(origin.value)}`;
+    return origin.kind === 'table' ? "the name of the row's table" : 'as the script says';
   };
   const notes = [...plan.rules.map(({ id, rule }) => `${id} ${effectOf(rule)}`), ...plan.notes];
   const kept = new Set(

@@ -55,6 +55,11 @@ export function lookOf(phase: string): Look {
   return Object.keys(PHASES).includes(phase) ? PHASES[phase as Phase] : { ...PHASES.queued, label: phase };
 }
 
+/** A newer Skein may have more stages. */
+export function lookOfStage(stage: TableStage): Omit<Look, 'Icon'> {
+  return STAGES[stage] ?? { ...STAGES.planned, label: stage };
+}
+
 type LabelProps = { phase: string; stage?: TableStage | null; lacksRows?: boolean; count?: number };
 
 export const ROWS_MISSING: Look = { label: 'Rows missing', tone: styles.failed, Icon: RiErrorWarningFill };
@@ -76,7 +81,8 @@ export function countOf(facets: Facets | undefined, name: string, value: string)
 }
 
 export function PhaseBar({ facets, hrefOf }: { facets: Facets; hrefOf: (phase: string) => string }): JSX.Element {
-  const parts = Object.keys(PHASES)
+  const found = facets.facets.find(facet => facet.name === 'phase')?.values.map(({ value }) => value) ?? [];
+  const parts = [...new Set([...Object.keys(PHASES), ...found])]
     .map(phase => ({ phase, count: countOf(facets, 'phase', phase) }))
     .filter(({ count }) => count > 0);
   return (

@@ -11,7 +11,7 @@ import { Link as RouterLink } from 'react-router-dom';
 import { useRead } from '../api/hooks';
 import { bytes, number, time } from '../parts/format';
 import { Rows, Section } from '../parts/layout';
-import { ROWS_MISSING, STAGES } from '../parts/phases';
+import { lookOfStage, ROWS_MISSING, STAGES } from '../parts/phases';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { InboxRows } from './Inbox';
@@ -48,9 +48,9 @@ function Overview({ root, programme }: Props): JSX.Element {
           </li>
         )}
         {all.stages.map(total => (
-          <li key={total.stage} className={STAGES[total.stage].tone}>
+          <li key={total.stage} className={lookOfStage(total.stage).tone}>
             <Link weight="bold" href={`${root}?${total.query}`}>
-              {number(total.tables)} {STAGES[total.stage].label.toLowerCase()}
+              {number(total.tables)} {lookOfStage(total.stage).label.toLowerCase()}
             </Link>
             <Text as="div" variant="body-small" color="secondary">
               {total.percent} %, {bytes(total.bytes)}
@@ -124,8 +124,8 @@ function Grid({ root, programme: { grid, all } }: Props): JSX.Element {
             key={id}
             to={`${root}/${id}`}
             tabIndex={-1}
-            title={`${dataset}: ${(lacksRows ? ROWS_MISSING : STAGES[stage]).label}`}
-            className={`${(lacksRows ? ROWS_MISSING : STAGES[stage]).tone} ${needsPerson ? styles.blocked : ''}`}
+            title={`${dataset}: ${(lacksRows ? ROWS_MISSING : lookOfStage(stage)).label}`}
+            className={`${(lacksRows ? ROWS_MISSING : lookOfStage(stage)).tone} ${needsPerson ? styles.blocked : ''}`}
           />
         ))}
       </div>
@@ -150,7 +150,7 @@ function Groups({ kind, root, groups }: { kind: string; root: string; groups: Pr
   return (
     <Rows
       title={`${kind}s`}
-      heads={[kind, ...groups[0].stages.map(({ stage }) => STAGES[stage].label)]}
+      heads={[kind, ...groups[0].stages.map(({ stage }) => lookOfStage(stage).label)]}
       rows={groups.map(({ name, stages }) => [name, ...stages.map(cell)])}
     />
   );
