@@ -35,6 +35,7 @@ pub(crate) const HELP: &str = "Exit codes:
   4   `audit verify`: something was altered or left out
   5   `wait --timeout`: the time is up
   64  wrong arguments
+  130 interrupted with Ctrl-C
 
 Text fits the terminal, or 100 columns; COLUMNS sets another width. Scripts read -o json.";
 

@@ -30,7 +30,7 @@ fn main() -> ExitCode {
         Err(error) => {
             // Only the help keeps its colours: an error quotes the arguments.
             let (stream, text) = match error.use_stderr() {
-                true => (Stream::Err, error.render().to_string()),
+                true => (Stream::Err, skein_terminal::quoting_arguments(&error.render().to_string())),
                 false => (Stream::Out, skein_terminal::with_own_styles(&error.render().ansi().to_string())),
             };
             // A reader that went away is no reason to complain.

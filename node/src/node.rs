@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
@@ -29,6 +29,7 @@ use crate::env::Env;
 use crate::fabric::FabricSetup;
 use crate::fleet::{self, FrameRouter, PEERS_FILE};
 use crate::journal::Journal;
+use crate::journal::quarantines::QuarantineLog;
 use crate::ledger::{Boot, Ledger, LedgerError, Peers, Subscription};
 use crate::metrics::NodeStats;
 use crate::pki::{self, Authority, Identity};
@@ -122,7 +123,10 @@ impl Node {
         };
         let broken = Arc::new(Broken::default());
         let journal = Arc::new(Journal::default());
-        let witnesses = config.checks.witness(&broken).into_iter().chain([journal.witness()]).collect();
+        let own_id = Arc::new(OnceLock::new());
+        let mut witnesses = Vec::from_iter(config.checks.witness(&broken));
+        witnesses.push(journal.witness());
+        witnesses.push(Box::new(QuarantineLog::new(own_id.clone())));
         let ledger = match Ledger::<State>::open_watched(&env, config.ledger.clone(), peers.clone(), witnesses).await {
             Ok(ledger) => ledger,
             Err(error) => {
@@ -137,6 +141,7 @@ impl Node {
                 return back.map(|()| Opened::Replaced(error)).map_err(NodeError::from);
             }
         };
+        own_id.get_or_init(|| ledger.boot().node);
         let part = config.fleet.clone().unwrap_or_default();
         let fleet = Fleet::new(ledger.boot().node, part, peers, inbox, config.slots);
         let core = Arc::new(Core::new(env, config, ledger, standing, fleet, (broken, journal)));

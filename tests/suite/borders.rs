@@ -153,8 +153,8 @@ fn bincode_is_named_in_one_file_only() {
 
 #[test]
 fn only_the_terminal_crate_writes_to_standard_output_and_error() {
-    const WAYS: [&str; 8] =
-        ["print!(", "println!(", "dbg!(", "stdout()", "stderr()", "io::stdout", "io::stderr", ".print()"];
+    const WAYS: [&str; 9] =
+        ["print!(", "println!(", "dbg!(", "stdout()", "stderr()", "io::stdout", "io::stderr", ".print()", "::stdio"];
     let mut writers = Vec::new();
     for folder in ["protocol", "engine", "node", "cli"] {
         visit(&root().join(folder), &mut |path, text| {

@@ -394,6 +394,10 @@ impl BatchRunner for PacedPlane {
 
 #[async_trait]
 impl TargetStore for PacedPlane {
+    async fn require_lake(&self, _: ConnectionName, _: bool) -> Result<(), Failure> {
+        Ok(())
+    }
+
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
         self.call(about("stage", &request.plan), move |parts| parts.stage(&request)).await
     }

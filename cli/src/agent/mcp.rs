@@ -16,10 +16,13 @@ use serde_json::{Value, json};
 use skein_protocol::api::{LintAnswer, encoded};
 use skein_protocol::assess::{AssessProgress, AssessRequest};
 use skein_protocol::plan::Planned;
+use skein_terminal::{Stream, escaped_json, one_line};
+use tokio::io::{AsyncBufReadExt, BufReader, DuplexStream};
 
 use crate::client::Client;
 use crate::commands::{manual, plan};
 use crate::exit::Exit;
+use crate::output;
 
 const INSTRUCTIONS: &str = "Skein migrates tables from Hive to Apache Iceberg by policies in YAML. Begin with connections and assess, whose waves \
     are policies. Change one as the manual's topic `policy` describes, then lint, plan and preview it. People approve plans. \
@@ -27,6 +30,8 @@ const INSTRUCTIONS: &str = "Skein migrates tables from Hive to Apache Iceberg by
 /// Items of a list in an answer, which must fit a model's context.
 const LISTED: usize = 50;
 const INTERVAL: Duration = Duration::from_millis(100);
+/// The server waits when this much of its output is not printed yet.
+const UNPRINTED_BYTES: usize = 64 * 1024;
 const POLICY: (&str, &str) = ("policy", "The policy's text, in YAML");
 const DATASET: (&str, &str) = ("dataset", "A source table, as database.table");
 
@@ -244,7 +249,8 @@ impl Offer {
         }
         Ok(match (self.run)(client, given)? {
             Value::String(page) => page,
-            document => document.to_string(),
+            // A client shows this string as it is, often on a terminal.
+            document => escaped_json(&document.to_string()),
         })
     }
 }
@@ -282,14 +288,14 @@ impl ServerHandler for Server {
         _: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
         let hint = if request.name == "apply" { "; start the server with --allow-apply" } else { "" };
-        let unknown = || ErrorData::invalid_params(format!("there is no tool {}{hint}", request.name), None);
+        let unknown = || ErrorData::invalid_params(format!("there is no tool {}{hint}", one_line(&request.name)), None);
         let offer = self.offers().find(|offer| offer.name == request.name).ok_or_else(unknown)?;
         let (client, given) = (self.client.clone(), ToolArguments(request.arguments.unwrap_or_default()));
         let answer = tokio::task::spawn_blocking(move || offer.call(&client, &given)).await;
         Ok(CallToolResponse::Complete(
             match answer.map_err(|error| ErrorData::internal_error(error.to_string(), None))? {
                 Ok(text) => CallToolResult::success(vec![ContentBlock::text(text)]),
-                Err(error) => CallToolResult::error(vec![ContentBlock::text(format!("{error:#}"))]),
+                Err(error) => CallToolResult::error(vec![ContentBlock::text(output::causes(&error))]),
             },
         ))
     }
@@ -299,14 +305,28 @@ impl ServerHandler for Server {
 pub(crate) fn serve(client: Client, may_apply: bool) -> Result<Exit> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
     let outcome = runtime.block_on(async {
-        let service = Server { client, may_apply }.serve(rmcp::transport::stdio()).await;
-        service
-            .context("no MCP client is on standard input; `skein docs mcp` says how to set one up")?
-            .waiting()
-            .await?;
-        Ok(Exit::Success)
+        let (messages, unprinted) = tokio::io::duplex(UNPRINTED_BYTES);
+        let serving = async {
+            let service = Server { client, may_apply }.serve((tokio::io::stdin(), messages)).await;
+            let service =
+                service.context("no MCP client is on standard input; `skein docs mcp` says how to set one up")?;
+            service.waiting().await?;
+            anyhow::Ok(Exit::Success)
+        };
+        let (served, printed) = tokio::join!(serving, print_messages(unprinted));
+        printed.and(served)
     });
     // A call that is still waiting for the node has nobody to answer to.
     runtime.shutdown_background();
     outcome
+}
+
+/// Prints the server's messages, one a line, until it closes its output.
+async fn print_messages(messages: DuplexStream) -> Result<()> {
+    let mut lines = BufReader::new(messages).lines();
+    while let Some(line) = lines.next_line().await? {
+        // Requests are still read while the client leaves an answer unread.
+        tokio::task::spawn_blocking(move || Stream::Out.write_json(&line)).await??;
+    }
+    Ok(())
 }

@@ -124,9 +124,7 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
                 output::say(&format!("proposal {number} is dismissed\n"))?;
             }
         }
-        Some(ProposalsCommand::Patch { number, file }) => {
-            output::print(&printable(&patch(client, &get(client, *number)?, file)?))?
-        }
+        Some(ProposalsCommand::Patch { number, file }) => output::patch(&patch(client, &get(client, *number)?, file)?)?,
     }
     Ok(Exit::Success)
 }

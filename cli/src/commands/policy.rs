@@ -122,7 +122,7 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
             output::number(u64::from(one.created)).into(),
         ]);
     }
-    let document = serde_yaml_ng::to_string(document).context("the document has no YAML form")?;
+    let document = output::yaml(document)?;
     text.push_str(&format!("{}\n{}\n{document}", phases.render(), applied.render()));
     output::print(&text)?;
     Ok(Exit::Success)

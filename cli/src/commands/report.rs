@@ -129,7 +129,8 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text.push_str(&format!("must give {} rows and the sum {}\n", output::number(proof.rows), proof.sum));
     }
     for hint in &report.readers {
-        text.push_str(&format!("\n{}\n{}\n", output::bold(&format!("to read it with {}", hint.reader)), hint.command));
+        let head = output::bold(&format!("to read it with {}", hint.reader));
+        text.push_str(&format!("\n{head}\n{}\n", output::reader(hint)));
     }
     text.push_str(&format!("\n{}", field("undo", 10, &report.undo)));
     text

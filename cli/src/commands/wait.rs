@@ -73,8 +73,15 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
 pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> bool) -> Result<Status> {
     let (mut progress, began) = (Progress::new(), Instant::now());
     let (mut interval, mut were_active) = (FIRST_INTERVAL, 0);
+    let mut had_outage = false;
     loop {
         let status = status::get(client, Some(policy))?;
+        let has_outage = status.waiting_for_outages > 0;
+        if has_outage && !had_outage {
+            // On a terminal, the line of progress is cut off before the connection's error.
+            progress.end(status.trouble.as_deref().unwrap_or_default());
+        }
+        had_outage = has_outage;
         // Until a batch has ended, the estimate rests on no measurement.
         let ends_in_seconds = if status.batches_done == 0 { None } else { status.ends_in_seconds };
         let line = status::line(&Status { ends_in_seconds, ..status.clone() });

@@ -12,6 +12,7 @@ use skein_protocol::ids::Generation;
 use skein_protocol::ledger::Phase;
 use skein_protocol::plan::{Plan, Planned};
 use skein_protocol::policy::Policy;
+use skein_protocol::problem::Code;
 
 use super::connections::{absolute, lake, legacy, warehouse_below};
 use super::recheck::{self, Checked, Rechecks};
@@ -252,7 +253,8 @@ fn conclude(
     let checked = |row: &MigrationRow| rechecks.get(&row.id).map_or(Checked::Rows, |recheck| recheck.checked);
     let is_done = |row: &&MigrationRow| {
         row.phase == Phase::Committed
-            && row.problem.is_none()
+            // A proved table is done, even if the removal of its staged files waits for an outage.
+            && row.problem.is_none_or(|code| code == Code::ConnectionResting)
             && checked(row) != Checked::Failed
             && row.follow.as_ref().is_none_or(|follow| follow.behind == 0)
     };
@@ -324,7 +326,7 @@ fn conclude(
             output::print(&format!(
                 "\n{}\n{}\n",
                 output::bold(&format!("to read {} with {}", first.migration.row.target, hint.reader)),
-                hint.command
+                output::reader(hint)
             ))?;
         }
     }

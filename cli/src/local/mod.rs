@@ -11,6 +11,7 @@ mod earlier;
 pub(crate) mod init;
 mod recheck;
 mod rules;
+mod secrets;
 mod table_paths;
 mod understood;
 
@@ -44,12 +45,15 @@ impl OwnNode {
         let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
         made.with_context(|| format!("{} cannot be made", folder.display()))?;
         let (file, data, log) = (folder.join("node.yaml"), folder.join("data"), folder.join("node.log"));
-        let config = json!({ "node": { "listen": "127.0.0.1:0", "tls": "off", "dataDir": data }, "connections": connections, "agent": { "background": false } });
-        write(&file, &yaml(&config)?)?;
+        let mut config = json!({ "node": { "listen": "127.0.0.1:0", "tls": "off", "dataDir": data }, "connections": connections, "agent": { "background": false } });
+        refuse_references(&config)?;
+        let secrets = secrets::move_to_variables(&mut config["connections"]);
+        write(&file, &serde_yaml_ng::to_string(&config)?)?;
         let mut child = Command::new(node_program::find()?)
             .args(["--attached", "--config"])
             .arg(&file)
             .env_remove("SKEIN_JOIN")
+            .envs(secrets)
             // Ctrl-C must not reach the node, which would take its time to drain.
             .process_group(0)
             .stdin(Stdio::piped())
@@ -99,14 +103,21 @@ fn plan_afresh(connections: &Value, document: &str) -> Result<Vec<PlannedDataset
 }
 
 /// A node would take `${…}` for a reference to a secret.
-fn yaml(config: &Value) -> Result<String> {
+fn refuse_references(config: &Value) -> Result<()> {
     let text = serde_yaml_ng::to_string(config)?;
     match text.lines().find(|line| line.contains("${")) {
         Some(line) => {
+            let secret = line.split_once(": ").filter(|(name, value)| secrets::is_secret(name, value));
+            let line = secret.map_or(line, |(name, _)| name);
             bail!("`${{` cannot be part of a path or an option: {}\nnext: use a link with another name", line.trim())
         }
-        None => Ok(text),
+        None => Ok(()),
     }
+}
+
+fn yaml(config: &Value) -> Result<String> {
+    refuse_references(config)?;
+    Ok(serde_yaml_ng::to_string(config)?)
 }
 
 fn write(file: &Path, text: &str) -> Result<()> {

@@ -1,5 +1,6 @@
 //! What people and programs see: tables, documents, colours, numbers.
 
+mod code;
 mod markdown;
 mod next;
 mod omissions;
@@ -11,11 +12,11 @@ use anyhow::{Context, Result, bail};
 use serde::Serialize;
 use skein_protocol::api::MigrationRow;
 use skein_protocol::ledger::Phase;
-use skein_protocol::printable::printable_script;
 use skein_protocol::problem::Problem;
-use skein_terminal::{Stream, is_control};
+use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
 
 use crate::args::Format;
+pub(crate) use code::{reader, shell, sql};
 pub(crate) use markdown::page;
 pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_options, suggest_first};
 pub(crate) use omissions::omissions;
@@ -38,17 +39,20 @@ pub(crate) fn document(format: Format, value: &impl Serialize) -> Result<bool> {
     match format {
         Format::Table => return Ok(false),
         Format::Json => Stream::Out.write_json(&serde_json::to_string_pretty(value)?)?,
-        Format::Yaml => {
-            let yaml = serde_yaml_ng::to_string(value).context("the answer has no YAML form")?;
-            // The YAML writer leaves bidirectional controls unescaped. JSON can escape them, and is YAML too.
-            if yaml.contains(|c| is_control(c) && !matches!(c, '\n' | '\t')) {
-                return document(Format::Json, value);
-            }
-            print(&yaml)?;
-        }
+        Format::Yaml => print(&yaml(value)?)?,
         Format::Csv => bail!("this has no CSV form"),
     }
     Ok(true)
+}
+
+/// A document as YAML that keeps its values when it is printed.
+pub(crate) fn yaml(value: &impl Serialize) -> Result<String> {
+    let yaml = serde_yaml_ng::to_string(value).context("the answer has no YAML form")?;
+    // The YAML writer leaves bidirectional controls unescaped. JSON can escape them, and is YAML too.
+    if yaml.contains(|c| is_control(c) && !matches!(c, '\n' | '\t')) {
+        return Ok(escaped_json(&serde_json::to_string_pretty(value)?) + "\n");
+    }
+    Ok(yaml)
 }
 
 /// Prints a document as one line of JSON: what programs read that follow something.
@@ -69,11 +73,6 @@ pub(crate) fn say_lines(text: &str) -> Result<()> {
 /// Prints lines to standard output without wrapping them, because SQL and commands are pasted.
 pub(crate) fn print(text: &str) -> Result<()> {
     Ok(Stream::Out.write(text)?)
-}
-
-/// SQL in which only the statement's own line breaks remain.
-pub(crate) fn sql(text: &str) -> String {
-    printable_script(text, is_control)
 }
 
 /// Prints a patch, which a file or a pipe gets byte for byte.
@@ -99,12 +98,18 @@ pub(crate) fn is_broken_pipe(error: &anyhow::Error) -> bool {
 
 /// Prints an error to standard error.
 pub(crate) fn error(error: &anyhow::Error) {
+    let message = format!("{}: {}\n", Stream::Err.paint("31;1", "error"), causes(error));
+    tell(&fitted_lines(&quoting_arguments(&message)));
+}
+
+/// An error and its causes, without control characters other than line breaks.
+pub(crate) fn causes(error: &anyhow::Error) -> String {
     // Skein's own messages put their advice on further lines. A problem comes from a node, and may quote anything.
     let shown = |cause: &(dyn std::error::Error + 'static)| {
         if cause.is::<Problem>() { one_line(&cause.to_string()) } else { cause.to_string() }
     };
     let causes: Vec<String> = error.chain().map(shown).collect();
-    tell(&fitted_lines(&format!("{}: {}\n", Stream::Err.paint("31;1", "error"), causes.join(": "))));
+    causes.join(": ").split('\n').map(one_line).collect::<Vec<_>>().join("\n")
 }
 
 fn paint_output(code: &str, text: &str) -> String {

@@ -206,3 +206,16 @@ fn the_text_and_the_line_hold_the_same() {
     assert_eq!(json["fleet"]["nodes"].as_array().map(Vec::len), Some(3));
     assert_eq!(json["problems"].as_array().map(Vec::len), Some(9));
 }
+
+#[test]
+fn control_characters_are_shown_as_in_all_other_output() {
+    let mut snapshot = snapshot(1, 1);
+    snapshot.problems[0].dataset = TableName::new("music", "a\u{1b}[2J\u{202e}\nb");
+    snapshot.fleet.nodes[0].zone = "c\u{9b}\u{200f}\nd".to_owned();
+    snapshot.status.trouble = Some("e\u{7}\u{2066}\nf".to_owned());
+    let text = drawn(&mut Screen::new(snapshot), 200, 30);
+    for part in ["music.a�[2j� b", "c�� d", "e�� f"] {
+        assert!(text.to_lowercase().contains(part), "{part}: {text}");
+    }
+    assert!(!text.contains(|c| skein_terminal::is_control(c) && c != '\n'), "{text:?}");
+}

@@ -7,7 +7,7 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Borders, Cell, Paragraph, Row, Table};
 use skein_protocol::api::{MigrationRow, NodeRole, NodeRow, PolicyRow};
 use skein_protocol::ledger::{Phase, Standing};
-use skein_terminal::is_control;
+use skein_terminal::{is_control, one_line};
 
 use super::screen::{Part, Screen};
 use super::snapshot::Counts;
@@ -50,7 +50,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, screen: &mut Screen) {
     draw_problems(frame, problems, screen);
     let keys = " q quits · Tab goes to the next table · arrows and page keys scroll it";
     frame.render_widget(Paragraph::new(keys.dim()), foot);
-    // Ratatui writes to the terminal itself, and lets bidirectional controls through.
+    // Ratatui writes to the terminal itself, so no cell may keep a control character, even if its text missed `one_line`.
     for cell in frame.buffer_mut().content.iter_mut().filter(|cell| cell.symbol().contains(is_control)) {
         let symbol = cell.symbol().replace(is_control, "");
         cell.set_symbol(if symbol.is_empty() { " " } else { &symbol });
@@ -66,18 +66,19 @@ fn draw_head(frame: &mut Frame<'_>, area: Rect, screen: &Screen) {
     let quorum = if fleet.quorum { "quorum".green() } else { "NO QUORUM".red().bold() };
     let first = Line::from(vec![
         " Skein ".bold(),
-        Span::raw(format!("fleet {} · {leader} · term {} · ", fleet.fleet, fleet.term)),
+        Span::raw(one_line(&format!("fleet {} · {leader} · term {} · ", fleet.fleet, fleet.term))),
         quorum,
         Span::raw(format!(" · entry {}", output::number(snapshot.status.applied_index))),
-        Span::raw(format!(" · node {} · {}", names.label(fleet.answered_by), output::time(snapshot.at))).dim(),
+        Span::raw(format!(" · node {} · {}", one_line(&names.label(fleet.answered_by)), output::time(snapshot.at)))
+            .dim(),
     ]);
     let rate = format!(", {} rows a second", output::number(screen.rows_per_second));
     let old = snapshot.age_millis.filter(|age| *age >= OLD_MILLIS);
     let old = old.map(|age| format!(" · {} old", output::seconds(age / 1000)).yellow());
     let first = Line::from_iter(first.spans.into_iter().chain(old));
-    let second = Line::from(format!(" {}{rate}", status::line(&snapshot.status)));
+    let second = Line::from(format!(" {}{rate}", one_line(&status::line(&snapshot.status))));
     let third = match &screen.trouble {
-        Some(trouble) => Line::from(format!(" {trouble}").red().bold()),
+        Some(trouble) => Line::from(format!(" {}", one_line(trouble)).red().bold()),
         None => {
             let (done, all) = (snapshot.status.batches_done, snapshot.status.batches);
             let width = usize::from(area.width).saturating_sub(12).max(1);
@@ -100,9 +101,9 @@ const NODE_COLUMNS: [NodeColumn; 11] = [
     ("OWNED", 7, |row| Cell::from(output::number(u64::from(row.owned)))),
     ("WAITING", 7, |row| Cell::from(output::number(u64::from(row.unstarted)))),
     ("HEARD", 16, |row| Cell::from(node::heard(row))),
-    ("ADDRESS", 21, |row| Cell::from(row.address.clone())),
-    ("ZONE", 12, |row| Cell::from(row.zone.clone())),
-    ("VERSION", 10, |row| Cell::from(row.version.clone())),
+    ("ADDRESS", 21, |row| Cell::from(one_line(&row.address))),
+    ("ZONE", 12, |row| Cell::from(one_line(&row.zone))),
+    ("VERSION", 10, |row| Cell::from(one_line(&row.version))),
 ];
 
 fn draw_nodes(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
@@ -126,7 +127,7 @@ fn draw_nodes(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
 }
 
 fn label(row: &NodeRow) -> String {
-    row.name.as_deref().map_or_else(|| row.node.to_string(), output::one_line)
+    row.name.as_deref().map_or_else(|| row.node.to_string(), one_line)
 }
 
 /// Removed for good: of no more interest here.
@@ -181,7 +182,7 @@ fn policy_row(policy: &PolicyRow) -> Row<'static> {
     let coloured = |count: u32, style: Style| number(count).style(if count > 0 { style } else { Style::new() });
     let wanted = counts.all.saturating_sub(counts.ended);
     Row::new(vec![
-        Cell::from(policy.name.0.clone()),
+        Cell::from(one_line(&policy.name.0)),
         Cell::from(bar(u64::from(counts.committed), u64::from(wanted), BAR)).style(Style::new().green()),
         Cell::from(format!("{} of {}", output::number(u64::from(counts.committed)), output::number(u64::from(wanted)))),
         number(counts.running),
@@ -209,11 +210,11 @@ fn problem_row(row: &MigrationRow) -> Row<'static> {
     let colour = if row.phase == Phase::Quarantined { Color::Red } else { Color::Yellow };
     Row::new(vec![
         Cell::from(output::time(row.changed_at)),
-        Cell::from(row.dataset.to_string()),
+        Cell::from(one_line(&row.dataset.to_string())),
         Cell::from(row.phase.as_str()).style(Style::new().fg(colour)),
         Cell::from(row.from.map(|phase| phase.as_str()).unwrap_or_default()),
         Cell::from(row.problem.map(|code| code.to_string()).unwrap_or_default()),
-        Cell::from(row.policy.0.clone()),
+        Cell::from(one_line(&row.policy.0)),
     ])
 }
 

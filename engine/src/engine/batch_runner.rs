@@ -53,7 +53,8 @@ impl BatchRunner for Engine {
 
     async fn run_batch(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
         if let Some(workers) = &self.workers {
-            let (result, moved) = workers.run_batch(&request, self.credentials(&request.plan).await?).await;
+            let has_tables = !self.files.in_use(&request.plan.target.connection).is_empty();
+            let (result, moved) = workers.run_batch(&request, self.credentials(&request.plan).await?, has_tables).await;
             self.count(moved);
             moved.trace();
             return result;

@@ -13,6 +13,7 @@ mod serve;
 mod target_catalog;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -39,7 +40,7 @@ use crate::batch::{self, Counters};
 use crate::blocking::blocking;
 use crate::checks;
 use crate::failure::{internal, of_io};
-use crate::files::{Files, Hdfs, ObjectStores, Vended, table_bucket};
+use crate::files::{Files, Hdfs, ObjectStores, Vended, path_of, table_bucket};
 use crate::hiveserver2::{LegacyServer, no_server};
 use crate::iceberg::catalog::{self, Catalog};
 use crate::iceberg::names::BESIDE;
@@ -210,6 +211,18 @@ impl Engine {
     /// Takes what a catalog gave out for the table at `location` from the process that asked.
     pub(crate) fn take_credentials(&self, location: &str, vended: Vended) -> std::io::Result<()> {
         self.files.take_credentials(location, vended)
+    }
+
+    /// Notes whether Skein has published tables in a lake, so that its local folders must not be created again.
+    fn note_tables(&self, connection: &ConnectionName, has_tables: bool) {
+        let mut folders = Vec::new();
+        if has_tables && let Some(Connection::Iceberg(lake)) = self.connections.get(connection) {
+            // A warehouse in a store has no path.
+            folders.extend(path_of(&lake.warehouse).ok());
+            folders.extend(lake.catalog_file.iter().filter_map(|file| Path::new(file).parent()).map(Path::to_owned));
+            folders.dedup();
+        }
+        self.files.set_in_use(connection.clone(), folders);
     }
 
     /// The files that its connections reach.
@@ -427,6 +440,15 @@ impl SourceReader for Engine {
 
 #[async_trait]
 impl TargetStore for Engine {
+    async fn require_lake(&self, connection: ConnectionName, has_tables: bool) -> Result<(), Failure> {
+        self.note_tables(&connection, has_tables);
+        if self.files.in_use(&connection).is_empty() {
+            return Ok(());
+        }
+        let files = self.files.clone();
+        blocking("checking the lake's folders", move |_| files.require_in_use(&connection)).await
+    }
+
     async fn stage(&self, mut request: StageRequest) -> Result<StagedTable, Failure> {
         self.check_placed_files(&request).await?;
         // A catalog that places its tables writes and numbers their metadata files itself.

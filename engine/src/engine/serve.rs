@@ -124,7 +124,7 @@ impl Worker {
                 None => Err(io::Error::other("credentials were told before the connections")),
             },
             Order::Inspect { limit_bytes, .. }
-            | Order::RunBatch(BatchOrder { limit_bytes, .. })
+            | Order::RunBatch { order: BatchOrder { limit_bytes, .. }, .. }
             | Order::Try(BatchOrder { limit_bytes, .. }, _) => {
                 let before = self.engine.as_ref().map(Engine::metrics).unwrap_or_default();
                 let outcome = match limits::set_memory(limit_bytes) {
@@ -146,8 +146,9 @@ impl Worker {
                 let inspection = engine.inspect_source(&connection, dataset, target, part).await?;
                 Ok(Answer::Inspection(Box::new(inspection)))
             }
-            Order::RunBatch(order) => {
+            Order::RunBatch { order, has_tables } => {
                 let plan = self.plan.as_ref().ok_or_else(|| untold("the batch's plan"))?;
+                engine.note_tables(&plan.target.connection, has_tables);
                 let request = BatchRequest {
                     plan: Arc::clone(plan),
                     run: order.run,

@@ -2,11 +2,15 @@
 //!
 //! In: paths. Out: folders. Holds: [`Folders`], what is known of them. Not here: the files in them.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use skein_model::data_plane::{Failure, Service};
+use skein_model::ids::ConnectionName;
+use skein_model::problem::{Code, Problem};
 
 use super::Files;
 
@@ -18,6 +22,42 @@ const MAX_KNOWN_BYTES: usize = 512 << 10;
 #[derive(Debug, Default)]
 pub(super) struct Folders {
     known: Mutex<KnownFolders>,
+    /// The folders of lakes that have tables. If one is vacant, its disk is not mounted, and a new file would land on the wrong disk.
+    in_use: Mutex<BTreeMap<ConnectionName, Vec<PathBuf>>>,
+}
+
+/// Fails if one of the folders of a lake with tables is vacant.
+fn require_contents(folders: &[PathBuf]) -> Result<(), Failure> {
+    let Some(folder) = folders.iter().find(|folder| Files::is_vacant(folder)) else { return Ok(()) };
+    let why = format!("{} is missing or empty, although Skein has published tables with it", folder.display());
+    let next = "Mount its disk again. If you have removed it on purpose, create it with any file in it";
+    Err(Failure::transient(Problem::new(Code::Io, "a folder of the lake is gone", why, next))
+        .outage_of(Service::Target))
+}
+
+impl Files {
+    /// Whether a folder is missing or empty, as a mount point is without its disk. Other errors are left to the calls that use it.
+    pub(crate) fn is_vacant(folder: &Path) -> bool {
+        match fs::read_dir(folder) {
+            Ok(mut entries) => entries.next().is_none(),
+            Err(error) => error.kind() == io::ErrorKind::NotFound,
+        }
+    }
+
+    /// Fails if a folder [in use](Files::set_in_use) by a connection is vacant.
+    pub(crate) fn require_in_use(&self, connection: &ConnectionName) -> Result<(), Failure> {
+        require_contents(&self.in_use(connection))
+    }
+
+    /// Sets the folders of a connection in which nothing is created while they are vacant.
+    pub(crate) fn set_in_use(&self, connection: ConnectionName, folders: Vec<PathBuf>) {
+        self.folders.in_use().insert(connection, folders);
+    }
+
+    /// The folders that were [set](Files::set_in_use) for a connection.
+    pub(crate) fn in_use(&self, connection: &ConnectionName) -> Vec<PathBuf> {
+        self.folders.in_use().get(connection).cloned().unwrap_or_default()
+    }
 }
 
 #[derive(Debug, Default)]
@@ -29,6 +69,9 @@ struct KnownFolders {
 impl Folders {
     /// Makes `folder` and all that are missing above it, durable when it returns.
     pub(super) fn ensure(&self, files: &Files, folder: &Path) -> io::Result<()> {
+        let above: Vec<PathBuf> =
+            self.in_use().values().flatten().filter(|root| folder.starts_with(root)).cloned().collect();
+        require_contents(&above).map_err(io::Error::other)?;
         let unknown: Vec<&Path> = {
             let known = self.known();
             folder.ancestors().take_while(|above| !known.paths.contains(*above)).collect()
@@ -72,6 +115,10 @@ impl Folders {
     /// Forgets everything: a folder was removed by somebody else.
     pub(super) fn forget(&self) {
         *self.known() = KnownFolders::default();
+    }
+
+    fn in_use(&self) -> MutexGuard<'_, BTreeMap<ConnectionName, Vec<PathBuf>>> {
+        self.in_use.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn known(&self) -> MutexGuard<'_, KnownFolders> {

@@ -24,6 +24,7 @@ use folders::Folders;
 mod ahead;
 mod aws;
 mod connector;
+mod download;
 mod environment;
 mod folders;
 mod hdfs;
@@ -40,6 +41,7 @@ mod writer;
 
 pub(crate) use ahead::side_by_side;
 pub(crate) use aws::AwsSigner;
+pub use environment::{CredentialsFault, check_credentials};
 pub(crate) use environment::{glue_identity, identity};
 pub(crate) use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;

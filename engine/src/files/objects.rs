@@ -19,13 +19,14 @@ use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::{GcpCredential, GcpCredentialProvider, GoogleCloudStorage, GoogleCloudStorageBuilder};
 use object_store::path::Path as Key;
 use object_store::{
-    GetOptions, GetRange, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, ObjectStoreScheme, PutMode,
-    PutOptions, PutPayload, RetryConfig, StaticCredentialProvider,
+    GetOptions, GetRange, GetResult, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, ObjectStoreScheme,
+    PutMode, PutOptions, PutPayload, RetryConfig, StaticCredentialProvider,
 };
 use skein_model::connection::{Connection, StorageOptions, in_store, published};
 use skein_model::ids::TableName;
 
 use super::aws::s3_builder;
+use super::download;
 use super::environment::{Cloud, Purpose, StoreSettings};
 use super::vended::{Vended, VendedStores, Vendor, table_bucket};
 use crate::io_runtime::IoRuntime;
@@ -60,6 +61,10 @@ pub(super) struct Object {
 }
 
 impl Object {
+    async fn get(&self, options: GetOptions) -> object_store::Result<GetResult> {
+        download::get(&self.store, &self.key, options).await
+    }
+
     /// The path from this folder to an object below it.
     pub(super) fn path_to(&self, below: &ObjectMeta) -> Option<String> {
         let path = below.location.as_ref().strip_prefix(self.key.as_ref())?;
@@ -172,14 +177,14 @@ impl ObjectStores {
     pub(super) fn range(&self, object: &Object, start: u64, end: u64, tag: Option<&String>) -> io::Result<Bytes> {
         let options =
             GetOptions { range: Some(GetRange::Bounded(start..end)), if_match: tag.cloned(), ..GetOptions::default() };
-        self.wait(async { object.store.get_opts(&object.key, options).await?.bytes().await })
+        self.wait(async { object.get(options).await?.bytes().await })
     }
 
     /// An object's metadata, and up to `most` of its last bytes, in one request where the store can do that.
     pub(super) fn tail(&self, object: &Object, most: u64) -> io::Result<(ObjectMeta, Bytes)> {
         let options = GetOptions { range: Some(GetRange::Suffix(most)), ..GetOptions::default() };
         self.wait(async {
-            match object.store.get_opts(&object.key, options).await {
+            match object.get(options).await {
                 Ok(found) => Ok((found.meta.clone(), found.bytes().await?)),
                 // Azure knows no such range, and an empty object has none.
                 Err(error)
@@ -199,12 +204,12 @@ impl ObjectStores {
             take(&chunk);
             std::future::ready(Ok(bytes + chunk.len() as u64))
         };
-        self.wait(async { object.store.get(&object.key).await?.into_stream().try_fold(0, count).await })
+        self.wait(async { object.get(GetOptions::default()).await?.into_stream().try_fold(0, count).await })
     }
 
     /// All bytes of an object.
     pub(super) fn read(&self, object: &Object) -> io::Result<Bytes> {
-        self.wait(async { object.store.get(&object.key).await?.bytes().await })
+        self.wait(async { object.get(GetOptions::default()).await?.bytes().await })
     }
 
     /// Creates an object in one request.

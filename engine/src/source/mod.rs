@@ -23,6 +23,7 @@ mod poll;
 mod probe;
 mod read;
 mod schema;
+mod table_roots;
 mod unlisted;
 
 use std::collections::BTreeSet;
@@ -67,6 +68,7 @@ pub(crate) use read::read_input_as;
 pub use read::{DEFAULT_BATCH_ROWS, InputReader, read_input};
 pub(crate) use schema::calendar::{day_from_julian, micros_from_julian};
 pub(crate) use schema::stray_bytes;
+pub(crate) use table_roots::{is_vacant_root, vacant_root};
 
 /// The locations that a metastore has for the tables that `include` selects.
 ///
@@ -226,6 +228,9 @@ impl HiveSource {
         };
         let seen = look.at_table(&mut findings);
         let described = look.description.and_then(|description| description.tables.get(dataset));
+        if let Err(problem) = self.require_roots(dataset, described, &look.roots) {
+            findings.add(problem);
+        }
         let location = described.and_then(|table| table.location.as_deref());
         if let Some(note) = location.and_then(|location| look.roots.note_on_move(location)) {
             findings.note(note);

@@ -28,10 +28,15 @@ impl HiveSource {
         let failed = |problem: Problem| location::failure(problem.of(dataset));
         let (description, described_by) = self.told(dataset, false, &request.scope)?;
         let described = description.as_ref().and_then(|description| description.tables.get(dataset));
-        if let Some(table) = described.filter(|table| self.is_opaque(table, &request.reading)) {
-            return OpaqueTable::open(self, dataset, table).map_err(failed)?.list(request);
-        }
         let roots = self.roots();
+        // Asked after the files are listed, because a disk can go away meanwhile.
+        let require_roots = || {
+            if request.may_be_missing { Ok(()) } else { self.require_roots(dataset, described, &roots).map_err(failed) }
+        };
+        if let Some(table) = described.filter(|table| self.is_opaque(table, &request.reading)) {
+            let listing = OpaqueTable::open(self, dataset, table).map_err(failed)?.list(request)?;
+            return require_roots().map(|()| listing);
+        }
         if let Some(table) = DeltaTable::find(self, dataset, described, &roots).map_err(failed)? {
             return table.list(request.known_version.as_ref()).map_err(failed);
         }
@@ -51,6 +56,7 @@ impl HiveSource {
         let coverage = Coverage { scope: &request.scope, finds_signs: true };
         let subfolders = self.subfolders(dataset, described, &request.reading);
         let found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
+        require_roots()?;
         if let Some(problem) = findings.finish().0.into_iter().next() {
             return Err(failed(problem));
         }

@@ -37,7 +37,11 @@ pub(crate) enum Order<'a> {
         limit_bytes: u64,
     },
     /// Run a batch. Answered.
-    RunBatch(BatchOrder),
+    RunBatch {
+        order: BatchOrder,
+        /// Whether its lake has published tables, so that the lake's folders must not be created again.
+        has_tables: bool,
+    },
     /// Try the rules of the plan that was told before. Answered.
     Try(BatchOrder, skein_model::plan::trial::Trial),
 }

@@ -79,10 +79,12 @@ impl Workers {
         self: &Arc<Self>,
         request: &BatchRequest,
         vended: Vec<(String, Vended)>,
+        has_tables: bool,
     ) -> (Result<BatchResult, Failure>, EngineMetrics) {
         let BatchRequest { run, epoch, batch, attempt, memory_bytes, .. } = *request;
         let limit_bytes = limit_of_batch(memory_bytes);
-        let order = Order::RunBatch(BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes });
+        let order =
+            Order::RunBatch { order: BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes }, has_tables };
         let dataset = &request.plan.source.dataset;
         let (outcome, moved) = self.work(dataset, &order, Some((request, vended)), limit_bytes).await;
         let result = outcome.and_then(|answer| match answer {

@@ -78,7 +78,7 @@ async fn ended(pid: u32) {
 }
 
 async fn failure(workers: &Arc<Workers>, request: &BatchRequest) -> Failure {
-    workers.run_batch(request, Vec::new()).await.0.unwrap_err()
+    workers.run_batch(request, Vec::new(), false).await.0.unwrap_err()
 }
 
 #[test]
@@ -103,7 +103,7 @@ async fn a_worker_is_used_again_and_counts_for_the_engine() {
     let scripts = Scripts::new();
     let workers = scripts.workers("echo $$ >> pids; cat done done; exec cat > orders");
     for _ in 0..2 {
-        let (result, moved) = workers.run_batch(&scripts.request, Vec::new()).await;
+        let (result, moved) = workers.run_batch(&scripts.request, Vec::new(), false).await;
         assert_eq!((result.unwrap().files.len(), moved.rows_read), (0, 7));
         assert_eq!(workers.idle_workers(), 1);
     }
@@ -114,7 +114,10 @@ async fn a_worker_is_used_again_and_counts_for_the_engine() {
 async fn a_worker_is_told_a_plan_once() {
     let scripts = Scripts::new();
     let BatchRequest { plan, prior, run, epoch, batch, attempt, memory_bytes } = scripts.request.clone();
-    let order = Order::RunBatch(BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes: 1 });
+    let order = Order::RunBatch {
+        order: BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes: 1 },
+        has_tables: false,
+    };
     let mut worker =
         WorkerProcess::start(&scripts.program("cat done done; exec cat > orders"), b"begin").await.unwrap();
     assert!(!worker.knows(&plan));
@@ -150,7 +153,7 @@ async fn a_worker_that_dies_fails_its_call_with_its_file_and_its_last_words_and_
     assert!(failure.problem.what.contains("dt=1/part-0") && failure.problem.why.contains("62672162783232"));
     assert_eq!(failure.problem.dataset.as_deref(), Some("db.t"));
     assert_eq!(workers.idle_workers(), 0);
-    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();
 }
 
 #[tokio::test]
@@ -170,12 +173,12 @@ async fn a_worker_that_is_killed_or_talks_nonsense_is_worth_another_try() {
 async fn a_worker_that_died_while_it_was_idle_is_not_given_work() {
     let scripts = Scripts::new();
     let workers = scripts.workers("echo $$ > pid; cat done; exec cat > orders");
-    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();
     let pid = scripts.pid("pid").await;
     let raw = rustix::process::Pid::from_raw(i32::try_from(pid).unwrap()).unwrap();
     rustix::process::kill_process(raw, rustix::process::Signal::KILL).unwrap();
     ended(pid).await;
-    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();
     assert_ne!(scripts.pid("pid").await, pid);
 }
 
@@ -184,7 +187,7 @@ async fn a_caller_that_goes_away_takes_its_worker_with_it() {
     let scripts = Scripts::new();
     let workers = scripts.workers("echo $$ > pid; exec cat > orders");
     let (called, request) = (Arc::clone(&workers), scripts.request.clone());
-    let call = tokio::spawn(async move { called.run_batch(&request, Vec::new()).await });
+    let call = tokio::spawn(async move { called.run_batch(&request, Vec::new(), false).await });
     let pid = scripts.pid("pid").await;
     call.abort();
     assert!(call.await.unwrap_err().is_cancelled());
@@ -196,7 +199,7 @@ async fn a_caller_that_goes_away_takes_its_worker_with_it() {
 async fn workers_end_with_their_pool() {
     let scripts = Scripts::new();
     let workers = scripts.workers("echo $$ > pid; cat done; exec cat > orders");
-    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();
     let pid = scripts.pid("pid").await;
     drop(workers);
     ended(pid).await;
@@ -206,7 +209,7 @@ async fn workers_end_with_their_pool() {
 async fn a_worker_without_work_is_let_go_after_a_while() {
     let scripts = Scripts::new();
     let workers = scripts.workers("cat done done; exec cat > orders");
-    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();
     assert_eq!(workers.idle_workers(), 1);
     // The watcher starts its clock when it is first polled, so time must go on until it has.
     while workers.idle_workers() > 0 {

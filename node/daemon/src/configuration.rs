@@ -4,7 +4,8 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow};
+use skein_engine::files::{CredentialsFault, check_credentials};
 use skein_node::config::{Config, Reference, parse};
 use skein_protocol::connection::Connection;
 use skein_terminal::{one_line, tell};
@@ -16,13 +17,12 @@ pub(crate) fn read(file: &Path) -> Result<Config> {
     let bytes = std::fs::read(file)
         .with_context(|| format!("the configuration {} cannot be read (name it with --config)", file.display()))?;
     let text = skein_protocol::text::decode(&bytes).with_context(|| format!("the configuration {}", file.display()))?;
-    match parse(&text, cores(), &lookup) {
-        Ok(config) => Ok(config),
-        Err(errors) => {
-            let list: Vec<String> = errors.iter().map(|error| format!("  {}", one_line(&error.to_string()))).collect();
-            bail!("the configuration {} is refused:\n{}", file.display(), list.join("\n"))
-        }
-    }
+    parse(&text, cores(), &lookup).map_err(|errors| refusal(file, &errors))
+}
+
+fn refusal(file: &Path, errors: &[impl ToString]) -> anyhow::Error {
+    let list: Vec<String> = errors.iter().map(|error| format!("  {}", one_line(&error.to_string()))).collect();
+    anyhow!("the configuration {} is refused:\n{}", file.display(), list.join("\n"))
 }
 
 /// Starts this program again in the same process if the configuration names another `krb5.conf` than the environment. The
@@ -40,8 +40,21 @@ pub(crate) fn use_krb5_conf(config: &Config) -> Result<()> {
 pub(crate) fn check(file: &Path) -> Result<()> {
     let config = read(file)?;
     let missing = missing(&config);
-    for warning in config.warnings().iter().chain(&missing) {
+    let mut warnings = config.warnings();
+    let mut errors = Vec::new();
+    for (name, connection) in &config.connections {
+        match check_credentials(connection) {
+            Ok(()) => {}
+            Err(CredentialsFault::Invalid(why)) => errors.push(format!("connections.{name}.storage: {why}")),
+            // The file is right, and the node's service may get its keys from variables that this shell lacks.
+            Err(CredentialsFault::Absent(why)) => warnings.push(format!("connections.{name}.storage: {why}")),
+        }
+    }
+    for warning in warnings.iter().chain(&missing) {
         tell(&format!("warning: {}\n", one_line(warning)));
+    }
+    if !errors.is_empty() {
+        return Err(refusal(file, &errors));
     }
     let standing = match missing.len() {
         0 => "is valid".to_owned(),

@@ -148,7 +148,7 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
         Err(error) => {
             // Only the help keeps its colours: an error quotes the arguments.
             let (stream, text) = match error.use_stderr() {
-                true => (Stream::Err, error.render().to_string()),
+                true => (Stream::Err, skein_terminal::quoting_arguments(&error.render().to_string())),
                 false => (Stream::Out, skein_terminal::with_own_styles(&error.render().ansi().to_string())),
             };
             // A reader that went away is no reason to complain.
@@ -193,6 +193,6 @@ fn man_pages(folder: &Path) -> anyhow::Result<()> {
 }
 
 fn failed(error: anyhow::Error) -> ExitCode {
-    skein_terminal::tell(&format!("error: {error:#}\n"));
+    skein_terminal::tell(&skein_terminal::quoting_arguments(&format!("error: {error:#}\n")));
     ExitCode::FAILURE
 }

@@ -13,6 +13,7 @@ use skein_protocol::lifecycle::omissions;
 use skein_protocol::lifecycle::verify::Verification;
 use skein_protocol::packing;
 use skein_protocol::plan::{Batch, Plan};
+use skein_protocol::printable::printable_script;
 pub use skein_protocol::{judge, report};
 
 use super::drift;
@@ -63,7 +64,12 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         readers: readers(core, migration).await,
         undo: report::undo(migration, plan.as_ref()),
         anomalies: super::handlers::migrations::anomalies::anomalies(core, whole, plan.as_ref()).await?,
-        grants: plan.iter().flat_map(|plan| report::grants(plan, published_name(migration))).collect(),
+        grants: plan
+            .iter()
+            .flat_map(|plan| report::grants(plan, published_name(migration)))
+            // The command line of 0.4 prints them as they are.
+            .map(|grant| printable_script(&grant, char::is_control, &[]).text)
+            .collect(),
         table,
     };
     if let Some(first) = plan.filter(|plan| plan.round().is_none()) {

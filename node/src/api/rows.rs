@@ -12,12 +12,19 @@ use skein_protocol::ledger::migration::BatchState;
 use skein_protocol::ledger::outage::Outage;
 use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Migration, Phase, State};
+use skein_protocol::problem::Code;
 use skein_protocol::programme::PolicyScans;
 
 /// Most batches in one migration's detail.
 const MAX_BATCHES: usize = 1000;
 
+/// The code that lists show and filter by: that of the migration's own problem, or else that of its outage.
+pub(super) fn listed_code(state: &State, migration: &Migration) -> Option<Code> {
+    migration.problem_code().or_else(|| state.outage_of(migration).map(|_| Code::ConnectionResting))
+}
+
 pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
+    let problem = listed_code(state, migration);
     let (follow, run, migration) = (FollowStatus::of(state, migration), migration.run, &*migration.as_published());
     let ((batches_done, batches), totals) = (migration.batch_counts(), migration.totals());
     let plan = migration.plan.as_ref();
@@ -36,7 +43,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         phase: migration.phase,
         stage: PolicyScans::of(state, &migration.policy).stage(migration),
         from: migration.from,
-        problem: migration.problem_code(),
+        problem,
         strategy: plan.map(|plan| plan.strategy.clone()),
         is_change: migration.is_change(),
         compares: migration.compares,

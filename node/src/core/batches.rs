@@ -20,6 +20,15 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
 impl Core {
     /// Runs a batch of this node or of another.
     pub(crate) async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
+        let lake = request.plan.target.connection.clone();
+        self.require_lake(&lake).await?;
+        let result = self.run_steps(request).await;
+        // A verification would report the files of a lake that has just gone as missing.
+        self.require_lake(&lake).await?;
+        result
+    }
+
+    async fn run_steps(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
         let migration = request.plan.migration;
         let is_renamed =
             self.ledger.read(|state| state.migration(migration).is_some_and(Migration::works_under_swapped_names));

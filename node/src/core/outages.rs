@@ -1,5 +1,8 @@
 //! Gathers the facts that tell an outage from a fault of the table. `skein_protocol::machine::outage` judges them.
 
+use std::collections::BTreeSet;
+
+use skein_protocol::connection::{Connection, is_object};
 use skein_protocol::data_plane::{Failure, ProbeRequest, Service};
 use skein_protocol::ids::{ConnectionName, MigrationId, NodeId};
 use skein_protocol::ledger::Entry;
@@ -7,27 +10,43 @@ use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::outage::{BlockedJob, Outage, OutageCause, OutageChange, Resource};
 use skein_protocol::machine::outage;
+use skein_protocol::plan::Plan;
 use skein_protocol::wire::Format;
 
 use super::Core;
 
 /// The job that failed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct FailedJob {
+pub(crate) struct FailedJob<'a> {
     pub(crate) migration: MigrationId,
     /// The node that ran it.
     pub(crate) runner: NodeId,
     /// Whether it needs a target that takes files.
     pub(crate) writes: bool,
+    /// Its plan, if it has read one.
+    pub(crate) plan: Option<&'a Plan>,
 }
 
 impl Core {
+    /// Fails if a lake that has published tables has lost a local folder. No other call would fail for that: its tables look dropped,
+    /// and new files would create the folder again. So jobs ask before they begin, and before they record what they have found.
+    pub(crate) async fn require_lake(&self, connection: &ConnectionName) -> Result<(), Failure> {
+        let Some(Connection::Iceberg(lake)) = self.config.connections.get(connection) else { return Ok(()) };
+        let has_tables = self.ledger.read(|state| outage::has_tables(state, connection, &lake.warehouse));
+        // It changes nothing, so it needs no session.
+        self.env.data_plane.require_lake(connection.clone(), has_tables).await
+    }
+
     /// The outage behind a failure; `None` if the table is to blame.
-    pub(crate) async fn diagnose(&self, job: FailedJob, failure: &Failure) -> Option<OutageCause> {
+    pub(crate) async fn diagnose(&self, job: FailedJob<'_>, failure: &Failure) -> Option<OutageCause> {
+        if let Some(lake) = self.connection_of(job.migration, Service::Target)
+            && let Err(gone) = self.require_lake(&lake).await
+        {
+            return outage::of_probe(Resource::Connection(lake), gone);
+        }
         for service in outage::suspects(failure) {
             let Some(connection) = self.connection_of(job.migration, *service) else { continue };
-            let request =
-                ProbeRequest { connection: connection.clone(), writes: job.writes && *service != Service::Source };
+            let request = ProbeRequest { connection: connection.clone(), ..self.probe_of(job, *service, failure) };
             if let Err(probed) = self.act(|plane| plane.probe(request)).await
                 && let Some(cause) = outage::of_probe(Resource::Connection(connection), probed)
             {
@@ -39,6 +58,23 @@ impl Core {
             _ => self.connection_of(job.migration, service).map(Resource::Connection),
         });
         outage::without_probe(failure, named, self.known_outage(job.migration).as_ref())
+    }
+
+    /// The part of a probe that depends on the connection's role.
+    fn probe_of(&self, job: FailedJob<'_>, service: Service, failure: &Failure) -> ProbeRequest {
+        let mut request = ProbeRequest { writes: job.writes && service != Service::Source, ..ProbeRequest::default() };
+        self.ledger.read(|state| match (state.migration(job.migration), service) {
+            (Some(migration), Service::Source) => request.tables = migration.datasets().cloned().collect(),
+            (Some(migration), Service::Target) => {
+                request.tables = vec![migration.working_name().clone()];
+                request.others = outage::other_tables(state, migration, failure);
+            }
+            (None, _) | (_, Service::Staging | Service::NodeDisk) => {}
+        });
+        if let (Some(plan), Service::Source) = (job.plan, service) {
+            request.folders = source_folders(plan);
+        }
+        request
     }
 
     fn connection_of(&self, id: MigrationId, service: Service) -> Option<ConnectionName> {
@@ -65,14 +101,14 @@ impl Core {
 
     /// Records that a poll has met an outage, or no longer does. A poll that finds what the ledger has records nothing.
     pub(crate) async fn note_poll(&self, fence: Fence, failure: Option<&Failure>) {
-        let job = FailedJob { migration: fence.migration, runner: self.node, writes: false };
+        let job = FailedJob { migration: fence.migration, runner: self.node, writes: false, plan: None };
         let cause = match failure {
             Some(failure) => self.diagnose(job, failure).await,
             None => None,
         };
         let gist = |cause: &OutageCause| (cause.resource.clone(), cause.problem.code, cause.is_total);
-        let known = self.known_outage(fence.migration).map(|known| gist(&known.cause));
-        if known == cause.as_ref().map(gist) || !self.records_outages() {
+        let known = self.known_outage(fence.migration);
+        if known.as_ref().map(|known| gist(&known.cause)) == cause.as_ref().map(gist) || !self.records_outages() {
             return;
         }
         let change = cause.map_or(OutageChange::Over, |cause| {
@@ -82,7 +118,33 @@ impl Core {
         if let Err(error) = self.record(Entry::Outage(fence, change)).await {
             tracing::warn!(migration = %fence.migration, %error, "the outage was not recorded; the next poll tries again");
         }
+        self.log_end(fence.migration, known);
     }
+
+    /// Logs that a migration no longer waits, if an entry has just ended the outage that was `known` before it.
+    pub(crate) fn log_end(&self, migration: MigrationId, known: Option<Outage>) {
+        let Some(Outage { cause, since }) = known else { return };
+        if self.known_outage(migration).is_some_and(|now| now.cause.resource == cause.resource) {
+            return;
+        }
+        let seconds = self.now().saturating_sub(since) / 1000;
+        match cause.resource {
+            Resource::Connection(connection) => {
+                tracing::info!(%migration, %connection, seconds, "the work no longer waits for the connection");
+            }
+            Resource::NodeDisk(node) => {
+                tracing::info!(%migration, %node, seconds, "the work no longer waits for the node's disk");
+            }
+        }
+    }
+}
+
+/// The folder of a plan's source, and those of its files that are stored elsewhere.
+fn source_folders(plan: &Plan) -> Vec<String> {
+    let paths = plan.source.files.iter().map(|file| file.path.as_str());
+    let elsewhere = paths.filter(|path| path.starts_with('/') || is_object(path));
+    let folders: BTreeSet<&str> = elsewhere.filter_map(|path| Some(path.rsplit_once('/')?.0)).collect();
+    folders.into_iter().chain([plan.source.location.as_str()]).map(str::to_owned).collect()
 }
 
 /// Logs that a migration waits.

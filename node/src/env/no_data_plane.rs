@@ -111,6 +111,10 @@ impl BatchRunner for NoDataPlane {
 
 #[async_trait]
 impl TargetStore for NoDataPlane {
+    async fn require_lake(&self, _: ConnectionName, _: bool) -> Result<(), Failure> {
+        Ok(())
+    }
+
     async fn stage(&self, _: StageRequest) -> Result<StagedTable, Failure> {
         refused()
     }

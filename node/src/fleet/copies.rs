@@ -24,12 +24,36 @@ use crate::ledger::{HOLDERS, LedgerError};
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval between checks for a change of voters.
 const VOTERS_INTERVAL: Duration = Duration::from_millis(500);
+/// A node first reads all of its documents this long after its start, when the work of starting is over.
+const FIRST_SCRUB: Duration = Duration::from_secs(60 * 60);
+const SCRUB_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
+/// The pause after each document of a scrub, which leaves the disk to the ledger.
+const SCRUB_PAUSE: Duration = Duration::from_millis(10);
 /// With the goodbye, this fits into the 30 seconds that the packages grant a node beyond `fleet.drainSeconds`.
 const HAND_OVER_DEADLINE: Duration = Duration::from_secs(15);
 
-/// Keeps a voter's documents complete, for as long as the node runs.
+/// Keeps a voter's documents complete and intact, for as long as the node runs.
 pub(super) async fn keep(core: Arc<Core>) {
+    futures::join!(keep_complete(&core), scrub(&core));
+}
+
+/// Reads every document once a day. Damage shows only when a document is read, and most are not read for months.
+async fn scrub(core: &Core) {
+    sleep(FIRST_SCRUB).await;
+    loop {
+        for hash in BTreeSet::from_iter(core.ledger.read(State::documents)) {
+            if let Err(error) = core.ledger.blobs().get_here(hash).await {
+                tracing::error!(%hash, %error, "this node's copy of a document cannot be read");
+            }
+            sleep(SCRUB_PAUSE).await;
+        }
+        sleep(SCRUB_INTERVAL).await;
+    }
+}
+
+async fn keep_complete(core: &Core) {
     let mut holdings = Holdings::default();
+    let mut damaged = core.ledger.blobs().damaged();
     let mut seen: Option<(u64, BTreeSet<NodeId>)> = None;
     loop {
         // A leader of an earlier release makes a node vote without its documents, so a new voter does not wait.
@@ -43,16 +67,27 @@ pub(super) async fn keep(core: Arc<Core>) {
                 break;
             }
         }
+        if damaged.has_changed().is_ok_and(|has_changed| has_changed) {
+            let damaged = damaged.borrow_and_update();
+            holdings.here.retain(|hash| !damaged.contains(hash));
+            seen = None;
+        }
         let raft = core.ledger.raft_view();
         let (index, has_missing) = core.ledger.read_at(|index, state| (index, state.has_missing_documents()));
         let is_complete = holdings.absent == 0 && !has_missing;
-        let needs_documents = raft.voters.contains(&core.node) || has_earlier_leader(&core);
+        let needs_documents = raft.voters.contains(&core.node) || has_earlier_leader(core);
         if !needs_documents || is_complete && seen == Some((index, raft.voters.clone())) {
             continue;
         }
-        match holdings.complete(&core).await {
+        match holdings.complete(core).await {
             // A node that is alone gains no documents from others, and stores each of its own before the entry.
-            Ok(()) if core.fleet.peers.fabric().is_none() && holdings.absent == 0 => return,
+            Ok(()) if core.fleet.peers.fabric().is_none() && holdings.absent == 0 => {
+                holdings = Holdings::default();
+                if damaged.changed().await.is_err() {
+                    return;
+                }
+                seen = None;
+            }
             Ok(()) => seen = Some((index, raft.voters)),
             Err(error) => tracing::warn!(%error, "documents of the ledger cannot be copied now"),
         }

@@ -5,6 +5,8 @@
 //!
 //! Nothing of it is stored. After a start it has what is replayed: everything since the last snapshot. What it cannot tell, it names.
 
+pub(crate) mod quarantines;
+
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

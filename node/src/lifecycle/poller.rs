@@ -193,6 +193,9 @@ impl Poll {
         let is_target_known = self.published.head(core).await?.is_some_and(|head| {
             self.published.is_as_recorded(&head) && self.published.forgotten_handover(core, &head).is_none()
         });
+        if !is_target_known {
+            core.require_lake(&self.published.connection).await?;
+        }
         let rules = (&self.follow, Revision::key(&self.policy, &self.dataset));
         let mut found = memory.watch.observe(&copied, &listing, rules, in_step_at, (began, core.now()));
         if has_piles {

@@ -10,6 +10,7 @@ use skein_protocol::lifecycle::is_transient_document;
 use tokio::time::sleep;
 
 use crate::core::{Core, DocumentError};
+use crate::ledger::{Blobs, LedgerError};
 
 /// A document goes when two sweeps in a row find it unnamed, and nobody has stored it again in between. A document is stored
 /// before the entry that names it, and an owner that needs this long for that entry has lost its session.
@@ -40,7 +41,7 @@ async fn sweep(core: &Core, permanent: &mut BTreeSet<Hash256>) -> Result<(), Doc
         if blobs.is_doomed(hash) {
             unnamed.insert(hash);
         } else if !permanent.contains(&hash)
-            && let Some(bytes) = blobs.get_here(hash).await?
+            && let Some(bytes) = intact(blobs, hash).await?
         {
             let set =
                 if core.compute(move || is_transient_document(&bytes)).await? { &mut unnamed } else { &mut *permanent };
@@ -50,4 +51,12 @@ async fn sweep(core: &Core, permanent: &mut BTreeSet<Hash256>) -> Result<(), Doc
     let removed = blobs.remove_doomed(unnamed).await?;
     core.metrics.count(|stats| stats.documents_removed += removed as u64);
     Ok(())
+}
+
+/// A damaged document stays, because its kind is unknown, and must not hold up the removal of the others.
+async fn intact(blobs: &Blobs, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
+    match blobs.get_here(hash).await {
+        Err(LedgerError::BlobDamaged { .. }) => Ok(None),
+        outcome => outcome,
+    }
 }

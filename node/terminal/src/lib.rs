@@ -16,6 +16,16 @@ const CSI: &str = "\u{1b}[";
 /// Stands for [`CSI`] in Skein's own styles until they are written.
 static STYLE_MARK: LazyLock<String> = LazyLock::new(|| format!("{CSI}{:016x};", RandomState::new().hash_one(0)));
 
+/// Encloses code whose direction controls a file or a pipe gets unchanged.
+static CODE_MARK: LazyLock<String> = LazyLock::new(|| format!("{CSI}{:016x}~", RandomState::new().hash_one(1)));
+
+/// The controls of bidirectional text. Names in Arabic or Hebrew can contain them, and a terminal reorders its line by them.
+const DIRECTION_CONTROLS: [char; 12] = [
+    '\u{61c}', '\u{200e}', '\u{200f}', '\u{202a}', '\u{202b}', '\u{202c}', '\u{202d}', '\u{202e}', '\u{2066}',
+    '\u{2067}', '\u{2068}', '\u{2069}',
+];
+const LAYOUT: [char; 2] = ['\n', '\t'];
+
 /// An output of the process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stream {
@@ -53,7 +63,13 @@ impl Stream {
     /// When the stream cannot be written.
     pub fn write(self, text: &str) -> io::Result<()> {
         let style_start = self.has_colours().then_some(CSI);
-        self.write_raw(neutralised(text, &['\n', '\t'], style_start).as_bytes())
+        self.write_raw(with_code_kept(text, self.controls_in_code(), style_start).as_bytes())
+    }
+
+    /// The control characters that this stream passes on within [`as_code`].
+    #[must_use]
+    pub fn controls_in_code(self) -> &'static [char] {
+        if self.is_terminal() { &[] } else { &DIRECTION_CONTROLS }
     }
 
     /// Writes JSON and a line break. Control characters become escapes, so a parser gets the same values.
@@ -122,8 +138,27 @@ pub fn tell(text: &str) {
 /// Whether a terminal obeys the character: C0 and C1 controls, line separators, and the controls of bidirectional text.
 #[must_use]
 pub fn is_control(character: char) -> bool {
-    character.is_control()
-        || matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    character.is_control() || matches!(character, '\u{2028}' | '\u{2029}') || DIRECTION_CONTROLS.contains(&character)
+}
+
+/// Marks code that is meant to be run, in which a replaced character would name something else.
+#[must_use]
+pub fn as_code(text: &str) -> String {
+    let mark = &*CODE_MARK;
+    if text.contains(DIRECTION_CONTROLS) { format!("{mark}{text}{mark}") } else { text.to_owned() }
+}
+
+/// An error that may quote the process's arguments or its `SKEIN_` variables. If one of those has a line break, the message's
+/// own line breaks cannot be told from it, so the message becomes one line.
+#[must_use]
+pub fn quoting_arguments(message: &str) -> String {
+    let variables = std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"SKEIN_"));
+    let mut given = std::env::args_os().chain(variables.map(|(_, value)| value));
+    if given.any(|word| word.as_encoded_bytes().contains(&b'\n')) {
+        one_line(message.trim_end()) + "\n"
+    } else {
+        message.to_owned()
+    }
 }
 
 /// Other people's text without line breaks and control characters. Skein's own colours in it are kept.
@@ -149,6 +184,13 @@ pub fn neutralise_panics() {
         let trace = if trace.status() == BacktraceStatus::Captured { trace.to_string() } else { String::new() };
         tell(&format!("thread '{name}' panicked at {place}:\n{message}\n{trace}"));
     }));
+}
+
+/// Neutralised lines, except for the `controls` in their code.
+fn with_code_kept(text: &str, controls: &[char], style_start: Option<&str>) -> String {
+    let in_code = [&LAYOUT[..], controls].concat();
+    let kept = [&LAYOUT[..], &in_code[..]].into_iter().cycle();
+    text.split(CODE_MARK.as_str()).zip(kept).map(|(part, kept)| neutralised(part, kept, style_start)).collect()
 }
 
 /// Replaces every control character that is not in `kept`: white space by a blank, any other by U+FFFD.
@@ -180,8 +222,9 @@ fn own_style(text: &str) -> Option<(&str, &str)> {
     style.bytes().all(|byte| byte.is_ascii_digit() || byte == b';').then_some((style, after))
 }
 
-/// JSON escapes C0 controls by itself. The others can only be inside strings, where an escape means the same.
-fn escaped_json(json: &str) -> String {
+/// JSON with the same values and no control characters but its layout. A JSON writer escapes only those of C0.
+#[must_use]
+pub fn escaped_json(json: &str) -> String {
     let mut escaped = String::with_capacity(json.len());
     for character in json.chars() {
         if character >= ' ' && is_control(character) {
@@ -210,6 +253,13 @@ mod tests {
         assert_eq!(neutralised(&line, &[], Some(CSI)), "\u{1b}[31;1merror\u{1b}[0m �[8mhidden");
         assert_eq!(neutralised(&line, &[], None), "error �[8mhidden");
         assert!(!neutralised(&with_own_styles("\u{1b}[2Jm"), &[], Some(CSI)).contains('\u{1b}'));
+    }
+
+    #[test]
+    fn only_code_keeps_its_direction_controls_and_only_outside_of_a_terminal() {
+        let text = format!("a\u{200f} {}\nc\u{202e}", as_code("`b\u{200f}\u{1b}`"));
+        assert_eq!(with_code_kept(&text, &DIRECTION_CONTROLS, None), "a� `b\u{200f}�`\nc�");
+        assert_eq!(with_code_kept(&text, &[], None), "a� `b��`\nc�");
     }
 
     #[test]

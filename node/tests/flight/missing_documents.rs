@@ -6,12 +6,14 @@ use axum::http::Method;
 use serde_json::{Value, json};
 use skein_node::config::Config;
 use skein_node::recovery::recover;
+use skein_protocol::access::tables::{ConnectionRules, CutoverRights};
 use skein_protocol::hash::Hash256;
+use skein_protocol::ids::TableName;
 use skein_protocol::ledger::cutover::CutoverStep;
 use skein_protocol::ledger::following::Lag;
 use skein_protocol::ledger::{Answer, Entry, Phase, State};
 use skein_protocol::wire::Format;
-use skein_testing::scripted::{Change, connections};
+use skein_testing::scripted::{Call, Change, LEGACY, connections};
 use tokio::time::sleep;
 
 use crate::support::company::Company;
@@ -33,6 +35,23 @@ async fn founded(spec: &str, phase: Phase) -> Company {
     company
 }
 
+fn allow_renames(config: &mut Config) {
+    let cutover = Some(CutoverRights { rename: true, ..CutoverRights::default() });
+    config.connection_rules.insert(LEGACY.into(), ConnectionRules { cutover, ..ConnectionRules::default() });
+}
+
+/// Takes the cut-over of `a` past the stop of its writers, and waits for `last`.
+async fn cut_over(site: &Site, last: CutoverStep) {
+    request(site, "/v1/cutovers", json!({})).await;
+    until_step(site, CutoverStep::Stop).await;
+    site.post("/v1/cutovers/1/decision", json!({ "decision": "confirm" }).to_string()).await;
+    until_step(site, last).await;
+}
+
+async fn until_step(site: &Site, step: CutoverStep) {
+    site.until(step.name(), |state| state.cutovers().get(&1).is_some_and(|cutover| cutover.step == step)).await;
+}
+
 /// A learner joins, and the founder is lost. Returns the recovered learner, and the founder's documents.
 async fn recovered(mut company: Company) -> (Site, Vec<Vec<u8>>) {
     let founder = &company.sites[0];
@@ -43,7 +62,8 @@ async fn recovered(mut company: Company) -> (Site, Vec<Vec<u8>>) {
     company.grow().await;
     let now = company.sites[1].clock.wall_millis();
     company.crash(0);
-    let config = Config { connections: connections(), ..Config::for_tests() };
+    let mut config = Config { connections: connections(), ..Config::for_tests() };
+    allow_renames(&mut config);
     let ground = Ground { host: company.hosts[0].clone(), world: company.world.clone(), config };
     company.stop(0).await;
     let outcome = recover(&ground.env(now), ground.config.ledger.clone(), "a test").await.unwrap();
@@ -129,12 +149,7 @@ fn a_published_table_is_unfollowed_and_taken_over_by_a_new_policy_with_a_proof_o
 fn a_table_that_is_handed_over_is_not_retired_without_its_documents() {
     simulate(async {
         let company = founded(&format!("{FOLLOW}\n  cutover: {{ quiet: 1s, probation: 1s }}"), Phase::Committed).await;
-        let founder = &company.sites[0];
-        request(founder, "/v1/cutovers", json!({})).await;
-        let is_at = |step| move |state: &State| state.cutovers().get(&1).is_some_and(|cutover| cutover.step == step);
-        founder.until("the writers may stop", is_at(CutoverStep::Stop)).await;
-        founder.post("/v1/cutovers/1/decision", json!({ "decision": "confirm" }).to_string()).await;
-        founder.until("it is handed over", is_at(CutoverStep::Done)).await;
+        cut_over(&company.sites[0], CutoverStep::Done).await;
 
         let (site, _) = recovered(company).await;
         sleep(A_WHILE).await;
@@ -143,6 +158,51 @@ fn a_table_that_is_handed_over_is_not_retired_without_its_documents() {
         unfollow(&site).await;
         assert_eq!(site.get("/v1/inbox").await, json!([]));
         assert!(site.look("a", |table| table.handover().is_some_and(|handover| handover.retired.is_none())));
+        site.assert_whole("a");
+    });
+}
+
+#[test]
+fn a_hand_over_swaps_the_names_without_the_documents() {
+    simulate(async {
+        let company = Company::with(1, |_, config| allow_renames(config)).await;
+        let (source, target) = (table("a"), TableName::new("new", "a"));
+        company.world.add_partitioned(&source, &[vec![1, 2], vec![10, 11]], 2);
+        company.world.expect(&target, &source, Default::default());
+        let renaming = policy(&format!("{FOLLOW}\n  cutover: {{ quiet: 1s, rename: true }}"));
+        let founder = &company.sites[0];
+        founder.apply(&renaming.replace("connection: lake", r#"connection: lake, name: "new.{table}""#)).await;
+        founder.until_committed().await;
+        cut_over(founder, CutoverStep::HandOver).await;
+        let swap = company.world.hold(Call::Replace, Some(&source));
+
+        let (site, _) = recovered(company).await;
+        assert_eq!(site.world.renames(&source, &target), (false, false));
+        swap.release();
+        until_step(&site, CutoverStep::Done).await;
+        assert_eq!(site.world.renames(&source, &target), (true, true));
+        assert!(site.look("a", |table| table.handover().is_some()));
+        unfollow(&site).await;
+        assert_eq!(site.node.violations(), []);
+    });
+}
+
+#[test]
+fn a_verification_settles_the_loss_of_older_evidence() {
+    simulate(async {
+        let company = founded(FOLLOW, Phase::Committed).await;
+        let evidence = company.sites[0].look("a", |table| table.intent.as_ref().unwrap().evidence);
+        let (site, mut documents) = recovered(company).await;
+        documents.retain(|document| Hash256::of(document) != evidence);
+        site.node.ledger().blobs().put_many(documents).await.unwrap();
+        sleep(A_WHILE).await;
+        assert_shown(&site, true).await;
+
+        request(&site, "/v1/verify", json!({})).await;
+        site.world.change(&table("a"), &Change::AddPartition(vec![100]));
+        sleep(A_WHILE).await;
+        assert_shown(&site, false).await;
+        assert_eq!(site.get("/v1/migrations/db.a").await["problem"]["code"], CODE);
         site.assert_whole("a");
     });
 }

@@ -186,7 +186,7 @@ pub const ALL: &[Invariant] = &[
     step(
         "rollback-idempotent",
         publishing::rollback_is_idempotent,
-        "A rollback takes back what is published and nothing else; asked for again, it changes nothing.",
+        "A rollback takes back what is published and nothing else; asked for again, or without the plan or index, it changes nothing.",
     ),
     step(
         "rounds-in-order",
@@ -253,7 +253,11 @@ pub const ALL: &[Invariant] = &[
         whole::counts_are_conserved,
         "Each migration is in exactly one phase, and the indexes over phases, work and policies have all of them and no others.",
     ),
-    whole("one-migration-a-target", whole::targets_have_one_migration, "A target belongs to one migration at a time."),
+    whole(
+        "one-migration-a-target",
+        whole::targets_have_one_migration,
+        "A target belongs to one migration at a time. Only those that began under `ifExists` share it.",
+    ),
     whole(
         "owners-live",
         whole::owners_live,

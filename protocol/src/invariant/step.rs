@@ -44,6 +44,8 @@ pub struct AppliedChange<'a> {
     pub passed_by: u64,
     /// The same of hand-outs, one after the other, that went before more urgent ones than the node has slots.
     pub inverted: u64,
+    /// Whether its table is published, and its plan or index is recorded as missing.
+    pub lacks_documents: bool,
 }
 
 impl AppliedChange<'_> {
@@ -73,16 +75,6 @@ impl AppliedChange<'_> {
             Answer::Applied | Answer::PolicyApplied { .. } => true,
             Answer::Unchanged | Answer::Refused(_) => false,
             Answer::Partly(refused) => !refused.iter().any(|(id, _)| *id == self.id),
-        }
-    }
-
-    /// The code with which the entry was refused for this migration.
-    #[must_use]
-    pub fn refusal(&self) -> Option<crate::problem::Code> {
-        match self.answer {
-            Answer::Applied | Answer::PolicyApplied { .. } | Answer::Unchanged => None,
-            Answer::Refused(problem) => Some(problem.code),
-            Answer::Partly(refused) => refused.iter().find(|(id, _)| *id == self.id).map(|(_, problem)| problem.code),
         }
     }
 

@@ -207,6 +207,7 @@ impl Watch {
             unmet: &unmet,
             passed_by,
             inverted,
+            lacks_documents: state.lacks_essential_documents(migration),
         };
         for (name, check) in steps() {
             found.note(name, Some(id), check(&step));

@@ -163,6 +163,16 @@ impl State {
         self.by_phase.get(&phase).into_iter().flatten().filter_map(|id| self.migrations.get(id))
     }
 
+    /// The ids of the migrations in `phase`, in order.
+    pub fn ids_in_phase(&self, phase: Phase) -> impl Iterator<Item = MigrationId> {
+        self.by_phase.get(&phase).into_iter().flatten().copied()
+    }
+
+    /// Whether a migration has reserved its target's name against other migrations.
+    pub(crate) fn holds_claim(&self, migration: &Migration) -> bool {
+        self.claims.get(&Claim::of(&migration.target_connection, &migration.target)) == Some(&migration.id)
+    }
+
     /// How many migrations are in `phase`.
     #[must_use]
     pub fn count(&self, phase: Phase) -> usize {

@@ -4,11 +4,58 @@
 //! folder. For those the node probes the migration's connections, and the table is to blame if all of them work.
 
 use super::outcome::MAX_BACKOFF_MILLIS;
+use crate::connection::is_object;
 use crate::data_plane::{Class, Failure, Service};
+use crate::ids::{ConnectionName, TableName};
 use crate::ledger::outage::{Outage, OutageCause, Resource};
+use crate::ledger::{Migration, Phase, State};
 use crate::problem::Code;
 
 const SHORTEST_WAIT_MILLIS: u64 = 1000;
+/// A verification waits so long for its source. That may be gone for good, and the table can be checked without it.
+const SOURCE_PATIENCE_MILLIS: u64 = 60 * 60_000;
+/// Other tables that a probe may ask a catalog about.
+const MOST_OTHER_TABLES: usize = 8;
+
+/// Whether Skein has published a table in a connection's present warehouse, so that its folders must exist.
+#[must_use]
+pub fn has_tables(state: &State, connection: &ConnectionName, warehouse: &str) -> bool {
+    let folder = format!("{}/", warehouse.trim_start_matches("file://").trim_end_matches('/'));
+    let is_there = |migration: &Migration| {
+        let first = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+        let location = first.map_or("", |intent| intent.table.metadata_location.trim_start_matches("file://"));
+        is_object(warehouse) || location.starts_with(&folder)
+    };
+    // Every job asks this, so the phases in which a whole programme can wait before its first publication are left out.
+    [Phase::Committed, Phase::RollingBack, Phase::Paused, Phase::Quarantined]
+        .into_iter()
+        .flat_map(|phase| state.in_phase(phase))
+        .any(|one| one.committed_at.is_some() && one.target_connection == *connection && is_there(one))
+}
+
+/// The tables that show whether a catalog refuses only `migration`'s. They are followed, so Skein must be allowed to commit to them.
+#[must_use]
+pub fn other_tables(state: &State, migration: &Migration, failure: &Failure) -> Vec<TableName> {
+    if failure.code() != Code::CatalogUnavailable {
+        return Vec::new();
+    }
+    let others: Vec<&Migration> = state
+        .followed()
+        .filter(|other| other.phase == Phase::Committed && other.target_connection == migration.target_connection)
+        .filter(|other| other.target != migration.target)
+        .collect();
+    let step = others.len().div_ceil(MOST_OTHER_TABLES).max(1);
+    others.into_iter().step_by(step).map(|other| other.working_name().clone()).collect()
+}
+
+/// Whether a verification has waited long enough for `resource`, and goes on without its source. A cut-over cannot.
+#[must_use]
+pub fn verifies_without(state: &State, migration: &Migration, resource: &Resource, now: u64) -> bool {
+    let is_source = matches!(resource, Resource::Connection(name) if *name != migration.target_connection);
+    let known = migration.outage.as_ref().filter(|known| known.cause.resource == *resource);
+    let is_cutting_over = state.cutover_of(migration).is_some_and(|cutover| !cutover.step.is_end());
+    is_source && !is_cutting_over && known.is_some_and(|known| now >= known.since + SOURCE_PATIENCE_MILLIS)
+}
 
 /// The services whose outage could explain a failure, in the order in which they are probed.
 #[must_use]
@@ -59,7 +106,11 @@ pub fn wait_millis(lasted_millis: u64, random: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ids::SessionNo;
+    use crate::ledger::scenario::{NODE, Scenario};
+    use crate::ledger::{Entry, Seat};
     use crate::problem::Problem;
+    use crate::wire::Format;
 
     fn failure(code: Code) -> Failure {
         Failure::transient(Problem::new(code, "it", "is", "so"))
@@ -75,6 +126,36 @@ mod tests {
         let doubted = Outage { cause: without_probe(&failure(Code::Io), None, Some(&total)).unwrap(), since: 0 };
         assert_eq!(without_probe(&failure(Code::Io), None, Some(&doubted)), None);
         assert_eq!(without_probe(&failure(Code::WorkerDied), None, Some(&total)), None);
+    }
+
+    #[test]
+    fn a_warehouse_has_tables_only_once_one_is_published_in_it() {
+        let mut scenario = Scenario::default();
+        let id = scenario.policy("p", &["t"], |policy| policy.approval_required = false)[0];
+        let lake = scenario.migration(id).target_connection.clone();
+        assert!(!has_tables(&scenario.state, &lake, "/"));
+        scenario.commit(id);
+        assert!(has_tables(&scenario.state, &lake, "/"));
+        assert!(!has_tables(&scenario.state, &lake, "/a/new/warehouse"));
+        assert!(!has_tables(&scenario.state, &"another".into(), "/"));
+    }
+
+    #[test]
+    fn a_catalog_is_asked_about_other_followed_tables_only_after_its_own_error() {
+        for follows in [true, false] {
+            let mut scenario = Scenario::default();
+            let seat = Seat { slots: 2, version: Seat::version_of("test", Format::NEWEST), ..Seat::default() };
+            scenario.fact(Entry::SessionOpened { node: NODE, session: SessionNo(1), seat });
+            let ids = scenario.policy("p", &["a", "b", "unpublished"], |policy| {
+                policy.approval_required = false;
+                policy.follows = follows;
+            });
+            ids[..2].iter().for_each(|id| scenario.commit(*id));
+            let others = |code| other_tables(&scenario.state, scenario.migration(ids[0]), &failure(code));
+            let expected = if follows { vec![scenario.migration(ids[1]).target.clone()] } else { Vec::new() };
+            assert_eq!(others(Code::CatalogUnavailable), expected);
+            assert_eq!(others(Code::Io), []);
+        }
     }
 
     #[test]

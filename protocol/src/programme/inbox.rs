@@ -112,8 +112,10 @@ struct Wait<'a> {
 impl Wait<'_> {
     /// Such a table is listed once, by [`of_missing_documents`].
     fn is_due_to_missing_documents(&self, state: &State) -> bool {
-        (self.code() == Some(Code::DocumentMissing) || self.kind == InboxKind::Retirement)
-            && state.documents_problem(self.table).is_some()
+        if self.kind == InboxKind::Retirement {
+            return state.lacks_essential_documents(self.table);
+        }
+        self.code() == Some(Code::DocumentMissing) && state.documents_problem(self.table).is_some()
     }
 
     /// Missing rows share the kind `Lagging`, because released clients fail on a kind that they do not know.

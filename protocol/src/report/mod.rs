@@ -235,7 +235,7 @@ pub fn readers(connection: &IcebergTarget, target: &TableName, metadata_location
 /// The source's grants as statements of Hive's SQL for the table that is called `name`.
 #[must_use]
 pub fn grants(plan: &Plan, name: &TableName) -> Vec<String> {
-    let quoted = |name: &str| format!("`{}`", shown::shortened(name, 256).replace('`', "``"));
+    let quoted = |name: &str| format!("`{}`", name.replace('`', "``"));
     let statement = |grant: &crate::inspection::Grant| {
         let is_keyword = grant.privilege.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_');
         let privilege = if is_keyword { grant.privilege.to_uppercase() } else { quoted(&grant.privilege) };
@@ -263,4 +263,20 @@ pub fn undo(migration: &Migration, plan: Option<&Plan>) -> String {
 pub fn unknown_target(connection: &ConnectionName) -> Vec<ReaderHint> {
     let command = format!("the connection {connection} is not in this node's configuration any more");
     vec![ReaderHint { reader: "any".to_owned(), command }]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::inspection::Grant;
+
+    #[test]
+    fn a_grant_names_exactly_its_principal() {
+        let principal = format!("a\tb{}", "c".repeat(300));
+        let expected = format!("GRANT SELECT ON TABLE `db`.`t` TO USER `{principal}`;");
+        let mut plan = crate::planner::sample("");
+        plan.grants =
+            vec![Grant { kind: "USER".to_owned(), principal, privilege: "select".to_owned(), may_grant: false }];
+        assert_eq!(grants(&plan, &TableName::new("db", "t")), [expected]);
+    }
 }

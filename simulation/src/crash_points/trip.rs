@@ -225,6 +225,10 @@ impl BatchRunner for Tripwire {
 
 #[async_trait]
 impl TargetStore for Tripwire {
+    async fn require_lake(&self, connection: ConnectionName, has_tables: bool) -> Result<(), Failure> {
+        self.inner.require_lake(connection, has_tables).await
+    }
+
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
         self.pass(Call::Stage, self.inner.stage(request)).await
     }

@@ -1,8 +1,9 @@
 //! Disks, permissions and names that are not as they should be.
 
+use std::fs::File;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use skein_tests::{Options, Program, Readers, World, policy, until};
@@ -59,6 +60,12 @@ fn a_full_disk_holds_up_the_table_that_does_not_fit_until_there_is_room() {
     assert!(noise["problem"].to_string().contains("DISK_FULL"), "{noise:#}");
     assert_eq!(noise["batches"][0]["problem"]["code"], "DISK_FULL", "{noise:#}");
     assert_eq!(world.names(), ["music.albums", "music.artists", "music.songs"]);
+    let listed = node.cli.run(&["list", "--code", "CONNECTION_RESTING"]).ended_with(0);
+    assert!(listed.stdout.contains("music.noise") && !listed.stdout.contains("music.songs"), "{listed:?}");
+    assert!(
+        listed.stderr.contains("connection lake is unavailable") && listed.stderr.contains("DISK_FULL"),
+        "{listed:?}"
+    );
 
     let mut grow = Command::new(&enter[0]);
     grow.args(&enter[1..]).args(["mount", "-o", "remount,size=128m"]).arg(world.lake());
@@ -66,6 +73,34 @@ fn a_full_disk_holds_up_the_table_that_does_not_fit_until_there_is_room() {
     node.cli.rest();
     node.cli.expect("music.noise", "committed", "");
     world.agrees(&["music.noise", "music.songs", "music.artists", "music.albums"], &[]);
+}
+
+#[test]
+fn commands_that_wait_name_the_connection_that_is_down() {
+    const DOWN: &str = "connection legacy is unavailable";
+    let world = World::with(&[("music.db/songs/part-0", SONGS), ("music.db/albums/part-0", SONGS)]);
+    let node = world.start();
+    let music = policy("music", "music.*", "approval: { required: false }");
+    node.cli.run_with(&["apply", "-", "--wait"], &music).ended_with(0);
+    let away = world.root().join("away");
+    std::fs::rename(world.warehouse(), &away).expect("the source can be moved");
+    let waiting = |name: &str, arguments: &str| {
+        let log = world.root().join(name);
+        let mut shell = node.cli.shell(&format!("COLUMNS=10000 exec skein {name} {arguments}"));
+        let child = shell.stdout(Stdio::null()).stderr(File::create(&log).expect("a log can be made")).spawn();
+        until("it names the outage", || std::fs::read_to_string(&log).ok().filter(|said| said.contains(DOWN)));
+        child.expect("it starts")
+    };
+    let mut sync = waiting("sync", "music.songs --wait");
+    let mut cutover = waiting("cutover", "music.albums --yes");
+    let listed = node.cli.run(&["cutovers"]).ended_with(0).stdout;
+    assert!(listed.contains("CONNECTION_RESTING") && listed.contains(DOWN), "{listed}");
+
+    std::fs::rename(&away, world.warehouse()).expect("the source can be moved back");
+    assert_eq!(sync.wait().expect("it ends").code(), Some(0));
+    assert_eq!(cutover.wait().expect("it ends").code(), Some(3), "it waits for the writers to be stopped");
+    assert_eq!(node.cli.document(&["cutovers", "1"])["problem"], Value::Null);
+    node.stop();
 }
 
 #[test]

@@ -38,6 +38,12 @@ fn damaged_files_are_refused_with_their_codes_and_all_other_datasets_finish() {
     node.cli.migrate(&policy("music", "music.*", ""));
     node.cli.expect("music.truncated", "quarantined", "FILE_DAMAGED");
     node.cli.expect("music.garbled", "quarantined", "FILE_DAMAGED");
+    for table in ["music.truncated", "music.garbled"] {
+        let log = node.cli.document(&["logs", table]);
+        let lines = log["lines"].as_array().unwrap().iter().map(ToString::to_string);
+        let quarantines = lines.filter(|line| line.contains("quarantined") && line.contains("FILE_DAMAGED"));
+        assert_eq!(quarantines.count(), 1, "{log:#}");
+    }
     node.cli.expect("music.conflict", "quarantined", "SCHEMA_CONFLICT");
     let (phase, code) = node.cli.outcome("music.nothing");
     assert_eq!(phase, "quarantined", "{code}: {:#}", node.cli.show("music.nothing"));

@@ -1,6 +1,9 @@
 //! What the command line says: exit codes, documents, plans, reports.
 
-use serde_json::Value;
+use std::io::{BufRead, BufReader, Write};
+use std::process::Stdio;
+
+use serde_json::{Value, json};
 use skein_tests::{Cli, Options, Program, World, configuration, policy, without_clouds};
 
 const SONGS: &str = "SELECT i AS id, 'song ' || i AS title, i % 7 AS stars FROM range(500) t(i)";
@@ -122,6 +125,46 @@ fn a_configuration_whose_folders_are_not_there_is_told_so() {
 }
 
 #[test]
+fn a_configuration_with_half_a_set_of_keys_is_refused() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let check = |mut storage: Value| {
+        storage["aws_endpoint"] = "https://127.0.0.1:1".into();
+        let legacy = json!({ "kind": "hive-files", "warehouse": "s3://legacy/warehouse", "storage": storage });
+        let config = json!({ "node": { "dataDir": folder.path() }, "connections": { "legacy": legacy } });
+        let file = folder.path().join("checked.yaml");
+        std::fs::write(&file, config.to_string()).expect("it can be written");
+        let mut command = without_clouds(Program::Node.path());
+        command.arg("check-config").arg("--config").arg(file);
+        skein_tests::run(command, "")
+    };
+    let half = check(json!({ "aws_access_key_id": "a" })).ended_with(1).stderr;
+    assert!(
+        half.contains("connections.legacy.storage") && half.contains("no value for aws_secret_access_key"),
+        "{half}"
+    );
+    assert!(check(json!({})).ended_with(0).stderr.contains("no credentials were found"));
+    check(json!({ "aws_access_key_id": "a", "aws_secret_access_key": "b" })).ended_with(0);
+}
+
+#[test]
+#[cfg(target_env = "gnu")]
+fn a_node_limits_the_arenas_of_its_allocator_unless_a_limit_is_set() {
+    let cores = std::thread::available_parallelism().expect("the cores are known").get();
+    for (setting, limit) in [("--unset=MALLOC_ARENA_MAX", cores), ("MALLOC_ARENA_MAX=977", 977)] {
+        let world = World::empty();
+        let launcher = vec!["env".into(), setting.into()];
+        // A program that is named starts without `--attached`, as a service does.
+        let node = world.start_with(&Options { launcher, binary: Some(Program::Node.path()), ..Options::default() });
+        // This file has the variables that the process began with, which are those that glibc reads.
+        let variables = std::fs::read(format!("/proc/{}/environ", node.pid())).expect("the node runs");
+        let variables = String::from_utf8_lossy(&variables);
+        let found = variables.split('\0').find_map(|variable| variable.strip_prefix("MALLOC_ARENA_MAX="));
+        assert_eq!(found, Some(limit.to_string().as_str()));
+        node.stop();
+    }
+}
+
+#[test]
 fn every_command_that_shows_something_has_documents_for_programs() {
     let world = world();
     let node = world.start();
@@ -186,6 +229,7 @@ fn wrong_arguments_end_with_64_and_an_absent_node_with_1() {
     for arguments in [&["--help"][..], &["--version"], &["apply", "--help"]] {
         assert!(cli.run(arguments).ended_with(0).stdout.contains("skein"));
     }
+    assert!(cli.run(&["--help"]).stdout.contains("\n  130 "));
     let absent = cli.run(&["status"]).ended_with(1);
     assert!(absent.stderr.contains("no node answers") && absent.stderr.contains("next:"), "{}", absent.stderr);
     cli.run(&["lint", "/no/such/file"]).ended_with(1);
@@ -208,7 +252,8 @@ fn completions_and_the_schema_are_printed() {
 fn names_and_reasons_neither_steer_the_terminal_nor_begin_a_line() {
     const HOSTILE: &str = "x\u{1b}[2J\u{9b}\u{202e}\nforged";
     let query = format!("SELECT i AS id, i AS \"{HOSTILE}\" FROM range(5) t(i)");
-    let world = World::with(&[("music.db/songs/part-0", query.as_str())]);
+    let marked = "SELECT i AS \"name\u{200f}\" FROM range(5) t(i)";
+    let world = World::with(&[("music.db/songs/part-0", query.as_str()), ("music.db/marked/part-0", marked)]);
     let node = world.start();
     node.cli.apply(&policy("songs", "music.songs", "approval: { required: true }"));
     node.cli.rest();
@@ -231,5 +276,58 @@ fn names_and_reasons_neither_steer_the_terminal_nor_begin_a_line() {
     }
     let plan = printed(&["show", "music.songs", "--plan", "-o", "json"]).json();
     assert!(plan.to_string().contains(&Value::from(HOSTILE).to_string()), "JSON has the exact name: {plan}");
+    let script = printed(&["show", "music.songs", "--script"]).stdout;
+    assert!(script.starts_with("-- This SQL does not run") && script.contains("`x`{U+001B}`[2J`"), "{script}");
+
+    let shown = mcp_call(&node.cli, "show", &json!({ "migration": "music.songs" }));
+    assert!(shown.contains("forged") && !shown.contains(['\u{1b}', '\u{9b}', '\u{202e}']), "{shown}");
+    let shown: Value = serde_json::from_str(&shown).expect("it is JSON");
+    assert_eq!(shown["history"], node.cli.show("music.songs")["history"]);
+    let refusal = mcp_call(&node.cli, "manual", &json!({ HOSTILE: "" }));
+    assert!(refusal.contains("x�[2J��"), "{refusal}");
+
+    node.cli.migrate(&policy("marked", "music.marked", ""));
+    for command in [&["show", "music.marked", "--script"][..], &["show", "music.marked", "--plan"]] {
+        let script = node.cli.run(command).ended_with(0).stdout;
+        assert!(script.contains("`name\u{200f}`") && !script.contains("does not run"), "{script}");
+    }
     node.stop();
+}
+
+/// The text with which `skein mcp` answers one call of a tool.
+fn mcp_call(cli: &Cli, tool: &str, arguments: &Value) -> String {
+    let client = json!({ "name": "test", "version": "1" });
+    let hello = json!({ "protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": client });
+    let messages = [
+        json!({ "jsonrpc": "2.0", "id": "\u{9b}", "method": "initialize", "params": hello }),
+        json!({ "jsonrpc": "2.0", "method": "notifications/initialized" }),
+        json!({ "jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": { "name": tool, "arguments": arguments } }),
+    ];
+    let mut command = cli.shell("exec skein mcp");
+    let mut server = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
+    let mut input = server.stdin.take().expect("it has an input");
+    for message in messages {
+        writeln!(input, "{message}").expect("it reads");
+    }
+    let output = BufReader::new(server.stdout.take().expect("it has an output"));
+    let lines: Vec<String> = output.lines().take(2).collect::<Result<_, _>>().expect("it answers");
+    drop(input);
+    assert!(server.wait().expect("it ends").success());
+    assert!(lines[0].contains("\\u009b") && !lines.concat().contains(['\u{9b}', '\u{202e}']), "{lines:?}");
+    let answer: Value = serde_json::from_str(&lines[1]).expect("it is JSON");
+    answer["result"]["content"][0]["text"].as_str().expect("a string").to_owned()
+}
+
+#[test]
+fn a_line_break_in_an_argument_begins_no_line_of_an_error() {
+    for command in [
+        "skein \"$word\"",
+        "skein list --limit \"$word\"",
+        "skein lint \"$word\"",
+        "skein-node \"--$word\"",
+        "skein-node check-config --config \"$word\"",
+    ] {
+        let said = skein_tests::run(Cli::alone().shell(&format!("word=$'a\\nforged'; {command}")), "").stderr;
+        assert!(said.contains("a forged") && !said.contains("\nforged"), "{command}: {said}");
+    }
 }

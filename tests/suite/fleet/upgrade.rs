@@ -233,4 +233,9 @@ fn a_released_command_line_works_with_this_node() {
     for value in [r#""kind": "pack""#, r#""statistic": "missing""#, r#""kind": "plain""#, "array<uuid>", r#""time""#] {
         assert!(answers.contains(value), "no answer had {value}");
     }
+    for table in ["large.large", "kinds.csv", "kinds.ids"] {
+        let hash = cli.document(&["show", table, "--plan"])["hash"].clone();
+        let shown = cli.run_released(&["show", table, "--plan"]).ended_with(0);
+        assert!(shown.stdout.contains(hash.as_str().unwrap()), "the hash of {table} is not shown: {shown:?}");
+    }
 }

@@ -4,12 +4,14 @@ use anyhow::{Result, bail};
 use skein_protocol::api::{Facets, Filter, MigrationRow, Page, ViewRow};
 use skein_protocol::programme::TableStage;
 
+use super::lifecycle::outages::OutageNotices;
 use crate::args::{FilterArgs, Format};
 use crate::client::Client;
 use crate::client::names;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::{self, Cell, Table};
+use crate::progress::Progress;
 
 /// What `list` is asked for.
 pub(crate) struct Wanted<'a> {
@@ -39,6 +41,7 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
     }
     output::print(&table(&page.items))?;
     output::tell(&warnings::missing_rows(&page.items));
+    OutageNotices::default().tell(client, &page.items, &mut Progress::new())?;
     let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
     output::end_of_page(&page, "migrations", filtered);
     if let Some(row) = page.items.iter().find(|row| row.problem.is_some()) {

@@ -9,7 +9,9 @@ use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::{Code, Problem};
 
+use super::lifecycle::outages::OutageNotices;
 use crate::client::Client;
+use crate::progress::Progress;
 
 const PATIENCE: Duration = Duration::from_secs(10);
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -19,26 +21,27 @@ pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[M
     let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
     let accepted: BTreeSet<MigrationId> = chosen.iter().map(|row| row.id).filter(|id| !refused.contains(id)).collect();
     // The fleet's lists may be long, so a few migrations are asked for one by one.
-    let in_phases = |phases: &[Phase]| -> Result<BTreeSet<MigrationId>> {
-        let rows = if accepted.len() <= 10 {
+    let in_phases = |phases: &[Phase]| -> Result<Vec<MigrationRow>> {
+        let mut rows: Vec<MigrationRow> = if accepted.len() <= 10 {
             accepted.iter().map(|id| Ok(detail(client, *id)?.row)).collect::<Result<_>>()?
         } else {
             let phase = Some(phases.iter().map(|phase| phase.as_str()).collect::<Vec<_>>().join(","));
             client.migrations(&Filter { phase, ..Filter::default() }.parameters(), u32::MAX)?.items
         };
-        Ok(rows
-            .into_iter()
-            .filter(|row| phases.contains(&row.phase) && accepted.contains(&row.id))
-            .map(|row| row.id)
-            .collect())
+        rows.retain(|row| phases.contains(&row.phase) && accepted.contains(&row.id));
+        Ok(rows)
     };
     let deadline = Instant::now() + PATIENCE;
     let mut pending = in_phases(&[Phase::RollingBack])?;
+    let mut outages = OutageNotices::default();
     while !pending.is_empty() && Instant::now() < deadline {
+        outages.tell(client, &pending, &mut Progress::new())?;
         std::thread::sleep(INTERVAL);
         pending = in_phases(&[Phase::RollingBack])?;
     }
-    let ended = in_phases(&[Phase::RolledBack, Phase::Cancelled])?;
+    let ids = |rows: Vec<MigrationRow>| -> BTreeSet<MigrationId> { rows.into_iter().map(|row| row.id).collect() };
+    let pending = ids(pending);
+    let ended = ids(in_phases(&[Phase::RolledBack, Phase::Cancelled])?);
     for id in accepted.difference(&ended) {
         answer.done = answer.done.saturating_sub(1);
         if pending.contains(id) {

@@ -9,6 +9,7 @@ use skein_protocol::ids::{MigrationId, PolicyName};
 use skein_protocol::ledger::Phase;
 
 use super::act::{MIGRATIONS_PER_REQUEST, refusals};
+use super::lifecycle::outages::OutageNotices;
 use super::selection::{Selection, WithSkipped, unless_published};
 use crate::args::{Choice, Format};
 use crate::client::Client;
@@ -92,6 +93,7 @@ pub(super) fn await_tables(
     mut is_busy: impl FnMut(MigrationId, &FollowStatus) -> bool,
 ) -> Result<Vec<MigrationRow>> {
     let (mut progress, mut done) = (Progress::new(), Vec::new());
+    let mut outages = OutageNotices::default();
     while !open.is_empty() {
         for row in read_again(client, &std::mem::take(&mut open))? {
             let is_open =
@@ -99,6 +101,7 @@ pub(super) fn await_tables(
             if is_open { open.push(row) } else { done.push(row) }
         }
         if !open.is_empty() {
+            outages.tell(client, &open, &mut progress)?;
             progress.show(&format!("{} of {} tables have answered", done.len(), done.len() + open.len()));
             std::thread::sleep(INTERVAL);
         }

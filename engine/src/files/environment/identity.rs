@@ -89,7 +89,7 @@ pub(super) const COMPANIONS: [(&str, &[&str]); 4] = [
 
 impl Cloud {
     /// The variables that switch the machine's own identity off. Google's own libraries obey `NO_GCE_CHECK`.
-    fn switches(self) -> &'static [&'static str] {
+    pub(super) fn switches(self) -> &'static [&'static str] {
         match self {
             Self::Aws => &["AWS_EC2_METADATA_DISABLED"],
             Self::Azure => &["AZURE_METADATA_DISABLED"],

@@ -13,8 +13,10 @@ use skein_trust::Authorities;
 
 use super::aws::profile::{AwsProfiles, AwsRole, ProfileIdentity};
 use super::objects::generic;
+pub use check::{CredentialsFault, check_credentials};
 use identity::{CONTAINER_ROLE, CONTAINER_TOKEN, UNSIGNED};
 
+mod check;
 mod identity;
 #[cfg(test)]
 mod tests;
@@ -49,6 +51,14 @@ pub(super) enum Cloud {
 }
 
 impl Cloud {
+    fn of_root(root: &str) -> Self {
+        match root.get(..2) {
+            Some("s3") => Self::Aws,
+            Some("gs") => Self::Google,
+            _ => Self::Azure,
+        }
+    }
+
     fn prefix(self) -> &'static str {
         match self {
             Self::Aws => "AWS_",
@@ -142,11 +152,7 @@ pub(crate) fn glue_identity(own: &StorageOptions) -> Result<String, String> {
 
 /// Says whom the store at `root` is called as.
 pub(crate) fn identity(root: &str, own: &StorageOptions) -> Result<String, String> {
-    let cloud = match root.get(..2) {
-        Some("s3") => Cloud::Aws,
-        Some("gs") => Cloud::Google,
-        _ => Cloud::Azure,
-    };
+    let cloud = Cloud::of_root(root);
     Ok(StoreSettings::resolve(cloud, own, Purpose::Store, &ProcessEnvironment::here())?.describe_identity())
 }
 

@@ -295,3 +295,27 @@ fn only_the_service_of_the_identity_in_use_is_exempt_from_the_check_of_addresses
     );
     assert!(hosts(Cloud::Aws, KEYS, "").is_empty() && hosts(Cloud::Aws, "", "skip_signature=true").is_empty());
 }
+
+#[test]
+fn a_check_tells_incomplete_credentials_from_absent_ones_for_stores_and_catalogs() {
+    let checked = |connection: &serde_json::Value, variables: &str| {
+        let variables = pairs(SWITCHES).chain(pairs(variables)).collect();
+        let environment = ProcessEnvironment { variables, read: &|_| Err(io::ErrorKind::NotFound.into()) };
+        check::check_in(&serde_json::from_value(connection.clone()).unwrap(), &environment)
+    };
+    let source = |warehouse| serde_json::json!({ "kind": "hive-files", "warehouse": warehouse });
+    let lake = |key: &str, catalog| serde_json::json!({ "kind": "iceberg", "warehouse": "/lake", key: catalog });
+    let login = serde_json::json!({ "uri": "https://127.0.0.1:1", "login": { "kind": "sigv4", "service": "glue" } });
+    let half_aws = "AWS_ACCESS_KEY_ID=a";
+    for (connection, half, whole) in [
+        (source("s3://legacy/w"), half_aws, KEYS),
+        (source("abfss://c@a.dfs.core.windows.net/w"), "AZURE_CLIENT_SECRET=s", AKS),
+        (lake("glue", serde_json::json!({ "region": "eu-north-1" })), half_aws, KEYS),
+        (lake("rest", login), half_aws, KEYS),
+    ] {
+        assert!(matches!(checked(&connection, half), Err(CredentialsFault::Invalid(_))), "{connection}");
+        assert!(matches!(checked(&connection, ""), Err(CredentialsFault::Absent(_))), "{connection}");
+        assert_eq!(checked(&connection, whole), Ok(()), "{connection}");
+    }
+    assert_eq!(checked(&source("/warehouse"), half_aws), Ok(()));
+}

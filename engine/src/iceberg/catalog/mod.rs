@@ -98,7 +98,23 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
         Ok(CatalogAbilities::all(Ability::Present))
     }
 
-    /// Sends a commit that cannot be applied, to hear whether the catalog handles commits at all. Only REST has such a commit.
+    /// Asks for a name that does not exist, to hear whether the catalog answers at all.
+    ///
+    /// # Errors
+    /// When the catalog fails. A refusal of this one name is permanent, or no error.
+    fn probe_read(&self, name: &TableName) -> Result<(), Failure> {
+        self.load(name).map(drop)
+    }
+
+    /// Asks whether Skein may still read these tables or, with `writes`, commit to them. Only REST can tell without a change.
+    ///
+    /// # Errors
+    /// When there are some, and the catalog forbids every one.
+    fn probe_rights(&self, _tables: &[TableName], _writes: bool) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    /// Sends a commit that cannot be applied, to hear whether the catalog handles commits at all. REST and PostgreSQL have one.
     ///
     /// # Errors
     /// When the catalog fails instead of refusing it.

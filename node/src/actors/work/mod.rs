@@ -104,6 +104,9 @@ impl Worker {
     }
 
     async fn perform(&self, job: Job) -> Result<End, JobError> {
+        if let Some(end) = Box::pin(self.wait_for_lake(job)).await {
+            return end;
+        }
         let since = self.core.env.clock.monotonic();
         let (waiting, most) = (&self.core.waiting, self.core.config.small_tables);
         let _beside_slots = self.is_small(job).then(|| match job {
@@ -178,7 +181,10 @@ impl Worker {
     /// Records the outcome.
     async fn close(&self, entry: Entry) -> Result<End, JobError> {
         self.closing.store(true, Ordering::Release);
-        Ok(match self.core.record(entry).await? {
+        let outage = self.core.known_outage(self.context.id);
+        let recorded = self.core.record(entry).await?;
+        self.core.log_end(self.context.id, outage);
+        Ok(match recorded {
             Recorded::Fact => End::Done,
             Recorded::Superseded => End::Superseded,
         })
@@ -258,6 +264,11 @@ impl Worker {
 
     /// Records the outcome of work that is not a batch.
     async fn finish(&self, work: Work, outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
+        if outcome.is_ok()
+            && let Err(gone) = self.core.require_lake(&self.context.target_connection).await
+        {
+            return self.failed(work, &gone).await;
+        }
         // A source that is down can look like a table that cannot be read, or that has lost its files.
         if let Ok(Entry::Refused { problem, .. } | Entry::Differs { problem, .. }) = &outcome
             && let ControlFlow::Break(end) =

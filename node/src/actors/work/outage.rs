@@ -3,13 +3,14 @@
 use std::ops::ControlFlow;
 
 use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::entry::Work;
 use skein_protocol::ledger::outage::{BlockedJob, OutageCause, OutageChange};
 use skein_protocol::ledger::tasks::Task;
+use skein_protocol::ledger::{Entry, State};
 use skein_protocol::machine::{RunKind, outage};
 
 use super::Worker;
-use crate::actors::job::{End, JobError};
+use crate::actors::job::{End, Job, JobError};
 use crate::core::outages::{self, FailedJob};
 
 impl Worker {
@@ -19,9 +20,28 @@ impl Worker {
             migration: self.context.id,
             runner: self.runner.unwrap_or(self.core.node),
             writes: !matches!(self.context.kind, RunKind::Comparison | RunKind::Task(Task::Verify { .. })),
+            plan: self.plan.get().map(|plan| &**plan),
         };
         // Boxed: every job's future would have room for it.
         Box::pin(self.core.diagnose(job, failure)).await
+    }
+
+    /// Ends the job before it begins if its lake [is gone](crate::core::Core::require_lake).
+    pub(super) async fn wait_for_lake(&self, job: Job) -> Option<Result<End, JobError>> {
+        let work = match job {
+            // The node that runs it asks.
+            Job::Batch(_) => return None,
+            Job::Prepare => Some(Work::Prepare),
+            Job::Validate => Some(Work::Validate),
+            Job::Publish => Some(Work::Publish),
+            Job::Withdraw => Some(Work::Withdraw),
+            Job::ReleaseTombstone | Job::Collect => None,
+        };
+        let failure = self.core.require_lake(&self.context.target_connection).await.err()?;
+        Some(match work {
+            Some(work) => self.failed(work, &failure).await,
+            None => self.cleanup_failed(failure).await,
+        })
     }
 
     /// Ends the job if its failure is an outage. Otherwise it returns the failure to count.
@@ -36,6 +56,12 @@ impl Worker {
         let lasted = known.as_ref().map_or(0, |known| now.saturating_sub(known.since));
         if core.config.outage_patience_millis.is_some_and(|patience| lasted > patience) {
             return ControlFlow::Continue(Failure::permanent(cause.problem));
+        }
+        if matches!(job, BlockedJob::Batch(..) | BlockedJob::Work(Work::Validate)) && self.verifies_without(&cause) {
+            // Only the planning of a verification can go on without the source.
+            let batch = if let BlockedJob::Batch(batch, attempt) = job { Some((batch, attempt)) } else { None };
+            let why = format!("{} is still unavailable", cause.resource);
+            return ControlFlow::Break(self.close(Entry::Replanned { fence: self.context.fence, batch, why }).await);
         }
         if known.is_none_or(|known| {
             known.cause.resource != cause.resource || known.cause.problem.code != cause.problem.code
@@ -52,6 +78,16 @@ impl Worker {
         let retry_at = now + outage::wait_millis(lasted, core.random());
         let change = OutageChange::Met { job, cause: Box::new(cause), retry_at };
         ControlFlow::Break(self.close(Entry::Outage(self.context.fence, change)).await)
+    }
+
+    /// Whether this job is part of a verification that has waited long enough for its source.
+    pub(super) fn verifies_without(&self, cause: &OutageCause) -> bool {
+        let has_waited = |state: &State| {
+            let migration = state.migration(self.context.id);
+            migration
+                .is_some_and(|migration| outage::verifies_without(state, migration, &cause.resource, self.core.now()))
+        };
+        matches!(self.context.kind, RunKind::Task(Task::Verify { .. })) && self.core.ledger.read(has_waited)
     }
 
     /// While the fleet has nodes of release 0.4, only this node's supervisor knows of the wait.

@@ -94,6 +94,12 @@ pub(crate) async fn check(
         check_target_name(&scratch, &scratch)
             .map_err(|problem| Problem { next: "name another database".to_owned(), ..problem })?;
     }
+    // The check must not create the folder of a lake that is gone. The check of a source also writes to a lake.
+    for connection in api.core.config.connections.keys() {
+        if let Err(failure) = api.core.require_lake(connection).await {
+            tracing::warn!(%connection, %failure, "the connection is unavailable");
+        }
+    }
     let steps = api.core.act(|plane| plane.check_connection(ConnectionName(name), options)).await;
     let secrets = &api.core.secrets;
     let hide = |step: CheckStep| CheckStep {

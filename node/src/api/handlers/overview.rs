@@ -103,7 +103,9 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
 fn missing_documents(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> Option<String> {
     core.ledger.read(|state| {
         let seen = state.migrations().values().filter(|one| sees(state, rights, one));
-        state.documents_trouble(seen.filter(|one| policy.is_none_or(|name| *name == one.policy)))
+        let of_tables = state.documents_trouble(seen.filter(|one| policy.is_none_or(|name| *name == one.policy)));
+        let of_audit = if policy.is_none() { state.audit_trouble(core.now()) } else { None };
+        of_tables.into_iter().chain(of_audit).reduce(|first, second| format!("{first}. Also, {second}"))
     })
 }
 

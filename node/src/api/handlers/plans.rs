@@ -18,6 +18,7 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::{self, Stream, StreamExt};
+use skein_protocol::api::compatibility::note_true_hash;
 use skein_protocol::api::{BehindTable, PlanLine, PlanQuery, PlanTotals, PlannedDataset, PublishedTable};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::{Hash256, canonical_json};
@@ -32,6 +33,7 @@ use skein_protocol::programme::{ReadinessItem, ReadinessTable, StoredTimes};
 use super::policies::{document, may_apply, select};
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
+use crate::api::request::compatibility::HashingClient;
 use crate::api::{Api, drift};
 use crate::core::Core;
 
@@ -43,6 +45,7 @@ pub(crate) const MEDIA_TYPE: &str = "application/x-ndjson";
 pub(crate) async fn plan(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
+    hashing: Option<Extension<HashingClient>>,
     Params(query): Params<PlanQuery>,
     body: Body,
 ) -> Result<Response, ApiError> {
@@ -50,7 +53,12 @@ pub(crate) async fn plan(
     let planning = Planning::of(&api.core, &caller, policy).await?;
     let published = planning.published().await;
     let lines = lines(planning, published, &query);
-    let body = lines.map(|line| {
+    // The command line of 0.4 asks for readiness only for its table of all plans, which has the node's hashes.
+    let hashing = if query.readiness { None } else { hashing };
+    let body = lines.map(move |mut line| {
+        if let (PlanLine::Dataset(planned), Some(Extension(HashingClient(release)))) = (&mut line, hashing) {
+            note_true_hash(planned, release);
+        }
         let mut json =
             serde_json::to_vec(&line).unwrap_or_else(|error| format!("{{\"error\":\"{error}\"}}").into_bytes());
         json.push(b'\n');

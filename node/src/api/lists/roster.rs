@@ -108,6 +108,7 @@ impl Rows {
             families.iter().map(|family| PolicyScans::of(state, &family.policy)).collect();
         for (row, migration) in rows.iter_mut().zip(state.migrations().values()) {
             row.update(migration, families, nodes, strategies);
+            row.code = crate::api::rows::listed_code(state, migration);
             row.stage = scans[row.family as usize].stage(migration);
             row.have_consumers_moved = row.stage >= Some(TableStage::ConsumersMoved)
                 && scans[row.family as usize].have_consumers_moved(migration);
@@ -223,7 +224,6 @@ impl Row {
         self.superseded = ended && migration.stands_for < families[self.family as usize].generation;
         self.phase = migration.phase;
         self.changed_at = migration.changed_at;
-        self.code = migration.problem_code();
         self.state = if migration.lacks_rows() { ListState::Attention } else { ListState::of(migration.phase) };
         if nodes.get(usize::from(self.node)) != Some(&migration.owner) {
             // An owner that is no member stands under the first that is greater: there is none in a ledger.

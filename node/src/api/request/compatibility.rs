@@ -24,6 +24,11 @@ static PROBLEMS: LazyLock<Arc<AnswerType>> =
     LazyLock::new(|| AnswerType::new(SchemaGenerator::subschema_for::<ProblemDocument>));
 static EVENTS: LazyLock<Arc<AnswerType>> = LazyLock::new(|| AnswerType::new(SchemaGenerator::subschema_for::<Event>));
 
+/// Marks a request of the command line of 0.3 or 0.4, which computes the hashes of plans itself. It has the release whose values the
+/// caller gets.
+#[derive(Debug, Clone, Copy)]
+pub struct HashingClient(pub(crate) ApiVersion);
+
 /// The type of a route's documents. Its schema is generated when the first of them has to be changed.
 pub(crate) struct AnswerType {
     schema_of: fn(&mut SchemaGenerator) -> Schema,
@@ -56,13 +61,20 @@ impl AnswerType {
 }
 
 /// Rewrites the answers of a route, whose documents are of the type `answers`, for the caller's release.
-pub(crate) async fn adapt(State(answers): State<Option<Arc<AnswerType>>>, request: Request, next: Next) -> Response {
-    let downgrade = match announced(&request) {
-        Ok(version) => Downgrade::to(version),
+pub(crate) async fn adapt(
+    State(answers): State<Option<Arc<AnswerType>>>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let version = match announced(&request) {
+        Ok(version) => version,
         Err(error) => return error.into_response(),
     };
+    if command_line(&request).is_some_and(|named| named < ApiVersion::V0_5) {
+        request.extensions_mut().insert(HashingClient(version));
+    }
     let response = next.run(request).await;
-    let Some(downgrade) = downgrade else { return response };
+    let Some(downgrade) = Downgrade::to(version) else { return response };
     let media_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
     match (media_type, answers) {
         (Some(PROBLEM_MEDIA_TYPE), _) => document(response, &PROBLEMS, downgrade).await,
@@ -99,14 +111,18 @@ fn announced(request: &Request) -> Result<ApiVersion, ApiError> {
             ApiError::invalid(format!("the header {API_VERSION_HEADER}"), format!("{given:?} is no release"), next)
         });
     }
-    let agent = request.headers().get(USER_AGENT).and_then(|agent| agent.to_str().ok()?.strip_prefix("skein/"));
     // Other programs keep the values that 0.4 sent them.
-    let Some(version) = agent.and_then(ApiVersion::parse) else { return Ok(ApiVersion::V0_4) };
+    let Some(version) = command_line(request) else { return Ok(ApiVersion::V0_4) };
     // The command lines of 0.3 and 0.4 both call themselves skein/0.2.0, but that of 0.4 asks for plans with a new parameter.
     let mut parameters = request.uri().query().unwrap_or_default().split('&');
     let is_of_0_4 = request.uri().path() == "/v1/plan" && parameters.any(|one| one.starts_with("readiness="));
     let least = if is_of_0_4 { ApiVersion::V0_4 } else { ApiVersion::V0_3 };
     Ok(version.max(least))
+}
+
+/// The version in the user agent, if the caller is Skein's command line.
+fn command_line(request: &Request) -> Option<ApiVersion> {
+    ApiVersion::parse(request.headers().get(USER_AGENT)?.to_str().ok()?.strip_prefix("skein/")?)
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use skein_protocol::defects::{self, Defect};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 use skein_protocol::wire::Kind;
+use tokio::sync::watch;
 
 use super::store::{Store, Write};
 use super::{LedgerError, Peers};
@@ -60,6 +61,8 @@ pub struct Blobs {
     peers: Arc<Peers>,
     holders: HoldersNow,
     doomed: super::store::Doomed,
+    /// Stored blobs that did not have their hash when they were last read. They do not count as held.
+    damaged: watch::Sender<BTreeSet<Hash256>>,
 }
 
 impl Blobs {
@@ -69,7 +72,7 @@ impl Blobs {
         (node, peers): (NodeId, Arc<Peers>),
         holders: HoldersNow,
     ) -> Self {
-        Self { store, blocking, node, peers, holders, doomed: Default::default() }
+        Self { store, blocking, node, peers, holders, doomed: Default::default(), damaged: watch::Sender::default() }
     }
 
     /// Stores a blob; it is durable, here and at a quorum of the voters, when this returns. Putting it again does nothing.
@@ -112,6 +115,7 @@ impl Blobs {
             self.doomed().remove(hash);
         }
         self.store.write(Write::Blobs(named)).await?;
+        self.note_intact(&hashes);
         Ok(hashes)
     }
 
@@ -203,17 +207,36 @@ impl Blobs {
         let Some(bytes) = self.store.blob(hash).await? else { return Ok(None) };
         let (found, bytes) = self.hash(vec![bytes]).await?.remove(0);
         if found != hash {
+            self.damaged.send_if_modified(|damaged| damaged.insert(hash));
             return Err(LedgerError::BlobDamaged { hash, found });
         }
+        self.note_intact(&[hash]);
         Ok(Some(bytes))
     }
 
-    /// Those of `hashes` whose blobs are not here.
+    fn note_intact(&self, hashes: &[Hash256]) {
+        self.damaged.send_if_modified(|damaged| {
+            damaged.retain(|hash| !hashes.contains(hash));
+            false
+        });
+    }
+
+    /// The blobs that are known to be damaged here. The receiver sees a change only when a further one is found.
+    pub(crate) fn damaged(&self) -> watch::Receiver<BTreeSet<Hash256>> {
+        self.damaged.subscribe()
+    }
+
+    /// Those of `hashes` whose blobs are not here, or are known to be damaged.
     ///
     /// # Errors
     /// When reading failed.
     pub(crate) async fn missing(&self, hashes: Vec<Hash256>) -> Result<Vec<Hash256>, LedgerError> {
-        self.store.missing_blobs(hashes).await
+        let (mut missing, others): (Vec<Hash256>, Vec<Hash256>) = {
+            let damaged = self.damaged.borrow();
+            hashes.into_iter().partition(|hash| damaged.contains(hash))
+        };
+        missing.extend(self.store.missing_blobs(others).await?);
+        Ok(missing)
     }
 
     /// Whether a blob with this hash is here.

@@ -7,16 +7,20 @@ use crate::env::system::SystemEnv;
 use crate::ledger::{Ledger, LedgerConfig};
 
 #[tokio::test]
-async fn a_damaged_blob_is_never_returned_and_an_intact_copy_replaces_it() {
+async fn a_damaged_blob_is_neither_returned_nor_counted_as_held_and_an_intact_copy_replaces_it() {
     let folder = TempDir::new().unwrap();
     let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
     let ledger = Ledger::<State>::open(&env, LedgerConfig::default()).await.unwrap();
     let blobs = ledger.blobs();
     let hash = Hash256::of(b"a plan");
     blobs.store.write(Write::Blobs(vec![(hash, b"a plam".to_vec())])).await.unwrap();
+    let damaged = blobs.damaged();
     assert!(matches!(blobs.get(hash).await, Err(LedgerError::BlobDamaged { .. })));
+    assert!(damaged.has_changed().unwrap());
+    assert_eq!(blobs.gather(vec![hash]).await.unwrap().absent, BTreeSet::from([hash]));
 
     blobs.put(b"a plan".to_vec()).await.unwrap();
+    assert_eq!(blobs.missing(vec![hash]).await.unwrap(), []);
     assert_eq!(blobs.get(hash).await.unwrap(), Some(b"a plan".to_vec()));
     ledger.shutdown().await.unwrap();
 }

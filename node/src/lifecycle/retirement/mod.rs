@@ -70,6 +70,7 @@ pub(crate) async fn facts(
     .into_iter();
     let target_name = if is_renamed(table) { &table.dataset } else { &table.target };
     let target = core.act(|plane| plane.live_table(target_name.clone(), index.rules.target.clone())).await?;
+    core.require_lake(&published.connection).await?;
     let sources = published.sources(core, &index);
     let mut tables = Vec::new();
     for (source, usual) in index.rules.sources().iter().zip(sources.requests(PartitionScope::All, None)) {

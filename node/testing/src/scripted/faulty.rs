@@ -276,6 +276,10 @@ impl<P: DataPlane> BatchRunner for Faulty<P> {
 
 #[async_trait]
 impl<P: DataPlane> TargetStore for Faulty<P> {
+    async fn require_lake(&self, connection: ConnectionName, has_tables: bool) -> Result<(), Failure> {
+        self.inner.require_lake(connection, has_tables).await
+    }
+
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
         let dataset = request.plan.source.dataset.clone();
         Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage(request)).await?.0)

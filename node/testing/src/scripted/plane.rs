@@ -357,6 +357,10 @@ impl BatchRunner for ScriptedPlane {
 
 #[async_trait]
 impl TargetStore for ScriptedPlane {
+    async fn require_lake(&self, _: ConnectionName, _: bool) -> Result<(), Failure> {
+        Ok(())
+    }
+
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
         let plan = request.plan.clone();
         let stage = |inner: &mut Inner, strike: Option<&Strike>| {

@@ -128,6 +128,30 @@ fn a_verification_waits_instead_of_giving_a_verdict() {
 }
 
 #[test]
+fn a_verification_ends_without_a_source_that_stays_away() {
+    for is_running in [false, true] {
+        simulate(async {
+            let site = published().await;
+            let mut hold = site.world.hold(Call::Inspect, None);
+            if !is_running {
+                site.world.begin_outage(Outage::SourceDown);
+            }
+            site.post("/v1/verify", json!({ "migrations": [site.id("a")] }).to_string()).await;
+            if is_running {
+                hold.entered(1).await;
+                site.world.begin_outage(Outage::SourceDown);
+            }
+            hold.release();
+            sleep(55 * MINUTE).await;
+            assert!(site.look("a", |one| one.verified().is_none()));
+            sleep(if is_running { 80 * MINUTE } else { 15 * MINUTE }).await;
+            assert_eq!(site.get("/v1/migrations/db.a").await["row"]["follow"]["verified"]["result"], "unknown");
+            assert_eq!(site.phase("a"), Phase::Committed);
+        });
+    }
+}
+
+#[test]
 fn a_rollback_waits() {
     simulate(async {
         let site = published().await;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Failure;
-use crate::ids::ConnectionName;
+use crate::ids::{ConnectionName, TableName};
 
 /// Something that a migration depends on, named by its role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,13 +18,19 @@ pub enum Service {
     NodeDisk,
 }
 
-/// Asks whether a connection works, without touching any table.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Asks whether a connection works, without reading or changing the files of any table.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ProbeRequest {
     /// The connection.
     pub connection: ConnectionName,
     /// Whether it must also accept a new file.
     pub writes: bool,
+    /// The tables that the failed job uses there. Roots that hold none of their files are not probed.
+    pub tables: Vec<TableName>,
+    /// Further folders that the job reads. Only its plan knows those that a table's own log or manifests name.
+    pub folders: Vec<String>,
+    /// Other tables that Skein commits to. A catalog that forbids all of them is not refusing one table.
+    pub others: Vec<TableName>,
 }
 
 impl Failure {

@@ -101,6 +101,10 @@ pub trait BatchRunner: Send + Sync + 'static {
 /// Writes and reads the files of targets. None of its calls makes anything visible.
 #[async_trait]
 pub trait TargetStore: Send + Sync + 'static {
+    /// Tells whether Skein has published tables in a connection's warehouse. If it has, a local folder of the connection that is
+    /// missing or empty is an outage: this call fails, and so does any later one that would create a file there.
+    async fn require_lake(&self, connection: ConnectionName, has_tables: bool) -> Result<(), Failure>;
+
     /// Writes manifests and a metadata file, durable when it returns. Nothing becomes visible.
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure>;
 

@@ -340,7 +340,7 @@ fn script(before: &Plan, after: &Plan) -> Vec<Vec<ScriptLine>> {
     let earlier = before.script.replacen(&generation(before), &generation(after), 1);
     // A line break in a column's name must not look like a line of the script.
     let [earlier, later] =
-        [&earlier, &after.script].map(|script| crate::printable::printable_script(script, |c| c == '\n'));
+        [&earlier, &after.script].map(|script| crate::printable::printable_script(script, |c| c == '\n', &[]).text);
     let diff = diff::lines(&earlier, &later);
     let number = |index: Option<usize>| index.and_then(|index| u32::try_from(index + 1).ok());
     let line = |change: diff::Change<&str>| ScriptLine {

@@ -5,6 +5,7 @@
 //! it for whatever it still cannot read ([`read`]). The types themselves stay strict, so stored data and requests are not affected.
 
 mod additions;
+mod plan_hash;
 mod shape;
 mod stand_ins;
 #[cfg(test)]
@@ -17,6 +18,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
 pub use additions::{ADDITIONS, Addition, ForOlder};
+pub use plan_hash::note_true_hash;
 pub use shape::Shape;
 use shape::{Outcome, Reader};
 pub use stand_ins::stand_in_for_unknown;

@@ -182,10 +182,10 @@ pub(crate) fn withdrawals_keep_the_name(step: &AppliedChange<'_>) -> Verdict {
 pub(crate) fn rollback_is_idempotent(step: &AppliedChange<'_>) -> Verdict {
     let Entry::Requested { request: Request::Rollback, .. } = step.entry else { return Ok(()) };
     let Some(before) = step.before else { return Ok(()) };
-    if step.is_named_twice() || step.refusal() == Some(crate::problem::Code::DocumentMissing) {
+    if step.is_named_twice() {
         return Ok(());
     }
-    if before.is_published() && !before.is_handed_over() {
+    if before.is_published() && !before.is_handed_over() && !step.lacks_documents {
         return ensure(step.is_fact() && step.after.withdrawing == Some(WithdrawReason::Rollback), || {
             "a published target was not rolled back".to_owned()
         });

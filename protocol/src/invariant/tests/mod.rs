@@ -30,6 +30,7 @@ pub(super) struct Scene {
     unmet: Vec<PolicyName>,
     passed_by: u64,
     inverted: u64,
+    lacks_documents: bool,
 }
 
 fn fleet(scenario: &Scenario) -> Fleet {
@@ -57,6 +58,7 @@ impl Scene {
             unmet: Vec::new(),
             passed_by: 0,
             inverted: 0,
+            lacks_documents: scenario.state.lacks_essential_documents(migration),
         }
     }
 
@@ -77,6 +79,7 @@ impl Scene {
             unmet: &self.unmet,
             passed_by: self.passed_by,
             inverted: self.inverted,
+            lacks_documents: self.lacks_documents,
         };
         super::list::steps().filter(|(_, check)| check(&step).is_err()).map(|(name, _)| name).collect()
     }

@@ -415,6 +415,20 @@ fn a_rollback_that_does_nothing_or_something_twice_is_seen() {
 }
 
 #[test]
+fn a_rollback_may_be_refused_only_for_a_document_that_is_missing_and_then_changes_nothing() {
+    let refused = || {
+        let (mut scenario, id) = begun(|_| ());
+        to_commit(&mut scenario, id);
+        committed(&mut scenario, id).holds();
+        let plan = scenario.migration(id).first_plan().expect("it is published").hash;
+        scenario.fact(scenario.state.document_check(&[plan].into()).expect("the loss is news"));
+        asked(&mut scenario, id, Request::Rollback).holds()
+    };
+    refused().breaks("rollback-idempotent", |scene| scene.lacks_documents = false);
+    refused().breaks("rollback-idempotent", |scene| scene.after.withdrawing = Some(WithdrawReason::Rollback));
+}
+
+#[test]
 fn a_change_without_its_line_actor_or_reason_is_seen() {
     let paused = || {
         let (mut scenario, id) = begun(|_| ());

@@ -71,6 +71,22 @@ fn a_target_with_two_migrations_is_seen() {
 }
 
 #[test]
+fn a_policy_that_gains_if_exists_does_not_excuse_its_earlier_migrations() {
+    let (mut scenario, id, _) = watched();
+    let target = scenario.migration(id).target.clone();
+    let other = scenario.policy("q", &["v"], |_| ())[0];
+    let watch = Watch::from_state(scenario.entries, &scenario.state);
+    scenario.state.doctor().migrations.get_mut(&other).expect("it is there").target = target;
+    // The first migration has reserved the name, and the other one has not.
+    for (with_if_exists, is_broken) in [("q", false), ("p", true)] {
+        for (name, record) in scenario.state.doctor().policies.iter_mut() {
+            record.policy.changes_tables = name.0 == with_if_exists;
+        }
+        assert_eq!(names(&watch.whole(&scenario.state)).contains(&"one-migration-a-target"), is_broken);
+    }
+}
+
+#[test]
 fn an_owner_without_a_session_is_seen() {
     breaks("owners-live", |state, id| {
         let migration = state.doctor().migrations.get_mut(&id).expect("it is there");

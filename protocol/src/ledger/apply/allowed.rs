@@ -13,6 +13,7 @@ use crate::ledger::entry::Request;
 use crate::ledger::fold::Fold;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::{Claim, State};
+use crate::ledger::tasks::Task;
 use crate::policy::Approval;
 use crate::problem::{Code, Problem};
 use crate::wire::Format;
@@ -54,7 +55,13 @@ impl State {
     /// # Errors
     /// `WRONG_PHASE`, `TARGET_COLLISION` or `DOCUMENT_MISSING`.
     pub fn allows(&self, migration: &Migration, request: Request) -> Result<(), Problem> {
-        if matches!(request, Request::Resume | Request::Retry | Request::Rollback) {
+        let needs_documents = match request {
+            // The proof is done, and the tag and the renames need nothing but the ledger.
+            Request::Resume | Request::Retry => migration.task() != Some(&Task::HandOver),
+            Request::Rollback => true,
+            Request::Pause | Request::Cancel => false,
+        };
+        if needs_documents {
             self.has_essential_documents(migration, request.verb())?;
         }
         // A table that was paused while it was followed stays paused when its policy loses `follow`.

@@ -131,7 +131,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::AnomaliesMarked { migration, patterns, expected, reason: _ } => {
             super::expected::marked(state, stamp.actor, *migration, (patterns, *expected))
         }
-        Entry::DocumentsChecked(check) => Ok(super::documents::checked(state, stamp.at_millis, check)),
+        Entry::DocumentsChecked(check) => publish::documents_checked(state, stamp, check),
         Entry::Assessed { databases } => Ok(crate::programme::record_assessment(state, databases)),
         Entry::ConsumersReported { policy, report } => {
             crate::consumers::reported(state, stamp.at_millis, policy, report)

@@ -4,6 +4,7 @@ use super::{Stamp, enter, rounds, wrong_phase};
 use crate::data_plane::StagedTable;
 use crate::hash::Hash256;
 use crate::ids::TableUuid;
+use crate::ledger::documents::{self, DocumentCheck};
 use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::migration::{Intent, Phase, Tombstone, WithdrawReason};
 use crate::ledger::state::State;
@@ -128,6 +129,17 @@ pub(super) fn tombstone_released(state: &mut State, stamp: Stamp<'_>, fence: Fen
         migration.outage = None;
         Some("the name is free again".to_owned())
     });
+    Ok(Answer::Applied)
+}
+
+/// A collection is skipped while a document is missing, so it is due again when the document returns.
+pub(super) fn documents_checked(state: &mut State, stamp: Stamp<'_>, check: &DocumentCheck) -> Applied {
+    for id in documents::checked(state, stamp.at_millis, check) {
+        state.change(id, stamp, |migration| {
+            migration.uncollected = true;
+            None
+        });
+    }
     Ok(Answer::Applied)
 }
 

@@ -7,16 +7,20 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::entry::{Answer, Entry};
+use super::entry::Entry;
 use super::migration::{Migration, Phase};
 use super::state::State;
-use super::tasks::TaskEnd;
+use super::tasks::{Comparison, TaskEnd};
 use crate::hash::Hash256;
+use crate::ids::MigrationId;
 use crate::problem::{Code, Problem};
 use crate::shown;
 
 /// Limits each list of a [`DocumentCheck`], so that its entry fits into a proposal. The next check records the rest.
 const HASHES_PER_CHECK: usize = 16 << 10;
+
+/// Nothing can replace lost audit records, so the status reports them for this long. `skein audit verify` does so for ever.
+const AUDIT_LOSS_SHOWN_MILLIS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 const ADVICE: &str = "start any stopped node that may have a copy, and do not remove it; if the copies are lost, \
                       `skein explain DOCUMENT_MISSING` describes how to continue";
@@ -123,13 +127,44 @@ impl State {
 
     /// Since when a migration has needed an operator because of missing documents, in milliseconds since 1970.
     ///
-    /// An operator accepts the loss by cancelling the migration, or by unfollowing its published table.
+    /// An operator accepts the loss by cancelling the migration, or by unfollowing its published table. A table that lacks
+    /// only older evidence needs nobody once it has been verified again.
     #[must_use]
     pub fn lacks_documents_since(&self, migration: &Migration) -> Option<u64> {
         if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) || migration.left_out().is_some() {
             return None;
         }
-        self.missing_of(migration).iter().filter_map(|hash| self.missing_documents.get(hash)).min().copied()
+        let missing = self.missing_of(migration);
+        let found_at = missing.iter().filter_map(|hash| self.missing_documents.get(hash)).copied();
+        if self.is_proved_after(migration, found_at.clone().max()?) {
+            return None;
+        }
+        found_at.min()
+    }
+
+    /// Whether a table does without its missing documents, and passed a verification that began after `millis`.
+    fn is_proved_after(&self, migration: &Migration, millis: u64) -> bool {
+        let is_stopped = migration.problem.as_ref().is_some_and(|problem| problem.code == Code::DocumentMissing);
+        let is_verified =
+            migration.verified().is_some_and(|last| last.result <= Comparison::Behind && last.at_millis > millis);
+        is_verified && !is_stopped && !self.lacks_essential_documents(migration)
+    }
+
+    /// A line for the status, if parts of the audit log were found missing shortly before `now`.
+    #[must_use]
+    pub fn audit_trouble(&self, now: u64) -> Option<String> {
+        let is_news = |found_at: &u64| now.saturating_sub(*found_at) < AUDIT_LOSS_SHOWN_MILLIS;
+        let lost =
+            self.audit().sealed().iter().filter(|part| self.missing_documents.get(&part.blob).is_some_and(is_news));
+        let records: u64 = lost.map(|part| part.last.sequence + 1 - part.first).sum();
+        if records == 0 {
+            return None;
+        }
+        let records = shown::number(records);
+        Some(format!(
+            "no reachable node holds {records} records of the audit log ({}): {ADVICE}",
+            Code::DocumentMissing
+        ))
     }
 
     /// A line for the status, if some of `migrations` need an operator because of missing documents.
@@ -146,25 +181,37 @@ impl State {
         Some(format!("{tables} plans or evidence that no reachable node holds ({}): {ADVICE}", Code::DocumentMissing))
     }
 
+    /// Whether a published table lacks its plan or its index, and so can have no round and no rollback.
+    #[must_use]
+    pub fn lacks_essential_documents(&self, migration: &Migration) -> bool {
+        self.missing_essential(migration).is_some()
+    }
+
+    fn missing_essential(&self, migration: &Migration) -> Option<Hash256> {
+        if self.missing_documents.is_empty() || !migration.is_published() {
+            return None;
+        }
+        migration.essential_documents().into_iter().find(|hash| self.missing_documents.contains_key(hash))
+    }
+
     /// Refuses a request that needs a round or a rollback of a published table whose plan or index is missing.
     pub(super) fn has_essential_documents(&self, migration: &Migration, what: &str) -> Result<(), Problem> {
-        if self.missing_documents.is_empty() || !migration.is_published() {
-            return Ok(());
-        }
-        match migration.essential_documents().into_iter().find(|hash| self.missing_documents.contains_key(hash)) {
+        match self.missing_essential(migration) {
             Some(hash) => Err(missing_document(what, hash).of(&migration.dataset)),
             None => Ok(()),
         }
     }
 }
 
-/// Applies [`Entry::DocumentsChecked`].
-pub(super) fn checked(state: &mut State, at_millis: u64, check: &DocumentCheck) -> Answer {
+/// Records the findings of [`Entry::DocumentsChecked`]. Returns the migrations that have got a document back.
+pub(super) fn checked(state: &mut State, at_millis: u64, check: &DocumentCheck) -> Vec<MigrationId> {
     for hash in &check.missing {
         state.missing_documents.entry(*hash).or_insert(at_millis);
     }
     for hash in &check.resolved {
         state.missing_documents.remove(hash);
     }
-    Answer::Applied
+    let resolved: BTreeSet<&Hash256> = check.resolved.iter().collect();
+    let restored = state.migrations().values().filter(|one| one.documents().any(|hash| resolved.contains(&hash)));
+    restored.map(|migration| migration.id).collect()
 }

@@ -52,3 +52,14 @@ fn a_source_that_grew_is_told_by_its_size_alone() {
     assert_eq!((difference.size_before.files, difference.size_after.files), (2, 3));
     assert_eq!((difference.size_before.rows, difference.size_after.rows), (Some(20), Some(30)));
 }
+
+#[test]
+fn a_line_break_in_a_name_begins_no_line_of_the_script() {
+    let before = sample("");
+    let mut after = before.clone();
+    after.script.push_str("SELECT `x\n-- nothing else changes`;\n");
+    let difference = difference(&before, &after);
+    let added = difference.script.iter().flatten().filter(|line| line.fate == Fate::Added);
+    let added: Vec<&str> = added.map(|line| line.text.as_str()).collect();
+    assert_eq!(added, ["SELECT `x`{U+000A}`-- nothing else changes`;"]);
+}

@@ -165,6 +165,22 @@ fn a_store_without_complete_credentials_is_refused_and_no_identity_of_this_machi
 }
 
 #[test]
+fn the_keys_of_a_store_are_not_stored_below_the_target() {
+    const SECRET: &str = "canary-of-the-store";
+    let world = World::with(&[("a.db/t/x", FEW)]);
+    let keys = format!("--storage aws_access_key_id=id --storage aws_secret_access_key={SECRET}");
+    shell(world.root(), &format!("skein copy legacy/warehouse new --storage aws_endpoint=https://127.0.0.1:1 {keys}"))
+        .ended_with(0);
+    for (path, content) in contents(&world.root().join("new")) {
+        assert!(!String::from_utf8_lossy(&content).contains(SECRET), "{}", path.display());
+    }
+    let refused = shell(world.root(), &format!("skein copy legacy/warehouse new {keys}'${{'")).ended_with(1).stderr;
+    assert!(refused.contains("aws_secret_access_key") && !refused.contains(SECRET), "{refused}");
+    let variables = format!("SKEIN_STORAGE_AWS_ACCESS_KEY_ID=id SKEIN_STORAGE_AWS_SECRET_ACCESS_KEY={SECRET}");
+    shell(world.root(), &format!("{variables} skein-node check-config --config new/.skein/*/node.yaml")).ended_with(0);
+}
+
+#[test]
 fn wrong_places_and_rules_are_refused_by_name_and_leave_nothing() {
     let world = World::with(&[("a.db/t/x", FEW)]);
     for (command, why) in [

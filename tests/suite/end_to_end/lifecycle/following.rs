@@ -127,6 +127,42 @@ fn a_partition_with_a_staging_folder_waits_and_a_missing_table_is_no_drop() {
 }
 
 #[test]
+fn a_lake_or_a_source_whose_disk_is_not_mounted_is_waited_for() {
+    let world = three_days();
+    let node = world.start();
+    let spec = format!("{NO_APPROVAL}\nrun: {{ attempts: 1 }}\nfollow: {{ every: 1s, settle: 1s }}");
+    node.cli.apply(&policy("music", "music.*", &spec));
+    let away = world.root().join("unmounted");
+    let until_named = |connection: &str| {
+        let named = format!("connection {connection} is unavailable");
+        until("the outage is named", || node.cli.status()["trouble"].to_string().contains(&named).then_some(()));
+    };
+
+    fs::rename(world.lake(), &away).unwrap();
+    write(&world, &[("dt=4/a", 400)], "");
+    world.write(&[("music.db/songs/a", &rows(0, ""))]);
+    until("both tables wait", || (node.cli.status()["waitingForOutages"] == 2).then_some(()));
+    until_named("lake");
+    assert!(node.cli.run(&["connections", "check", "lake"]).ended_with(1).stdout.contains("missing or empty"));
+    assert!(!world.lake().exists());
+    fs::rename(&away, world.lake()).unwrap();
+    until("the work goes on", || {
+        (follow(&node.cli)["rows"] == 400 && node.cli.status()["phases"]["committed"] == 2).then_some(())
+    });
+    assert!(node.log().contains("the work no longer waits for the connection"));
+
+    fs::rename(world.warehouse(), &away).unwrap();
+    fs::create_dir(world.warehouse()).unwrap();
+    until_named("legacy");
+    assert_ne!(node.cli.run(&["verify", PLAYS]).code, 0);
+    assert_eq!(follow(&node.cli)["verified"]["result"], "unknown");
+    assert_eq!(world.tables()[PLAYS]["rows"], 400);
+    fs::rename(&away, world.warehouse()).unwrap();
+    until("the outage is over", || node.cli.status()["trouble"].is_null().then_some(()));
+    world.agrees(&[PLAYS, "music.songs"], &[]);
+}
+
+#[test]
 fn snapshots_and_metadata_files_stop_growing_with_the_rounds() {
     let world = three_days();
     let (node, table) = (world.start(), world.warehouse().join("music.db/plays"));

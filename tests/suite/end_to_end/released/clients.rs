@@ -68,6 +68,9 @@ fn earlier_callers_get_no_newer_values_and_the_command_line_bears_later_ones() {
         let earlier = get(&node.cli, path, &[header]);
         assert_eq!((source_format(&earlier), &earlier["hash"]), (&json!("parquet"), &exact["hash"]));
     }
+    let earlier = get(&node.cli, path, &[("user-agent", "skein/0.2.0")]);
+    let note = earlier["planned"]["ready"]["notes"][0].as_str().unwrap();
+    assert!(note.ends_with(exact["hash"].as_str().unwrap()), "{note}");
 
     let later = with_later_node(&node.cli);
     let list = later.run(&["list", "--policy", "committed"]).ended_with(0);

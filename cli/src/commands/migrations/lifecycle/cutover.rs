@@ -159,18 +159,25 @@ pub(crate) fn show(client: &Client, number: u64, wait: bool, format: Format) -> 
 pub(crate) fn list(client: &Client, format: Format) -> Result<Exit> {
     let cutovers: Vec<CutoverView> = client.get("/v1/cutovers", &[])?;
     if !output::document(format, &cutovers)? {
-        let mut table = Table::new(&[">NUMBER", "POLICY", ">TABLES", "?BY", "~STATE"]);
-        for CutoverView { number, policy, tables, requested_by, summary, .. } in &cutovers {
+        let mut table = Table::new(&[">NUMBER", "POLICY", ">TABLES", "?BY", "~STATE", "PROBLEM"]);
+        let mut problems = Vec::new();
+        for CutoverView { number, policy, tables, requested_by, summary, step, problem, .. } in &cutovers {
+            let problem = if step.is_end() { None } else { problem.as_ref() };
+            problems.extend(problem.map(|problem| (number, problem)));
             let cells = [
                 number.to_string(),
                 policy.to_string(),
                 tables.len().to_string(),
                 requested_by.clone(),
                 summary.clone(),
+                problem.map(|problem| problem.code.to_string()).unwrap_or_default(),
             ];
             table.row(cells.map(Into::into).into());
         }
         output::print(&table.render())?;
+        for (number, problem) in problems {
+            output::print(&format!("\ncut-over {number} is held up\n{}", output::explained(problem, false)))?;
+        }
         if cutovers.is_empty() {
             output::none("cut-overs", false);
         }
@@ -198,7 +205,7 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
         || client.unknown_values().iter().any(|one| ["CutoverStep", "CutoverDecision"].contains(&&*one.name));
     while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) && !is_unknown() {
         if let Some(problem) = cutover.problem.as_ref().filter(|_| told != cutover.problem) {
-            progress.end(&output::one_line(&format!("{}: {}", problem.what, problem.why)));
+            progress.end(&output::one_line(&format!("{}: {}. {}", problem.what, problem.why, problem.next)));
             told.clone_from(&cutover.problem);
         }
         progress.show(&format!("cut-over {}: {}", cutover.number, cutover.summary));

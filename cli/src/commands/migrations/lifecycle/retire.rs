@@ -120,11 +120,13 @@ fn text(sources: &[Retirement]) -> String {
     for step in RemovalStep::all(sources) {
         text.push_str(&format!("\n{}\n", output::bold(step.title)));
         step.advice.iter().for_each(|sentence| text.push_str(&format!("  {}\n", output::one_line(sentence))));
-        for (head, lines) in [("in Hive or Spark", step.sql), ("in a shell", step.shell)] {
+        let sql: Vec<String> = step.sql.iter().map(|statement| output::sql(statement)).collect();
+        let shell: Vec<String> = step.shell.iter().map(|command| output::shell(command)).collect();
+        for (head, lines) in [("in Hive or Spark", sql), ("in a shell", shell)] {
             if !lines.is_empty() {
                 text.push_str(&format!("\n{head}\n"));
             }
-            lines.iter().for_each(|line| text.push_str(&format!("{}\n", line.replace(char::is_control, "\u{fffd}"))));
+            lines.iter().for_each(|line| text.push_str(&format!("{line}\n")));
         }
     }
     text

@@ -250,6 +250,11 @@ impl Catalog for HiveCatalog {
         }
     }
 
+    /// A metastore that denies a name raises the same exception as one whose database is down.
+    fn probe_read(&self, _: &TableName) -> Result<(), Failure> {
+        self.session()?.databases().map(drop).map_err(looked)
+    }
+
     fn tables(&self) -> Result<Vec<Listed>, Failure> {
         let mut session = self.session()?;
         let mut tables = Vec::new();

@@ -12,6 +12,7 @@ use skein_model::connection::PostgresCatalog as Config;
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, Service};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
+use tokio_postgres::error::SqlState;
 use tokio_postgres::{Error, Transaction};
 
 use super::{Catalog, Listed, TABLE_TYPE, of_row};
@@ -81,7 +82,9 @@ impl PostgresCatalog {
                 *slot = Some(open);
                 return Ok(done);
             }
-            Ok(Ok(Err(StatementError::NotDone(error)))) if is_about_values(&error) => {
+            Ok(Ok(Err(StatementError::NotDone(error) | StatementError::Unclear(error))))
+                if error.code().is_some_and(|state| !is_outage(state)) =>
+            {
                 return Err(Failure::transient(self.problem(&connection::sentence(&error))));
             }
             Ok(Ok(Err(StatementError::NotDone(error)))) => {
@@ -120,9 +123,11 @@ impl PostgresCatalog {
     }
 }
 
-/// Whether the database refuses one table's values: SQLSTATE class 22 (data) or 23 (constraints). Its other errors strike all tables.
-fn is_about_values(error: &tokio_postgres::Error) -> bool {
-    error.code().is_some_and(|state| matches!(state.code().get(..2), Some("22" | "23")))
+/// Whether an error is about the database and not about a row. A value, a trigger or a row policy can fail a single table, so
+/// all other errors are left to the probe.
+fn is_outage(state: &SqlState) -> bool {
+    // Connection, read-only transaction, login, database, conflict with another transaction, resources, lock, shutdown, system.
+    matches!(state.code().get(..2), Some("08" | "25" | "28" | "3D" | "40" | "53" | "55" | "57" | "58"))
 }
 
 impl Catalog for PostgresCatalog {
@@ -168,6 +173,13 @@ impl Catalog for PostgresCatalog {
         })
     }
 
+    /// An update that matches no row still needs the right to update.
+    fn probe_commit(&self, name: &TableName) -> Result<(), Failure> {
+        const NO_LOCATION: &str = "skein_check";
+        let of = [self.name.as_str(), &name.database, &name.table, NO_LOCATION, NO_LOCATION];
+        self.change(async |transaction, _| transaction.execute_raw(UPDATE, of).await).map(drop)
+    }
+
     fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
         super::swap(self, commit)
     }
@@ -188,5 +200,31 @@ impl Catalog for PostgresCatalog {
             let row = transaction.query_opt(LOCATION, &[&self.name, &name.database, &name.table]).await?;
             Ok(Replaced::Differs { found: row.map(|row| row.try_get(0)).transpose()? })
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_that_one_row_can_cause_is_no_outage() {
+        for state in [
+            SqlState::STRING_DATA_RIGHT_TRUNCATION,
+            SqlState::CHECK_VIOLATION,
+            SqlState::RAISE_EXCEPTION,
+            SqlState::INSUFFICIENT_PRIVILEGE,
+            SqlState::PROGRAM_LIMIT_EXCEEDED,
+        ] {
+            assert!(!is_outage(&state), "{state:?}");
+        }
+        for state in [
+            SqlState::READ_ONLY_SQL_TRANSACTION,
+            SqlState::DISK_FULL,
+            SqlState::ADMIN_SHUTDOWN,
+            SqlState::LOCK_NOT_AVAILABLE,
+        ] {
+            assert!(is_outage(&state), "{state:?}");
+        }
     }
 }

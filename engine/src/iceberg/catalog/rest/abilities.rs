@@ -95,7 +95,7 @@ fn commits(catalog: &RestCatalog, name: &TableName) -> Result<Ability, Failure> 
     {
         return Ok(Ability::Missing("it gives the table another uuid than its metadata file has".to_owned()));
     }
-    Ok(match impossible_commit(client, name) {
+    Ok(match impossible_commit(client, name, Effect::Probe) {
         Ok(Answer::Ok(_) | Answer::Conflict(_)) => Ability::Present,
         Ok(Answer::NotFound(why)) => Ability::Unknown(why),
         Err(failure) => of_failure(failure),
@@ -103,10 +103,10 @@ fn commits(catalog: &RestCatalog, name: &TableName) -> Result<Ability, Failure> 
 }
 
 /// Sends a commit whose requirement no table meets. A catalog checks the caller's rights first.
-pub(super) fn impossible_commit(client: &Client, name: &TableName) -> Result<Answer, Failure> {
+pub(super) fn impossible_commit(client: &Client, name: &TableName, effect: Effect) -> Result<Answer, Failure> {
     let requirement = json!({"type": "assert-current-schema-id", "current-schema-id": i32::MAX});
     let path = ["namespaces", &name.database, "tables", &name.table];
-    client.post(&path, &json!({"requirements": [requirement], "updates": []}), Effect::Probe)
+    client.post(&path, &json!({"requirements": [requirement], "updates": []}), effect)
 }
 
 /// Only a missing right is certain. Any other failure may be about the probe itself.

@@ -222,8 +222,33 @@ impl Catalog for RestCatalog {
         self.probe(name)
     }
 
+    fn probe_read(&self, name: &TableName) -> Result<(), Failure> {
+        match self.client.get_as(&["namespaces", &name.database, "tables", &name.table], Effect::Probe) {
+            // Either this name is forbidden, or the catalog no longer accepts Skein's identity.
+            Err(failure) if failure.class == Class::Permanent => self.client.get_config().map(drop),
+            answer => answer.map(drop),
+        }
+    }
+
+    fn probe_rights(&self, tables: &[TableName], writes: bool) -> Result<(), Failure> {
+        let mut outcome = Ok(());
+        for name in tables {
+            let answer = if writes {
+                abilities::impossible_commit(&self.client, name, Effect::KnownRight)
+            } else {
+                self.client.get_as(&["namespaces", &name.database, "tables", &name.table], Effect::KnownRight)
+            };
+            match answer {
+                Err(failure) if failure.unavailable.is_some() => outcome = Err(failure),
+                // Any other error may be about this request.
+                Ok(_) | Err(_) => return Ok(()),
+            }
+        }
+        outcome
+    }
+
     fn probe_commit(&self, name: &TableName) -> Result<(), Failure> {
-        match abilities::impossible_commit(&self.client, name) {
+        match abilities::impossible_commit(&self.client, name, Effect::Probe) {
             Err(failure) if failure.class == Class::Permanent => Ok(()),
             answer => answer.map(drop),
         }

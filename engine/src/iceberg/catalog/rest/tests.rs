@@ -255,6 +255,26 @@ fn a_status_that_may_be_about_one_table_is_no_outage_until_the_probe_fails() {
 }
 
 #[test]
+fn a_forbidden_probe_is_an_outage_only_if_the_catalog_refuses_the_identity_too() {
+    for (config, works) in [(CONFIG, true), (Reply::Answer(403, "{}"), false)] {
+        let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(403, "{}"), config]);
+        assert_eq!(catalog.probe_read(&name()).is_ok(), works);
+    }
+}
+
+#[test]
+fn a_catalog_is_read_only_if_it_forbids_commits_to_all_other_tables() {
+    let others = [TableName::new("db", "a"), TableName::new("db", "b")];
+    for (second, works) in [(403, false), (409, true), (400, true), (500, true)] {
+        for (writes, method) in [(true, "POST"), (false, "GET")] {
+            let (catalog, asked) = stand_in(vec![CONFIG, Reply::Answer(403, "{}"), Reply::Answer(second, "{}")]);
+            assert_eq!(catalog.probe_rights(&others, writes).is_ok(), works, "{second}");
+            assert_eq!(asked.try_iter().skip(1).filter(|request| request.starts_with(method)).count(), 2);
+        }
+    }
+}
+
+#[test]
 fn a_catalog_sends_its_callers_to_no_other_machine() {
     for elsewhere in
         ["http://169.254.169.254/", "http://127.0.0.2:1", "http://127.1", "http://u@127.0.0.1", "file:///etc"]

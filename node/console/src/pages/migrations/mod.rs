@@ -75,7 +75,10 @@ pub(crate) async fn list(
 }
 
 fn line(api: &Api, state: &LedgerState, migration: &Migration) -> Line {
-    let why = migration.problem.as_ref().map(|problem| shown::shortened(&problem.why, PROBLEM_CHARS));
+    let outage =
+        state.outage_of(migration).map(|outage| format!("{}: {}", outage.cause.resource, outage.cause.problem.why));
+    let why = migration.problem.as_ref().map(|problem| &problem.why).or(outage.as_ref());
+    let why = why.map(|why| shown::shortened(why, PROBLEM_CHARS));
     Line { row: api.core.poll_times.refresh(migration_row(state, migration)), why }
 }
 

@@ -1,17 +1,19 @@
 //! Hands a table over, and reverts that. Every effect here can be repeated.
 
 use skein_protocol::data_plane::Failure;
+use skein_protocol::ids::ConnectionName;
 use skein_protocol::ledger::cutover::Cutover;
 use skein_protocol::ledger::tasks::TaskEnd;
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::lifecycle::commit::HandoverMark;
 use skein_protocol::lifecycle::verify::{foreign_changes, target_name};
-use skein_protocol::lifecycle::{EntryChange, EntryRequest, Output, SourceEntry, TableIndex};
+use skein_protocol::lifecycle::{EntryChange, EntryRequest, Output, SourceEntry};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::shown;
 
 use crate::actors::work::WorkError;
 use crate::actors::work::{Worker, defect};
+use crate::core::DocumentError;
 use crate::lifecycle::cutover;
 use crate::lifecycle::others::Judgement;
 use crate::lifecycle::published::Published;
@@ -29,10 +31,10 @@ impl Worker {
     pub(super) async fn change_entry(
         &self,
         published: &Published,
-        index: &TableIndex,
+        connection: &ConnectionName,
         change: EntryChange,
     ) -> Result<SourceEntry, Failure> {
-        let (connection, dataset) = (index.rules.source.connection.clone(), self.context.dataset.clone());
+        let (connection, dataset) = (connection.clone(), self.context.dataset.clone());
         if !self.core.config.rules_of(&connection).cutover.as_ref().is_some_and(|rights| rights.rename) {
             let (why, next) = (
                 format!("connection {connection} does not allow it on this node"),
@@ -58,9 +60,27 @@ impl Worker {
             self.mark_table(published, HandoverMark::HandedOver(snapshot)).await?;
         }
         if renames {
-            self.change_entry(published, &published.index(core).await?, EntryChange::Swap).await?;
+            let connection = self.source_connection(migration, published).await?;
+            self.change_entry(published, &connection, EntryChange::Swap).await?;
         }
         Ok(self.task_ended(TaskEnd::HandedOver))
+    }
+
+    /// The connection that the table was copied from. Stopped writers must not wait for a lost index, so the policy's connection takes
+    /// its place then. A swap is refused in a metastore that does not have this very target.
+    async fn source_connection(
+        &self,
+        migration: &Migration,
+        published: &Published,
+    ) -> Result<ConnectionName, DocumentError> {
+        match published.index(&self.core).await {
+            Ok(index) => Ok(index.rules.source.connection.clone()),
+            Err(error @ DocumentError::Bad(_)) => self.core.ledger.read(|state| {
+                let record = state.policies().get(&migration.policy);
+                record.map(|record| record.policy.source_connection.clone()).ok_or(error)
+            }),
+            Err(error) => Err(error),
+        }
     }
 
     pub(super) async fn revert(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
@@ -97,7 +117,7 @@ impl Worker {
             let lost = if lost.is_empty() { why } else { shown::shortened(&lost.join("; "), 2_000) };
             // An earlier attempt may have stopped between its renames, and left no table under the writers' name.
             if cutover.settings.rename && migration.handover().is_some() {
-                match self.change_entry(published, &index, EntryChange::Swap).await {
+                match self.change_entry(published, &index.rules.source.connection, EntryChange::Swap).await {
                     Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
                         tracing::warn!(dataset = %migration.dataset, %problem, "the names cannot be checked");
                     }
@@ -107,7 +127,7 @@ impl Worker {
             return refused(format!("the new table has writes of its own, which would be lost: {lost}"));
         }
         if cutover.settings.rename {
-            match self.change_entry(published, &index, EntryChange::SwapBack).await {
+            match self.change_entry(published, &index.rules.source.connection, EntryChange::SwapBack).await {
                 Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
                     return Ok(self.task_refused(problem));
                 }

@@ -16,7 +16,7 @@ use skein_protocol::lifecycle::{
     TableIndex, TargetHead, TargetVersion, source_columns,
 };
 use skein_protocol::plan::change::ChangeMode;
-use skein_protocol::plan::{Plan, Planned, StageKind};
+use skein_protocol::plan::{Plan, Planned, StageKind, StrategyKind};
 use skein_protocol::problem::Code;
 
 use crate::actors::work::witness::Heard;
@@ -247,7 +247,7 @@ impl Worker {
             findings
                 .add(Comparison::Unknown, "cutover.rename: a merge, or a table that existed before, keeps its name");
         } else if renames {
-            match self.change_entry(published, &planner.index, EntryChange::CheckSwap).await {
+            match self.change_entry(published, &planner.index.rules.source.connection, EntryChange::CheckSwap).await {
                 Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
                     findings.add(Comparison::Unknown, format!("{}: {}", problem.what, problem.why))
                 }
@@ -428,8 +428,15 @@ fn has_attempts_left(migration: &Migration) -> bool {
 
 /// The finding about a source that cannot be read, or its failure while another attempt may succeed.
 async fn unreadable_source(worker: &Worker, migration: &Migration, failure: Failure) -> Result<String, Failure> {
-    let may_pass = failure.class != Class::Permanent && has_attempts_left(migration);
-    if may_pass || worker.diagnose(&failure).await.is_some() {
+    let is_permanent = failure.class == Class::Permanent;
+    let is_adopted = migration.first_plan().is_some_and(|plan| plan.strategy == StrategyKind::Adopt.as_str());
+    let may_pass = match worker.diagnose(&failure).await {
+        // A folder that is gone may have been deleted. A cut-over needs it all the same, and so do the files of an adopted table.
+        Some(_) if is_permanent && !is_adopted => worker.is_cutting_over(migration),
+        Some(cause) => !worker.verifies_without(&cause),
+        None => !is_permanent && has_attempts_left(migration),
+    };
+    if may_pass {
         return Err(failure);
     }
     Ok(format!("{}: {}", failure.problem.what, failure.problem.why))

@@ -12,6 +12,7 @@ use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
 use skein_protocol::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_protocol::ids::{ConnectionName, MigrationId};
 use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
+use skein_protocol::ledger::outage::Outage;
 use skein_protocol::ledger::{Answer, Entry, Migration, State as LedgerState};
 use skein_protocol::lifecycle::{EntryChange, EntryRequest, cutover};
 use skein_protocol::problem::{Code, Problem};
@@ -188,7 +189,12 @@ fn view(api: &Api, state: &LedgerState, caller: &Caller, cutover: &Cutover) -> C
         .into_iter()
         .filter(|decision| !cutover.step.is_end() && check(state, caller, cutover, *decision).is_ok())
         .collect();
-    CutoverView { allowed, ..CutoverView::of(state, cutover, api.core.now()) }
+    let mut view = CutoverView { allowed, ..CutoverView::of(state, cutover, api.core.now()) };
+    // The tables get no problem for an outage, because released clients stop waiting when a table has one.
+    if view.problem.is_none() && !cutover.step.is_end() {
+        view.problem = cutover.migrations(state).find_map(|table| state.outage_of(table)).map(Outage::problem);
+    }
+    view
 }
 
 fn is_seen(state: &LedgerState, caller: &Caller, cutover: &Cutover) -> bool {

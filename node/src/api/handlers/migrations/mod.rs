@@ -20,6 +20,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use skein_protocol::access::Rights;
+use skein_protocol::api::compatibility::note_true_hash;
 use skein_protocol::api::{Facets, Filter, MigrationDetail, MigrationRow, Page, PlannedDataset, Report};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, TableName};
@@ -31,6 +32,7 @@ use crate::api::error::ApiError;
 use crate::api::lists::listing::Wanted;
 use crate::api::report::report;
 use crate::api::request::auth::Caller;
+use crate::api::request::compatibility::HashingClient;
 use crate::api::request::extract::Params;
 use crate::api::request::visibility::sees;
 use crate::api::rows::{migration_detail, migration_row};
@@ -81,6 +83,7 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
 pub async fn plan(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
+    hashing: Option<Extension<HashingClient>>,
     Path(name): Path<String>,
 ) -> Result<Json<PlannedDataset>, ApiError> {
     let (plan, refusal) = documents(&api, &caller.rights, &name)?;
@@ -89,7 +92,11 @@ pub async fn plan(
         (None, Some(hash)) => Planned::Refused(api.core.document::<Refusal>("the refusal", hash).await?),
         (None, None) => return Err(unplanned(&name)),
     };
-    Ok(Json(shown(planned)))
+    let mut planned = shown(planned);
+    if let Some(Extension(HashingClient(release))) = hashing {
+        note_true_hash(&mut planned, release);
+    }
+    Ok(Json(planned))
 }
 
 pub(crate) async fn script(

@@ -30,7 +30,9 @@ impl State {
         let is_stopped = migration.phase != Phase::Committed;
         let code = migration.problem.as_ref().map(|problem| problem.code).filter(|_| is_stopped);
         let step = self.cutover_of(migration).map(|cutover| cutover.step);
-        let is_stuck = *task == Task::Revert && is_stopped && step == Some(CutoverStep::HandOver);
+        // A revert needs the table's index. Without it, only unfollowing can take the table out of a hand-over that fails.
+        let is_way_out = *task == Task::Revert || *task == Task::Unfollow && self.lacks_essential_documents(migration);
+        let is_stuck = is_way_out && is_stopped && step == Some(CutoverStep::HandOver);
         if !migration.is_published() {
             return Err(wrong_phase(migration, task.name()));
         }

@@ -47,6 +47,8 @@ pub(super) enum Effect {
     Changes,
     /// Nothing: it asks whether something would be allowed, so a refusal is final.
     Probe,
+    /// Nothing: it asks for something that Skein is known to be allowed, so a refusal is an outage.
+    KnownRight,
 }
 
 /// An answer that means something.
@@ -140,7 +142,23 @@ impl Client {
     }
 
     pub(super) fn get(&self, path: &[&str]) -> Result<Answer, Failure> {
-        self.call(Method::GET, path, &REFERENCES, None, Effect::Repeatable, &[])
+        self.get_as(path, Effect::Repeatable)
+    }
+
+    /// Like [`Client::get`], where a refusal has another meaning.
+    pub(super) fn get_as(&self, path: &[&str], effect: Effect) -> Result<Answer, Failure> {
+        self.call(Method::GET, path, &REFERENCES, None, effect, &[])
+    }
+
+    /// Asks for the catalog's configuration, which every caller with a valid identity gets.
+    pub(super) fn get_config(&self) -> Result<Answer, Failure> {
+        let mut url = self.base(&self.config.uri)?;
+        extend(&mut url, &["config"]);
+        let request = || {
+            let warehouse = self.config.warehouse.iter().map(|warehouse| ("warehouse", warehouse));
+            Ok(self.http()?.get(url.clone()).query(&warehouse.collect::<Vec<_>>()))
+        };
+        self.ask("GET config", request, Effect::Repeatable)
     }
 
     /// Like [`Client::get`] of a table, with the wish for credentials of its folder.
@@ -261,6 +279,9 @@ impl Client {
             StatusCode::NOT_FOUND => Ok(Answer::NotFound(said())),
             StatusCode::CONFLICT => Ok(Answer::Conflict(said())),
             StatusCode::FORBIDDEN if effect == Effect::Probe => Err(self.refused(&said())),
+            StatusCode::FORBIDDEN if effect == Effect::KnownRight => {
+                Err(self.passing(&said()).outage_of(Service::Target))
+            }
             StatusCode::BAD_REQUEST if said().contains("invalid_scope") => {
                 Err(Failure::permanent(self.problem(&said(), "Set rest.scope; Polaris takes PRINCIPAL_ROLE:ALL")))
             }
@@ -273,7 +294,7 @@ impl Client {
             status if status.is_server_error() || status == StatusCode::REQUEST_TIMEOUT => {
                 let failure = match effect {
                     Effect::Changes => Failure::unknown(self.unavailable(&said())),
-                    Effect::Repeatable | Effect::Probe => self.passing(&said()),
+                    Effect::Repeatable | Effect::Probe | Effect::KnownRight => self.passing(&said()),
                 };
                 let is_outage = matches!(
                     status,
@@ -354,13 +375,7 @@ impl Client {
             return Ok(told);
         }
         let base = self.base(&self.config.uri)?;
-        let mut url = base.clone();
-        extend(&mut url, &["config"]);
-        let request = || {
-            let warehouse = self.config.warehouse.iter().map(|warehouse| ("warehouse", warehouse));
-            Ok(self.http()?.get(url.clone()).query(&warehouse.collect::<Vec<_>>()))
-        };
-        let config: CatalogConfig = match self.ask("GET config", request, Effect::Repeatable)? {
+        let config: CatalogConfig = match self.get_config()? {
             Answer::Ok(body) => self.parsed(&body)?,
             Answer::NotFound(why) | Answer::Conflict(why) => return Err(self.refused(&why)),
         };

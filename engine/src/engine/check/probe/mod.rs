@@ -1,6 +1,6 @@
 //! Finds out whether a connection works at all, after an error that could also be about one file or table.
 //!
-//! Unlike a check it reads no table, so a damaged or forbidden one cannot make it fail.
+//! Unlike a check it reads no data of a table, so a damaged or forbidden one cannot make it fail.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -8,6 +8,7 @@ use std::io::{self, ErrorKind};
 use skein_model::connection::{Connection, IcebergTarget, is_hdfs, is_object};
 use skein_model::data_plane::{Class, Failure, ProbeRequest};
 use skein_model::glob::DatabaseScope;
+use skein_model::problem::Code;
 
 use super::{Client, Subject, absent_table, may_be_catalogs_rule, write_and_remove};
 use crate::blocking::blocking;
@@ -15,16 +16,25 @@ use crate::engine::{Engine, Target};
 use crate::failure::of_io;
 use crate::files::{Files, path_of};
 use crate::metastore::Session;
+use crate::source::{is_vacant_root, vacant_root};
 
 impl Engine {
     pub(in crate::engine) async fn probe_connection(&self, request: ProbeRequest) -> Result<(), Failure> {
         let subject = self.subject(&request.connection)?;
         let files = self.files.clone();
-        blocking("probing a connection", move |_| probe(&files, &subject, request.writes)).await
+        let source = self.sources.get(&request.connection).cloned().transpose()?;
+        blocking("probing a connection", move |_| {
+            probe_service(&files, &subject, &request)?;
+            let Some(source) = source else { return Ok(()) };
+            let in_use = source.roots_in_use(subject.config.places(), &request.tables, &request.folders);
+            probe_places(&files, &subject.config, &in_use)
+        })
+        .await
     }
 }
 
-fn probe(files: &Files, subject: &Subject, writes: bool) -> Result<(), Failure> {
+fn probe_service(files: &Files, subject: &Subject, request: &ProbeRequest) -> Result<(), Failure> {
+    let writes = request.writes;
     match &subject.client {
         Client::Source(source) => {
             if let Some(service) = subject.config.metastore() {
@@ -36,10 +46,11 @@ fn probe(files: &Files, subject: &Subject, writes: bool) -> Result<(), Failure> 
             }
         }
         Client::Lake(config, target) => {
-            unless_refused(target.catalog.load(&absent_table()))?;
+            unless_refused(target.catalog.probe_read(&absent_table()))?;
             if writes {
                 unless_refused(target.catalog.probe_commit(&absent_table()))?;
             }
+            target.catalog.probe_rights(&request.others, writes)?;
             if writes && takes_files_outside_of_tables(config, target)? {
                 match write_and_remove(files, &target.warehouse) {
                     Err(error) if may_be_catalogs_rule(config, &error) => {}
@@ -53,12 +64,32 @@ fn probe(files: &Files, subject: &Subject, writes: bool) -> Result<(), Failure> 
             }
         }
     }
-    for place in subject.config.places() {
-        // Other roots only bound the locations of tables: they need not exist, nor be open to listings.
-        let is_needed = matches!(&subject.config, Connection::HiveFiles(hive) if hive.warehouse == place);
-        let reached = if is_needed { list(files, &place) } else { reach(files, &place) };
+    Ok(())
+}
+
+/// Probes the connection's folders. Of its allowed roots, only those `in_use` by the table count.
+fn probe_places(files: &Files, config: &Connection, in_use: &[String]) -> Result<(), Failure> {
+    let (warehouse, allowed_roots) = match config {
+        Connection::HiveFiles(hive) => (Some(&hive.warehouse), &hive.allowed_roots),
+        Connection::HiveMetastore(metastore) => (None, &metastore.allowed_roots),
+        Connection::Glue(glue) => (None, &glue.allowed_roots),
+        Connection::Iceberg(lake) => (Some(&lake.warehouse), &lake.allowed_roots),
+        Connection::HiveServer2(_) => return Ok(()),
+    };
+    for place in config.places() {
+        let is_bound = allowed_roots.contains(&place) && warehouse != Some(&place);
+        // Only this folder must be open to listings. A lake's warehouse need not even exist before its first table.
+        let is_listed = matches!(config, Connection::HiveFiles(hive) if hive.warehouse == place);
+        let is_used = in_use.contains(&place);
+        if is_bound && !is_used {
+            continue;
+        }
+        if (is_bound || is_listed) && is_used && is_vacant_root(&place) {
+            return Err(Failure::transient(vacant_root(Code::Io, &place)));
+        }
+        let reached = if is_listed { list(files, &place) } else { reach(files, &place) };
         match reached {
-            Err(error) if !is_needed && matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {}
+            Err(error) if !is_listed && matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {}
             listed => judge("listing a folder of the connection", &place, listed)?,
         }
     }
@@ -107,66 +138,4 @@ fn judge(doing: &str, place: &str, outcome: io::Result<()>) -> Result<(), Failur
 }
 
 #[cfg(test)]
-mod tests {
-    use std::io::{BufRead, BufReader, Write};
-    use std::net::TcpListener;
-
-    use skein_model::connection::{Connections, HiveFiles};
-    use skein_model::data_plane::SourceReader;
-    use skein_model::secret::Secret;
-
-    use super::*;
-    use crate::settings::EngineSettings;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_root_that_is_closed_to_listings_is_no_outage() {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let endpoint = format!("http://{}", listener.local_addr().unwrap());
-        let store = std::thread::spawn(move || {
-            let (mut stream, _) = listener.accept().unwrap();
-            let lines = BufReader::new(&stream).lines().map(Result::unwrap);
-            lines.take_while(|line| !line.is_empty()).for_each(drop);
-            write!(stream, "HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n").unwrap();
-        });
-        let storage = [
-            ("aws_endpoint", endpoint.as_str()),
-            ("aws_allow_http", "true"),
-            ("aws_access_key_id", "a"),
-            ("aws_secret_access_key", "b"),
-        ];
-        let folder = tempfile::tempdir().unwrap();
-        let hive = HiveFiles {
-            allowed_roots: vec!["s3://shared".to_owned()],
-            storage: storage.map(|(name, value)| (name.to_owned(), Secret::new(value))).into(),
-            ..HiveFiles::at(folder.path().to_str().unwrap())
-        };
-        let connections = Connections::from([("legacy".into(), Connection::HiveFiles(hive))]);
-        let engine = Engine::new(connections, EngineSettings::default());
-        assert_eq!(engine.probe(ProbeRequest { connection: "legacy".into(), writes: false }).await, Ok(()));
-        store.join().unwrap();
-    }
-
-    #[tokio::test]
-    async fn a_probe_fails_while_the_root_of_its_connection_cannot_be_used() {
-        let folder = tempfile::tempdir().unwrap();
-        let place = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
-        let connections = Connections::from([
-            ("legacy".into(), Connection::HiveFiles(HiveFiles::at(place("legacy")))),
-            ("lake".into(), Connection::Iceberg(IcebergTarget::sqlite(place("catalog.db"), place("lake")))),
-        ]);
-        let engine = Engine::new(connections, EngineSettings::default());
-        let probe = async |name: &str, writes| {
-            engine.probe(ProbeRequest { connection: name.into(), writes }).await.map_err(|failure| failure.class)
-        };
-        fs::write(place("lake"), "a file takes no files").unwrap();
-        assert_eq!(probe("legacy", false).await, Err(Class::Transient));
-        assert_eq!(probe("lake", true).await, Err(Class::Transient));
-        assert_eq!(probe("lake", false).await, Ok(()));
-
-        fs::create_dir(place("legacy")).unwrap();
-        fs::remove_file(place("lake")).unwrap();
-        assert_eq!(probe("legacy", false).await, Ok(()));
-        assert_eq!(probe("lake", true).await, Ok(()));
-        assert_eq!(fs::read_dir(place("lake")).unwrap().count(), 0);
-    }
-}
+mod tests;

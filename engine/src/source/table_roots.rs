@@ -1,0 +1,162 @@
+//! Finds the roots of a connection that a table has files in. The state of any other root says nothing about that table.
+
+use std::path::{Path, PathBuf};
+
+use skein_model::connection::is_object;
+use skein_model::data_plane::{Class, Failure};
+use skein_model::ids::TableName;
+use skein_model::lifecycle::PartitionScope;
+use skein_model::problem::{Code, Problem};
+
+use super::description::TableDescription;
+use super::location::{Roots, path_of};
+use super::{HiveSource, Origin, Source};
+use crate::files::Files;
+
+impl Source {
+    /// Those of `roots` that hold one of these tables or folders. If that cannot be told, all of them may.
+    pub(crate) fn roots_in_use(&self, mut roots: Vec<String>, tables: &[TableName], folders: &[String]) -> Vec<String> {
+        let mut locations: Vec<PathBuf> = folders.iter().filter_map(|folder| plain(folder)).collect();
+        for table in tables {
+            let Ok(found) = self.locations(table) else { return roots };
+            locations.extend(found);
+        }
+        let spellings: Vec<RootSpellings> = roots.iter().map(|root| RootSpellings::of(root)).collect();
+        // A link or a mount table can lead from any location into any root.
+        if locations.iter().all(|location| spellings.iter().any(|root| root.holds(location))) {
+            roots.retain(|root| RootSpellings::of(root).holds_any(&locations));
+        }
+        roots
+    }
+
+    /// The locations that a table's catalog has for it.
+    fn locations(&self, table: &TableName) -> Result<Vec<PathBuf>, Failure> {
+        match self {
+            Self::Hive(source) => {
+                let description = match source.told(table, false, &PartitionScope::All) {
+                    Ok((description, _)) => description,
+                    // The description file may be on the disk that is gone.
+                    Err(failure) if failure.class == Class::Permanent => None,
+                    Err(failure) => return Err(failure),
+                };
+                Ok(source.locations(table, description.as_ref().and_then(|all| all.tables.get(table)), &source.roots()))
+            }
+            Self::Iceberg(source) => {
+                Ok(source.catalog.load(table)?.and_then(|table| plain(&table.metadata_location)).into_iter().collect())
+            }
+        }
+    }
+}
+
+impl HiveSource {
+    /// Fails if a local root of the table is missing or empty. Its partitions there would be taken for empty or dropped.
+    pub(super) fn require_roots(
+        &self,
+        table: &TableName,
+        described: Option<&TableDescription>,
+        roots: &Roots,
+    ) -> Result<(), Problem> {
+        if described.is_some_and(TableDescription::is_view) {
+            return Ok(());
+        }
+        let configured: Vec<&String> = match &self.origin {
+            Origin::Files { config, .. } => config.allowed_roots.iter().chain([&config.warehouse]).collect(),
+            Origin::Metastore(metastore) => metastore.config.allowed_roots.iter().collect(),
+        };
+        let mut vacant = configured.into_iter().filter(|root| is_vacant_root(root));
+        match vacant.find(|root| RootSpellings::of(root).holds_any(&self.locations(table, described, roots))) {
+            Some(root) => Err(vacant_root(Code::SourceUnreadable, root)),
+            None => Ok(()),
+        }
+    }
+
+    /// The locations of a table and its partitions. A table without one is found in the warehouse.
+    fn locations(&self, table: &TableName, described: Option<&TableDescription>, roots: &Roots) -> Vec<PathBuf> {
+        let own = described.and_then(|table| table.location.as_deref());
+        let partitions = described.and_then(|table| table.placed.as_ref()).into_iter().flatten();
+        let all = own.into_iter().chain(partitions.map(|partition| partition.location.as_str()));
+        let folder = self.description_folder();
+        // A listing reports the locations that are not valid.
+        let mut locations: Vec<PathBuf> = all.filter_map(|location| roots.path_of(location, &folder).ok()).collect();
+        if let (None, Origin::Files { config, .. }) = (own, &self.origin) {
+            locations.extend(plain(&config.warehouse));
+            locations.extend(self.locate(table, described, roots).ok().map(|located| located.path));
+        }
+        locations
+    }
+}
+
+/// Whether a root is a local folder that is missing or empty.
+pub(crate) fn is_vacant_root(root: &str) -> bool {
+    !is_object(root) && Files::is_vacant(Path::new(root))
+}
+
+/// The problem of a table whose root [is vacant](is_vacant_root).
+pub(crate) fn vacant_root(code: Code, root: &str) -> Problem {
+    let why = format!("{root} is missing or empty, although the table is stored in it");
+    let next = "Mount its disk again. If it is empty on purpose, put a file named _KEEP into it, or drop the table's partitions \
+                there from the metastore";
+    Problem::new(code, "a folder of the source is gone", why, next)
+}
+
+fn plain(location: &str) -> Option<PathBuf> {
+    path_of(location, Path::new("")).ok()
+}
+
+/// A root as it is configured, and with its links resolved.
+struct RootSpellings(Vec<PathBuf>);
+
+impl RootSpellings {
+    fn of(root: &str) -> Self {
+        let resolved = if is_object(root) { None } else { Path::new(root).canonicalize().ok() };
+        Self(plain(root).into_iter().chain(resolved).collect())
+    }
+
+    fn holds(&self, location: &Path) -> bool {
+        self.0.iter().any(|root| location.starts_with(root))
+    }
+
+    fn holds_any(&self, locations: &[PathBuf]) -> bool {
+        locations.iter().any(|location| self.holds(location))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::sync::Arc;
+
+    use skein_model::connection::HiveFiles;
+    use skein_model::inspection::TargetState;
+    use skein_model::lifecycle::ListRequest;
+
+    use super::*;
+
+    #[test]
+    fn a_table_whose_folder_is_an_empty_root_is_not_taken_for_empty() {
+        let folder = tempfile::tempdir().unwrap();
+        let table = folder.path().join("db.db/t");
+        fs::create_dir_all(&table).unwrap();
+        let config = HiveFiles {
+            allowed_roots: vec![table.to_str().unwrap().to_owned(), "/no/such/root".to_owned()],
+            ..HiveFiles::at(folder.path().to_str().unwrap())
+        };
+        let source = HiveSource::new("legacy".into(), config, Files::new(Arc::default()));
+        let request = ListRequest {
+            connection: "legacy".into(),
+            dataset: TableName::new("db", "t"),
+            scope: PartitionScope::All,
+            known_version: None,
+            may_be_missing: false,
+            reading: Default::default(),
+        };
+        let problem = source.list_partitions(&request).unwrap_err().problem;
+        assert_eq!((problem.code, problem.what.as_str()), (Code::SourceUnreadable, "a folder of the source is gone"));
+        let target = TargetState { location: "/lake/db/t".to_owned(), occupied_by: None };
+        let problems = source.inspect(&request.dataset, target).unwrap().problems;
+        assert!(problems.iter().any(|found| found.why == problem.why), "{problems:?}");
+
+        fs::write(table.join("_KEEP"), "").unwrap();
+        assert_eq!(source.list_partitions(&request).unwrap().files, []);
+    }
+}
