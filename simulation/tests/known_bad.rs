@@ -1,6 +1,6 @@
 //! Known-bad variants of the nodes: each causes its pinned violation.
 //!
-//! Only a debug build has them: `tests/run simulation`.
+//! Only a debug build has them: `tests/run known_bad`.
 
 #![cfg(all(target_os = "linux", debug_assertions))]
 
@@ -18,7 +18,7 @@ fn program() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_skein-sim"))
 }
 
-/// Checks the pins that have seeds, and returns the complaints. Those with tests are run by `tests/run known_bad`.
+/// Checks the pins that have seeds, and returns the complaints. `tests/runner/rust_tests` runs those that have tests.
 fn complaints(check: impl Fn(&Pin) -> Option<String> + Sync) -> Vec<String> {
     let mut pins = pins().expect("the file has only pins");
     pins.retain(|pin| !matches!(pin.subject, Subject::Test(..)));

@@ -62,13 +62,15 @@ impl Found {
     fn assert_free_of(&self, secrets: &BTreeMap<&str, String>) {
         let mut leaks = Vec::new();
         for (place, content) in &self.0 {
+            // The secrets are ASCII, which this conversion keeps. Searching a string is much faster than comparing windows of bytes.
+            let content = String::from_utf8_lossy(content);
             for (name, secret) in secrets {
                 let hexadecimal: String = secret.bytes().map(|byte| format!("{byte:02x}")).collect();
                 let bytes: String = secret.bytes().map(|byte| format!("{byte}, ")).collect();
                 for form in [secret.as_str(), &hexadecimal, &bytes, &base64(secret)] {
-                    if content.windows(form.len()).any(|window| window == form.as_bytes()) {
-                        let at = content.windows(form.len()).position(|window| window == form.as_bytes()).unwrap_or(0);
-                        let near = String::from_utf8_lossy(&content[at.saturating_sub(200)..at]).into_owned();
+                    if content.contains(form) {
+                        let before = content.split(form).next().unwrap_or_default().as_bytes();
+                        let near = String::from_utf8_lossy(&before[before.len().saturating_sub(200)..]);
                         leaks.push(format!("{name} is in {place}, after: {near}"));
                     }
                 }
