@@ -70,6 +70,7 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     if let Err(error) = arenas_limited {
         tracing::warn!(%error, "the node may keep more memory than it needs; set MALLOC_ARENA_MAX to the number of cores");
     }
+    skein_allocator::keep_releasing().context("a thread cannot be started")?;
     for warning in config.warnings() {
         tracing::warn!(%warning, "configuration");
     }
