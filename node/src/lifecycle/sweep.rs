@@ -16,6 +16,10 @@ use crate::ledger::{Blobs, LedgerError};
 /// before the entry that names it, and an owner that needs this long for that entry has lost its session.
 const SWEEP_EVERY: Duration = Duration::from_secs(10 * 60);
 
+/// Documents that are listed, and removed, at once. A commit holds the pages that it changes in memory, and entries of the
+/// ledger wait for it.
+const PAGE_DOCUMENTS: usize = 512;
+
 /// Sweeps for as long as the node runs.
 pub(super) async fn keep(core: Arc<Core>) {
     let mut permanent = BTreeSet::new();
@@ -33,23 +37,40 @@ pub(super) async fn keep(core: Arc<Core>) {
 /// `permanent` are unnamed documents that are known not to be of rounds.
 async fn sweep(core: &Core, permanent: &mut BTreeSet<Hash256>) -> Result<(), DocumentError> {
     let blobs = core.ledger.blobs();
-    let stored = blobs.hashes().await?;
     // A replica that lags does not know the newest names.
-    let named: BTreeSet<Hash256> = core.ledger.read_current(|_, state| state.documents().into_iter().collect()).await?;
-    let mut unnamed = BTreeSet::new();
-    for hash in stored.into_iter().filter(|hash| !named.contains(hash)) {
-        if blobs.is_doomed(hash) {
-            unnamed.insert(hash);
-        } else if !permanent.contains(&hash)
-            && let Some(bytes) = intact(blobs, hash).await?
-        {
-            let set =
-                if core.compute(move || is_transient_document(&bytes)).await? { &mut unnamed } else { &mut *permanent };
-            set.insert(hash);
+    let mut named = core.ledger.read_current(|_, state| state.documents()).await?;
+    named.sort_unstable();
+    let is_named = |hash: &Hash256| named.binary_search(hash).is_ok();
+    blobs.spare(is_named);
+    let mut last = None;
+    loop {
+        let page = blobs.hashes_after(last, PAGE_DOCUMENTS).await?;
+        if page.is_empty() {
+            return Ok(());
+        }
+        last = page.last().copied();
+        let unnamed = page.into_iter().filter(|hash| !is_named(hash));
+        let (doomed, others): (Vec<Hash256>, Vec<Hash256>) = unnamed.partition(|hash| blobs.is_doomed(*hash));
+        let removed = doomed.len() as u64;
+        blobs.remove_doomed(doomed).await?;
+        core.metrics.count(|stats| stats.documents_removed += removed);
+        for hash in others {
+            doom_if_transient(core, hash, permanent).await?;
         }
     }
-    let removed = blobs.remove_doomed(unnamed).await?;
-    core.metrics.count(|stats| stats.documents_removed += removed as u64);
+}
+
+async fn doom_if_transient(core: &Core, hash: Hash256, permanent: &mut BTreeSet<Hash256>) -> Result<(), DocumentError> {
+    let blobs = core.ledger.blobs();
+    if permanent.contains(&hash) {
+        return Ok(());
+    }
+    let Some(bytes) = intact(blobs, hash).await? else { return Ok(()) };
+    if core.compute(move || is_transient_document(&bytes)).await? {
+        blobs.doom(hash);
+    } else {
+        permanent.insert(hash);
+    }
     Ok(())
 }
 

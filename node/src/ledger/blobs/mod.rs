@@ -252,7 +252,12 @@ impl Blobs {
     /// # Errors
     /// When reading failed.
     pub async fn hashes(&self) -> Result<Vec<Hash256>, LedgerError> {
-        self.store.blob_hashes().await
+        self.hashes_after(None, usize::MAX).await
+    }
+
+    /// One page of [`Blobs::hashes`]: up to `limit` hashes in ascending order, beginning behind `after`.
+    pub async fn hashes_after(&self, after: Option<Hash256>, limit: usize) -> Result<Vec<Hash256>, LedgerError> {
+        self.store.blob_hashes(after, limit).await
     }
 
     /// Whether the last sweep found a blob unnamed, and nobody has stored it since.
@@ -260,16 +265,22 @@ impl Blobs {
         self.doomed().contains(&hash)
     }
 
-    /// Removes those of `unnamed` that are doomed, and dooms the others. Returns how many went.
-    pub(crate) async fn remove_doomed(&self, mut unnamed: BTreeSet<Hash256>) -> Result<usize, LedgerError> {
-        /// A commit holds the pages that it changes in memory, and entries of the ledger wait for it.
-        const REMOVED_AT_ONCE: usize = 256;
-        let old: Vec<Hash256> = unnamed.extract_if(.., |hash| self.is_doomed(*hash)).collect();
-        for hashes in old.chunks(REMOVED_AT_ONCE) {
-            self.store.write(Write::RemoveBlobs(hashes.to_vec(), self.doomed.clone())).await?;
+    /// Dooms a blob that no entry names. The next sweep may remove it.
+    pub fn doom(&self, hash: Hash256) {
+        self.doomed().insert(hash);
+    }
+
+    /// Spares the doomed blobs that an entry has named since the last sweep.
+    pub fn spare(&self, is_named: impl Fn(&Hash256) -> bool) {
+        self.doomed().retain(|hash| !is_named(hash));
+    }
+
+    /// Removes, in one commit, those of `hashes` that are still doomed at that moment.
+    pub async fn remove_doomed(&self, hashes: Vec<Hash256>) -> Result<(), LedgerError> {
+        if hashes.is_empty() {
+            return Ok(());
         }
-        *self.doomed() = unnamed;
-        Ok(old.len())
+        self.store.write(Write::RemoveBlobs(hashes, self.doomed.clone())).await
     }
 
     fn doomed(&self) -> MutexGuard<'_, BTreeSet<Hash256>> {

@@ -182,9 +182,9 @@ impl Store {
         self.read(move |transaction| tables::blob(transaction, hash)).await
     }
 
-    /// The hashes of all blobs.
-    pub(crate) async fn blob_hashes(&self) -> Result<Vec<Hash256>, LedgerError> {
-        self.read(tables::blob_hashes).await
+    /// Up to `limit` hashes of blobs in ascending order, beginning behind `after`.
+    pub(crate) async fn blob_hashes(&self, after: Option<Hash256>, limit: usize) -> Result<Vec<Hash256>, LedgerError> {
+        self.read(move |transaction| tables::blob_hashes(transaction, after, limit)).await
     }
 
     /// Whether there is a blob with this hash.

@@ -3,6 +3,8 @@
 //! `log`: index to entry. `meta`: vote, positions, identity, what the snapshot covers. `snapshot`: the
 //! snapshot in pieces. `blobs`: hash to content. All values but blobs are frames of `protocol::wire`.
 
+use std::ops::Bound;
+
 use redb::{Database, ReadTransaction, ReadableTable, ReadableTableMetadata, TableDefinition, WriteTransaction};
 use skein_protocol::hash::Hash256;
 
@@ -86,8 +88,14 @@ pub(super) fn blob(transaction: &ReadTransaction, hash: Hash256) -> Result<Optio
     Ok(transaction.open_table(BLOBS)?.get(hash.0)?.map(|blob| blob.value().to_vec()))
 }
 
-pub(super) fn blob_hashes(transaction: &ReadTransaction) -> Result<Vec<Hash256>, redb::Error> {
-    transaction.open_table(BLOBS)?.iter()?.map(|entry| Ok(Hash256(entry?.0.value()))).collect()
+pub(super) fn blob_hashes(
+    transaction: &ReadTransaction,
+    after: Option<Hash256>,
+    limit: usize,
+) -> Result<Vec<Hash256>, redb::Error> {
+    let start = after.map_or(Bound::Unbounded, |hash| Bound::Excluded(hash.0));
+    let blobs = transaction.open_table(BLOBS)?;
+    blobs.range((start, Bound::Unbounded))?.take(limit).map(|entry| Ok(Hash256(entry?.0.value()))).collect()
 }
 
 pub(super) fn has_blob(transaction: &ReadTransaction, hash: Hash256) -> Result<bool, redb::Error> {
