@@ -26,6 +26,7 @@ mod messages;
 pub mod metrics;
 mod node;
 pub mod pki;
+mod policies;
 pub mod recovery;
 mod task;
 

@@ -12,9 +12,8 @@ use skein_protocol::policy::{ChangedPolicy, PolicyChange};
 use skein_protocol::problem::{Code, Problem};
 
 use super::workbench::PolicyTables;
-use crate::api::error::ApiError;
-use crate::api::handlers::policies;
 use crate::core::Core;
+use crate::policies;
 
 /// An applied policy as it is now.
 pub(crate) struct Present {
@@ -81,7 +80,7 @@ impl Present {
 }
 
 /// The blob of a proposal; an empty one while the agent works.
-pub(crate) async fn body(core: &Core, record: &ProposalRecord) -> Result<ProposalBody, ApiError> {
+pub(crate) async fn body(core: &Core, record: &ProposalRecord) -> Result<ProposalBody, Problem> {
     let Some(hash) = record.made.body else { return Ok(ProposalBody::default()) };
     Ok(core.document("the proposal", hash).await?)
 }
@@ -99,7 +98,7 @@ pub(crate) async fn accept(
     core: &Arc<Core>,
     (number, record): (u64, &ProposalRecord),
     by: Acceptor<'_>,
-) -> Result<ApplyAnswer, ApiError> {
+) -> Result<ApplyAnswer, Problem> {
     let (made, present) = (&record.made, Present::of(core, &record.made.policy)?);
     let refused = |why: &str, next: &str| Problem::new(Code::WrongPhase, format!("proposal {number}"), why, next);
     let change = body(core, record)
@@ -113,7 +112,7 @@ pub(crate) async fn accept(
             skein_agent::verify_wish(&PolicyTables::of(core, &present.applied), &present.text, &tables, change.clone())
                 .await?;
         if again.effect > made.effect {
-            return Err(refused("under the present policy it would do more than it says", "ask the agent again").into());
+            return Err(refused("under the present policy it would do more than it says", "ask the agent again"));
         }
     }
     let (changed, policy) = present.changed(core, &change)?;
@@ -129,13 +128,13 @@ pub(crate) async fn accept(
             (name, if reason.is_empty() { about } else { format!("{reason}; {about}") }, seen)
         }
         Acceptor::Policy if present.replanned(core, record, &policy) > 0 => {
-            return Err(refused("it would plan other tables again", "let a person accept it").into());
+            return Err(refused("it would plan other tables again", "let a person accept it"));
         }
         Acceptor::Policy => (super::ACTOR, format!("accepted at once, as the policy allows; {about}"), None),
     };
     if let Some(seen) = seen.filter(|seen| *seen != present.generation) {
         let why = format!("the policy has changed since generation {seen}");
-        return Err(Problem::new(Code::PlanChanged, format!("proposal {number}"), why, "read its diff again").into());
+        return Err(Problem::new(Code::PlanChanged, format!("proposal {number}"), why, "read its diff again"));
     }
     let accepts = Some(Acceptance { proposal: number, generation: present.generation, is_unattended });
     let entry = Entry::PolicyApplied { policy, owner: core.node, key: None, reason, accepts };

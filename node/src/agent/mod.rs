@@ -14,7 +14,6 @@ use skein_protocol::policy::Policy;
 use skein_protocol::problem::Problem;
 use skein_protocol::shown::shortened;
 
-use crate::api::error::ApiError;
 use crate::core::Core;
 use crate::task::Task;
 
@@ -60,7 +59,7 @@ pub(crate) async fn record(
         let asked = core.model.as_ref().filter(|_| !body.exchanges.is_empty()).map(|model| model.settings.name.clone());
         let (summary, has_doubt, model) =
             (shortened(&summary, MAX_SUMMARY_CHARS), !body.doubts.is_empty(), asked.or(proposal.model));
-        let (hash, _) = core.store(body).await.map_err(|error| ApiError::from(error).into_problem())?;
+        let (hash, _) = core.store(body).await?;
         proposal =
             AgentProposal { summary, effect, has_doubt, model, wants_model, tables, body: Some(hash), ..proposal };
     }

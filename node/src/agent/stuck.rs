@@ -20,7 +20,6 @@ use tokio::time::sleep;
 use super::ACTOR;
 use super::accept::{self, Acceptor, Present};
 use super::workbench::PolicyTables;
-use crate::api::error::ApiError;
 use crate::core::Core;
 
 /// Between two searches. Tables of one cause stop within moments of each other, and should share a proposal.
@@ -116,12 +115,7 @@ pub(super) async fn mend_all(core: Arc<Core>) {
             if policy.is_some_and(|policy| {
                 policy.spec.agent.as_ref().is_some_and(|agent| agent.accept == AutoAccept::Lossless)
             }) {
-                let work = async {
-                    accept::accept(&core, (number, &record), Acceptor::Policy)
-                        .await
-                        .map(drop)
-                        .map_err(ApiError::into_problem)
-                };
+                let work = async { accept::accept(&core, (number, &record), Acceptor::Policy).await.map(drop) };
                 failures.attempt(&core, format!("proposal {number}"), work).await;
             }
         }
@@ -208,7 +202,7 @@ impl Group {
     }
 
     async fn of_record(core: &Core, record: &ProposalRecord) -> Result<Self, Problem> {
-        let (made, body) = (record.made.clone(), accept::body(core, record).await.map_err(ApiError::into_problem)?);
+        let (made, body) = (record.made.clone(), accept::body(core, record).await?);
         Ok(Self {
             advice: Advice {
                 summary: made.summary,

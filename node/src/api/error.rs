@@ -90,10 +90,7 @@ impl From<LedgerError> for ApiError {
 
 impl From<DocumentError> for ApiError {
     fn from(error: DocumentError) -> Self {
-        match error {
-            DocumentError::Bad(problem) => problem.into(),
-            DocumentError::Ledger(error) => error.into(),
-        }
+        Problem::from(error).into()
     }
 }
 

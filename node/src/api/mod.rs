@@ -2,13 +2,13 @@
 //!
 //! The hidden modules are public for `skein-console` alone, whose forms end in the same handlers.
 
+mod anomalies;
 #[doc(hidden)]
 pub mod error;
 #[doc(hidden)]
 pub mod handlers;
 #[doc(hidden)]
 pub mod lists;
-mod openapi;
 #[doc(hidden)]
 pub mod report;
 #[doc(hidden)]

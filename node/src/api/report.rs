@@ -16,6 +16,7 @@ use skein_protocol::plan::{Batch, Plan};
 use skein_protocol::printable::printable_script;
 pub use skein_protocol::{judge, report};
 
+use super::anomalies::anomalies;
 use super::drift;
 use super::rows::migration_detail;
 use super::selecting::iceberg;
@@ -63,7 +64,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         comparison: comparison(core, migration).await?,
         readers: readers(core, migration).await,
         undo: report::undo(migration, plan.as_ref()),
-        anomalies: super::handlers::migrations::anomalies::anomalies(core, whole, plan.as_ref()).await?,
+        anomalies: anomalies(core, whole, plan.as_ref()).await?,
         grants: plan
             .iter()
             .flat_map(|plan| report::grants(plan, published_name(migration)))

@@ -131,6 +131,15 @@ pub enum DocumentError {
     Ledger(#[from] LedgerError),
 }
 
+impl From<DocumentError> for Problem {
+    fn from(error: DocumentError) -> Self {
+        match error {
+            DocumentError::Bad(problem) => problem,
+            DocumentError::Ledger(error) => error.problem(),
+        }
+    }
+}
+
 impl Core {
     pub(crate) fn new(
         env: Env,

@@ -21,11 +21,11 @@ use skein_protocol::ledger::State as LedgerState;
 use skein_protocol::ledger::audit::{SEALED_AT_ONCE, Sealed};
 use skein_protocol::report::period;
 
-use super::plans;
 use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract::Params;
+use crate::api::request::headers::JSON_LINES;
 use crate::api::request::paging;
 use crate::api::request::visibility::sees_policy;
 use crate::core::Core;
@@ -206,7 +206,7 @@ pub fn lines(api: &Api, rights: Rights, filter: AuditFilter) -> Result<Response,
             Ok(Some((Bytes::from(text), after.map(|after| Wanted { after: Some(after), ..wanted }))))
         }
     });
-    Ok(([(header::CONTENT_TYPE, plans::MEDIA_TYPE)], Body::from_stream(pages)).into_response())
+    Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::from_stream(pages)).into_response())
 }
 
 pub(crate) async fn head(

@@ -34,13 +34,12 @@ use super::policies::{document, may_apply, select};
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
 use crate::api::request::compatibility::HashingClient;
+use crate::api::request::headers::JSON_LINES;
 use crate::api::{Api, drift};
 use crate::core::Core;
 
 /// Inspections at once for each slot: they mostly wait for the disk.
 const INSPECTIONS_PER_SLOT: usize = 2;
-/// The media type of lines of JSON.
-pub(crate) const MEDIA_TYPE: &str = "application/x-ndjson";
 
 pub(crate) async fn plan(
     State(api): State<Arc<Api>>,
@@ -64,7 +63,7 @@ pub(crate) async fn plan(
         json.push(b'\n');
         Ok::<_, Infallible>(Bytes::from(json))
     });
-    Ok(([(header::CONTENT_TYPE, MEDIA_TYPE)], Body::from_stream(body)).into_response())
+    Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::from_stream(body)).into_response())
 }
 
 /// What planning a policy is about.

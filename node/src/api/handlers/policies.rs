@@ -11,14 +11,15 @@ use skein_protocol::api::{ApplyAnswer, ApplyQuery, LintAnswer, Page, PolicyDetai
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::{AppliedPolicy, RequestKey};
 use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::policies::PolicyRecord;
-use skein_protocol::ledger::{Answer, Entry};
 use skein_protocol::policy::{self, MAX_DOCUMENT_BYTES, Policy};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::wire::WireError;
 
+use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract::{Params, idempotency_key, reason, text};
@@ -26,9 +27,9 @@ use crate::api::request::paging;
 use crate::api::request::visibility::{hidden_tables, sees_policy};
 use crate::api::rows::{generations, policy_row};
 use crate::api::selecting::{applied, targets};
-use crate::api::{Api, drift};
 use crate::core::Core;
 use crate::ledger::LedgerError;
+use crate::policies;
 
 pub(crate) async fn lint(body: Body) -> Result<Json<LintAnswer>, ApiError> {
     Ok(Json(LintAnswer::of(&text(body, MAX_DOCUMENT_BYTES).await?)))
@@ -77,31 +78,7 @@ pub async fn apply_for(
         tokio::spawn(async move { later.core.ledger.propose(entry, &name_of_caller).await });
         return Ok(ApplyAnswer { changed: true, ..ApplyAnswer::unchanged(name, Default::default()) });
     }
-    record(core, name, entry, &caller.name).await
-}
-
-/// Records a policy's new version.
-pub(crate) async fn record(core: &Core, name: PolicyName, entry: Entry, actor: &str) -> Result<ApplyAnswer, ApiError> {
-    let (_, answer) = core.ledger.propose(entry, actor).await?;
-    let count = |ids: &[_]| u32::try_from(ids.len()).unwrap_or(u32::MAX);
-    let mut answer = match answer {
-        Answer::PolicyApplied { generation, created, superseded, kept } => ApplyAnswer {
-            changed: true,
-            created: count(&created),
-            superseded: count(&superseded),
-            kept: count(&kept),
-            ..ApplyAnswer::unchanged(name, generation)
-        },
-        Answer::Refused(problem) => return Err(problem.into()),
-        Answer::Applied | Answer::Unchanged | Answer::Partly(_) => {
-            let generation = core.ledger.read(|state| state.policies().get(&name).map(|record| record.generation));
-            ApplyAnswer::unchanged(name, generation.unwrap_or_default())
-        }
-    };
-    let policy = core.ledger.read(|state| core.parsed_policy(state.policies().get(&answer.policy)?));
-    answer.warnings = policy.map(|policy| policy.spec.warnings()).unwrap_or_default();
-    answer.published = drift::of_policy(core, &answer.policy, None).await;
-    Ok(answer)
+    Ok(policies::record(core, name, entry, &caller.name).await?)
 }
 
 /// Whoever applies a policy acts for its team, and for the one that it belonged to before.

@@ -271,7 +271,7 @@ pub async fn accept_as(
     policies::may_apply(&api.core, caller, &Present::of(&api.core, &row.policy)?.text.policy)?;
     let by =
         Acceptor::Person { name: &caller.name, reason: extract::reason(&decision.reason)?, seen: decision.generation };
-    accept::accept(&api.core, (row.number, &record), by).await
+    Ok(accept::accept(&api.core, (row.number, &record), by).await?)
 }
 
 /// Dismisses a proposal. The agent makes no other for its tables and cause.

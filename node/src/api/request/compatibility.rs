@@ -15,7 +15,7 @@ use skein_protocol::api::{EVENT_STREAM, Event, ProblemDocument};
 use skein_protocol::problem::{Code, Problem};
 
 use crate::api::error::{ApiError, PROBLEM_MEDIA_TYPE};
-use crate::api::handlers::plans;
+use crate::api::request::headers::JSON_LINES;
 
 /// What precedes the JSON of a server-sent event.
 const EVENT_DATA: &str = "data: ";
@@ -79,7 +79,7 @@ pub(crate) async fn adapt(
     match (media_type, answers) {
         (Some(PROBLEM_MEDIA_TYPE), _) => document(response, &PROBLEMS, downgrade).await,
         (Some(EVENT_STREAM), _) => stream(response, EVENTS.clone(), downgrade, EVENT_DATA),
-        (Some(plans::MEDIA_TYPE), Some(answers)) => stream(response, answers, downgrade, ""),
+        (Some(JSON_LINES), Some(answers)) => stream(response, answers, downgrade, ""),
         (Some("application/json"), Some(answers)) => document(response, &answers, downgrade).await,
         _ => response,
     }

@@ -1,4 +1,4 @@
-//! Security headers for browsers.
+//! Headers of answers: the security headers for browsers, and a media type.
 
 use axum::extract::Request;
 use axum::http::header::{
@@ -7,6 +7,9 @@ use axum::http::header::{
 use axum::http::{HeaderName, HeaderValue};
 use axum::middleware::Next;
 use axum::response::Response;
+
+/// The media type of answers that have one JSON document on each line.
+pub(crate) const JSON_LINES: &str = "application/x-ndjson";
 
 /// Nothing but the console's own files is loaded, run or called, forms go nowhere else, nobody frames it.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; \

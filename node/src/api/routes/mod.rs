@@ -4,6 +4,7 @@ mod access;
 mod connections;
 mod data;
 mod lifecycle;
+mod openapi;
 mod proposals;
 
 use std::sync::Arc;
@@ -25,10 +26,10 @@ use skein_protocol::audit::{Head, Record};
 use skein_protocol::plan::difference::PlanDifference;
 use skein_protocol::policy::Policy;
 
+use super::Api;
 use super::handlers::migrations::{self, actions, approvals, bulk, logs, quarantine};
 use super::handlers::overview::{self, StatusQuery};
 use super::handlers::{audit, events, fleet, messages, plans, policies, preview, reports, views};
-use super::{Api, openapi};
 
 type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 

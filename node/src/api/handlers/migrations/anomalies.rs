@@ -5,20 +5,15 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
-use skein_protocol::api::{Anomalies, ExpectRequest, ScoredRun};
-use skein_protocol::evidence::TableEvidence;
+use skein_protocol::api::{Anomalies, ExpectRequest};
 use skein_protocol::ledger::entry::Request;
-use skein_protocol::ledger::{Answer, Entry, Migration, Phase};
-use skein_protocol::lifecycle::RoundRecord;
-use skein_protocol::plan::Plan;
-use skein_protocol::problem::Code;
+use skein_protocol::ledger::{Answer, Entry};
 
 use super::actions::operate;
 use super::tasks::table;
 use super::{Api, ApiError, Caller};
+use crate::api::anomalies::{anomalies, held};
 use crate::api::request::extract::{json, reason};
-use crate::core::{Core, DocumentError};
-use crate::lifecycle::published::documents;
 
 pub(crate) async fn show(
     State(api): State<Arc<Api>>,
@@ -35,46 +30,6 @@ pub(crate) async fn show(
 pub async fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<Anomalies, ApiError> {
     let (migration, _) = table(api, caller, name, "the anomalies")?;
     Ok(anomalies(&api.core, &migration, None).await?)
-}
-
-/// The evidence of the validation that anomalies hold.
-fn held(migration: &Migration) -> Option<skein_protocol::hash::Hash256> {
-    let is_held = migration.phase == Phase::Paused && migration.problem.as_ref()?.code == Code::Anomaly;
-    migration.difference.filter(|_| is_held)
-}
-
-/// `plan` is the migration's, if the caller has read it already.
-pub(crate) async fn anomalies(
-    core: &Core,
-    migration: &Migration,
-    plan: Option<&Plan>,
-) -> Result<Anomalies, DocumentError> {
-    let validated = async |blob| {
-        let scoring = core.document::<TableEvidence>("the table's evidence", blob).await?.anomalies;
-        Ok::<_, DocumentError>(ScoredRun { scoring, ..ScoredRun::default() })
-    };
-    let mut runs = Vec::new();
-    if let Some(blob) = held(migration) {
-        runs.push(ScoredRun { is_held: true, ..validated(blob).await? });
-    }
-    let records = migration.following.iter().flat_map(|following| following.records.iter().rev()).copied().collect();
-    runs.extend(documents::<RoundRecord>(core, "a round's record", records).await?.into_iter().map(|record| {
-        let replaced = record.staged.iter().flat_map(|_| record.partitions.each()).map(|(_, name)| name.to_owned());
-        let replaced = replaced.collect();
-        ScoredRun { scoring: record.evidence.anomalies, replaced, round: Some(record.number), is_held: false }
-    }));
-    let first = migration.first_publication();
-    if let Some(intent) = first.map(|first| &first.intent).or(migration.intent.as_deref()) {
-        runs.push(validated(intent.evidence).await?);
-    }
-    // The plan only tells why nothing was scored, and can be large.
-    let needs_plan = plan.is_none() && runs.iter().all(|run| run.scoring.is_none());
-    let loaded = match first.map(|first| &first.plan).or(migration.plan.as_deref()).filter(|_| needs_plan) {
-        Some(summary) => Some(core.document::<Plan>("the plan", summary.hash).await?),
-        None => None,
-    };
-    let expected = core.ledger.read(|state| state.expected(migration).to_vec());
-    Ok(Anomalies::of(plan.or(loaded.as_ref()), &runs, &expected))
 }
 
 pub(crate) async fn post(

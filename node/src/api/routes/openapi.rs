@@ -11,10 +11,10 @@ use serde_json::{Map, Value, json};
 use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use skein_protocol::api::{AGE_HEADER, APPLIED_INDEX_HEADER, CURRENT_PARAMETER, ProblemDocument};
 
-use super::error::PROBLEM_MEDIA_TYPE;
-use super::handlers::plans;
-use super::routes::{self, Media, Route};
-use super::{Api, Frontend};
+use super::{Media, Route};
+use crate::api::error::PROBLEM_MEDIA_TYPE;
+use crate::api::request::headers::JSON_LINES;
+use crate::api::{Api, Frontend};
 
 /// Where schemas stand in the document.
 const SCHEMAS: &str = "/components/schemas";
@@ -27,7 +27,7 @@ pub(super) fn document(frontend: Frontend) -> Value {
     });
     let mut generator = settings.into_generator();
     let mut paths = Map::new();
-    for route in routes::all().into_iter().chain((frontend.routes)()) {
+    for route in super::all().into_iter().chain((frontend.routes)()) {
         let operation = operation(&route, &mut generator);
         let path = paths.entry(route.path).or_insert_with(|| json!({}));
         path[route.method.as_str().to_lowercase()] = operation;
@@ -146,7 +146,7 @@ fn content(media: Media, generator: &mut SchemaGenerator) -> Option<Value> {
             let schema = schema(generator);
             json!({ "application/yaml": { "schema": schema }, "application/json": { "schema": schema } })
         }
-        Media::Lines(schema) => json!({ plans::MEDIA_TYPE: { "schema": schema(generator) } }),
+        Media::Lines(schema) => json!({ JSON_LINES: { "schema": schema(generator) } }),
         Media::Form(schema) => json!({ "application/x-www-form-urlencoded": { "schema": schema(generator) } }),
         Media::Text(kind) => json!({ kind: { "schema": { "type": "string" } } }),
         Media::AnyJson => json!({ "application/json": { "schema": {} } }),

@@ -1,0 +1,33 @@
+//! Records a new version of a policy, whether a person applies it or a proposal of the agent is accepted.
+
+use skein_protocol::api::ApplyAnswer;
+use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::{Answer, Entry};
+use skein_protocol::problem::Problem;
+
+use crate::core::Core;
+use crate::lifecycle::drift;
+
+/// Proposes an entry `PolicyApplied`, and says what it changed.
+pub(crate) async fn record(core: &Core, name: PolicyName, entry: Entry, actor: &str) -> Result<ApplyAnswer, Problem> {
+    let (_, answer) = core.ledger.propose(entry, actor).await.map_err(|error| error.problem())?;
+    let count = |ids: &[_]| u32::try_from(ids.len()).unwrap_or(u32::MAX);
+    let mut answer = match answer {
+        Answer::PolicyApplied { generation, created, superseded, kept } => ApplyAnswer {
+            changed: true,
+            created: count(&created),
+            superseded: count(&superseded),
+            kept: count(&kept),
+            ..ApplyAnswer::unchanged(name, generation)
+        },
+        Answer::Refused(problem) => return Err(problem),
+        Answer::Applied | Answer::Unchanged | Answer::Partly(_) => {
+            let generation = core.ledger.read(|state| state.policies().get(&name).map(|record| record.generation));
+            ApplyAnswer::unchanged(name, generation.unwrap_or_default())
+        }
+    };
+    let policy = core.ledger.read(|state| core.parsed_policy(state.policies().get(&answer.policy)?));
+    answer.warnings = policy.map(|policy| policy.spec.warnings()).unwrap_or_default();
+    answer.published = drift::of_policy(core, &answer.policy, None).await;
+    Ok(answer)
+}
