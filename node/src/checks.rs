@@ -47,7 +47,7 @@ impl Checks {
     }
 
     /// Who checks, if anybody does.
-    pub(crate) fn witness(self, broken: &Arc<Broken>) -> Option<Box<dyn Witness<State>>> {
+    pub fn witness(self, broken: &Arc<Broken>) -> Option<Box<dyn Witness<State>>> {
         let whole = match self {
             Self::Off => return None,
             Self::Entries => false,
@@ -59,7 +59,7 @@ impl Checks {
 
 /// What was found broken.
 #[derive(Debug, Default)]
-pub(crate) struct Broken {
+pub struct Broken {
     count: AtomicU64,
     found: Mutex<Found>,
 }
@@ -72,7 +72,7 @@ struct Found {
 
 impl Broken {
     /// How many.
-    pub(crate) fn count(&self) -> u64 {
+    pub fn count(&self) -> u64 {
         self.count.load(Ordering::Relaxed)
     }
 
@@ -82,7 +82,7 @@ impl Broken {
     }
 
     /// The first of them.
-    pub(crate) fn kept(&self) -> Vec<Violation> {
+    pub fn kept(&self) -> Vec<Violation> {
         self.lock().kept.clone()
     }
 

@@ -29,9 +29,9 @@ const REFUSALS: u32 = 3;
 /// Why a parcel was not delivered. Its receiver may have got it all the same.
 #[derive(Debug, thiserror::Error)]
 #[error("{why}")]
-pub(crate) struct Undelivered {
+pub struct Undelivered {
     /// Without secrets.
-    pub(crate) why: String,
+    pub why: String,
     /// Whether the receiver would refuse the same attempt again.
     pub(crate) is_lasting: bool,
     /// The wait that the receiver asks for.
@@ -83,7 +83,7 @@ pub(crate) trait Outbox: Send + Sync + 'static {
 }
 
 /// The task that empties one outbox.
-pub(crate) struct Courier {
+pub struct Courier {
     stopping: watch::Sender<bool>,
     task: JoinHandle<()>,
 }
@@ -95,7 +95,7 @@ impl Courier {
     }
 
     /// Waits for the deliveries under way. Ended half-way, they would be repeated by the next leader.
-    pub(crate) async fn stop(self) {
+    pub async fn stop(self) {
         self.stopping.send_replace(true);
         if let Err(error) = self.task.await {
             tracing::error!(%error, "a task that delivers alerts, messages or lineage failed");

@@ -5,11 +5,11 @@ use tokio::task::JoinHandle;
 
 /// A task that is aborted when this is dropped.
 #[derive(Debug)]
-pub(crate) struct Task(JoinHandle<()>);
+pub struct Task(JoinHandle<()>);
 
 impl Task {
     /// Starts it on the current runtime.
-    pub(crate) fn start(work: impl Future<Output = ()> + Send + 'static) -> Self {
+    pub fn start(work: impl Future<Output = ()> + Send + 'static) -> Self {
         Self::start_boxed(Box::pin(work))
     }
 
@@ -18,7 +18,8 @@ impl Task {
         Self(tokio::spawn(work))
     }
 
-    pub(crate) fn is_finished(&self) -> bool {
+    /// Whether the work has returned or panicked.
+    pub fn is_finished(&self) -> bool {
         self.0.is_finished()
     }
 }

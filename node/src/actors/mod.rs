@@ -44,14 +44,14 @@ const ENDING: Duration = Duration::from_secs(5);
 pub struct TreeError(String);
 
 /// All actors of a node.
-pub(crate) struct Tree {
+pub struct Tree {
     root: ActorRef<SupervisorMessage>,
     ended: JoinHandle<()>,
 }
 
 impl Tree {
     /// Starts the actors on the current runtime.
-    pub(crate) async fn start(core: Arc<Core>) -> Result<Self, TreeError> {
+    pub async fn start(core: Arc<Core>) -> Result<Self, TreeError> {
         let started = Supervisor::spawn(None, Supervisor, core.clone()).await;
         let (root, ended) = started.map_err(|error| TreeError(error.to_string()))?;
         core.set_supervisor(SupervisorHandle::new(root.clone()));
@@ -59,7 +59,7 @@ impl Tree {
     }
 
     /// Waits until the supervisor has ended by itself, which it never should.
-    pub(crate) async fn ended(&self) -> TreeError {
+    pub async fn ended(&self) -> TreeError {
         let ended = self.root.get_cell();
         // It answers when the actor has stopped.
         let _ = ended.wait(None).await;
@@ -67,7 +67,7 @@ impl Tree {
     }
 
     /// Hands out nothing more, waits up to `drain` for the work under way, and ends all actors.
-    pub(crate) async fn stop(self, drain: Duration) {
+    pub async fn stop(self, drain: Duration) {
         let (idle, is_idle) = oneshot::channel();
         if self.root.cast(SupervisorMessage::Drain(idle)).is_ok() && timeout(drain, is_idle).await.is_err() {
             tracing::warn!("work under way did not end in time; it is done again after the next start");

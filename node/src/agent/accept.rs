@@ -16,15 +16,18 @@ use crate::core::Core;
 use crate::policies;
 
 /// An applied policy as it is now.
-pub(crate) struct Present {
-    pub(crate) text: PolicyText,
-    pub(crate) generation: Generation,
+pub struct Present {
+    /// The policy as a document, which a proposal's diff refers to.
+    pub text: PolicyText,
+    /// The latest generation in the ledger.
+    pub generation: Generation,
     /// With the tables that it has. A proposal never selects others.
-    pub(crate) applied: AppliedPolicy,
+    pub applied: AppliedPolicy,
 }
 
 impl Present {
-    pub(crate) fn of(core: &Core, name: &PolicyName) -> Result<Self, Problem> {
+    /// Reads the policy from the ledger, and fails if it has none of this name.
+    pub fn of(core: &Core, name: &PolicyName) -> Result<Self, Problem> {
         let read = |state: &State| {
             let record = state.policies().get(name)?;
             let current = record
@@ -46,11 +49,7 @@ impl Present {
     }
 
     /// The policy after a change, as text and as the ledger would keep it.
-    pub(crate) fn changed(
-        &self,
-        core: &Core,
-        change: &PolicyChange,
-    ) -> Result<(ChangedPolicy, AppliedPolicy), Problem> {
+    pub fn changed(&self, core: &Core, change: &PolicyChange) -> Result<(ChangedPolicy, AppliedPolicy), Problem> {
         let format = core.ledger.read(skein_protocol::ledger::fold::Fold::format);
         let changed = change.apply_in(&self.text.text, format).map_err(|errors| policy_problem(&errors))?;
         let applied = AppliedPolicy::of(&changed.policy, core.config.batch_memory_bytes, self.applied.datasets.clone());
@@ -62,7 +61,7 @@ impl Present {
     }
 
     /// How many tables besides a proposal's own the changed policy would plan again.
-    pub(crate) fn replanned(&self, core: &Core, record: &ProposalRecord, changed: &AppliedPolicy) -> u32 {
+    pub fn replanned(&self, core: &Core, record: &ProposalRecord, changed: &AppliedPolicy) -> u32 {
         let count = core.ledger.read(|state| {
             let (kept, all) =
                 (state.kept_by_proposal(changed), state.policies().get(&changed.name).map(|policy| &policy.migrations));
@@ -80,21 +79,28 @@ impl Present {
 }
 
 /// The blob of a proposal; an empty one while the agent works.
-pub(crate) async fn body(core: &Core, record: &ProposalRecord) -> Result<ProposalBody, Problem> {
+pub async fn body(core: &Core, record: &ProposalRecord) -> Result<ProposalBody, Problem> {
     let Some(hash) = record.made.body else { return Ok(ProposalBody::default()) };
     Ok(core.document("the proposal", hash).await?)
 }
 
 /// Who accepts a proposal.
-pub(crate) enum Acceptor<'a> {
+pub enum Acceptor<'a> {
     /// A person, with their reason and the generation whose diff they have seen.
-    Person { name: &'a str, reason: String, seen: Option<Generation> },
+    Person {
+        /// The actor in the audit log.
+        name: &'a str,
+        /// May be empty.
+        reason: String,
+        /// If given, the proposal is refused once the policy has another generation.
+        seen: Option<Generation>,
+    },
     /// The policy's `agent.accept`.
     Policy,
 }
 
 /// Accepts a proposal. The ledger refuses it if the proposal or the policy has changed meanwhile.
-pub(crate) async fn accept(
+pub async fn accept(
     core: &Arc<Core>,
     (number, record): (u64, &ProposalRecord),
     by: Acceptor<'_>,

@@ -1,8 +1,8 @@
 //! Runs the agent (`skein_agent`) in a node: gives it tables and a model, and records and accepts what it proposes.
 
-pub(crate) mod accept;
+pub mod accept;
 mod stuck;
-pub(crate) mod workbench;
+pub mod workbench;
 
 use std::sync::Arc;
 
@@ -22,14 +22,14 @@ pub(crate) const ACTOR: &str = "agent";
 const MAX_SUMMARY_CHARS: usize = 400;
 
 /// Starts the work on stuck tables. The model has a task of its own, so that nothing waits for it.
-pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
+pub fn start(core: &Arc<Core>) -> Vec<Task> {
     let rules = core.config.agent.background.then(|| Task::start(stuck::mend_all(core.clone())));
     let model = (rules.is_some() && core.model.is_some()).then(|| Task::start(stuck::ask_model(core.clone())));
     rules.into_iter().chain(model).collect()
 }
 
 /// A proposal that says nothing yet.
-pub(crate) fn blank(policy: &Policy, kind: ProposalKind, key: &str, summary: &str) -> AgentProposal {
+pub fn blank(policy: &Policy, kind: ProposalKind, key: &str, summary: &str) -> AgentProposal {
     AgentProposal {
         policy: policy.metadata.name.clone(),
         team: policy.metadata.owner.clone(),
@@ -49,7 +49,7 @@ pub(crate) fn blank(policy: &Policy, kind: ProposalKind, key: &str, summary: &st
 }
 
 /// Stores the advice, if there is one, and records the proposal. Returns its number.
-pub(crate) async fn record(
+pub async fn record(
     core: &Core,
     mut proposal: AgentProposal,
     advice: Option<Advice>,

@@ -22,14 +22,16 @@ use crate::lifecycle::FollowError;
 use crate::lifecycle::inputs::Subject;
 
 /// The tables of one policy.
-pub(crate) struct PolicyTables {
-    pub(crate) core: Arc<Core>,
+pub struct PolicyTables {
+    /// The node through which the tables are read.
+    pub core: Arc<Core>,
     /// By their first table.
-    pub(crate) subjects: BTreeMap<TableName, Subject>,
+    pub subjects: BTreeMap<TableName, Subject>,
 }
 
 impl PolicyTables {
-    pub(crate) fn of(core: &Arc<Core>, policy: &AppliedPolicy) -> Self {
+    /// The tables that the policy selected when it was applied.
+    pub fn of(core: &Arc<Core>, policy: &AppliedPolicy) -> Self {
         let subjects = policy.migrations(|_| true).into_iter().map(|(dataset, target, merged)| {
             let id = MigrationId::derive(&policy.name, Generation::default(), dataset);
             (dataset.clone(), Subject { id, dataset: dataset.clone(), merged, target: target.clone() })

@@ -23,7 +23,7 @@ pub use delivery::{DELIVERY_HEADER, SIGNATURE_HEADER};
 const PERIOD_MILLIS: u64 = 10_000;
 
 /// Starts to deliver alerts, if a webhook is configured.
-pub(crate) fn start(core: &Arc<Core>) -> Option<Courier> {
+pub fn start(core: &Arc<Core>) -> Option<Courier> {
     let fleet = source::name(core);
     let delivery = Delivery::new(core.env.outbound.clone(), core.config.alerts.clone()?, fleet.clone());
     let watched = Watched { quorum: QuorumWatch::new(fleet, core.node), settled_at: None };

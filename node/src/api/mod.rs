@@ -34,7 +34,7 @@ use axum::middleware::{from_fn, from_fn_with_state};
 use crate::core::Core;
 use handlers::connections;
 pub use handlers::migrations::actions::MAX_ITEMS;
-pub(crate) use handlers::overview::status_of;
+pub use handlers::overview::status_of;
 use handlers::sign_in::provider::Discovered;
 use lists::roster::MigrationIndex;
 use request::attempts::Attempts;
@@ -42,8 +42,8 @@ pub use request::auth::TOKEN_FILE;
 use request::auth::{Tokens, Uses};
 use request::compatibility::{self, AnswerType};
 use request::middleware::{self, Guard};
-pub(crate) use server::certificate::entrance;
-pub(crate) use server::serve::Server;
+pub use server::certificate::entrance;
+pub use server::serve::Server;
 use streaming::Streams;
 
 /// From one address within a minute: a person who pastes the wrong thing tries less often.
@@ -96,7 +96,7 @@ pub struct Api {
 ///
 /// # Errors
 /// When the token file can be neither read nor written.
-pub(crate) async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Router> {
+pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Router> {
     let (env, named) = (core.env.clone(), core.config.tokens.clone());
     let load = move || Tokens::load(&env, &named);
     let tokens = core.env.blocking.call(load).await.map_err(std::io::Error::other)??;

@@ -44,11 +44,11 @@ pub use outside::agent::AgentConfig;
 pub use outside::alerts::{AlertConfig, Secret};
 pub use outside::data_catalogs::{DataCatalog, DataCatalogKind};
 pub use outside::messages::MessagesConfig;
-pub(crate) use outside::service_host;
+pub use outside::service_host;
 pub use outside::sign_in::SignInConfig;
 pub use portals::Portal;
 pub use reference::Reference;
-pub(crate) use scaling::check_networks;
+pub use scaling::check_networks;
 pub use scaling::{KubernetesConfig, PRIVATE_NETWORKS, ProviderConfig, ScalingConfig};
 pub use tokens::NODE_TOKEN_NAME;
 

@@ -126,7 +126,7 @@ pub(super) fn scaling(value: Option<Value>, config: &Config, errors: &mut Vec<Co
 }
 
 /// Refuses a list that a join token cannot have as its networks.
-pub(crate) fn check_networks(networks: &[String]) -> Result<(), String> {
+pub fn check_networks(networks: &[String]) -> Result<(), String> {
     if !(1..=MAX_NETWORKS).contains(&networks.len()) {
         return Err(format!("it names {} networks; expected 1 to {MAX_NETWORKS}", networks.len()));
     }

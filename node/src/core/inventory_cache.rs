@@ -9,7 +9,7 @@ use tokio::sync::watch;
 /// No caller gets an inventory that was finished longer ago.
 const MAX_AGE: Duration = Duration::from_secs(10 * 60);
 /// An inventory that took this long serves every caller until [`MAX_AGE`]: a request could not wait for another.
-pub(crate) const SLOW: Duration = Duration::from_secs(60);
+pub const SLOW: Duration = Duration::from_secs(60);
 
 /// A node's last inventory, and the demand for a new one. Times are monotonic.
 #[derive(Debug, Default)]

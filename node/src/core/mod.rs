@@ -5,8 +5,8 @@
 
 mod batches;
 pub(crate) mod drifts;
-pub(crate) mod inventory_cache;
-pub(crate) mod membership;
+pub mod inventory_cache;
+pub mod membership;
 pub(crate) mod outages;
 mod poll_times;
 mod readiness_cache;
@@ -59,16 +59,22 @@ pub const ACTOR: &str = "node";
 
 /// What all parts of one running node share.
 pub struct Core {
+    /// The only way to the machine and to tables.
     pub env: Env,
+    /// The configuration that the node was started with.
     pub config: Config,
+    /// This node's replica of the fleet's state.
     pub ledger: Ledger<State>,
-    pub(crate) node: NodeId,
-    pub(crate) metrics: Metrics,
+    /// This node's own id.
+    pub node: NodeId,
+    /// Counters since this start.
+    pub metrics: Metrics,
     /// Invariants that did not hold.
-    pub(crate) broken: Arc<Broken>,
+    pub broken: Arc<Broken>,
     /// What happened last.
-    pub(crate) journal: Arc<Journal>,
-    pub(crate) fleet: Fleet,
+    pub journal: Arc<Journal>,
+    /// The state that the fleet's tasks share.
+    pub fleet: Fleet,
     /// The last polls of followed tables.
     pub poll_times: poll_times::PollTimes,
     /// The last plan of very many files that was made here, until its run begins.
@@ -80,40 +86,43 @@ pub struct Core {
     /// Work that takes no slot at the moment.
     pub(crate) waiting: Waiting,
     /// What this node proves to others.
-    pub(crate) identity: Arc<Identity>,
+    pub identity: Arc<Identity>,
     /// The key with which this node signs, if it has it.
-    pub(crate) authority: Option<Arc<Authority>>,
+    pub authority: Option<Arc<Authority>>,
     /// SHA-256 of this node's API token.
-    pub(crate) token_sha256: OnceLock<Hash256>,
+    pub token_sha256: OnceLock<Hash256>,
     /// Where the API listens.
-    pub(crate) api: OnceLock<SocketAddr>,
+    pub api: OnceLock<SocketAddr>,
     /// The addresses of members as they were when this node joined.
     pub(crate) first_peers: Vec<SocketAddr>,
     /// What is taken out of what the data plane says.
-    pub(crate) secrets: Secrets,
+    pub secrets: Secrets,
     /// The model that the agent may ask.
-    pub(crate) model: Option<skein_agent::Model>,
+    pub model: Option<skein_agent::Model>,
     /// When DataHub last failed to answer for a plan, milliseconds since 1970.
     pub(crate) datahub_failed_at: std::sync::atomic::AtomicU64,
     /// Until when `status` says that an actor keeps dying, milliseconds since 1970.
-    pub(crate) actor_dying_until: std::sync::atomic::AtomicU64,
+    pub actor_dying_until: std::sync::atomic::AtomicU64,
     supervisor: OnceLock<SupervisorHandle>,
     /// Monotonic time of the start.
-    pub(crate) started: Duration,
+    pub started: Duration,
     /// Parsed policies by name, each with the hash of its document.
     policies: Mutex<BTreeMap<PolicyName, (Hash256, Arc<Policy>)>>,
 }
 
 /// What a node proves to others, and with what it begins to look for them.
-pub(crate) struct NodeCredentials {
-    pub(crate) identity: Arc<Identity>,
-    pub(crate) authority: Option<Arc<Authority>>,
-    pub(crate) first_peers: Vec<SocketAddr>,
+pub struct NodeCredentials {
+    /// The node's certificate and key, once it has them.
+    pub identity: Arc<Identity>,
+    /// The key that signs certificates, if this node has it.
+    pub authority: Option<Arc<Authority>>,
+    /// The addresses of members that the node had saved before this start.
+    pub first_peers: Vec<SocketAddr>,
 }
 
 /// What the ledger said to an entry.
 #[derive(Debug)]
-pub(crate) enum Recorded {
+pub enum Recorded {
     /// It is a fact.
     Fact,
     /// It came too late: the migration is elsewhere by now. Look at the record.
@@ -141,7 +150,8 @@ impl From<DocumentError> for Problem {
 }
 
 impl Core {
-    pub(crate) fn new(
+    /// Joins the parts of a node whose ledger is open. It starts no task.
+    pub fn new(
         env: Env,
         config: Config,
         ledger: Ledger<State>,
@@ -193,7 +203,7 @@ impl Core {
     }
 
     /// Whether this node may act: it has a session, and nobody can have taken its place meanwhile.
-    pub(crate) fn may_act(&self) -> bool {
+    pub fn may_act(&self) -> bool {
         self.fleet.may_act(self.env.clock.monotonic())
     }
 
@@ -256,12 +266,12 @@ impl Core {
     }
 
     /// A random number, for the spread of retries.
-    pub(crate) fn random(&self) -> u64 {
+    pub fn random(&self) -> u64 {
         self.env.entropy.number()
     }
 
     /// Records an entry of the node itself; returns when it was applied, or refused.
-    pub(crate) async fn record(&self, entry: Entry) -> Result<Recorded, LedgerError> {
+    pub async fn record(&self, entry: Entry) -> Result<Recorded, LedgerError> {
         if let Entry::Differs { fence, problem, .. } = &entry {
             self.metrics.count(|stats| stats.differences += 1);
             tracing::warn!(migration = %fence.migration, code = %problem.code, why = %problem.why, "difference");
@@ -397,7 +407,7 @@ impl Core {
     }
 
     /// Whether every node of the fleet knows the features of [`Format::PROGRAMME`](skein_protocol::wire::Format::PROGRAMME).
-    pub(crate) fn has_programme(&self) -> bool {
+    pub fn has_programme(&self) -> bool {
         self.ledger.read(skein_protocol::ledger::fold::Fold::format) >= skein_protocol::wire::Format::PROGRAMME
     }
 
@@ -443,7 +453,7 @@ impl Core {
     }
 
     /// The policy of a migration, parsed; `None` when another generation has taken its place.
-    pub(crate) fn policy_of(&self, migration: &Migration, state: &State) -> Option<Arc<Policy>> {
+    pub fn policy_of(&self, migration: &Migration, state: &State) -> Option<Arc<Policy>> {
         let record = state.policies().get(&migration.policy)?;
         self.parsed_policy(record).filter(|_| record.generation == migration.stands_for)
     }

@@ -30,7 +30,7 @@ pub(crate) struct FailedJob<'a> {
 impl Core {
     /// Fails if a lake that has published tables has lost a local folder. No other call would fail for that: its tables look dropped,
     /// and new files would create the folder again. So jobs ask before they begin, and before they record what they have found.
-    pub(crate) async fn require_lake(&self, connection: &ConnectionName) -> Result<(), Failure> {
+    pub async fn require_lake(&self, connection: &ConnectionName) -> Result<(), Failure> {
         let Some(Connection::Iceberg(lake)) = self.config.connections.get(connection) else { return Ok(()) };
         let has_tables = self.ledger.read(|state| outage::has_tables(state, connection, &lake.warehouse));
         // It changes nothing, so it needs no session.

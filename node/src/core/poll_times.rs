@@ -23,7 +23,8 @@ impl PollTimes {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn of(&self, id: MigrationId) -> Option<PollTime> {
+    /// The last poll of this table that the node knows of.
+    pub fn of(&self, id: MigrationId) -> Option<PollTime> {
         self.lock().times.get(&id).map(|(_, time)| *time)
     }
 

@@ -13,7 +13,7 @@ use super::Core;
 
 impl Core {
     /// Refuses a policy that asks for less approval than its connections require.
-    pub(crate) fn check_approval(&self, policy: &Policy) -> Result<(), Problem> {
+    pub fn check_approval(&self, policy: &Policy) -> Result<(), Problem> {
         let connections = [&policy.spec.source.connection, &policy.spec.target.connection];
         connections
             .into_iter()
@@ -22,17 +22,12 @@ impl Core {
     }
 
     /// Refuses a table that `team` may not use.
-    pub(crate) fn check_table(
-        &self,
-        team: &str,
-        connection: &ConnectionName,
-        table: &TableName,
-    ) -> Result<(), Problem> {
+    pub fn check_table(&self, team: &str, connection: &ConnectionName, table: &TableName) -> Result<(), Problem> {
         self.config.rules_of(connection).check_table(connection, team, table)
     }
 
     /// Refuses a table that a policy gives to Spark, if its team may not use that connection for it.
-    pub(crate) fn check_spark(&self, policy: &Policy, dataset: &TableName) -> Result<(), Problem> {
+    pub fn check_spark(&self, policy: &Policy, dataset: &TableName) -> Result<(), Problem> {
         let Some(spark) = policy.spec.spark_for(dataset) else { return Ok(()) };
         self.check_table(&policy.metadata.owner, &spark.connection, dataset)
     }

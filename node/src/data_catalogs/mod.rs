@@ -42,7 +42,7 @@ impl From<DocumentError> for Undelivered {
 }
 
 /// Starts to fill and to empty the outbox of each configured catalog.
-pub(crate) fn start(core: &Arc<Core>) -> (Vec<Task>, Vec<Courier>) {
+pub fn start(core: &Arc<Core>) -> (Vec<Task>, Vec<Courier>) {
     let start = |catalog: &DataCatalog| {
         warn_of_unnamed_tables(core, catalog);
         let courier = Courier::start(core, outbox::CatalogOutbox(catalog.clone()));
@@ -146,7 +146,7 @@ async fn events(
 }
 
 /// The events that a migration's record still tells, as the first configured receiver gets them.
-pub(crate) async fn lineage(core: &Core, migration: &Migration) -> Result<Vec<Value>, DocumentError> {
+pub async fn lineage(core: &Core, migration: &Migration) -> Result<Vec<Value>, DocumentError> {
     let configured = core.config.data_catalogs.iter().find_map(|catalog| match &catalog.kind {
         DataCatalogKind::OpenLineage(settings) => Some(settings.clone()),
         DataCatalogKind::DataHub(_) => None,

@@ -185,7 +185,7 @@ async fn signed(core: &Core, node: NodeId, csr: Vec<u8>, token: Option<Hash256>)
 }
 
 /// A certificate for the API of this node, from one that can sign.
-pub(crate) async fn sign_api(core: &Core, csr: Vec<u8>, names: &ApiNames) -> Result<Signed, Problem> {
+pub async fn sign_api(core: &Core, csr: Vec<u8>, names: &ApiNames) -> Result<Signed, Problem> {
     ask_signers(core, Kind::SignApi, &ApiSignRequest { csr, names: names.to_vec() }).await
 }
 

@@ -37,7 +37,7 @@ pub(super) async fn watch(core: Arc<Core>) {
 }
 
 /// Gives away what this node owns and does not work on; how many migrations were given, whatever became of each.
-pub(crate) async fn hand_over(core: &Core) -> Result<usize, LedgerError> {
+pub async fn hand_over(core: &Core) -> Result<usize, LedgerError> {
     let idle = {
         let slots = core.fleet.guests.lock();
         slots.own == 0 && !slots.is_preparing
@@ -67,7 +67,7 @@ pub(crate) async fn hand_over(core: &Core) -> Result<usize, LedgerError> {
 }
 
 /// Waits until the owners have recorded the batches that this node runs for them. A goodbye would discard these batches.
-pub(crate) async fn finish_borrowed(core: &Core) {
+pub async fn finish_borrowed(core: &Core) {
     let runs_one = |state: &State| {
         let of_others = state.due(Phase::Execution).filter(|migration| migration.owner != core.node);
         of_others

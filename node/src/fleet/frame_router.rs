@@ -26,19 +26,19 @@ use crate::ledger::{Notice, encode_answer, malformed};
 const LAST_ANSWER: Duration = Duration::from_secs(5);
 
 /// Takes frames to where they are answered.
-pub(crate) struct FrameRouter {
+pub struct FrameRouter {
     core: OnceLock<Weak<Core>>,
     gossip: mpsc::Sender<(SocketAddr, Vec<u8>)>,
 }
 
 impl FrameRouter {
     /// Nothing is answered yet; gossip goes to `gossip`.
-    pub(crate) fn new(gossip: mpsc::Sender<(SocketAddr, Vec<u8>)>) -> Arc<Self> {
+    pub fn new(gossip: mpsc::Sender<(SocketAddr, Vec<u8>)>) -> Arc<Self> {
         Arc::new(Self { core: OnceLock::new(), gossip })
     }
 
     /// From now on calls are answered.
-    pub(crate) fn connect(&self, core: &Arc<Core>) {
+    pub fn connect(&self, core: &Arc<Core>) {
         // It is connected once, by the start of its node.
         let _ = self.core.set(Arc::downgrade(core));
     }

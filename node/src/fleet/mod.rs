@@ -27,17 +27,17 @@ use std::time::Duration;
 use crate::core::Core;
 use crate::task::Task;
 pub use admission::issue_token;
-pub(crate) use admission::sign_api;
+pub use admission::sign_api;
 pub use admission::{JOIN_TOKEN_FILE, PEERS_FILE};
-pub(crate) use drain::{finish_borrowed, hand_over};
-pub(crate) use frame_router::FrameRouter;
+pub use drain::{finish_borrowed, hand_over};
+pub use frame_router::FrameRouter;
 pub use history::history;
 pub use log::of_migration as log_of;
-pub(crate) use rejoin::come_back;
+pub use rejoin::come_back;
 pub use view::{age_millis, has_quorum, view};
 
 /// Starts what a node does for the fleet all the time. The tasks end when this is dropped.
-pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
+pub fn start(core: &Arc<Core>) -> Vec<Task> {
     let mut tasks = vec![
         Task::start(session::keep(core.clone())),
         Task::start(leader::serve(core.clone())),
@@ -68,7 +68,7 @@ const GOODBYE: Duration = Duration::from_secs(5);
 const REPLACED: Duration = Duration::from_secs(8);
 
 /// Tells the fleet that this node leaves: its place among the voters is taken, its documents are copied, what it owns is adopted.
-pub(crate) async fn say_goodbye(core: &Core) {
+pub async fn say_goodbye(core: &Core) {
     let Some(session) = core.session_number() else { return };
     let others = core.ledger.read(|state| state.active().filter(|member| member.node != core.node).count());
     // Without a quorum nobody hears a goodbye: the others find out.

@@ -25,7 +25,7 @@ const ASK_DEADLINE: Duration = Duration::from_secs(30);
 ///
 /// # Errors
 /// When nobody answers, or files cannot be written; then nothing has changed, or the next start ends it.
-pub(crate) async fn come_back(
+pub async fn come_back(
     env: &Env,
     fabric: &Arc<dyn Fabric>,
     peers: &[SocketAddr],

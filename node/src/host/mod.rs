@@ -25,4 +25,4 @@ pub use outbound::{
 };
 pub use programs::{ProgramCall, Programs};
 pub use provider::{Invitation, Provider};
-pub(crate) use wall_time::WallTime;
+pub use wall_time::WallTime;

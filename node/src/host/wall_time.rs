@@ -11,10 +11,11 @@ use super::Clock;
 
 /// The wall clock by which certificates are judged.
 #[derive(Debug)]
-pub(crate) struct WallTime(Arc<dyn Clock>);
+pub struct WallTime(Arc<dyn Clock>);
 
 impl WallTime {
-    pub(crate) fn of(clock: Arc<dyn Clock>) -> Self {
+    /// Lets certificates be checked against this clock.
+    pub fn of(clock: Arc<dyn Clock>) -> Self {
         Self(clock)
     }
 

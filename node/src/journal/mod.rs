@@ -5,7 +5,7 @@
 //!
 //! Nothing of it is stored. After a start it has what is replayed: everything since the last snapshot. What it cannot tell, it names.
 
-pub(crate) mod quarantines;
+pub mod quarantines;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -25,7 +25,7 @@ const BYTES_KEPT: usize = 32 << 20;
 
 /// The newest events of one node.
 #[derive(Debug)]
-pub(crate) struct Journal {
+pub struct Journal {
     kept: Mutex<Kept>,
     closed: watch::Sender<bool>,
 }
@@ -43,20 +43,20 @@ struct Kept {
 
 /// Some events in a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Chunk {
+pub struct Chunk {
     /// The events, the oldest first.
-    pub(crate) events: Vec<Arc<Happened>>,
+    pub events: Vec<Arc<Happened>>,
     /// What was asked for and is not known any more; it lies before the events.
-    pub(crate) gap: Option<Gap>,
+    pub gap: Option<Gap>,
     /// There is nothing else up to this index.
-    pub(crate) upto: u64,
+    pub upto: u64,
     /// There may be more right now.
-    pub(crate) more: bool,
+    pub more: bool,
 }
 
 /// Whether the oldest event was reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Oldest {
+pub enum Oldest {
     /// There are older ones.
     More,
     /// There are none; what came before them is not known, if anything did.
@@ -71,12 +71,12 @@ impl Default for Journal {
 
 impl Journal {
     /// Who writes it.
-    pub(crate) fn witness(self: &Arc<Self>) -> Box<dyn Witness<State>> {
+    pub fn witness(self: &Arc<Self>) -> Box<dyn Witness<State>> {
         Box::new(JournalWriter { journal: self.clone(), before: Before::default() })
     }
 
     /// The first events after an index, so many at most.
-    pub(crate) fn after(&self, index: u64, most: usize) -> Chunk {
+    pub fn after(&self, index: u64, most: usize) -> Chunk {
         let kept = self.lock();
         let gap = (index < kept.since).then_some(Gap { from: index + 1, to: kept.since });
         let first = kept.events.partition_point(|event| event.index <= index);
@@ -88,7 +88,7 @@ impl Journal {
 
     /// The last events before an index, so many at most, the newest first. Where there are no more, what came before them and is
     /// not known.
-    pub(crate) fn before(&self, index: u64, most: usize) -> (Vec<Arc<Happened>>, Oldest) {
+    pub fn before(&self, index: u64, most: usize) -> (Vec<Arc<Happened>>, Oldest) {
         let kept = self.lock();
         let end = kept.events.partition_point(|event| event.index < index);
         let events: Vec<_> = kept.events.range(..end).rev().take(most).cloned().collect();
@@ -100,12 +100,12 @@ impl Journal {
     }
 
     /// The node stops: nobody follows any longer.
-    pub(crate) fn close(&self) {
+    pub fn close(&self) {
         self.closed.send_replace(true);
     }
 
     /// Follows whether the node stops.
-    pub(crate) fn closed(&self) -> watch::Receiver<bool> {
+    pub fn closed(&self) -> watch::Receiver<bool> {
         self.closed.subscribe()
     }
 

@@ -10,7 +10,7 @@ use skein_protocol::problem::Problem;
 use crate::ledger::Witness;
 
 /// Writes one line for each quarantine of a migration that this node owns.
-pub(crate) struct QuarantineLog {
+pub struct QuarantineLog {
     /// Set once the ledger is open, so that the entries which it replays are not logged again.
     node: Arc<OnceLock<NodeId>>,
     /// The quarantined migrations after the last entry, in order.
@@ -18,7 +18,8 @@ pub(crate) struct QuarantineLog {
 }
 
 impl QuarantineLog {
-    pub(crate) fn new(node: Arc<OnceLock<NodeId>>) -> Self {
+    /// `node` is set later, because a node learns its id when its ledger opens.
+    pub fn new(node: Arc<OnceLock<NodeId>>) -> Self {
         Self { node, known: Vec::new() }
     }
 

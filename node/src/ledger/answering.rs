@@ -108,13 +108,13 @@ fn decode<T: DeserializeOwned>(kind: Kind, frame: &[u8]) -> Result<T, Problem> {
 }
 
 /// A frame that a peer sent and that does not read.
-pub(crate) fn malformed(error: &WireError) -> Problem {
+pub fn malformed(error: &WireError) -> Problem {
     let next = "look whether the two nodes run versions that work together";
     Problem::new(Code::FrameInvalid, "the call", error.to_string(), next)
 }
 
 /// The frame of an answer to the call in `question`.
-pub(crate) fn encode<T: Serialize>(question: &[u8], answer: &T) -> Result<Vec<u8>, Problem> {
+pub fn encode<T: Serialize>(question: &[u8], answer: &T) -> Result<Vec<u8>, Problem> {
     wire::answer(question, answer).map_err(|error| malformed(&error))
 }
 

@@ -130,7 +130,8 @@ impl LedgerError {
         Problem::new(self.code(), "the ledger", self.to_string(), next)
     }
 
-    pub(crate) fn storage(why: impl std::fmt::Display) -> Self {
+    /// A failure of the ledger's disk or database.
+    pub fn storage(why: impl std::fmt::Display) -> Self {
         Self::Storage { why: why.to_string() }
     }
 

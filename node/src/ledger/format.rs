@@ -10,7 +10,7 @@ use skein_protocol::wire::Format;
 
 /// The format that the fleet uses, as far as this node knows. It never goes back. Clones are the same.
 #[derive(Debug, Clone)]
-pub(crate) struct FormatInUse(Arc<AtomicU8>);
+pub struct FormatInUse(Arc<AtomicU8>);
 
 impl Default for FormatInUse {
     fn default() -> Self {
@@ -19,7 +19,8 @@ impl Default for FormatInUse {
 }
 
 impl FormatInUse {
-    pub(crate) fn get(&self) -> Format {
+    /// The format in which this node writes and sends now.
+    pub fn get(&self) -> Format {
         Format(self.0.load(Ordering::Acquire))
     }
 

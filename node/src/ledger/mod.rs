@@ -30,12 +30,12 @@ use std::sync::Arc;
 
 use openraft::Raft;
 
-pub(crate) use answering::{encode as encode_answer, malformed};
-pub(crate) use blobs::HOLDERS;
+pub use answering::{encode as encode_answer, malformed};
+pub use blobs::HOLDERS;
 pub use blobs::{Blobs, MAX_BLOB_BYTES};
 pub use boot::{BOOT_FILE, Boot};
 pub use error::LedgerError;
-pub(crate) use format::FormatInUse;
+pub use format::FormatInUse;
 pub use membership::{PreparedVoters, RaftView};
 pub use metrics::{Latency, LedgerMetrics, LedgerStats};
 pub use peers::Peers;
@@ -44,7 +44,7 @@ pub use proposals::proposer::MAX_IN_FLIGHT;
 use proposals::proposer::Proposer;
 #[cfg(any(test, debug_assertions))]
 pub use raft::truncation;
-pub(crate) use recovery::make_only_voter;
+pub use recovery::make_only_voter;
 use skein_protocol::ledger::fold::Fold;
 use tokio::sync::watch;
 
@@ -139,11 +139,12 @@ impl<F: Fold> Ledger<F> {
     }
 
     /// Lets each commit wait a few milliseconds, so that more writes share its sync. That pays only while other work keeps the cores busy.
-    pub(crate) fn delay_commits(&self, delays: bool) {
+    pub fn delay_commits(&self, delays: bool) {
         self.0.store.delay_commits(delays);
     }
 
-    pub(crate) fn delays_commits(&self) -> bool {
+    /// The last value given to [`Self::delay_commits`].
+    pub fn delays_commits(&self) -> bool {
         self.0.store.delays_commits()
     }
 

@@ -54,7 +54,7 @@ impl Peers {
     }
 
     /// The format in which they are called.
-    pub(crate) fn format(&self) -> &FormatInUse {
+    pub fn format(&self) -> &FormatInUse {
         &self.format
     }
 

@@ -20,7 +20,7 @@ use crate::env::Env;
 const TERM_JUMP: u64 = 1 << 20;
 
 /// Appends a membership of `node` alone. Repeating it does no harm.
-pub(crate) async fn make_only_voter(env: &Env, config: &LedgerConfig, node: NodeId) -> Result<(), LedgerError> {
+pub async fn make_only_voter(env: &Env, config: &LedgerConfig, node: NodeId) -> Result<(), LedgerError> {
     let (store, stored) = Store::open(env, &config.name, Arc::default()).await?;
     let written = append(&store, &stored, node).await;
     written.and(store.close().await)

@@ -31,11 +31,7 @@ pub(crate) async fn rules_in_force(
 }
 
 /// The same for a caller that has the result of [`index_after_rounds`].
-pub(crate) async fn rules_of(
-    core: &Core,
-    first: Plan,
-    index: Option<TableIndex>,
-) -> Result<RulesInForce, DocumentError> {
+pub async fn rules_of(core: &Core, first: Plan, index: Option<TableIndex>) -> Result<RulesInForce, DocumentError> {
     match index {
         Some(index) => core.compute(move || RulesInForce::of(first, Some(index))).await,
         None => Ok(RulesInForce::of(first, None)),
@@ -43,10 +39,7 @@ pub(crate) async fn rules_of(
 }
 
 /// A table's index, if the table has had rounds.
-pub(crate) async fn index_after_rounds(
-    core: &Core,
-    migration: &Migration,
-) -> Result<Option<TableIndex>, DocumentError> {
+pub async fn index_after_rounds(core: &Core, migration: &Migration) -> Result<Option<TableIndex>, DocumentError> {
     let had_rounds = migration.following.as_ref().is_some_and(|following| following.rounds > 0);
     match Published::of(migration) {
         Some(published) if had_rounds => published.index(core).await.map(Some),
@@ -95,7 +88,7 @@ fn is_under(migration: &Migration, policy: &Policy) -> bool {
 }
 
 /// Compares a table with its applied policy; `None` if they cannot differ.
-pub(crate) async fn of_migration(core: &Core, id: MigrationId) -> Option<PublishedTable> {
+pub async fn of_migration(core: &Core, id: MigrationId) -> Option<PublishedTable> {
     let (migration, policy) = core.ledger.read(|state| {
         let migration = state.migration(id)?;
         let policy = core.policy_of(migration, state)?;
@@ -115,7 +108,7 @@ pub(crate) async fn of_migration(core: &Core, id: MigrationId) -> Option<Publish
 }
 
 /// The published tables of a policy that get a warning: under the version `proposed`, or else under the applied one.
-pub(crate) async fn of_policy(core: &Core, name: &PolicyName, proposed: Option<&Arc<Policy>>) -> Vec<PublishedTable> {
+pub async fn of_policy(core: &Core, name: &PolicyName, proposed: Option<&Arc<Policy>>) -> Vec<PublishedTable> {
     let settled: Vec<MigrationId> = core.ledger.read(|state| {
         let all = state.policies().get(name).into_iter().flat_map(|record| &record.migrations);
         all.copied().filter(|id| state.migration(*id).is_some_and(Migration::is_settled)).collect()

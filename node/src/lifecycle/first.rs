@@ -20,7 +20,7 @@ use super::inputs::{Known, Reach, Subject, tried};
 use crate::core::Core;
 
 /// The outcome of planning a first copy.
-pub(crate) enum FirstPlan {
+pub enum FirstPlan {
     /// A plan or a refusal. The approval is present if it is of rules: for a followed table, or an upsert. The number is
     /// of the bytes that adopting would not copy.
     Made(Planned, Option<RulesApproval>, u64),
@@ -29,7 +29,7 @@ pub(crate) enum FirstPlan {
 }
 
 /// Inspects a table and plans it. A followed table's plan waits for busy partitions if it has done so `since` some time.
-pub(crate) async fn plan(
+pub async fn plan(
     core: &Core,
     policy: Arc<Policy>,
     migration: (&Subject, Generation),

@@ -54,16 +54,20 @@ impl<'a> Known<'a> {
 
 /// The tables of one migration.
 #[derive(Debug, Clone)]
-pub(crate) struct Subject {
-    pub(crate) id: MigrationId,
-    pub(crate) dataset: TableName,
+pub struct Subject {
+    /// The id that the migration has, or would have if its policy were applied.
+    pub id: MigrationId,
+    /// The source table, or the first one of a merge.
+    pub dataset: TableName,
     /// All its tables, if it is a merge.
-    pub(crate) merged: Vec<TableName>,
-    pub(crate) target: TableName,
+    pub merged: Vec<TableName>,
+    /// The name of the Iceberg table.
+    pub target: TableName,
 }
 
 impl Subject {
-    pub(crate) fn of(migration: &Migration) -> Self {
+    /// The tables of a migration that is in the ledger.
+    pub fn of(migration: &Migration) -> Self {
         let Migration { id, dataset, merged, target, .. } = migration;
         Self { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone() }
     }
@@ -74,7 +78,7 @@ impl Subject {
     }
 
     /// Inspects its tables and their targets. For a preview, a few partitions of each table are enough.
-    pub(crate) async fn inspect(
+    pub async fn inspect(
         &self,
         core: &Core,
         policy: &Arc<Policy>,

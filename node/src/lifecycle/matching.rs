@@ -8,11 +8,7 @@ use crate::core::Core;
 use crate::data_catalogs::datahub::Hub;
 
 /// Fails if a table cannot be judged: a selection is never smaller in silence.
-pub(crate) async fn matching(
-    core: &Core,
-    policy: &Policy,
-    mut tables: Vec<TableName>,
-) -> Result<Vec<TableName>, Problem> {
+pub async fn matching(core: &Core, policy: &Policy, mut tables: Vec<TableName>) -> Result<Vec<TableName>, Problem> {
     let (connection, Some(wanted)) = (&policy.spec.source.connection, &policy.spec.source.matching) else {
         return Ok(tables);
     };

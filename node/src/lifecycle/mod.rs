@@ -3,18 +3,18 @@
 //! Rounds themselves are work of the actors, and the decisions are in `skein_protocol::lifecycle`.
 
 pub(crate) mod cutover;
-pub(crate) mod discovery;
+pub mod discovery;
 pub mod drift;
-pub(crate) mod first;
+pub mod first;
 mod gather;
-pub(crate) mod inputs;
-pub(crate) mod matching;
+pub mod inputs;
+pub mod matching;
 pub(crate) mod others;
 mod poller;
 pub(crate) mod probation;
-pub(crate) mod published;
-pub(crate) mod readiness;
-pub(crate) mod retirement;
+pub mod published;
+pub mod readiness;
+pub mod retirement;
 mod schedule;
 mod spread;
 mod sweep;
@@ -39,7 +39,7 @@ const LISTINGS: u32 = 3;
 const MERGED_AT_ONCE: usize = 4;
 
 /// Starts the tasks. They end when these are dropped.
-pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
+pub fn start(core: &Arc<Core>) -> Vec<Task> {
     let mut tasks = vec![
         Task::start(poller::poll_all(core.clone())),
         Task::start(discovery::find_tables(core.clone())),
@@ -57,9 +57,11 @@ pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
 
 /// Why a step of following did not finish.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum FollowError {
+pub enum FollowError {
+    /// A call of the data plane failed.
     #[error(transparent)]
     Failed(#[from] Failure),
+    /// A stored document could not be read or written.
     #[error(transparent)]
     Document(#[from] DocumentError),
 }
@@ -73,7 +75,8 @@ impl FollowError {
         }
     }
 
-    pub(crate) fn into_problem(self) -> skein_protocol::problem::Problem {
+    /// The problem to show, without the class that decides about retries.
+    pub fn into_problem(self) -> skein_protocol::problem::Problem {
         match self {
             Self::Failed(Failure { problem, .. }) | Self::Document(DocumentError::Bad(problem)) => problem,
             Self::Document(DocumentError::Ledger(error)) => error.problem(),

@@ -27,15 +27,17 @@ const READS_AT_ONCE: usize = 16;
 
 /// The ledger's facts about a published table.
 #[derive(Debug, Clone)]
-pub(crate) struct Published {
+pub struct Published {
     pub(super) migration: MigrationId,
     /// The present run, which names new groups.
     pub(super) run: Run,
     pub(super) rounds: u64,
     merged: Vec<TableName>,
     pub(crate) connection: ConnectionName,
-    pub(crate) name: TableName,
-    pub(crate) uuid: TableUuid,
+    /// The name in the target catalog.
+    pub name: TableName,
+    /// Tells this table from another one that takes its name later.
+    pub uuid: TableUuid,
     /// The first publication's metadata file.
     first_location: String,
     /// The version after the last round.
@@ -56,7 +58,7 @@ enum IndexBase {
 
 impl Published {
     /// `None` if the migration has no intent and has published nothing.
-    pub(crate) fn of(migration: &Migration) -> Option<Self> {
+    pub fn of(migration: &Migration) -> Option<Self> {
         let (intent, stages) = match migration.first_publication() {
             Some(first) => (&first.intent, &first.stages),
             None => (migration.intent.as_deref()?, &migration.stages),
@@ -83,7 +85,7 @@ impl Published {
     }
 
     /// The table's index.
-    pub(crate) async fn index(&self, core: &Core) -> Result<TableIndex, DocumentError> {
+    pub async fn index(&self, core: &Core) -> Result<TableIndex, DocumentError> {
         let mut index = match self.base.clone() {
             IndexBase::Stored(blob) => core.document("the table's index", blob).await?,
             IndexBase::First(plan, run, results) => {
@@ -163,7 +165,7 @@ impl Published {
     }
 
     /// The rollback that `wanted` describes, or why there is none. `accepted` are the changes of others since the last record.
-    pub(crate) async fn rollback(
+    pub async fn rollback(
         &self,
         core: &Core,
         index: TableIndex,
@@ -183,7 +185,7 @@ impl Published {
     }
 
     /// Lists the whole source for `team`, and counts the partitions that differ from the table.
-    pub(crate) async fn behind(&self, core: &Core, team: &str) -> Result<usize, FollowError> {
+    pub async fn behind(&self, core: &Core, team: &str) -> Result<usize, FollowError> {
         let index = self.index(core).await?;
         let listing = super::list_all(core, team, &self.sources(core, &index), PartitionScope::All, None).await?;
         Ok(core.compute(move || index.behind(&listing)).await?)
@@ -207,7 +209,7 @@ pub(crate) async fn read_files(
 }
 
 /// Reads several documents, in order.
-pub(crate) async fn documents<T>(core: &Core, what: &'static str, blobs: Vec<Hash256>) -> Result<Vec<T>, DocumentError>
+pub async fn documents<T>(core: &Core, what: &'static str, blobs: Vec<Hash256>) -> Result<Vec<T>, DocumentError>
 where
     T: serde::de::DeserializeOwned + Send + 'static,
 {

@@ -27,7 +27,7 @@ const FACTS_KEPT: Duration = Duration::from_secs(300);
 
 /// How current the source's facts must be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Freshness {
+pub enum Freshness {
     /// For a decision.
     Now,
     /// For a page, which must not wait for a slow metastore.
@@ -45,11 +45,7 @@ impl Freshness {
 }
 
 /// The views of a connection, or why they cannot be read.
-pub(crate) async fn views(
-    core: &Core,
-    connection: &ConnectionName,
-    freshness: Freshness,
-) -> Result<Arc<SourceViews>, String> {
+pub async fn views(core: &Core, connection: &ConnectionName, freshness: Freshness) -> Result<Arc<SourceViews>, String> {
     let now = core.env.clock.monotonic();
     let known = core.readiness.lock().views.get(connection).cloned();
     if let Some((_, views)) = known.filter(|(at, _)| freshness == Freshness::Recent && now < *at + FACTS_KEPT) {
@@ -76,11 +72,7 @@ async fn entries(
 }
 
 /// Whether the catalog takes commits to each of these tables that is published.
-pub(crate) async fn commits(
-    core: &Core,
-    ids: Vec<MigrationId>,
-    freshness: Freshness,
-) -> BTreeMap<MigrationId, Ability> {
+pub async fn commits(core: &Core, ids: Vec<MigrationId>, freshness: Freshness) -> BTreeMap<MigrationId, Ability> {
     let answers = stream::iter(ids).map(|id| async move { Some((id, takes_commits(core, id, freshness).await?)) });
     answers.buffered(READS_AT_ONCE).filter_map(std::future::ready).collect().await
 }
@@ -103,7 +95,7 @@ async fn takes_commits(core: &Core, id: MigrationId, freshness: Freshness) -> Op
 }
 
 /// The readiness of tables under a policy. The list is empty without a table.
-pub(crate) async fn judge(core: &Core, policy: &Policy, tables: &[ReadinessTable], freshness: Freshness) -> Readiness {
+pub async fn judge(core: &Core, policy: &Policy, tables: &[ReadinessTable], freshness: Freshness) -> Readiness {
     if tables.is_empty() {
         return Readiness::default();
     }
@@ -126,7 +118,7 @@ pub(crate) async fn judge(core: &Core, policy: &Policy, tables: &[ReadinessTable
 }
 
 /// Those of these migrations that are still to be handed over.
-pub(crate) async fn tables(core: &Core, ids: Vec<MigrationId>) -> Vec<ReadinessTable> {
+pub async fn tables(core: &Core, ids: Vec<MigrationId>) -> Vec<ReadinessTable> {
     stream::iter(ids).map(|id| table(core, id)).buffered(READS_AT_ONCE).filter_map(std::future::ready).collect().await
 }
 

@@ -16,7 +16,7 @@ use crate::host::{Mail, OutboundCall, OutboundMethod};
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends a message once.
-pub(crate) async fn send(core: &Core, config: &MessagesConfig, message: &QueuedMessage) -> Result<(), Undelivered> {
+pub async fn send(core: &Core, config: &MessagesConfig, message: &QueuedMessage) -> Result<(), Undelivered> {
     let QueuedMessage { id, to, at_millis, text } = message;
     let is_configured = config.rules.iter().any(|rule| rule.receiver == to.receiver);
     match (&to.address, &config.smtp, config.webhooks.get(&to.receiver)) {

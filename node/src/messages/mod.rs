@@ -18,13 +18,13 @@ use crate::config::MessagesConfig;
 use crate::core::Core;
 use crate::courier::Courier;
 use crate::task::Task;
-pub(crate) use delivery::send;
+pub use delivery::send;
 
 /// How often the leader looks for incidents. A look reads every migration that waits or is done.
 const LOOK: Duration = Duration::from_secs(3);
 
 /// Starts to queue and to deliver messages, if there is somebody to tell.
-pub(crate) fn start(core: &Arc<Core>) -> Option<(Task, Courier)> {
+pub fn start(core: &Arc<Core>) -> Option<(Task, Courier)> {
     let config = Arc::new(core.config.messages.clone()?);
     let courier = Courier::start(core, outbox::MessageOutbox::new(core, config.clone()));
     Some((Task::start(queue(core.clone(), config)), courier))

@@ -135,7 +135,7 @@ impl Metrics {
     }
 
     /// Changes counters.
-    pub(crate) fn count(&self, change: impl FnOnce(&mut NodeStats)) {
+    pub fn count(&self, change: impl FnOnce(&mut NodeStats)) {
         self.with(|counters| change(&mut counters.stats));
     }
 
@@ -147,7 +147,8 @@ impl Metrics {
         self.with(|counters| record(&mut counters.work_micros, time));
     }
 
-    pub(crate) fn request_took(&self, time: Duration) {
+    /// Records the duration of one API request.
+    pub fn request_took(&self, time: Duration) {
         self.with(|counters| record(&mut counters.request_micros, time));
     }
 

@@ -52,7 +52,7 @@ impl ApiNames {
 
 /// Whether an API may be called so. Names of nodes are for nodes.
 #[must_use]
-pub(crate) fn is_name(name: &str) -> bool {
+pub fn is_name(name: &str) -> bool {
     let host = DnsName::try_from(name).is_ok() && !name.ends_with(NAME_AFTER);
     host || name.parse::<IpAddr>().is_ok()
 }

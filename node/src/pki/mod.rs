@@ -19,7 +19,7 @@ mod token;
 
 use std::io;
 
-pub(crate) use api::is_name;
+pub use api::is_name;
 pub use api::{API, ApiCredentials, ApiNames, api_request, install_api, load_api};
 pub use authority::{Authority, NODE_LIFETIME};
 pub use certificate::{Certificate, node_of, server_name};

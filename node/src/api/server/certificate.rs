@@ -39,7 +39,7 @@ type Presenting = watch::Sender<Option<ApiCredentials>>;
 ///
 /// # Errors
 /// When a certificate that the configuration names cannot be used, or none can be made where that is possible.
-pub(crate) async fn entrance(core: &Arc<Core>) -> Result<(Acceptor, Option<Task>), PkiError> {
+pub async fn entrance(core: &Arc<Core>) -> Result<(Acceptor, Option<Task>), PkiError> {
     let listening = &core.config.api;
     let Some(tls) = &listening.tls else { return Ok((Acceptor::plain(&listening.proxies), None)) };
     let (presenting, presented) = watch::channel(None);

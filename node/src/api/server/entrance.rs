@@ -32,7 +32,7 @@ pub(crate) type Presented = watch::Receiver<Option<ApiCredentials>>;
 
 /// The way in.
 #[derive(Clone)]
-pub(crate) struct Acceptor {
+pub struct Acceptor {
     tls: Option<Tls>,
     proxies: Arc<[IpNet]>,
 }

@@ -52,7 +52,7 @@ impl Hangup {
 pub struct Encrypted;
 
 /// A listening server.
-pub(crate) struct Server {
+pub struct Server {
     address: SocketAddr,
     stopping: watch::Sender<bool>,
     accepting: JoinHandle<()>,
@@ -60,7 +60,7 @@ pub(crate) struct Server {
 
 impl Server {
     /// Listens at `at`, lets callers in by `entrance`, and answers with `router`.
-    pub(crate) async fn start(env: &Env, at: SocketAddr, entrance: Acceptor, router: Router) -> std::io::Result<Self> {
+    pub async fn start(env: &Env, at: SocketAddr, entrance: Acceptor, router: Router) -> std::io::Result<Self> {
         let listener = env.network.listen(at).await?;
         let address = listener.local_addr()?;
         let (stopping, stops) = watch::channel(false);
@@ -68,12 +68,13 @@ impl Server {
         Ok(Self { address, stopping, accepting })
     }
 
-    pub(crate) fn address(&self) -> SocketAddr {
+    /// The bound address, with the real port if the configuration asked for any free one.
+    pub fn address(&self) -> SocketAddr {
         self.address
     }
 
     /// Accepts nothing more, and waits a little for the answers under way.
-    pub(crate) async fn stop(self) {
+    pub async fn stop(self) {
         self.stopping.send_replace(true);
         // A panic in there was logged by the runtime.
         let _ = self.accepting.await;

@@ -15,7 +15,7 @@ use super::{ConfigError, Reference};
 pub(super) type Lookup<'a> = &'a dyn Fn(&Reference) -> Result<String, String>;
 
 /// The host of a service, with its port if it names one. The error does not repeat the address, which may be a secret.
-pub(crate) fn service_host(url: &str) -> Result<String, String> {
+pub fn service_host(url: &str) -> Result<String, String> {
     let destination = destination(url, &["https", "http"]).map_err(|unfit| unfit.to_string())?;
     // Between two machines the call could be read on its way.
     if destination.scheme == "http" && !destination.is_this_machine() {

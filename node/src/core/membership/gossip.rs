@@ -12,16 +12,16 @@ use tokio::sync::mpsc;
 const INBOX: usize = 256;
 
 /// Where gossip of others comes in.
-pub(crate) type Inbox = mpsc::Receiver<(SocketAddr, Vec<u8>)>;
+pub type Inbox = mpsc::Receiver<(SocketAddr, Vec<u8>)>;
 
 /// Makes the two ends of an inbox.
-pub(crate) fn inbox() -> (mpsc::Sender<(SocketAddr, Vec<u8>)>, Inbox) {
+pub fn inbox() -> (mpsc::Sender<(SocketAddr, Vec<u8>)>, Inbox) {
     mpsc::channel(INBOX)
 }
 
 /// What is heard of a node.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct PeerStatus {
+pub struct PeerStatus {
     /// Where it is.
     pub(crate) address: SocketAddr,
     /// What it has and has room for.
@@ -33,7 +33,7 @@ pub(crate) struct PeerStatus {
 }
 
 /// What this node hears.
-pub(crate) struct Gossip {
+pub struct Gossip {
     inbox: Mutex<Option<Inbox>>,
     heard: Mutex<BTreeMap<NodeId, PeerStatus>>,
 }
@@ -53,7 +53,7 @@ impl Gossip {
     }
 
     /// The nodes that seem to live, this one included.
-    pub(crate) fn live(&self) -> BTreeMap<NodeId, PeerStatus> {
+    pub fn live(&self) -> BTreeMap<NodeId, PeerStatus> {
         self.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 

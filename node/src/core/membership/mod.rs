@@ -1,10 +1,10 @@
 //! What a node knows of its fleet, in memory. The tasks of `fleet` keep it current; only the ledger has authority.
 
-pub(crate) mod gossip;
+pub mod gossip;
 pub(crate) mod guests;
 pub(crate) mod heard;
 pub(crate) mod history;
-pub(crate) mod session;
+pub mod session;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,31 +24,29 @@ use history::History;
 use session::Session;
 
 /// A node's part in the fleet.
-pub(crate) struct Fleet {
+pub struct Fleet {
     pub(crate) node: NodeId,
-    pub(crate) config: FleetConfig,
-    pub(crate) peers: Arc<Peers>,
-    pub(crate) session: Session,
-    pub(crate) gossip: Gossip,
+    /// The `fleet` section of the configuration, or its defaults for a node that is alone.
+    pub config: FleetConfig,
+    /// The way to call other nodes.
+    pub peers: Arc<Peers>,
+    /// Says whether this node may act.
+    pub session: Session,
+    /// The other nodes' latest hints about their load.
+    pub gossip: Gossip,
     pub(crate) heard: LastHeard,
     pub(crate) guests: BorrowedBatches,
     /// How busy the nodes were.
     pub(crate) history: History,
     /// What this node has and what it has room for, as its dispatcher said last.
-    pub(crate) load: watch::Sender<PeerLoad>,
+    pub load: watch::Sender<PeerLoad>,
     /// This node is leaving: it begins nothing more.
     leaving: AtomicBool,
 }
 
 impl Fleet {
     /// Of a node that has opened nothing yet. `inbox` brings gossip.
-    pub(crate) fn new(
-        node: NodeId,
-        config: FleetConfig,
-        peers: Arc<Peers>,
-        inbox: gossip::Inbox,
-        slots: usize,
-    ) -> Self {
+    pub fn new(node: NodeId, config: FleetConfig, peers: Arc<Peers>, inbox: gossip::Inbox, slots: usize) -> Self {
         let alone = peers.fabric().is_none();
         let slots = u32::try_from(slots).unwrap_or(u32::MAX);
         let load = PeerLoad { node, slots, free: slots, ..PeerLoad::default() };
@@ -72,7 +70,7 @@ impl Fleet {
     }
 
     /// Begins nothing more.
-    pub(crate) fn leave(&self) {
+    pub fn leave(&self) {
         self.leaving.store(true, Ordering::Release);
     }
 

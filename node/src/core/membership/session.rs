@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 /// Whether a node may act, as its parts follow it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SessionState {
+pub enum SessionState {
     /// It has none yet, or none any more.
     None,
     /// It may act.
@@ -21,7 +21,7 @@ pub(crate) enum SessionState {
 }
 
 /// A node's session.
-pub(crate) struct Session {
+pub struct Session {
     /// Nobody can take its place: there is nobody.
     pub(crate) alone: bool,
     session_millis: u64,
@@ -76,7 +76,7 @@ impl Session {
     }
 
     /// Follows whether this node may act.
-    pub(crate) fn watch(&self) -> watch::Receiver<SessionState> {
+    pub fn watch(&self) -> watch::Receiver<SessionState> {
         self.state.subscribe()
     }
 

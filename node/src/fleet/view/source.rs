@@ -18,17 +18,17 @@ pub(crate) fn name(core: &Core) -> String {
 }
 
 /// Makes a join token worthless, named by the hash of its secret.
-pub(crate) async fn revoke_token(core: &Core, token: Hash256, reason: &str, actor: &str) -> Result<(), Problem> {
+pub async fn revoke_token(core: &Core, token: Hash256, reason: &str, actor: &str) -> Result<(), Problem> {
     record(core, Entry::JoinTokenRevoked { token, reason: reason.to_owned() }, actor).await
 }
 
 /// Lets a node hand over its work, or (`cancel`) take work again.
-pub(crate) async fn drain(core: &Core, node: NodeId, cancel: bool, reason: &str, actor: &str) -> Result<(), Problem> {
+pub async fn drain(core: &Core, node: NodeId, cancel: bool, reason: &str, actor: &str) -> Result<(), Problem> {
     record(core, Entry::DrainRequested { node, drain: !cancel, reason: reason.to_owned() }, actor).await
 }
 
 /// Removes a node for good: its credentials are refused from now on.
-pub(crate) async fn remove(core: &Core, node: NodeId, reason: &str, actor: &str) -> Result<(), Problem> {
+pub async fn remove(core: &Core, node: NodeId, reason: &str, actor: &str) -> Result<(), Problem> {
     // A node that once voted may hold the last copy of a document. One that has no session cannot be asked.
     if core.ledger.read(|state| state.active().any(|member| member.node == node))
         && let Err(error) = copies::rescue(core, node).await
@@ -48,11 +48,11 @@ pub async fn record(core: &Core, entry: Entry, actor: &str) -> Result<(), Proble
 }
 
 /// The state in one number, and the index that it belongs to.
-pub(crate) fn digest(core: &Core) -> Result<(u64, Hash256), Problem> {
+pub fn digest(core: &Core) -> Result<(u64, Hash256), Problem> {
     core.ledger.digest().map_err(|error| error.problem())
 }
 
 /// Waits until the local state has everything that was acknowledged anywhere before this call.
-pub(crate) async fn read_current(core: &Core) -> Result<(), Problem> {
+pub async fn read_current(core: &Core) -> Result<(), Problem> {
     core.ledger.read_current(|_, _| ()).await.map_err(|error| error.problem())
 }

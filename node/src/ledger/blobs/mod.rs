@@ -35,7 +35,7 @@ const HELP_DEADLINE: Duration = Duration::from_secs(2);
 
 /// Nodes that should hold a copy of each document, while there are as many: fewer voters than this are helped by learners, so
 /// that a fleet that begins with one voter can lose it.
-pub(crate) const HOLDERS: usize = 3;
+pub const HOLDERS: usize = 3;
 
 /// Who holds copies.
 #[derive(Debug, Clone, Default)]
@@ -203,7 +203,7 @@ impl Blobs {
     }
 
     /// The bytes with this hash, if they are on this node.
-    pub(crate) async fn get_here(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
+    pub async fn get_here(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
         let Some(bytes) = self.store.blob(hash).await? else { return Ok(None) };
         let (found, bytes) = self.hash(vec![bytes]).await?.remove(0);
         if found != hash {
@@ -222,7 +222,7 @@ impl Blobs {
     }
 
     /// The blobs that are known to be damaged here. The receiver sees a change only when a further one is found.
-    pub(crate) fn damaged(&self) -> watch::Receiver<BTreeSet<Hash256>> {
+    pub fn damaged(&self) -> watch::Receiver<BTreeSet<Hash256>> {
         self.damaged.subscribe()
     }
 
@@ -230,7 +230,7 @@ impl Blobs {
     ///
     /// # Errors
     /// When reading failed.
-    pub(crate) async fn missing(&self, hashes: Vec<Hash256>) -> Result<Vec<Hash256>, LedgerError> {
+    pub async fn missing(&self, hashes: Vec<Hash256>) -> Result<Vec<Hash256>, LedgerError> {
         let (mut missing, others): (Vec<Hash256>, Vec<Hash256>) = {
             let damaged = self.damaged.borrow();
             hashes.into_iter().partition(|hash| damaged.contains(hash))
@@ -256,12 +256,12 @@ impl Blobs {
     }
 
     /// Whether the last sweep found a blob unnamed, and nobody has stored it since.
-    pub(crate) fn is_doomed(&self, hash: Hash256) -> bool {
+    pub fn is_doomed(&self, hash: Hash256) -> bool {
         self.doomed().contains(&hash)
     }
 
     /// Removes those of `unnamed` that are doomed, and dooms the others. Returns how many went.
-    pub(crate) async fn remove_doomed(&self, mut unnamed: BTreeSet<Hash256>) -> Result<usize, LedgerError> {
+    pub async fn remove_doomed(&self, mut unnamed: BTreeSet<Hash256>) -> Result<usize, LedgerError> {
         /// A commit holds the pages that it changes in memory, and entries of the ledger wait for it.
         const REMOVED_AT_ONCE: usize = 256;
         let old: Vec<Hash256> = unnamed.extract_if(.., |hash| self.is_doomed(*hash)).collect();

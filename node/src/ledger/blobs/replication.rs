@@ -26,13 +26,13 @@ const FETCHED_AT_ONCE: usize = 8;
 
 /// The result of fetching blobs from the fleet.
 #[derive(Debug, Default)]
-pub(crate) struct Gathered {
+pub struct Gathered {
     /// The number of blobs that were fetched.
-    pub(crate) fetched: usize,
+    pub fetched: usize,
     /// Blobs that a majority of the voters lacks, and that no other reachable node has.
-    pub(crate) absent: BTreeSet<Hash256>,
+    pub absent: BTreeSet<Hash256>,
     /// Nodes that did not answer, and so may have the absent blobs.
-    pub(crate) silent: BTreeSet<NodeId>,
+    pub silent: BTreeSet<NodeId>,
 }
 
 impl Blobs {
@@ -69,7 +69,7 @@ impl Blobs {
     ///
     /// # Errors
     /// When the storage fails, or a blob was not found and too few voters have answered to tell that it is absent.
-    pub(crate) async fn gather(&self, hashes: Vec<Hash256>) -> Result<Gathered, LedgerError> {
+    pub async fn gather(&self, hashes: Vec<Hash256>) -> Result<Gathered, LedgerError> {
         if hashes.is_empty() {
             return Ok(Gathered::default());
         }
@@ -129,7 +129,7 @@ impl Blobs {
     }
 
     /// Copies to `other` those of `hashes` that are here and that it lacks. Returns how many.
-    pub(crate) async fn give(&self, other: NodeId, hashes: &[Hash256]) -> Result<usize, LedgerError> {
+    pub async fn give(&self, other: NodeId, hashes: &[Hash256]) -> Result<usize, LedgerError> {
         let mut given = 0;
         let mut blobs: Vec<Vec<u8>> = Vec::new();
         let mut size = 0;

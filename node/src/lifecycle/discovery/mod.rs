@@ -1,6 +1,6 @@
 //! Finds the new tables that policies select: on the leader for those with `follow`, and for a merge that is synced or verified.
 
-pub(crate) mod selection;
+pub mod selection;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -15,7 +15,7 @@ use crate::core::Core;
 const LOADED_AT_ONCE: usize = 8;
 
 /// The tables of `included` that are not the policy's own outputs. Those in `known` are taken as sources without a question.
-pub(crate) async fn without_outputs(
+pub async fn without_outputs(
     core: &Core,
     policy: &Policy,
     included: Vec<TableName>,

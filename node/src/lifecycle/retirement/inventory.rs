@@ -13,7 +13,7 @@ use crate::core::inventory_cache::DatedInventory;
 use crate::lifecycle::FollowError;
 
 /// An inventory that was begun at `since_millis` or later.
-pub(crate) async fn since(core: &Core, since_millis: u64) -> Arc<Inventory> {
+pub async fn since(core: &Core, since_millis: u64) -> Arc<Inventory> {
     let now = core.env.clock.monotonic();
     let since = now.saturating_sub(Duration::from_millis(core.now().saturating_sub(since_millis)));
     let mut last = core.inventory.last.subscribe();

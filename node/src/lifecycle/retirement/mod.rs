@@ -1,6 +1,6 @@
 //! Gathers the facts from which `skein_protocol::lifecycle::retire` decides whether a source may be removed.
 
-pub(crate) mod inventory;
+pub mod inventory;
 mod surroundings;
 
 use skein_protocol::access::Rights;
@@ -161,7 +161,7 @@ pub(crate) async fn read_new_table(core: &Core, tables: &mut [HandoverFacts]) ->
 }
 
 /// The facts that can be had within a request. For a large table, the damage that its last task found still counts.
-pub(crate) async fn facts_for_request(
+pub async fn facts_for_request(
     core: &Core,
     table: &Migration,
     published: &Published,
@@ -196,7 +196,7 @@ pub(crate) async fn change_entry(
 }
 
 /// The advice for a table's source. It names only the tables and policies that `rights` show.
-pub(crate) async fn advise(
+pub async fn advise(
     core: &Core,
     table: &Migration,
     tables: Vec<HandoverFacts>,
