@@ -129,7 +129,7 @@ fn lines<T: serde::Serialize>(file: &mut String, entries: &BTreeMap<String, T>) 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the file belongs to the repository, not to a node")]
 fn the_newest_format_lays_out_todays_types() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../protocol/formats/{}.json", Format::NEWEST.0));
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../protocol/formats/{}.json", Format::NEWEST.0));
     let today = traced();
     if std::env::var_os("SKEIN_BLESS").is_some() {
         std::fs::write(&path, &today).unwrap();

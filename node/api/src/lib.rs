@@ -1,4 +1,5 @@
-//! The HTTP API: routes, who may call them, what they answer. One table (`routes`) makes the router and the OpenAPI document.
+//! A node's HTTP API. It accepts connections, checks who may call a route, and answers from the ledger or proposes entries to it.
+//! One table of routes (`routes`) makes both the router and the OpenAPI document.
 //!
 //! The hidden modules are public for `skein-console` alone, whose forms end in the same handlers.
 
@@ -23,8 +24,14 @@ pub mod server;
 #[doc(hidden)]
 pub mod streaming;
 
-#[doc(hidden)]
-pub use crate::lifecycle::drift;
+// BEGIN ALIASES
+use crate as api;
+use skein_node_cluster::{env, host, ledger, pki};
+pub use skein_node_runtime::lifecycle::drift;
+use skein_node_runtime::{
+    agent, config, core, data_catalogs, fleet, journal, lifecycle, messages, metrics, policies, task,
+};
+// END ALIASES
 
 use std::sync::{Arc, OnceLock};
 

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
-use skein_node::env::NoDataPlane;
-use skein_node::env::system::SystemEnv;
-use skein_node::ledger::{Ledger, LedgerConfig, LedgerStats};
+use skein_node_cluster::env::NoDataPlane;
+use skein_node_cluster::env::system::SystemEnv;
+use skein_node_cluster::ledger::{Ledger, LedgerConfig, LedgerStats};
 use skein_protocol::ledger::fold::{Fold, Proposal};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
