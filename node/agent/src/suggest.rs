@@ -12,6 +12,7 @@ use skein_protocol::shown::{bytes, number};
 use skein_protocol::types::DataType;
 
 use crate::mend::sentence;
+use crate::values::personal::personal_sign;
 use crate::values::{self, find, free_name, in_sql, is_string, is_time, same_name};
 use crate::verify::{self, Focus, Sample, Setback};
 use crate::{Advice, PolicyText, Tables, Workbench};
@@ -23,24 +24,6 @@ const MANY_PARTITIONS: usize = 20;
 const SMALL_PARTITION_BYTES: u64 = 8 << 20;
 /// Most suggestions for one table.
 const MAX_SUGGESTIONS: usize = 20;
-const PERSONAL_WORDS: [&str; 16] = [
-    "ssn",
-    "email",
-    "mail",
-    "phone",
-    "mobile",
-    "iban",
-    "passport",
-    "birthdate",
-    "birthday",
-    "dob",
-    "firstname",
-    "lastname",
-    "surname",
-    "fullname",
-    "creditcard",
-    "cardnumber",
-];
 
 struct Idea {
     edits: Vec<PolicyEdit>,
@@ -122,27 +105,6 @@ fn ideas(policy: &Policy, table: &TableName, sample: &Sample) -> Vec<Idea> {
     );
     all.extend(key(sample));
     all
-}
-
-/// Why a column probably holds personal data.
-pub(crate) fn personal_sign(name: &str, values: &[&str]) -> Option<&'static str> {
-    let is_mail = |value: &str| {
-        value
-            .split_once('@')
-            .is_some_and(|(user, host)| !user.is_empty() && host.contains('.') && !value.trim().contains(' '))
-    };
-    let is_ssn = |value: &str| skein_protocol::shown::form(value) == "999-99-9999";
-    let mostly = |test: &dyn Fn(&str) -> bool| values.iter().filter(|value| test(value)).count() * 2 > values.len();
-    let lower = name.to_lowercase();
-    let words: Vec<&str> = lower.split(|c: char| !c.is_alphanumeric()).collect();
-    let mut names = words.iter().map(|word| (*word).to_owned()).chain(words.windows(2).map(<[&str]>::concat));
-    if mostly(&is_mail) {
-        Some("holds e-mail addresses")
-    } else if mostly(&is_ssn) {
-        Some("holds values in the form of social security numbers")
-    } else {
-        names.any(|word| PERSONAL_WORDS.contains(&word.as_str())).then_some("has the name of personal data")
-    }
 }
 
 fn personal(column: &SourceColumn, sample: &Sample) -> Option<Idea> {

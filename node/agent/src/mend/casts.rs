@@ -10,7 +10,7 @@ use skein_protocol::shown::number;
 use skein_protocol::types::DataType;
 
 use super::rules::{Evidence, Fix};
-use crate::ambiguity::Ambiguity;
+use crate::values::ambiguity::Ambiguity;
 use crate::values::{self, Reading, find, same_name};
 use crate::verify::Sample;
 

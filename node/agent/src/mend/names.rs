@@ -12,7 +12,7 @@ use super::alike::{contradict, have_synonyms, initials, is_other_spelling};
 use super::personal::{PersonalKind, could_hold};
 use super::risks::{Loss, some_of};
 use super::rules::{Cure, Evidence, Fix, sampled};
-use crate::suggest::personal_sign;
+use crate::values::personal::personal_sign;
 use crate::values::{find, same_name, words};
 use crate::verify;
 

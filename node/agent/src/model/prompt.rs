@@ -6,7 +6,7 @@ use skein_protocol::policy::Policy;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::shown::shortened;
 
-use crate::suggest::personal_sign;
+use crate::values::personal::personal_sign;
 use crate::values::same_name;
 use crate::verify::Sample;
 

@@ -1,6 +1,8 @@
 //! Finds out from sample values what a column of strings holds: times in some format, numbers in some notation, or booleans.
 
+pub(crate) mod ambiguity;
 mod numbers;
+pub(crate) mod personal;
 pub(crate) mod spelling;
 #[cfg(test)]
 mod tests;
@@ -13,7 +15,7 @@ use skein_protocol::inspection::SourceColumn;
 use skein_protocol::policy::PolicyEdit;
 use skein_protocol::types::DataType;
 
-use crate::ambiguity::Ambiguity;
+use ambiguity::Ambiguity;
 
 /// Words for a missing value, in lower case and without punctuation: `na` stands for `N/A`, `#N/A` and `n.a.`.
 const MARKERS: &str = "na nan nat nd ka null nul none nil unknown unk undefined missing empty blank void tbd nodata novalue \

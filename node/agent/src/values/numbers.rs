@@ -6,8 +6,8 @@ use skein_protocol::expr::quote_text;
 use skein_protocol::types::DataType;
 
 use super::Reading;
+use super::ambiguity::{Ambiguity, Clue};
 use super::spelling::has_leading_zero;
-use crate::ambiguity::{Ambiguity, Clue};
 
 const UNITS: [&str; 13] = ["R$", "US$", "$", "€", "£", "¥", "₹", "USD", "EUR", "GBP", "CHF", "kr", "%"];
 const SPACES: [char; 2] = [' ', '\u{a0}'];

@@ -10,7 +10,7 @@ use skein_protocol::time::pattern::{TimeLibrary, TimePattern};
 use skein_protocol::types::DataType;
 
 use super::Reading;
-use crate::ambiguity::Ambiguity;
+use super::ambiguity::Ambiguity;
 
 /// Each of these may have one of `CLOCKS` behind it, and that one of `ZONES`.
 const DATES: [&str; 22] = [
