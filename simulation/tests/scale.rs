@@ -2,7 +2,7 @@
 
 mod size;
 
-use skein_simulation::scale::{Comparison, Outcome, Setting, run, svg, table};
+use skein_simulation::scale::{Comparison, Outcome, Setting, run, table};
 
 /// A fleet that is through in a moment.
 fn small(seed: u64) -> Setting {
@@ -50,8 +50,9 @@ fn a_row_that_is_lost_between_reading_and_reading_back_is_seen_and_its_table_is_
 fn the_same_setting_gives_the_same_history() {
     let setting = small(5).killing(30);
     let history = |outcome: Outcome| {
-        let Outcome { makespan_millis, entries, steals, loans, killings, moments, .. } = outcome;
-        (makespan_millis, entries, steals, loans, killings, moments)
+        let Outcome { makespan_millis, utilisation, lost_work_millis, entries, asked, steals, loans, killings, .. } =
+            outcome;
+        (makespan_millis, utilisation, lost_work_millis, entries, asked, steals, loans, killings)
     };
     let other = ran(&Setting { seed: 6, ..setting.clone() });
     let one = history(ran(&setting));
@@ -70,19 +71,11 @@ fn one_large_dataset_uses_the_whole_fleet() {
 }
 
 #[test]
-fn the_table_and_the_picture_say_what_was_found() {
+fn the_table_says_what_was_found() {
     let outcomes = [ran(&small(1)), ran(&small(1).killing(30))];
     let table = table(&outcomes);
     assert!(table.contains("| rows lost | **0** | **0** |"), "{table}");
     assert!(table.lines().all(|line| line.matches('|').count() == 4), "{table}");
-    let picture = svg(&outcomes[1]);
-    assert!(picture.starts_with("<svg") && picture.ends_with("</svg>\n"));
-    for part in
-        ["prefers-color-scheme: dark", "class=\"kill-line\"", "class=\"bound\"", "batches lent", "2 nodes killed"]
-    {
-        assert!(picture.contains(part), "{part}");
-    }
-    assert!(!picture.contains("NaN") && !picture.contains("inf"));
 }
 
 #[test]

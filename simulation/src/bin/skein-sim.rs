@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Parser, Subcommand};
-use skein_simulation::command::{replay, report, run, shrink};
+use skein_simulation::command::{replay, run, shrink};
 use skein_simulation::{crash_points, hunt, scale};
 
 /// A fleet of real nodes in virtual time: one seed is one history, whatever goes wrong in it.
@@ -28,8 +28,6 @@ enum Act {
     Replay(replay::Arguments),
     /// Finds the fewest faults with which a seed still fails in the same way.
     Shrink(shrink::Arguments),
-    /// Writes a page about a long run.
-    Report(report::Arguments),
     /// Crashes a machine at each point of publishing and taking back, with each fault of the catalog.
     CrashPoints(crash_points::Arguments),
     /// Lets the nodes make one known mistake after the other, and counts the seeds until it is noticed.
@@ -43,7 +41,6 @@ fn main() -> Result<ExitCode> {
         Act::Run(arguments) => run::main(&arguments),
         Act::Replay(arguments) => replay::main(arguments),
         Act::Shrink(arguments) => shrink::main(&arguments),
-        Act::Report(arguments) => report::main(&arguments),
         Act::CrashPoints(arguments) => crash_points::main(&arguments),
         Act::Hunt(arguments) => hunt::main(arguments),
         Act::Scale(arguments) => scale::command::run(&arguments),

@@ -6,7 +6,6 @@
 mod child;
 mod log;
 pub mod replay;
-pub mod report;
 pub mod run;
 pub mod shrink;
 

@@ -127,7 +127,7 @@ fn one(seed: u64, twice: bool) -> Result<Ended> {
 }
 
 /// The seeds that a folder has.
-pub(super) fn known(folder: &Path) -> Result<BTreeMap<u64, Summary>> {
+fn known(folder: &Path) -> Result<BTreeMap<u64, Summary>> {
     let path = folder.join(SEEDS_FILE);
     let text = match fs::read_to_string(&path) {
         Ok(text) => text,
@@ -150,7 +150,7 @@ fn keeper(folder: &Path) -> Result<fs::File> {
 }
 
 /// Times and seeds of each name, of those that are wanted and those that came up.
-pub(super) fn counted<'a>(
+fn counted<'a>(
     summaries: &[&'a Summary],
     wanted: &[&'a str],
     of: impl Fn(&'a Summary) -> &'a BTreeMap<String, u64>,

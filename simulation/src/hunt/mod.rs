@@ -17,7 +17,6 @@ use anyhow::{Result, bail};
 use clap::Args;
 
 pub use pins::{Pin, pins};
-pub use table::{Found, results};
 pub use trial::{End, Subject, Trial};
 
 /// What to hunt, and how long.

@@ -4,7 +4,6 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use serde::Deserialize;
 use serde_json::json;
 
 use super::pursuit::{Catch, Chase, Plan};
@@ -14,59 +13,6 @@ use super::trial::Subject;
 pub(super) const FOLDER: &str = "results";
 const FOR_PEOPLE: &str = "hunt.md";
 const FOR_PROGRAMS: &str = "hunt.json";
-
-/// What an earlier hunt found about one defect.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Found {
-    /// The defect's name.
-    pub defect: String,
-    /// What is wrong.
-    pub sentence: String,
-    /// What the first that caught it said; empty where nothing did.
-    pub caught_by: String,
-    /// Median number of seeds; `None` where half of the beginnings did not catch it.
-    pub median: Option<u64>,
-}
-
-#[derive(Deserialize)]
-struct Document {
-    defects: Vec<Row>,
-}
-
-#[derive(Deserialize)]
-struct Row {
-    name: String,
-    sentence: String,
-    median: Option<u64>,
-    starts: Vec<Option<Caught>>,
-    #[serde(default)]
-    point: Option<Caught>,
-}
-
-#[derive(Deserialize)]
-struct Caught {
-    why: String,
-}
-
-/// What the hunt found whose results are in this folder; nothing where there are none.
-///
-/// # Errors
-/// When the results do not read.
-pub fn results(folder: &Path) -> Result<Vec<Found>> {
-    let path = folder.join(FOR_PROGRAMS);
-    if !path.exists() {
-        return Ok(Vec::new());
-    }
-    let document: Document =
-        serde_json::from_str(&std::fs::read_to_string(&path)?).with_context(|| path.display().to_string())?;
-    let found = |row: Row| Found {
-        caught_by: row.starts.into_iter().flatten().chain(row.point).map(|one| one.why).next().unwrap_or_default(),
-        defect: row.name,
-        sentence: row.sentence,
-        median: row.median,
-    };
-    Ok(document.defects.into_iter().map(found).collect())
-}
 
 /// The table for people.
 pub(super) fn markdown(chases: &[Chase], plan: &Plan) -> String {
@@ -151,18 +97,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_written_reads_back_and_a_folder_without_results_has_none() {
+    fn the_table_is_written_as_markdown_and_as_json() {
         let folder = std::env::temp_dir().join(format!("skein-hunt-{}", std::process::id()));
-        assert_eq!(results(&folder).unwrap(), []);
         let known = Known { name: "some", sentence: "It is wrong.", seen_by: "a check" };
         let catch = Catch { subject: Subject::Seed(3), tries: 3, why: "rows <twice> | more".to_owned() };
         let chases = [Chase { known, starts: vec![None, Some(catch)], point: None }];
         let plan = &Plan { seeds: 9, starts: 2, jobs: 1, earlier: Vec::new() };
         write(&folder, &chases, plan).unwrap();
-        let found = results(&folder).unwrap();
+        let written = std::fs::read_to_string(folder.join(FOR_PROGRAMS)).unwrap();
         assert!(markdown(&chases, plan).contains("rows &lt;twice> \\| more"));
         std::fs::remove_dir_all(&folder).unwrap();
-        let (defect, sentence) = ("some".to_owned(), "It is wrong.".to_owned());
-        assert_eq!(found, [Found { defect, sentence, caught_by: "rows <twice> | more".to_owned(), median: Some(3) }]);
+        let document: serde_json::Value = serde_json::from_str(&written).unwrap();
+        let row = &document["defects"][0];
+        assert_eq!(row["name"], "some");
+        assert_eq!(row["sentence"], "It is wrong.");
+        assert_eq!(row["median"], 3);
+        assert_eq!(row["starts"][1]["why"], "rows <twice> | more");
     }
 }

@@ -1,6 +1,6 @@
 //! `skein-sim scale`: runs the model and writes down what it gave.
 //!
-//! In: which settings, how often. Out: a table on stdout, and in a folder the numbers and a picture of each and a page over all;
+//! In: which settings, how often. Out: a table on stdout, and in a folder the numbers of each run and a page over all;
 //! exit 1 when something is lost or a goal is missed.
 
 use std::fs;
@@ -10,8 +10,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
 
-use super::output::table::table;
-use super::{Outcome, Setting, run as run_setting, svg};
+use super::{Outcome, Setting, run as run_setting, table};
 
 /// What `scale` takes.
 #[derive(Debug, Args)]
@@ -28,7 +27,7 @@ pub struct Arguments {
     /// Kills so many percent of the nodes on the way.
     #[arg(long, value_parser = clap::value_parser!(u32).range(0..=90))]
     kill: Option<u32>,
-    /// Writes the numbers and a picture of each run into this folder, and `scale.md` over all runs that are there.
+    /// Writes the numbers of each run into this folder, and `scale.md` over all runs that are there.
     #[arg(long)]
     out: Option<PathBuf>,
     /// Compares the story on a fleet that scales with a fixed one.
@@ -93,7 +92,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode> {
     Ok(if outcomes.iter().all(well) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Writes the numbers and the picture of each run, and the page over all runs whose numbers are in the folder: large fleets are run
+/// Writes the numbers of each run, and the page over all runs whose numbers are in the folder: large fleets are run
 /// one by one, each in a process of its own.
 fn write(folder: &Path, outcomes: &[Outcome]) -> Result<()> {
     let put = |name: &str, text: String| {
@@ -103,7 +102,6 @@ fn write(folder: &Path, outcomes: &[Outcome]) -> Result<()> {
     fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
     for outcome in outcomes {
         put(&format!("{}.json", name(outcome)), serde_json::to_string_pretty(outcome)? + "\n")?;
-        put(&format!("{}.svg", name(outcome)), svg(outcome))?;
     }
     put("scale.md", page(&read(folder)?))
 }
@@ -131,10 +129,6 @@ fn page(outcomes: &[Outcome]) -> String {
          (`skein-sim scale`, `simulation/src/scale`). The same setting and seed give the same numbers, but for time and memory.\n\n",
     );
     page.push_str(&table(outcomes));
-    for outcome in outcomes {
-        let (title, seed) = (&outcome.setting.name, outcome.setting.seed);
-        page.push_str(&format!("\n## {title}, seed {seed}\n\n![slots over time]({}.svg)\n", name(outcome)));
-    }
     page
 }
 

@@ -68,8 +68,7 @@ impl Model<'_> {
         let node = &mut self.nodes[index];
         node.died_at = Some(self.now);
         node.running = skein_protocol::schedule::Running::default();
-        self.measured.working -= u64::from(node.working);
-        (node.working, node.reserved) = (0, 0);
+        node.reserved = 0;
         let node = u32::try_from(index).unwrap_or(u32::MAX);
         self.killings.push(Killing { millis: self.now / 1000, node });
         if leads {
@@ -134,9 +133,8 @@ impl Model<'_> {
             if self.nodes[*owner].lives() {
                 self.nodes[*owner].leave(*id, Job::Batch(*batch, skein_protocol::ids::Attempt(0)));
             }
-            if self.nodes[*runner].lives() && self.nodes[*runner].see_off(*id, *batch) {
-                self.nodes[*runner].working -= 1;
-                self.measured.working -= 1;
+            if self.nodes[*runner].lives() {
+                self.nodes[*runner].see_off(*id, *batch);
             }
         }
         self.wake_all();

@@ -1,6 +1,6 @@
 //! Fleets of a size that no machine has: the nodes' decisions and the ledger's fold, with modelled membership and durations.
 //!
-//! In: a [`Setting`] (how many nodes, datasets, deaths). Out: an [`Outcome`], its [`table()`] and its picture ([`svg`]).
+//! In: a [`Setting`] (how many nodes, datasets, deaths). Out: an [`Outcome`] and its [`table()`].
 //! Holds: nothing between runs; the same setting gives the same history. Not here: real nodes in virtual time (the rest of this
 //! crate), real fleets (`bench`).
 //!
@@ -17,21 +17,20 @@ mod membership;
 mod model;
 mod node;
 mod outcome;
-mod output;
 mod process;
 mod random;
 mod setting;
 mod stealing;
+mod table;
 mod warehouse;
 mod work;
 
 pub use elastic::comparison::Comparison;
 pub use elastic::{Elastic, ScalingOutcome};
 pub use membership::Killing;
-pub use outcome::{Moment, Outcome};
-pub use output::picture::svg;
-pub use output::table::table;
+pub use outcome::Outcome;
 pub use setting::Setting;
+pub use table::table;
 
 /// Runs a setting to its end.
 ///

@@ -38,7 +38,7 @@ const APPROVAL_MICROS: u64 = 5_000_000;
 const SPREAD_MICROS: u64 = 5_000;
 /// A fleet that takes so many times the bound has stopped working.
 const MOST_TIMES_THE_BOUND: u64 = 20;
-/// How often the numbers of the picture are taken.
+/// The interval of modelled time at which the model considers measuring its memory.
 const SAMPLE_MICROS: u64 = 1_000_000;
 /// Samples between two looks at the process's memory.
 const SAMPLES_PER_LOOK: u64 = 32;
@@ -356,11 +356,9 @@ impl<'a> Model<'a> {
         self.agenda.at(self.now + APPROVAL_MICROS, Event::Approve);
     }
 
-    /// Takes the numbers of the picture for all moments before `at`.
+    /// Takes the measurements of memory that are due before `at`.
     fn sample(&mut self, at: u64) {
         while self.next_sample <= at {
-            let dead = self.nodes.iter().filter(|node| !node.lives()).count() as u64 * u64::from(self.setting.slots);
-            self.measured.sample(dead);
             let looks = self.next_sample / SAMPLE_MICROS;
             if looks.is_multiple_of(SAMPLES_PER_LOOK) {
                 self.measured.rss_peak = self.measured.rss_peak.max(process::resident_bytes());

@@ -17,8 +17,6 @@ pub(super) struct Node {
     pub(super) asking: bool,
     /// Slots that are kept free for batches of others.
     pub(super) reserved: u32,
-    /// Slots in which something happens.
-    pub(super) working: u32,
     /// The next time at which it wakes by itself.
     pub(super) wakes_at: u64,
 }
@@ -32,7 +30,6 @@ impl Node {
             recording: false,
             asking: false,
             reserved: 0,
-            working: 0,
             wakes_at: 0,
         }
     }

@@ -15,25 +15,9 @@ use super::{ScalingOutcome, bound};
 /// Most failures that are told; one is enough.
 const FAILURES_TOLD: usize = 20;
 
-/// The fleet at one moment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Moment {
-    /// Slots in which something happens.
-    pub working: u64,
-    /// Slots of dead nodes.
-    pub dead: u64,
-    /// Migrations that were given to nodes without work, so far.
-    pub steals: u64,
-    /// Batches that were lent to nodes without work, so far.
-    pub loans: u64,
-    /// Migrations that are committed.
-    pub committed: u64,
-}
-
 /// What is counted on the way.
 #[derive(Default)]
 pub(super) struct Measured {
-    pub(super) working: u64,
     pub(super) useful_micros: u64,
     pub(super) lost_micros: u64,
     pub(super) longest_chain_micros: u64,
@@ -54,7 +38,6 @@ pub(super) struct Measured {
     pub(super) rss_peak: u64,
     pub(super) model_peak: u64,
     cpu_before: u64,
-    moments: Vec<Moment>,
     failures: Vec<String>,
 }
 
@@ -67,11 +50,6 @@ impl Measured {
         if self.failures.len() < FAILURES_TOLD {
             self.failures.push(what);
         }
-    }
-
-    pub(super) fn sample(&mut self, dead: u64) {
-        let Self { working, steals, loans, committed, .. } = *self;
-        self.moments.push(Moment { working, dead, steals, loans, committed });
     }
 }
 
@@ -125,9 +103,6 @@ pub struct Outcome {
     /// What scaling did, in a fleet that scales.
     #[serde(default)]
     pub scaling: Option<ScalingOutcome>,
-    /// The fleet second by second.
-    #[serde(skip)]
-    pub moments: Vec<Moment>,
     /// Processor time of the model.
     pub cpu_millis: u64,
     /// Resident memory of a queued migration, bytes: the ledger's state.
@@ -207,7 +182,6 @@ impl Model<'_> {
             refused: measured.refused,
             elections: measured.elections,
             expired: measured.expired,
-            moments: std::mem::take(&mut measured.moments),
             cpu_millis: process::cpu_millis() - measured.cpu_before,
             queued_bytes: each(measured.rss_queued),
             peak_bytes: each(measured.rss_peak),

@@ -131,16 +131,7 @@ impl Model<'_> {
 
     /// Something happens now, and is over when its time has passed.
     fn act(&mut self, piece: Piece) {
-        if piece.job.takes_a_slot() {
-            self.nodes[piece.runner].working += 1;
-            self.measured.working += 1;
-        }
         self.agenda.at(self.now + piece.micros, Event::Over(Box::new(piece)));
-    }
-
-    fn stops(&mut self, runner: usize) {
-        self.nodes[runner].working -= 1;
-        self.measured.working -= 1;
     }
 
     fn executing(&mut self, id: MigrationId) -> &mut Executing {
@@ -251,13 +242,10 @@ impl Model<'_> {
             return self.lost(&piece, died_at.saturating_sub(piece.began));
         }
         let lent = owner != runner;
-        if let (true, Job::Batch(batch, _)) = (lent, piece.job) {
-            if !self.nodes[runner].see_off(id, batch) {
-                return self.lost(&piece, piece.micros);
-            }
-            self.stops(runner);
-        } else if piece.job.takes_a_slot() {
-            self.stops(runner);
+        if let (true, Job::Batch(batch, _)) = (lent, piece.job)
+            && !self.nodes[runner].see_off(id, batch)
+        {
+            return self.lost(&piece, piece.micros);
         }
         let wanted = self.state.migration(id).is_some_and(|migration| piece.precondition.holds(migration));
         if !wanted || !self.nodes[owner].lives() {

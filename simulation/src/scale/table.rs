@@ -66,7 +66,7 @@ fn measured(outcome: &Outcome, bytes: u64) -> String {
 }
 
 /// Digits in groups of three.
-pub(crate) fn grouped(number: u64) -> String {
+fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
     for (position, digit) in digits.chars().enumerate() {
@@ -79,7 +79,7 @@ pub(crate) fn grouped(number: u64) -> String {
 }
 
 /// A time as people say it.
-pub(crate) fn duration(millis: u64) -> String {
+fn duration(millis: u64) -> String {
     let seconds = millis / 1000;
     match seconds {
         0 => format!("{millis} ms"),

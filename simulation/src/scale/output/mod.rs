@@ -1,4 +1,0 @@
-//! Results of the model, for people.
-
-pub(crate) mod picture;
-pub(crate) mod table;
