@@ -37,6 +37,7 @@ pub mod scale;
 mod shim;
 mod tape;
 mod traced;
+pub mod trial;
 
 pub use plan::Without;
 pub use run::{Disks, Outcome, Summary, run};

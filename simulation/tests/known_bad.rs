@@ -9,7 +9,8 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use skein_protocol::defects::{Defect, MARKER};
-use skein_simulation::hunt::{End, Pin, Subject, Trial, pins};
+use skein_simulation::hunt::{Pin, pins};
+use skein_simulation::trial::{End, Subject, Trial};
 
 /// Processes at once: the tests of a binary already run side by side.
 const JOBS: usize = 2;

@@ -21,6 +21,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::Args;
 
+use crate::trial::AGAIN;
 use crate::{defect, shim};
 use company::CompanyTrial;
 use scenario::Scenario;
@@ -34,8 +35,6 @@ const STRIDE: u64 = 9;
 /// The seed of the process: trials have their own, which follow from their names.
 const SEED: u64 = 1;
 
-/// What stands before a trial in the line that repeats it.
-pub(crate) const AGAIN: &str = "  again: cargo sim crash-points --only ";
 /// Fewer adoptions over all trials mean that a fleet of three waits for its dead instead.
 const FEWEST_ADOPTIONS: u64 = 50;
 

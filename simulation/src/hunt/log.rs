@@ -11,7 +11,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context, Result};
 
-use super::trial::{End, Subject, Trial};
+use crate::trial::{End, Subject, Trial};
 
 /// The file in the folder of a hunt.
 const FILE: &str = "hunt.log";

@@ -8,7 +8,6 @@ mod log;
 mod pins;
 mod pursuit;
 mod table;
-mod trial;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -16,8 +15,8 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::Args;
 
+use crate::trial::Subject;
 pub use pins::{Pin, pins};
-pub use trial::{End, Subject, Trial};
 
 /// What to hunt, and how long.
 #[derive(Debug, Clone, Args)]

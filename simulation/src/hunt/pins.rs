@@ -8,7 +8,7 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::pursuit::Chase;
-use super::trial::{End, Subject, Trial};
+use crate::trial::{End, Subject, Trial};
 
 const FILE: &str = "known_bad.txt";
 const HEAD: &str = "\

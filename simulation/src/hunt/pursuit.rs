@@ -12,7 +12,7 @@ use anyhow::Result;
 use super::Known;
 use super::log::Log;
 use super::pins::Pin;
-use super::trial::{End, Subject, Trial, failing_points, shorten};
+use crate::trial::{End, Subject, Trial, failing_points, shorten};
 
 /// Seeds of one beginning never meet those of the next: no hunt tries as many.
 const BETWEEN_STARTS: u64 = 10_000;

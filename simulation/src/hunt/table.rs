@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use serde_json::json;
 
 use super::pursuit::{Catch, Chase, Plan};
-use super::trial::Subject;
+use crate::trial::Subject;
 
 /// Where results are kept, in the package's folder.
 pub(super) const FOLDER: &str = "results";

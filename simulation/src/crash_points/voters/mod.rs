@@ -12,9 +12,8 @@ use std::str::FromStr;
 
 use anyhow::{Context, Result, anyhow};
 
-use super::AGAIN;
-use crate::hunt::{End, Subject, Trial};
 use crate::shim;
+use crate::trial::{AGAIN, End, Subject, Trial};
 
 /// Precedes the number of points in a trial's output.
 const POINTS: &str = "points: ";

@@ -20,6 +20,8 @@ const LOOK: Duration = Duration::from_millis(20);
 const SHOWN: usize = 200;
 /// What a process says before a line that tells what is wrong.
 const FAILED: &str = "failed: ";
+/// Precedes the name of a failed crash point, in the line that says how to repeat it.
+pub(crate) const AGAIN: &str = "  again: cargo sim crash-points --only ";
 
 /// What is run again.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -121,11 +123,11 @@ impl Trial {
 }
 
 /// The crash points at which nodes with a defect fail, found by trying all of them.
-pub(super) fn failing_points(defect: &str) -> Result<Vec<Subject>> {
+pub(crate) fn failing_points(defect: &str) -> Result<Vec<Subject>> {
     let mut command = Command::new(std::env::current_exe().context("the way to this program")?);
     command.args(["crash-points", "--all", "--defect", defect]);
     let Some(Said { said, .. }) = listen(command, LONGEST_ENUMERATION)? else { return Ok(Vec::new()) };
-    let points = said.lines().filter_map(|line| line.strip_prefix(crate::crash_points::AGAIN));
+    let points = said.lines().filter_map(|line| line.strip_prefix(AGAIN));
     Ok(points.map(|name| Subject::Point(name.to_owned())).collect())
 }
 
@@ -187,7 +189,7 @@ fn panic_in(complained: &str) -> String {
     }
 }
 
-pub(super) fn shorten(text: &str) -> String {
+pub(crate) fn shorten(text: &str) -> String {
     let text = text.replace('\n', " ");
     match text.char_indices().nth(SHOWN) {
         Some((end, _)) => format!("{}…", &text[..end]),
