@@ -3,7 +3,7 @@
 //! Holds: the names. Not here: the counters (the fabric, the storage, the clocks, the data world, the people).
 
 /// All of them.
-pub const WANTED: [&str; 67] = [
+pub const WANTED: [&str; 68] = [
     "answer lost",
     "batch-loses-null",
     "batch-loses-row",
@@ -24,6 +24,7 @@ pub const WANTED: [&str; 67] = [
     "datagram lost",
     "datagram overtaken",
     "disk full",
+    "false death by gossip",
     "frame cut off both ways",
     "frame cut off one way",
     "frame delayed",

@@ -30,8 +30,6 @@ mod machine;
 pub mod marks;
 mod net;
 mod plan;
-#[cfg(test)]
-mod rehearsal;
 mod run;
 pub mod scale;
 mod shim;

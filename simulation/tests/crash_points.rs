@@ -64,6 +64,24 @@ fn a_majority_of_the_voters_holds_every_document_whichever_node_dies_during_a_ch
 }
 
 #[test]
+fn the_founder_saves_the_addresses_of_the_nodes_that_joined_after_it() {
+    let (well, text) = run(&["--only", "rejoin/peers"]);
+    assert!(well, "{text}");
+}
+
+#[test]
+fn the_founder_who_alone_can_sign_rejoins_after_it_lost_its_ledger() {
+    let (well, text) = run(&["--only", "rejoin/founder"]);
+    assert!(well, "{text}");
+}
+
+#[test]
+fn a_node_that_lost_its_ledger_rejoins_at_whichever_disk_operation_it_crashes() {
+    let (well, text) = run(&["--only", "rejoin/crashes"]);
+    assert!(well, "{text}");
+}
+
+#[test]
 fn a_point_that_does_not_exist_is_refused_by_name() {
     let (well, text) = run(&["--only", "publish/late/nowhere:3"]);
     assert!(!well && text.contains("publish/late/nowhere:3"), "{text}");

@@ -8,6 +8,7 @@
 mod asking;
 mod company;
 mod company_every;
+mod rejoin;
 mod scenario;
 mod site;
 mod table;
@@ -77,6 +78,7 @@ pub fn main(arguments: &Arguments) -> Result<ExitCode> {
     if let Some(only) = &arguments.only {
         let (trace, failures) = match only.split('/').next() {
             Some("fleet") => company(only)?,
+            Some("rejoin") => rejoin::one(only)?,
             Some("voters") => voters::one(only)?,
             _ => alone(only)?,
         };
