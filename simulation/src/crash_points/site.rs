@@ -14,12 +14,12 @@ use skein_node::env::Env;
 use skein_node::{Node, NodeHandle};
 use skein_protocol::ledger::{Migration, Phase};
 use skein_testing::memory::{MemoryHost, MemoryStorage};
-use skein_testing::scripted::{Call, Hold, ScriptedPlane, VirtualClock, World, connections};
+use skein_testing::scripted::{Call, Faulty, Hold, ScriptedPlane, VirtualClock, World, connections};
 use tokio::time::{sleep, timeout};
 use tower::ServiceExt;
 
 use super::scenario::{Next, Scenario};
-use super::trip::{Trip, Tripwire};
+use super::trip::Trip;
 
 /// A client looks this often.
 const LOOK: Duration = Duration::from_millis(20);
@@ -66,7 +66,8 @@ struct Site {
 
 /// Starts the node at this wall time, and lets the client go on; how it ended, and the wall time then.
 pub(super) async fn live(host: &MemoryHost, wall: u64, client: &mut Client<'_>) -> Result<(Ended, u64)> {
-    let plane = Tripwire { inner: ScriptedPlane::at(client.world.clone(), 0), trip: client.trip.clone() };
+    // The trial's faults are in the world, so the wrapper has none of its own and never uses its seed.
+    let plane = Faulty::new(ScriptedPlane::at(client.world.clone(), 0), 0).watched_by(Arc::new(client.trip.clone()));
     let env = Env { clock: Arc::new(VirtualClock::starting_at(wall)), ..host.env(Arc::new(plane)) };
     let clock = env.clock.clone();
     let config = Config {

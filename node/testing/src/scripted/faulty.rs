@@ -34,10 +34,21 @@ use super::faults::fault::{Call, Effect, Fault, Hold};
 use super::faults::weather::Storm;
 use super::faults::{Faults, Strike};
 
+/// Sees the calls that reach the plane within a [`Faulty`]. It can stop a call by never returning, as a loss of power would.
+#[async_trait]
+pub trait CallWatcher: Send + Sync {
+    /// Runs before a call does anything. Returns a number for the call, if the watcher wants to see its end.
+    async fn before(&self, call: Call) -> Option<usize>;
+
+    /// Runs after the call with this number has done everything, and before its caller gets the answer.
+    async fn after(&self, number: usize);
+}
+
 /// A data plane with faults round it. Clones share plane and faults.
 pub struct Faulty<P> {
     inner: Arc<P>,
     shared: Arc<Shared>,
+    watcher: Option<Arc<dyn CallWatcher>>,
 }
 
 struct Shared {
@@ -47,7 +58,7 @@ struct Shared {
 
 impl<P> Clone for Faulty<P> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone(), shared: self.shared.clone() }
+        Self { inner: self.inner.clone(), shared: self.shared.clone(), watcher: self.watcher.clone() }
     }
 }
 
@@ -68,7 +79,13 @@ impl<P: DataPlane> Faulty<P> {
     #[must_use]
     pub fn new(inner: P, seed: u64) -> Self {
         let shared = Shared { began: Instant::now(), faults: Mutex::new(Faults::new(seed)) };
-        Self { inner: Arc::new(inner), shared: Arc::new(shared) }
+        Self { inner: Arc::new(inner), shared: Arc::new(shared), watcher: None }
+    }
+
+    /// Shows the calls to a watcher.
+    #[must_use]
+    pub fn watched_by(self, watcher: Arc<dyn CallWatcher>) -> Self {
+        Self { watcher: Some(watcher), ..self }
     }
 
     /// Lets something go wrong.
@@ -127,6 +144,17 @@ impl<P: DataPlane> Faulty<P> {
         Ok(strike)
     }
 
+    /// Passes a call on to the inner plane, in sight of the watcher.
+    async fn forward<T>(&self, call: Call, act: impl Future<Output = T> + Send) -> T {
+        let Some(watcher) = &self.watcher else { return act.await };
+        let number = watcher.before(call).await;
+        let outcome = act.await;
+        if let Some(number) = number {
+            watcher.after(number).await;
+        }
+        outcome
+    }
+
     /// Makes a call with whatever goes wrong with any.
     async fn call<T>(
         &self,
@@ -135,7 +163,7 @@ impl<P: DataPlane> Faulty<P> {
         act: impl Future<Output = Result<T, Failure>> + Send,
     ) -> Result<(T, Option<Strike>), Failure> {
         let strike = self.enter(call, table).await?;
-        let answer = act.await?;
+        let answer = self.forward(call, act).await?;
         match strike {
             Some(Strike { effect: Effect::FailAfter(failure) | Effect::HalfWay(failure), name }) => {
                 self.count(name);
@@ -361,7 +389,7 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
     }
 
     async fn reserve(&self, request: ReserveRequest) -> Result<(), Failure> {
-        self.inner.reserve(request).await
+        self.forward(Call::Register, self.inner.reserve(request)).await
     }
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
@@ -380,7 +408,7 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
         if let Some(answer) = self.changed(strike.as_ref(), || Registered::NameTaken, late) {
             return answer;
         }
-        let answer = self.inner.register(request).await?;
+        let answer = self.forward(Call::Register, self.inner.register(request)).await?;
         self.after(strike, answer)
     }
 
@@ -402,7 +430,7 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
         if let Some(answer) = self.changed(strike.as_ref(), refused, late) {
             return answer;
         }
-        let answer = self.inner.replace(request).await?;
+        let answer = self.forward(Call::Replace, self.inner.replace(request)).await?;
         self.after(strike, answer)
     }
 
@@ -421,7 +449,7 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
         if let Some(answer) = self.changed(strike.as_ref(), || (), late) {
             return answer;
         }
-        self.inner.commit_round(request).await?;
+        self.forward(Call::Replace, self.inner.commit_round(request)).await?;
         self.after(strike, ())
     }
 

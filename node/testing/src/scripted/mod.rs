@@ -32,7 +32,7 @@ pub use expectations::Arrival;
 pub use faults::fault::{Call, Effect, Fault, Hold};
 pub use faults::outage::Outage;
 pub use faults::weather::{Storm, Weather};
-pub use faulty::Faulty;
+pub use faulty::{CallWatcher, Faulty};
 pub use lifecycle::owners::ForeignCommit;
 pub use outside::{Author, Happening, Seen, What};
 pub use plane::ScriptedPlane;
