@@ -4,11 +4,8 @@
 use std::ops::Range;
 
 use crate::edit::{braced, copied};
+use crate::lexer::{self, FILLER, Kind};
 use crate::names::WILDCARD;
-use crate::sql::lexer::{self, Kind};
-
-/// Stands for a byte that the engine never gets, such as the backslash of an escaped quote.
-pub(crate) const FILLER: char = '\u{1}';
 
 /// A place that a variable fills. Its bytes are underscores, so it is a word or a part of one.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,6 +2,9 @@
 
 use std::ops::Range;
 
+/// Begins the comments that a rewrite leaves.
+pub(crate) const COMMENT: &str = "skein:";
+
 /// Enclose text that is copied from the file, and so is already escaped as its place needs.
 const COPY: char = '\u{2}';
 

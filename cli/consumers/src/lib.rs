@@ -14,15 +14,18 @@ macro_rules! pattern {
 mod code;
 pub mod delivery;
 mod edit;
-mod host;
+mod languages;
+mod lexer;
 mod mentions;
 mod model;
 mod names;
+mod reader;
 pub mod report;
 mod repository;
 mod scan;
-mod shell;
+mod sharing;
 mod sql;
+mod surroundings;
 pub mod verify;
 pub mod views;
 

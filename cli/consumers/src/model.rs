@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use skein_protocol::consumers::{RewriteQuestion, RewriteReply};
 
 use crate::code::{Code, indentation};
-use crate::edit::Edit;
+use crate::edit::{COMMENT, Edit};
+use crate::lexer::Span;
 use crate::names::Tables;
-use crate::repository::reader::Unit;
-use crate::scan::COMMENT;
+use crate::reader::Unit;
 use crate::sql::{self, Session};
 
 pub(crate) type Ask<'a> = &'a dyn Fn(&RewriteQuestion) -> anyhow::Result<RewriteReply>;
@@ -63,7 +63,7 @@ fn check_reply(tables: &Tables<'_>, old: &str, new: &str) -> Result<(), String> 
         code.mask_templates(0..sql.len());
         sql::alone(tables, (&code.text, &Session::default()), |site, statement| {
             let uses = site.rewrite(statement).uses;
-            let is_own = |name: &sql::lexer::Span| uses.iter().any(|one| one.range == site.bytes(name));
+            let is_own = |name: &Span| uses.iter().any(|one| one.range == site.bytes(name));
             let others = statement
                 .targets
                 .iter()

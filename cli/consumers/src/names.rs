@@ -7,7 +7,6 @@ use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 use skein_protocol::expr::quote_identifier;
 
 use crate::Options;
-use crate::repository::calls::base_name;
 
 /// Follows a name that stays, once its statement is rewritten. Without it a second run could not tell.
 pub(crate) const MOVED_MARK: &str = " /* iceberg */";
@@ -266,4 +265,8 @@ pub(crate) fn lost_columns(table: &TableMapping) -> Option<String> {
     let lost = table.columns.iter().filter(|column| column.successor().is_none()).map(|column| column.name.as_str());
     let lost = lost.collect::<Vec<_>>().join(", ");
     (!lost.is_empty()).then(|| format!("it takes all columns, and the policy drops {lost}: name those that it needs"))
+}
+
+pub(crate) fn base_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
 }

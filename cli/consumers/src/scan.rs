@@ -9,22 +9,21 @@ use skein_protocol::consumers::{Consumer, ConsumerState};
 
 use crate::Options;
 use crate::code::{indentation, line_start};
-use crate::edit::{self, Edit, Nesting};
+use crate::edit::{self, COMMENT, Edit, Nesting};
+use crate::languages::{self, dbt, host};
 use crate::mentions::{self, Finder};
 use crate::model::{Ask, consult};
 use crate::names::{Named, Tables};
+use crate::reader::{Reader, Reading, Repository, Role, Unit};
 use crate::repository::files::{Files, Language};
-use crate::repository::reader::{self, Reader, Reading, Repository, Role, Unit};
 use crate::repository::runner::{self, Runner};
 use crate::repository::source::Source;
 use crate::repository::variables::Variables;
-use crate::repository::{dbt, sharing};
 use crate::sql::Use;
+use crate::{sharing, surroundings};
 
 /// The stack of a thread: enough for the tree of the longest statement.
 const STACK_BYTES: usize = 512 << 20;
-/// Begins the comments that a rewrite leaves.
-pub(crate) const COMMENT: &str = "skein:";
 
 /// A use of a table.
 #[derive(Debug, Clone, Serialize)]
@@ -231,7 +230,7 @@ fn runs_only_on_hive(files: &[Source<'_>]) -> bool {
 
 fn read<'a, 'm>(all: &Files, files: &'a [Source<'a>], options: &'m Options) -> (Repository<'a, 'm>, Vec<Reading<'m>>) {
     let tables = Tables::of(options);
-    let definitions = each(files.len(), |file| reader::definitions(&files[file]));
+    let definitions = each(files.len(), |file| languages::definitions(&files[file]));
     let placeholders = mentions::placeholders(files);
     let variables = Variables::of(files, definitions, &options.variables);
     let mut repository = Repository {
@@ -241,7 +240,7 @@ fn read<'a, 'm>(all: &Files, files: &'a [Source<'a>], options: &'m Options) -> (
         spark: tables.on(LegacyEngine::Spark, placeholders.clone()),
         hive: tables.on(LegacyEngine::Hive, placeholders),
         defaults_to_hive: options.engine == LegacyEngine::Hive || runs_only_on_hive(files),
-        programs_set_mode: files.iter().any(crate::host::sets_mode),
+        programs_set_mode: files.iter().any(host::sets_mode),
     };
     let mut broken = Vec::new();
     let mut other_sources = Vec::new();
@@ -257,7 +256,8 @@ fn read<'a, 'm>(all: &Files, files: &'a [Source<'a>], options: &'m Options) -> (
         }
     }
     let finder = Finder::of(&tables);
-    let mut readings = each(files.len(), |file| repository.reader(file).read(finder.mentions(&files[file].text)));
+    let mut readings =
+        each(files.len(), |file| languages::read(repository.reader(file), finder.mentions(&files[file].text)));
     broken.into_iter().for_each(|(file, why)| readings[file].unread.push((0, why, false)));
     other_sources.into_iter().for_each(|(file, range)| readings[file].mentions.explain(range));
     let held = sharing::held_settings(&repository, &all.unread, &mut readings);
@@ -271,7 +271,7 @@ fn read<'a, 'm>(all: &Files, files: &'a [Source<'a>], options: &'m Options) -> (
 /// Makes units of the mentions that are left, once for each table and line, and holds the statements that they are in.
 fn list_open<'m>(reader: Reader<'_, 'm>, reading: &mut Reading<'m>) {
     let mut open: Vec<Use<'m>> =
-        reading.mentions.iter().flat_map(|range| mentions::open_uses(reader, &range)).collect();
+        reading.mentions.iter().flat_map(|range| surroundings::open_uses(reader, &range)).collect();
     open.append(&mut reading.open);
     let mut seen = HashSet::new();
     open.retain(|one| seen.insert((line_start(&reader.source().text, one.range.start), &one.table.old, one.writes)));

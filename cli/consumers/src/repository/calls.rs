@@ -8,6 +8,7 @@ use super::settings::{is_comment, is_name_char};
 use super::source::Source;
 use super::variables::Place;
 use crate::code::{line_start, range_in};
+use crate::names::base_name;
 
 /// How far a command reaches before and after the name of its script.
 const COMMAND_BYTES: usize = 4000;
@@ -19,10 +20,6 @@ pub(crate) struct Nearby(HashMap<(String, String), Vec<usize>>);
 /// The folders above a path, the innermost first.
 fn folders(path: &str) -> impl Iterator<Item = &str> {
     path.rmatch_indices('/').map(|(end, _)| &path[..end]).chain([""])
-}
-
-pub(crate) fn base_name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
 }
 
 impl Nearby {

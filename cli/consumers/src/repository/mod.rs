@@ -1,13 +1,9 @@
 //! The files of a repository, the programs that run them, and the variables that they set for each other.
 
 pub(crate) mod calls;
-pub(crate) mod dbt;
 pub(crate) mod files;
 mod notebook;
-pub(crate) mod reader;
 pub(crate) mod runner;
-pub(crate) mod script;
 pub(crate) mod settings;
-pub(crate) mod sharing;
 pub(crate) mod source;
 pub(crate) mod variables;

@@ -9,10 +9,10 @@ use sqlparser::ast::{
     Visitor,
 };
 
-use super::lexer::{Cursor, Kind};
 use super::parse::token_of;
 use super::scopes::{Column, Walker};
 use crate::edit::{Edit, Nesting};
+use crate::lexer::{Cursor, Kind};
 use crate::names::{Legacy, quoted};
 
 /// Columns that tell where a row is stored.

@@ -1,7 +1,6 @@
 //! Finds the tables of a statement, and the edits that make it work on the new ones.
 
 mod columns;
-pub(crate) mod lexer;
 mod parse;
 mod scopes;
 pub(crate) mod statement;
@@ -15,9 +14,9 @@ use skein_protocol::consumers::TableMapping;
 
 use crate::code::{Code, Hole, open_blocks};
 use crate::edit::{self, Edit};
+use crate::lexer::{self, Kind, Span, Token};
 use crate::names::{Named, Tables};
 use crate::repository::variables::Value;
-use lexer::{Kind, Span, Token};
 use statement::{Effect, Statement};
 
 /// The settings of earlier statements of a file.

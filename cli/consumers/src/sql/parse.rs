@@ -5,7 +5,7 @@ use sqlparser::dialect::SparkSqlDialect;
 use sqlparser::parser::{Parser, ParserOptions};
 use sqlparser::tokenizer::{Location, Span as TreeSpan, Token as T, TokenWithSpan};
 
-use super::lexer::{Cursor, Kind, Span, Token};
+use crate::lexer::{Cursor, Kind, Span, Token};
 
 /// Deepest nesting of queries and expressions.
 const MAX_DEPTH: usize = 200;

@@ -12,11 +12,11 @@ use sqlparser::ast::{
     SelectItemQualifiedWildcardKind, SetExpr, TableAlias, TableFactor, TableWithJoins, WildcardAdditionalOptions,
 };
 
-use super::lexer::{Cursor, Span};
 use super::parse::token_of;
 use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::edit::{Edit, Nesting};
+use crate::lexer::{Cursor, Span};
 use crate::names::{Legacy, has_same_shape, lost_columns, old_shape, quoted};
 
 /// A column that a part of a query sees.

@@ -2,8 +2,8 @@
 
 use sqlparser::ast::Query;
 
-use super::lexer::{Cursor, Span, Token};
 use super::parse::{self, Piece, Unparsed};
+use crate::lexer::{Cursor, Span, Token};
 
 /// Longest statement. Walking its tree takes stack for each `AND` and `UNION`.
 const MAX_TOKENS: usize = 200_000;

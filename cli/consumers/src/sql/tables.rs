@@ -4,10 +4,10 @@ use std::ops::Range;
 
 use skein_protocol::consumers::TableMapping;
 
-use super::lexer::{Kind, Span, Token};
 use super::{Binding, Rewrite, Site, Use, folder_use};
-use crate::code::{FILLER, Hole};
+use crate::code::Hole;
 use crate::edit::{Edit, Nesting, braced};
+use crate::lexer::{FILLER, Kind, Span, Token};
 use crate::names::{MOVED_MARK, Named, WILDCARD, quoted};
 use crate::repository::variables::{Place, Setting, Value};
 

@@ -5,11 +5,11 @@ use std::ops::Range;
 use skein_protocol::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
-use super::lexer::{self, Cursor, Kind, Span};
 use super::statement::{Insert, Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::code::Code;
 use crate::edit::{Edit, Nesting};
+use crate::lexer::{self, Cursor, Kind, Span};
 use crate::names::{Legacy, quoted};
 
 /// In `static` mode an overwrite of Iceberg replaces all that its `PARTITION` clause does not exclude; in `dynamic` mode, only

@@ -6,7 +6,7 @@ use skein_protocol::consumers::ProofLevel;
 use skein_protocol::expr::quote_identifier;
 
 use super::{EngineSession, Sessions, Verdict};
-use crate::sql::lexer::{self, Kind};
+use crate::lexer::{self, Kind};
 
 /// Functions that give another value each time.
 const NONDETERMINISTIC: &str = "rand|randn|random|uuid|shuffle|now|current_timestamp|monotonically_increasing_id|tablesample|input_file_name|spark_partition_id";

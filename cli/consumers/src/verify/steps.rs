@@ -4,6 +4,7 @@ use skein_protocol::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
 use crate::edit::{Edit, Nesting, applied_to_text};
+use crate::lexer::Cursor;
 use crate::names::{Legacy, Tables, quoted};
 use crate::scan::Runnable;
 use crate::sql::statement::{Effect, Statement, Verb};
@@ -160,7 +161,7 @@ fn part<'m>(site: Site<'_, 'm>, statement: &Statement, is_old: bool) -> (Option<
             } else {
                 "TEMPORARY TABLE"
             };
-            let mut after = sql::lexer::Cursor { tokens, at: name.end };
+            let mut after = Cursor { tokens, at: name.end };
             let end = if after.group().is_some() && after.sees("AS") { after.at } else { name.end };
             format!("CREATE {kind} {} AS {query}", &text[site.bytes(&(name.start..end))])
         }),

@@ -4,15 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::ops::Range;
 
-use super::calls::base_name;
-use super::files::Language;
-use super::reader::{Reading, Repository};
-use super::settings::{self, is_name_char};
-use super::source::Source;
-use super::variables::Definition;
 use crate::Unread;
 use crate::code::{line_start, range_in};
-use crate::names::Named;
+use crate::names::{Named, base_name};
+use crate::reader::{Reading, Repository};
+use crate::repository::files::Language;
+use crate::repository::settings::{self, is_name_char};
+use crate::repository::source::Source;
+use crate::repository::variables::Definition;
 use crate::sql::{Binding, Use};
 
 /// Most files that are listed for one name. A setting may have a name as common as `table`.

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use crate::code::{Code, FILLER, Hole, braces_length};
+use crate::code::{Code, Hole, braces_length};
+use crate::lexer::FILLER;
 
 /// Deepest nesting of command substitutions.
 const MAX_DEPTH: usize = 50;

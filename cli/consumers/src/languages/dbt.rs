@@ -5,12 +5,12 @@ use std::ops::Range;
 use saphyr_parser::{Event, Parser, ScalarStyle};
 use skein_protocol::consumers::{ColumnFate, TableMapping};
 
-use super::files::Language;
-use super::reader::{Reader, Reading, Unit};
-use super::variables::{Setting, Value};
 use crate::code::{Hole, line_start, range_in};
 use crate::edit::{Edit, Nesting};
 use crate::names::{Legacy, Named, Tables};
+use crate::reader::{Reader, Reading, Unit};
+use crate::repository::files::Language;
+use crate::repository::variables::{Setting, Value};
 use crate::sql::Use;
 
 /// Most memory for the paths of a file's scalars. Each scalar repeats all keys above it.
@@ -179,7 +179,7 @@ fn column_edits(text: &str, leaves: &[Leaf], name: &Leaf, table: &TableMapping) 
 }
 
 /// Notes what dbt does beside a file's statements.
-pub(super) fn read<'m>(reader: Reader<'_, 'm>, reading: &mut Reading<'m>) {
+pub(crate) fn read<'m>(reader: Reader<'_, 'm>, reading: &mut Reading<'m>) {
     let source = reader.source();
     // A source that a macro or a test gets must stay, since its columns are not known.
     for found in pattern!(r#"\b(?:source\(\s*["'](\w+)["']\s*,|ref\(())\s*["'](\w+)["']"#).captures_iter(&source.text) {

@@ -7,9 +7,9 @@ use skein_protocol::consumers::{ColumnFate, TableMapping};
 
 use super::lexer::{Program, Text, variable};
 use crate::edit::{Edit, Nesting};
+use crate::lexer;
 use crate::names::{Legacy, Named, has_same_shape, lost_columns, old_shape, quoted};
-use crate::repository::reader::{Reader, Reading};
-use crate::sql::lexer;
+use crate::reader::{Reader, Reading};
 use crate::sql::writes::new_items;
 use crate::sql::{Rewrite, Use};
 

@@ -4,13 +4,13 @@ use std::ops::Range;
 
 use skein_protocol::connection::LegacyEngine;
 
-use super::reader::{Reader, Reading, Role, Unit};
-use super::runner::Runner;
-use crate::code::{Code, FILLER, Hole, indentation, open_blocks, range_in};
+use super::{Reader, Reading, Role, Unit};
+use crate::code::{Code, Hole, indentation, open_blocks, range_in};
 use crate::edit::{Edit, Nesting};
+use crate::lexer::{self, Cursor, FILLER, Kind, Token};
 use crate::mentions::{self, BEFORE_TABLES};
 use crate::names::{Legacy, Named, WILDCARD};
-use crate::sql::lexer::{self, Cursor, Kind, Token};
+use crate::repository::runner::Runner;
 use crate::sql::statement::{self, Effect, Statement, Verb};
 use crate::sql::writes::MODE;
 use crate::sql::{self, Rewrite, Session, Site, Use};

@@ -4,11 +4,12 @@ mod lexer;
 
 use std::ops::Range;
 
-use crate::code::{Code, FILLER, braces_length, range_in};
+use crate::code::{Code, braces_length, range_in};
 use crate::edit::{Edit, on_one_line};
-use crate::repository::reader::{Reader, Reading, Unit};
+use crate::lexer::FILLER;
+use crate::reader::script::{Finish, Script, beginning, surround};
+use crate::reader::{Reader, Reading, Unit};
 use crate::repository::runner::Runner;
-use crate::repository::script::{Finish, Script, beginning, surround};
 use crate::repository::settings;
 use crate::repository::variables::{Definition, UNKNOWN};
 use crate::sql::Session;

@@ -4,12 +4,12 @@ use super::flow::Flow;
 use super::lexer::Program;
 use crate::code::indentation;
 use crate::edit::{Edit, Nesting};
+use crate::lexer::Kind;
+use crate::reader::Unit;
+use crate::reader::script::mode_statements;
 use crate::repository::files::Language;
-use crate::repository::reader::Unit;
-use crate::repository::script::mode_statements;
 use crate::repository::source::Source;
 use crate::sql::Session;
-use crate::sql::lexer::Kind;
 use crate::sql::writes::MODE;
 
 const NO_PLACE: &str = "no rule finds a place for that";

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use crate::code::FILLER;
+/// Stands for a byte that the engine never gets, such as the backslash of an escaped quote.
+pub(crate) const FILLER: char = '\u{1}';
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::frames::literal;
 use super::lexer::{Program, Text};
 use crate::edit::Edit;
-use crate::repository::reader::{Reader, Reading, Unit};
+use crate::reader::{Reader, Reading, Unit};
 use crate::sql::{self, Rewrite, Use};
 
 const SENSORS: &str = "HivePartitionSensor|NamedHivePartitionSensor|MetastorePartitionSensor";

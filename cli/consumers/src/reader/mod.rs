@@ -1,21 +1,21 @@
 //! Reads one file into units: statements and calls, each of which is rewritten whole or not at all.
 
+pub(crate) mod script;
+
 use std::collections::HashSet;
 use std::ops::Range;
 
-use super::files::Language;
-use super::runner::{self, Runner};
-use super::script::{Script, surround};
-use super::settings;
-use super::source::{Cell, Source};
-use super::variables::{Definition, Place, Value, Variables};
 use crate::code::{Code, Hole, indentation, line_start, range_in};
 use crate::edit::{Edit, on_one_line};
-use crate::host::Host;
-use crate::mentions::{self, Mentions};
+use crate::lexer::Token;
+use crate::mentions::Mentions;
 use crate::names::Tables;
-use crate::sql::lexer::{self, Token};
-use crate::sql::{self, Binding, Rewrite, Session, Site, Use};
+use crate::repository::files::Language;
+use crate::repository::runner::{self, Runner};
+use crate::repository::source::{Cell, Source};
+use crate::repository::variables::{Place, Value, Variables};
+use crate::sql::{Binding, Rewrite, Session, Site, Use};
+use script::{Script, surround};
 
 /// Most values of a variable that are tried.
 const MAX_VALUES: usize = 500;
@@ -132,69 +132,13 @@ impl Reading<'_> {
     }
 }
 
-/// The variables that a file sets.
-pub(crate) fn definitions(file: &Source<'_>) -> Vec<Definition> {
-    let mut found = crate::host::definitions(file);
-    for Cell { range, language, .. } in &file.cells {
-        match language {
-            Language::Settings => found.extend(settings::definitions(&file.text, range.clone())),
-            Language::Shell => found.extend(crate::shell::definitions(&file.text, range.clone())),
-            Language::Sql => found.extend(sql_definitions(&file.text, range.clone())),
-            _ => {}
-        }
-    }
-    if file.is_xml() {
-        let actions = file.text.find("<action").unwrap_or(usize::MAX);
-        found.iter_mut().for_each(|one| one.is_argument = one.range.start > actions);
-    }
-    found
-}
-
-fn sql_definitions(text: &str, range: Range<usize>) -> Vec<Definition> {
-    let tokens = lexer::lex(text, range).unwrap_or_default();
-    let definition = |tokens: &[Token<'_>]| {
-        if !tokens[0].is("SET") {
-            return None;
-        }
-        let equals = tokens.iter().position(|token| token.is("="))?;
-        let range = tokens.get(equals + 1)?.start..tokens.last()?.end();
-        let key = tokens[1].start..tokens[equals - 1].end().max(tokens[1].start);
-        Some(Definition::new(tokens[equals - 1].text, key, text[range.clone()].to_owned(), range))
-    };
-    sql::statements(&tokens).filter_map(definition).collect()
-}
-
 impl<'a, 'm> Reader<'a, 'm> {
     pub(crate) fn source(&self) -> &'a Source<'a> {
         &self.repository.files[self.file]
     }
 
-    fn callers(&self) -> &'a [Place] {
+    pub(crate) fn callers(&self) -> &'a [Place] {
         &self.repository.variables.calls.callers[self.file]
-    }
-
-    pub(crate) fn read(&self, mentions: Mentions) -> Reading<'m> {
-        let source = self.source();
-        let callers = if source.language == Language::Sql { self.callers() } else { &[] };
-        let mut reading = Reading { mentions, session: self.session(callers), ..Reading::default() };
-        let python = Host::of(*self, Language::Python, &mut reading);
-        let scala = Host::of(*self, Language::Scala, &mut reading);
-        for cell in &source.cells {
-            let range = cell.range.clone();
-            match cell.language {
-                Language::Sql => self.sql_cell(cell, &mut reading),
-                Language::Python => python.iter().for_each(|host| host.read(&range, &mut reading)),
-                Language::Scala => scala.iter().for_each(|host| host.read(&range, &mut reading)),
-                Language::Shell => crate::shell::read(*self, &Code::new(&source.text), range, &mut reading, None),
-                Language::Settings => settings::read(*self, &mut reading),
-                Language::Prose => reading.dismiss(range),
-                Language::Data => reading.explained.push(range),
-                Language::Notebook | Language::OtherProgram | Language::Other => {}
-            }
-        }
-        super::dbt::read(*self, &mut reading);
-        mentions::note_databases(*self, &mut reading);
-        reading
     }
 
     /// A new session, in the database that all of these commands name.
@@ -219,7 +163,7 @@ impl<'a, 'm> Reader<'a, 'm> {
         Session { database, ..Session::default() }
     }
 
-    fn sql_cell(&self, cell: &Cell, reading: &mut Reading<'m>) {
+    pub(crate) fn sql_cell(&self, cell: &Cell, reading: &mut Reading<'m>) {
         let text = &*self.source().text;
         let files = self.repository.files;
         let mut code = Code::new(text);

@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
-use crate::code::{Code, FILLER, braces_length, range_in};
+use crate::code::{Code, braces_length, range_in};
 use crate::edit::on_one_line;
+use crate::lexer::{Cursor, FILLER, Kind, Span, Token};
+use crate::reader::script::beginning;
 use crate::repository::files::Language;
-use crate::repository::script::beginning;
 use crate::repository::source::Source;
-use crate::sql::lexer::{Cursor, Kind, Span, Token};
 
 /// One literal.
 #[derive(Debug, Clone)]

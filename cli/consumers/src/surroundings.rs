@@ -4,44 +4,19 @@ use std::ops::Range;
 
 use skein_protocol::consumers::TableMapping;
 
-use super::is_word_char;
-use crate::code::Hole;
+use crate::code::{Hole, line_start, range_in};
+use crate::mentions::{BEFORE_TABLES, expects_table, is_word_char, may_write, words_before};
 use crate::names::{Named, WILDCARD, fits, path};
+use crate::reader::{Reader, Reading};
 use crate::repository::files::Language;
-use crate::repository::reader::Reader;
 use crate::repository::settings::is_comment;
 use crate::sql::{self, Use};
 
-/// The keywords after which SQL names a table.
-pub(crate) const BEFORE_TABLES: &str = "FROM|JOIN|INTO|TABLE|OVERWRITE|UPDATE|EXISTS|TO|LIKE|USING|VIEW|PARTITIONS|DESCRIBE|DESC|TRUNCATE|REFRESH|ON|STATS|METADATA";
 /// How much of the text before and after a mention is read.
 const CONTEXT_BYTES: usize = 400;
 /// On a mention's line or alone on the one above, it says that a person found the mention to be something else.
 const IGNORE: &str = "skein:ignore";
 const QUOTES: [char; 6] = ['"', '\'', '`', '\\', '[', ']'];
-
-/// The words before a name, the nearest first.
-fn words_before(before: &str) -> impl Iterator<Item = String> {
-    let is_border = |c: char| c.is_whitespace() || c.is_control() || "\"'`[\\(,;=+|".contains(c);
-    before.rsplit(is_border).filter(|word| !word.is_empty()).map(str::to_lowercase)
-}
-
-pub(crate) fn expects_table(before: &str) -> bool {
-    words_before(before)
-        .next()
-        .is_some_and(|last| ["from", "join", "into", "table", "overwrite", "update"].contains(&&*last))
-}
-
-/// Whether code that no rule knows may write the table that it names after `before`. Only the words of a read rule that out.
-pub(crate) fn may_write(before: &str) -> bool {
-    let mut words = words_before(before);
-    match words.next().unwrap_or_default().as_str() {
-        "join" => false,
-        _ if pattern!(r#"\.read(?:\(\))?(?:[\s\\]*\.\w+\([^()]*\))*[\s\\]*\.\w+\(\s*$"#).is_match(before) => false,
-        "from" => words.take_while(|word| word != "select").any(|word| word == "delete"),
-        call => !call.ends_with("spark.table"),
-    }
-}
 
 struct Surroundings<'a> {
     /// With the values of its variables, or wildcards.
@@ -199,6 +174,32 @@ impl<'a> Surroundings<'a> {
                 follows_keyword || line.ends_with(':') || line.matches(['"', '\'', '`']).count() % 2 == 1
             }
             _ => true,
+        }
+    }
+}
+
+/// Lists the commands that reach all tables of a database, and so name none.
+pub(crate) fn note_databases(reader: Reader<'_, '_>, reading: &mut Reading<'_>) {
+    let text = &*reader.source().text;
+    let command = pattern!(
+        r#"(?im)drop\s+(?:database|schema)\s+(?:if\s+exists\s+)?`?(\w+)|(?:-rm|-mv|-cp|distcp|s3 ).*/(\w+)\.db(?:/[*$\{]|/?(?:["'\s]|$))"#
+    );
+    for (whole, [database]) in command.captures_iter(text).map(|found| found.extract()) {
+        let at = range_in(text, whole).start;
+        let before = &text[line_start(text, at)..at];
+        let is_code = !is_comment(before)
+            && !before.contains("-- ")
+            && !reading.explained.iter().any(|range| range.contains(&at) && range.len() >= whole.len());
+        if is_code
+            && reader
+                .tables
+                .options
+                .mapping
+                .tables
+                .iter()
+                .any(|table| table.old.database.eq_ignore_ascii_case(database))
+        {
+            reading.unread.push((at, format!("it may reach any table of the database {database}"), false));
         }
     }
 }

@@ -1,20 +1,17 @@
 //! Every occurrence of a table's name or folder must be explained. Parsers only shorten this list; a mention that is left, and
 //! whose surroundings do not show that it is something else, is open.
 
-mod surroundings;
-
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 
 use aho_corasick::AhoCorasick;
 
-use crate::code::{line_start, range_in};
 use crate::names::Tables;
 use crate::repository::files::Language;
-use crate::repository::reader::{Reader, Reading};
-use crate::repository::settings::is_comment;
 use crate::repository::source::Source;
-pub(crate) use surroundings::{BEFORE_TABLES, expects_table, may_write, open_uses};
+
+/// The keywords after which SQL names a table.
+pub(crate) const BEFORE_TABLES: &str = "FROM|JOIN|INTO|TABLE|OVERWRITE|UPDATE|EXISTS|TO|LIKE|USING|VIEW|PARTITIONS|DESCRIBE|DESC|TRUNCATE|REFRESH|ON|STATS|METADATA";
 
 /// The ends of the unexplained mentions of a file, by their starts.
 #[derive(Debug, Default)]
@@ -41,7 +38,7 @@ impl Mentions {
 /// Finds the names of all tables, and the last parts of their folders, as whole words in any case.
 pub(crate) struct Finder(AhoCorasick);
 
-fn is_word_char(c: char) -> bool {
+pub(crate) fn is_word_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }
 
@@ -71,28 +68,25 @@ pub(crate) fn placeholders(files: &[Source<'_>]) -> HashSet<String> {
     programs.flat_map(|file| replaced.captures_iter(&file.text)).map(|found| found[1].to_lowercase()).collect()
 }
 
-/// Lists the commands that reach all tables of a database, and so name none.
-pub(crate) fn note_databases(reader: Reader<'_, '_>, reading: &mut Reading<'_>) {
-    let text = &*reader.source().text;
-    let command = pattern!(
-        r#"(?im)drop\s+(?:database|schema)\s+(?:if\s+exists\s+)?`?(\w+)|(?:-rm|-mv|-cp|distcp|s3 ).*/(\w+)\.db(?:/[*$\{]|/?(?:["'\s]|$))"#
-    );
-    for (whole, [database]) in command.captures_iter(text).map(|found| found.extract()) {
-        let at = range_in(text, whole).start;
-        let before = &text[line_start(text, at)..at];
-        let is_code = !is_comment(before)
-            && !before.contains("-- ")
-            && !reading.explained.iter().any(|range| range.contains(&at) && range.len() >= whole.len());
-        if is_code
-            && reader
-                .tables
-                .options
-                .mapping
-                .tables
-                .iter()
-                .any(|table| table.old.database.eq_ignore_ascii_case(database))
-        {
-            reading.unread.push((at, format!("it may reach any table of the database {database}"), false));
-        }
+/// The words before a name, the nearest first.
+pub(crate) fn words_before(before: &str) -> impl Iterator<Item = String> {
+    let is_border = |c: char| c.is_whitespace() || c.is_control() || "\"'`[\\(,;=+|".contains(c);
+    before.rsplit(is_border).filter(|word| !word.is_empty()).map(str::to_lowercase)
+}
+
+pub(crate) fn expects_table(before: &str) -> bool {
+    words_before(before)
+        .next()
+        .is_some_and(|last| ["from", "join", "into", "table", "overwrite", "update"].contains(&&*last))
+}
+
+/// Whether code that no rule knows may write the table that it names after `before`. Only the words of a read rule that out.
+pub(crate) fn may_write(before: &str) -> bool {
+    let mut words = words_before(before);
+    match words.next().unwrap_or_default().as_str() {
+        "join" => false,
+        _ if pattern!(r#"\.read(?:\(\))?(?:[\s\\]*\.\w+\([^()]*\))*[\s\\]*\.\w+\(\s*$"#).is_match(before) => false,
+        "from" => words.take_while(|word| word != "select").any(|word| word == "delete"),
+        call => !call.ends_with("spark.table"),
     }
 }

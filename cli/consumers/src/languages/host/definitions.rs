@@ -1,12 +1,12 @@
 //! The variables that a program sets: by assignment, keyword or key, as arguments, and in strings such as `-d name=value`.
 
 use super::lexer::{Program, Text, argument_name, variable};
+use crate::lexer::{Kind, Span};
+use crate::reader::script::beginning;
 use crate::repository::files::Language;
-use crate::repository::script::beginning;
 use crate::repository::settings;
 use crate::repository::source::Source;
 use crate::repository::variables::{Definition, UNKNOWN};
-use crate::sql::lexer::{Kind, Span};
 
 pub(crate) fn definitions(source: &Source<'_>) -> Vec<Definition> {
     let programs = [Language::Python, Language::Scala].into_iter().filter_map(|language| Program::of(source, language));

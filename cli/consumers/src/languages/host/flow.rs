@@ -3,8 +3,8 @@
 
 use super::lexer::{Program, Text};
 use crate::code::indentation;
+use crate::lexer::{Kind, Span};
 use crate::repository::runner::Runner;
-use crate::sql::lexer::{Kind, Span};
 
 /// Methods that give their string back, filled or trimmed.
 const FORMATTERS: &str = ". format|formatted|stripMargin|strip|trim|replace|replaceAll|substitute|render|toString";

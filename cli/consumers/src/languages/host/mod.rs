@@ -13,13 +13,13 @@ use std::ops::Range;
 
 use crate::code::indentation;
 use crate::edit::{Edit, Nesting};
-use crate::repository::calls::base_name;
+use crate::languages::shell;
+use crate::lexer::{Kind, token_at};
+use crate::names::base_name;
+use crate::reader::script::{Script, beginning, surround};
+use crate::reader::{Reader, Reading, Unit};
 use crate::repository::files::Language;
-use crate::repository::reader::{Reader, Reading, Unit};
 use crate::repository::runner::Runner;
-use crate::repository::script::{Script, beginning, surround};
-use crate::shell;
-use crate::sql::lexer::{Kind, token_at};
 pub(crate) use definitions::definitions;
 use flow::Flow;
 use lexer::{Program, Text};

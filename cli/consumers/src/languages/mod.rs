@@ -1,0 +1,76 @@
+//! Gives each cell of a file to the reader of its language.
+
+pub(crate) mod dbt;
+pub(crate) mod host;
+mod shell;
+mod workflows;
+
+use std::ops::Range;
+
+use crate::code::Code;
+use crate::lexer::{self, Token};
+use crate::mentions::Mentions;
+use crate::reader::{Reader, Reading};
+use crate::repository::files::Language;
+use crate::repository::settings;
+use crate::repository::source::{Cell, Source};
+use crate::repository::variables::Definition;
+use crate::{sql, surroundings};
+use host::Host;
+
+/// Reads a whole file, and explains as many of its mentions as it can.
+pub(crate) fn read<'m>(reader: Reader<'_, 'm>, mentions: Mentions) -> Reading<'m> {
+    let source = reader.source();
+    let callers = if source.language == Language::Sql { reader.callers() } else { &[] };
+    let mut reading = Reading { mentions, session: reader.session(callers), ..Reading::default() };
+    let python = Host::of(reader, Language::Python, &mut reading);
+    let scala = Host::of(reader, Language::Scala, &mut reading);
+    for cell in &source.cells {
+        let range = cell.range.clone();
+        match cell.language {
+            Language::Sql => reader.sql_cell(cell, &mut reading),
+            Language::Python => python.iter().for_each(|host| host.read(&range, &mut reading)),
+            Language::Scala => scala.iter().for_each(|host| host.read(&range, &mut reading)),
+            Language::Shell => shell::read(reader, &Code::new(&source.text), range, &mut reading, None),
+            Language::Settings => workflows::read(reader, &mut reading),
+            Language::Prose => reading.dismiss(range),
+            Language::Data => reading.explained.push(range),
+            Language::Notebook | Language::OtherProgram | Language::Other => {}
+        }
+    }
+    dbt::read(reader, &mut reading);
+    surroundings::note_databases(reader, &mut reading);
+    reading
+}
+
+/// The variables that a file sets.
+pub(crate) fn definitions(file: &Source<'_>) -> Vec<Definition> {
+    let mut found = host::definitions(file);
+    for Cell { range, language, .. } in &file.cells {
+        match language {
+            Language::Settings => found.extend(settings::definitions(&file.text, range.clone())),
+            Language::Shell => found.extend(shell::definitions(&file.text, range.clone())),
+            Language::Sql => found.extend(sql_definitions(&file.text, range.clone())),
+            _ => {}
+        }
+    }
+    if file.is_xml() {
+        let actions = file.text.find("<action").unwrap_or(usize::MAX);
+        found.iter_mut().for_each(|one| one.is_argument = one.range.start > actions);
+    }
+    found
+}
+
+fn sql_definitions(text: &str, range: Range<usize>) -> Vec<Definition> {
+    let tokens = lexer::lex(text, range).unwrap_or_default();
+    let definition = |tokens: &[Token<'_>]| {
+        if !tokens[0].is("SET") {
+            return None;
+        }
+        let equals = tokens.iter().position(|token| token.is("="))?;
+        let range = tokens.get(equals + 1)?.start..tokens.last()?.end();
+        let key = tokens[1].start..tokens[equals - 1].end().max(tokens[1].start);
+        Some(Definition::new(tokens[equals - 1].text, key, text[range.clone()].to_owned(), range))
+    };
+    sql::statements(&tokens).filter_map(definition).collect()
+}
