@@ -18,7 +18,7 @@ use std::ffi::OsStr;
 use std::path::PathBuf;
 
 use clap::parser::ValueSource;
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::exit;
 pub(crate) use agent::{AgentArgs, ProposalsArgs, ProposalsCommand};
@@ -35,6 +35,10 @@ pub(crate) use list::{FilterArgs, ViewCommand};
 pub(crate) use local::{AssessArgs, CompareArgs, CopyArgs, InitArgs, SourceArgs};
 pub(crate) use report::{BundleArgs, PoliciesArgs, PoliciesCommand, ReportArgs};
 pub(crate) use token::{RoleArg, TokenCommand, TokenCreate};
+
+// BEGIN ALIASES
+pub(crate) use crate::output::Format;
+// END ALIASES
 
 /// The heading in `--help` of the options that every command takes.
 const GLOBAL: &str = "Global options";
@@ -113,19 +117,6 @@ impl Connection {
     pub(crate) fn has_token(&self) -> bool {
         self.token.is_some() || self.token_file.is_some()
     }
-}
-
-/// Forms of output.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Format {
-    /// Aligned text.
-    Table,
-    /// JSON.
-    Json,
-    /// YAML.
-    Yaml,
-    /// CSV; only for `skein report` and `skein assess`.
-    Csv,
 }
 
 /// What to do.

@@ -9,13 +9,13 @@ mod table;
 mod wrap;
 
 use anyhow::{Context, Result, bail};
+use clap::ValueEnum;
 use serde::Serialize;
 use skein_protocol::api::MigrationRow;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Problem;
 use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
 
-use crate::args::Format;
 pub(crate) use code::{reader, shell, sql};
 pub(crate) use markdown::page;
 pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_options, suggest_first};
@@ -33,6 +33,19 @@ macro_rules! note {
     };
 }
 pub(crate) use note;
+
+/// Forms of output.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Format {
+    /// Aligned text.
+    Table,
+    /// JSON.
+    Json,
+    /// YAML.
+    Yaml,
+    /// CSV; only for `skein report` and `skein assess`.
+    Csv,
+}
 
 /// Prints a document in a form for programs; false when a table is wanted.
 pub(crate) fn document(format: Format, value: &impl Serialize) -> Result<bool> {
