@@ -11,6 +11,3 @@ pub mod outlook;
 pub mod spreading;
 pub mod stealing;
 pub mod voters;
-
-#[cfg(test)]
-mod model;

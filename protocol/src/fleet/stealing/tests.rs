@@ -4,7 +4,7 @@ use uuid::Uuid;
 use super::*;
 use crate::fleet::load::load;
 use crate::hash::Hash256;
-use crate::ids::BatchNo;
+use crate::ids::{BatchNo, SessionNo};
 use crate::ledger::entry::{Entry, TransferReason};
 use crate::ledger::scenario::{NODE, Scenario, batch_id, opened_by};
 
@@ -14,17 +14,25 @@ fn peer(node: u64, slots: u32, spare: u64) -> PeerLoad {
     PeerLoad { node: NodeId(node), slots, backlog_seconds: spare, ..PeerLoad::default() }
 }
 
+fn join(scenario: &mut Scenario, node: NodeId) {
+    let token = Hash256::of(&node.0.to_le_bytes());
+    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None });
+    scenario.fact(Entry::MemberAdmitted { node, token, address: String::new() });
+    scenario.fact(opened_by(node, 1, 1));
+}
+
+fn submit(scenario: &mut Scenario, tables: usize) -> Vec<MigrationId> {
+    let names: Vec<String> = (0..tables).map(|number| format!("t{number:04}")).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    scenario.policy("p", &names, |_| ())
+}
+
 /// A fleet of two; the second takes no work when policies are applied.
 fn two(tables: usize) -> (Scenario, Vec<MigrationId>) {
     let mut scenario = Scenario::default();
     scenario.fact(opened_by(NODE, 1, 1));
-    let names: Vec<String> = (0..tables).map(|number| format!("t{number:04}")).collect();
-    let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let ids = scenario.policy("p", &names, |_| ());
-    let token = Hash256::of(b"secret");
-    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None });
-    scenario.fact(Entry::MemberAdmitted { node: THIEF, token, address: String::new() });
-    scenario.fact(opened_by(THIEF, 1, 1));
+    let ids = submit(&mut scenario, tables);
+    join(&mut scenario, THIEF);
     (scenario, ids)
 }
 
@@ -200,6 +208,95 @@ fn lending_keeps_to_the_limits_of_the_policy_and_its_connections() {
     let policy = &scenario.state.policies().values().next().unwrap().policy;
     for connection in [&policy.source_connection, &policy.target_connection] {
         assert_eq!(lend(&scenario.state, &owner, &running, &[(connection.clone(), 2)].into(), 9, 0).len(), 1);
+    }
+}
+
+/// The seconds of `count` tables. The first has 30 % of `total`, and the others follow Zipf's law.
+fn skewed(count: u64, total: u64) -> Vec<u64> {
+    let harmonic: f64 = (1..count).map(|rank| 1.0 / rank as f64).sum();
+    let rest = (1..count).map(|rank| (total as f64 * 0.7 / harmonic / rank as f64).ceil() as u64);
+    std::iter::once(total * 3 / 10).chain(rest).collect()
+}
+
+#[test]
+fn skewed_work_on_one_of_five_nodes_is_evened_out_and_the_largest_table_is_lent() {
+    let nodes: Vec<NodeId> = (0..5).map(|number| NodeId(NODE.0 + number)).collect();
+    for (count, total) in [(40, 6_000), (300, 10_000), (1_000, 20_000)] {
+        let sizes = skewed(count, total);
+        let (mut scenario, ids) = two(sizes.len());
+        nodes[2..].iter().for_each(|node| join(&mut scenario, *node));
+        for (id, seconds) in ids.iter().zip(&sizes) {
+            scenario.plan(*id, u32::try_from(seconds.div_ceil(30)).unwrap(), *seconds);
+        }
+        let idle = Running::default();
+        let load_of = |scenario: &Scenario, node| load(&scenario.state, node, 1, &idle, false);
+        let mut has_moved = true;
+        while has_moved {
+            has_moved = false;
+            for (victim, thief) in nodes.iter().flat_map(|victim| nodes.iter().map(move |thief| (*victim, *thief))) {
+                let given = consent(&scenario.state, &load_of(&scenario, victim), &idle, &load_of(&scenario, thief));
+                if !given.is_empty() {
+                    give(&mut scenario, &given, thief);
+                    has_moved = true;
+                }
+            }
+        }
+
+        // The largest table exceeds a node's share, so its owner keeps nothing else and lends its batches.
+        let owner = load_of(&scenario, scenario.migration(ids[0]).owner);
+        assert_eq!(owner.backlog_seconds, sizes[0]);
+        let lent = lend(&scenario.state, &owner, &idle, &BTreeMap::new(), 4, 0);
+        assert_eq!(lent.iter().map(|(id, _)| *id).collect::<Vec<_>>(), [ids[0]; 4]);
+        let share = sizes[1..].iter().sum::<u64>() / 4;
+        for node in nodes.iter().filter(|node| **node != owner.node) {
+            let seconds = load_of(&scenario, *node).backlog_seconds;
+            assert!(
+                seconds * 100 <= share * 105,
+                "{count} tables: node {node} has {seconds} s, its share is {share} s"
+            );
+        }
+    }
+}
+
+#[test]
+fn one_large_table_keeps_ten_nodes_busy_and_no_batch_is_lent_twice() {
+    let (mut scenario, ids) = two(1);
+    scenario.plan(ids[0], 400, 8_000);
+    for turn in 0..40 {
+        let own = scenario.start(ids[0], turn);
+        let mut running = Running { batches: vec![(ids[0], own.0)], ..Running::default() };
+        for _thief in 0..9 {
+            let owner = load(&scenario.state, NODE, 1, &running, false);
+            let lent = lend(&scenario.state, &owner, &running, &BTreeMap::new(), 1, 0);
+            assert_eq!(lent.len(), 1, "turn {turn}");
+            running.lent.extend(lent);
+        }
+        scenario.finish(ids[0], own);
+        for (id, batch) in running.lent {
+            let started = scenario.start(id, batch.batch.0);
+            scenario.finish(id, started);
+        }
+    }
+    assert_eq!(machine::next(scenario.migration(ids[0]), 0), Step::Validate);
+}
+
+#[test]
+fn fifty_nodes_all_get_work_and_the_dead_keep_none() {
+    let mut scenario = Scenario::default();
+    scenario.fact(opened_by(NODE, 1, 1));
+    let node = |number: u64| NodeId(NODE.0 + number);
+    (1..50).for_each(|number| join(&mut scenario, node(number)));
+    submit(&mut scenario, 1_500);
+    let owners = |scenario: &Scenario| -> BTreeSet<NodeId> {
+        scenario.state.migrations().values().map(|migration| migration.owner).collect()
+    };
+    let mut living: BTreeSet<NodeId> = (0..50).map(node).collect();
+    assert_eq!(owners(&scenario), living);
+    for (dead, mass) in [(10..11, false), (20..23, false), (30..50, true)] {
+        let sessions = dead.clone().map(|number| (node(number), SessionNo(1))).collect();
+        scenario.fact(Entry::SessionsExpired { sessions, mass });
+        living.retain(|one| !dead.contains(&(one.0 - NODE.0)));
+        assert_eq!(owners(&scenario), living);
     }
 }
 
