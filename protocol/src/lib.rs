@@ -27,10 +27,14 @@ pub mod packing;
 pub mod planner;
 pub mod policy;
 pub mod programme;
+pub mod readiness;
 pub mod report;
 pub mod rpc;
 pub mod scaling;
 pub mod schedule;
+pub mod stage;
+#[cfg(test)]
+mod tests;
 pub mod wire;
 
 pub use skein_model::{

@@ -23,6 +23,8 @@ pub mod problem;
 pub mod random;
 pub mod secret;
 pub mod shown;
+pub mod source;
+pub mod sums;
 pub mod text;
 pub mod time;
 pub mod transactional;

@@ -116,6 +116,12 @@ pub fn without_folder_values(text: &str) -> String {
     text.split_inclusive('/').map(part).collect()
 }
 
+/// A number of partitions in words.
+#[must_use]
+pub fn partitions(count: u64) -> String {
+    if count == 1 { "1 partition".to_owned() } else { format!("{} partitions", number(count)) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,6 +1,8 @@
 use super::*;
 use crate::ledger::Entry;
 use crate::ledger::entry::Request;
+use crate::ledger::outage::LONG_OUTAGE_MILLIS;
+use crate::ledger::scenario::outages::{fail_batch, finish_batch};
 use crate::ledger::scenario::{Scenario, opened};
 use crate::problem::Code;
 
@@ -140,4 +142,32 @@ fn pauses_between_deliveries_grow_up_to_five_minutes() {
 #[test]
 fn the_signature_covers_the_time_and_the_body() {
     assert_eq!(signed_text(17, b"{}"), b"17.{}");
+}
+
+#[test]
+fn an_outage_is_one_incident_while_tables_come_and_go_and_the_next_is_another() {
+    let mut scenario = Scenario::default();
+    let ids = scenario.policy("p", &["a", "b", "c"], |_| ());
+    ids.iter().for_each(|id| scenario.plan(*id, 1, 1));
+    let now = |scenario: &Scenario| scenario.entries * 1000;
+    let later = |scenario: &Scenario| due(&scenario.state, now(scenario) + LONG_OUTAGE_MILLIS);
+    fail_batch(&mut scenario, ids[0]);
+    assert_eq!(due(&scenario.state, now(&scenario)), Due::default());
+    let first = later(&scenario).opened.remove(0);
+    assert_eq!((first.kind, &first.connection), (IncidentKind::Outage, &Some("lake".into())));
+    scenario.fact(Entry::AlertDelivered { incident: first.id, resolved: false });
+
+    scenario.request(ids[0], Request::Cancel);
+    assert_eq!(due(&scenario.state, now(&scenario)), Due::default());
+    fail_batch(&mut scenario, ids[1]);
+    assert_eq!(later(&scenario), Due::default());
+
+    finish_batch(&mut scenario, ids[1]);
+    let resolved = later(&scenario).resolved.remove(0);
+    assert_eq!((resolved.id, resolved.kind), (first.id, IncidentKind::Outage));
+    scenario.fact(Entry::AlertDelivered { incident: first.id, resolved: true });
+
+    scenario.entries += 600;
+    fail_batch(&mut scenario, ids[2]);
+    assert_ne!(later(&scenario).opened[0].id, first.id);
 }

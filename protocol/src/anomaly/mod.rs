@@ -12,23 +12,25 @@ mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use skein_model::anomaly::*;
-pub use wording::{cause, sentence, summary};
+pub use wording::{sentence, summary};
 
 use crate::data_plane::BatchResult;
 use crate::inspection::SourceColumn;
 use crate::lifecycle::{Partition, partition_name};
 use crate::plan::Plan;
-use crate::policy::{AnomalyMode, Policy};
 use crate::problem::{Code, Problem};
 use crate::wire::Format;
 use gaps::Gaps;
 use model::{CHART, Dated, Model, WINDOW};
 
-/// Other partitions of its series that a partition needs to be scored.
-pub const MIN_HISTORY: usize = 14;
-/// Partitions times columns that one plan profiles. This bounds the memory of its validation.
-const MAX_CELLS: usize = 500_000;
+// BEGIN ALIASES
+pub use skein_model::anomaly::{
+    Anomaly, ColumnContent, ColumnProfile, CommonValues, DistinctSketch, MAX_PROFILED_COLUMNS, MIN_HISTORY,
+    PartitionProfile, Pattern, Period, SAMPLE_ROWS, Scoring, Signal, Statistic, ValueKind, cause, is_time, subject,
+};
+pub use skein_model::plan::PlannedAnomalies;
+// END ALIASES
+
 /// Findings that are kept of a first copy or of a round.
 const MAX_FINDINGS: usize = 100;
 /// Partitions of a series that share their limits. A table changes too much over more.
@@ -38,24 +40,8 @@ const MAX_GAP_DAYS: i64 = 92;
 /// The score of a missing or repeated partition, which has no degrees.
 const WHOLE_SCORE: f64 = 2.0;
 
-/// Whether and how a plan is scored. A source that `may_grow` is profiled although it has too little history yet.
-#[must_use]
-pub fn planned(policy: &Policy, plan: &Plan, may_grow: bool) -> Option<PlannedAnomalies> {
-    let mode = Some(policy.spec.validate.anomalies.unwrap_or_default()).filter(|mode| *mode != AnomalyMode::Off)?;
-    let mut days: Vec<i64> = periods(plan).map(|period| period.day).collect();
-    days.sort_unstable_by(|one, other| other.cmp(one));
-    let newest = *days.first().filter(|_| may_grow || days.len() > MIN_HISTORY)?;
-    let most = MAX_CELLS / profiled_columns(plan).count().max(1);
-    let from_day = days.get(most).map_or(days.last().copied().unwrap_or(newest), |first_left_out| first_left_out + 1);
-    Some(PlannedAnomalies { pauses: mode == AnomalyMode::Pause, from_day })
-}
-
 fn partitions(plan: &Plan) -> BTreeSet<&Partition> {
     plan.source.files.iter().map(|file| &file.partition).collect()
-}
-
-fn periods(plan: &Plan) -> impl Iterator<Item = Period> {
-    partitions(plan).into_iter().filter_map(|partition| Period::of(&plan.source.columns, partition))
 }
 
 fn profiled_columns(plan: &Plan) -> impl Iterator<Item = &String> {

@@ -7,7 +7,7 @@ const FIRST_DAY: i64 = 20_000;
 
 /// A plan whose only profiled column is `price`, over these partitions.
 fn plan(profiles: &[PartitionProfile]) -> Plan {
-    let mut plan = crate::planner::sample("");
+    let mut plan = crate::planner::samples::ready("");
     let key = |name: &str| SourceColumn { name: name.into(), data_type: DataType::String, partition: true };
     plan.source.columns = vec![key("dt"), key("shop")];
     plan.target.columns.truncate(1);

@@ -1,6 +1,6 @@
 //! Findings in words.
 
-use super::{MIN_HISTORY, Pattern, Signal, Statistic, periods};
+use super::{MIN_HISTORY, Signal, Statistic, is_time, subject};
 use crate::plan::Plan;
 use crate::shown;
 
@@ -26,18 +26,6 @@ pub fn sentence(partition: &str, signal: &Signal) -> String {
     format!("{partition}: {finding}{lasts}")
 }
 
-/// The heading of all findings with this pattern.
-#[must_use]
-pub fn cause(pattern: &Pattern) -> String {
-    let (higher, lower) = if is_time(pattern.statistic) { ("later", "earlier") } else { ("higher", "lower") };
-    let mut cause = match pattern.statistic {
-        Statistic::Missing | Statistic::Repeated => subject(pattern),
-        _ => format!("{} is {} than usual", subject(pattern), if pattern.is_higher { higher } else { lower }),
-    };
-    cause[..1].make_ascii_uppercase();
-    cause
-}
-
 /// How many partitions were scored, and why others were not. `open` are the findings that are not expected.
 #[must_use]
 pub fn summary(plan: Option<&Plan>, counts: Option<(u64, u64)>, open: u64) -> String {
@@ -55,7 +43,7 @@ pub fn summary(plan: Option<&Plan>, counts: Option<(u64, u64)>, open: u64) -> St
                 rest.unwrap_or_default()
             )
         }
-        _ => match plan.map(|plan| (plan.anomalies, periods(plan).count())) {
+        _ => match plan.map(|plan| (plan.anomalies, plan.periods().count())) {
             None | Some((Some(_), _)) if counts.is_none() => {
                 "Not scored yet: that is part of its validation.".to_owned()
             }
@@ -66,37 +54,6 @@ pub fn summary(plan: Option<&Plan>, counts: Option<(u64, u64)>, open: u64) -> St
             _ => format!("Not scored: there is too little history. It takes {history}."),
         },
     }
-}
-
-fn is_time(statistic: Statistic) -> bool {
-    matches!(statistic, Statistic::MeanTime | Statistic::Earliest | Statistic::Latest)
-}
-
-fn subject(pattern: &Pattern) -> String {
-    let words = match pattern.statistic {
-        Statistic::Rows => return "the number of rows".to_owned(),
-        Statistic::Missing => return "a missing partition".to_owned(),
-        Statistic::Repeated => return "a repeated partition".to_owned(),
-        Statistic::Negative => "share of negative numbers in",
-        Statistic::UpperCase => "share of upper-case strings in",
-        Statistic::LowerCase => "share of lower-case strings in",
-        Statistic::UsualValue => "share of a usually common value in",
-        Statistic::Nulls => "share of nulls in",
-        Statistic::Zeros => "share of zeros in",
-        Statistic::Empty => "share of empty or placeholder strings in",
-        Statistic::Commonest => "share of the commonest value in",
-        Statistic::Distinct => "number of distinct values in",
-        Statistic::Mean => "mean of",
-        Statistic::Spread => "standard deviation of",
-        Statistic::Magnitude => "typical size of",
-        Statistic::Length => "mean length of",
-        Statistic::NonAscii => "share of non-ASCII strings in",
-        Statistic::Garbled => "share of wrongly decoded strings in",
-        Statistic::MeanTime => "mean time of",
-        Statistic::Earliest => "earliest",
-        Statistic::Latest => "latest",
-    };
-    format!("{words} `{}`", pattern.column.as_deref().unwrap_or_default())
 }
 
 fn figure(statistic: Statistic, value: f64, digits: i32) -> String {

@@ -28,6 +28,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::NodeId;
 use crate::ledger::migration::Phase;
+pub use crate::lifecycle::drift::{PublishedTable, RulesEffect};
+pub use crate::lifecycle::restore::RestoredPartition;
+pub use crate::lifecycle::retire::{NOT_RETIRED, RemovalStatements, RemovalStep, Retirement};
+pub use crate::lifecycle::verify::{Finding, SampleRow, VerificationReport};
 use crate::policy::PolicyError;
 use crate::problem::Code;
 pub use access::sign_in::{DeviceAnswer, DevicePoll, DeviceStart, DeviceState, SignedOut};
@@ -59,19 +63,13 @@ pub use messages::{MessageTest, MessageTests, ReceiverTest};
 pub use migrations::anomalies::{Anomalies, AnomalyCause, AnomalyRow, ExpectRequest, ScoredRun};
 pub use migrations::cutover::{
     CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverTable, CutoverView, HandoverRequest,
-    HandoverStatus, Retirement, RetirementQuery,
+    HandoverStatus, RetirementQuery,
 };
+pub use migrations::evidence_rows::{EvidenceRows, accounts};
 pub use migrations::missing_rows::MissingRows;
-pub use migrations::removal::{NOT_RETIRED, RemovalStatements, RemovalStep};
-pub use migrations::rounds::{
-    BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRow, RoundsQuery, SyncRequest, partitions,
-};
-pub use migrations::verification::{
-    Finding, RestoredPartition, RollbackPreview, RollbackRequest, SampleRow, VerificationReport, VerificationStatus,
-    VerifyRequest,
-};
+pub use migrations::rounds::{BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRow, RoundsQuery, SyncRequest};
+pub use migrations::verification::{RollbackPreview, RollbackRequest, VerificationStatus, VerifyRequest};
 pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
-pub use policies::published::{PublishedTable, RulesEffect};
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,
     PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
@@ -89,6 +87,10 @@ pub use reports::{
     Programme, Proofs, RemovedRows, ReportQuery, Summary, Totals, Volume,
 };
 pub use views::{MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
+
+// BEGIN ALIASES
+pub use skein_model::shown::partitions;
+// END ALIASES
 
 /// On every GET: with `true` the node asks the leader first, and answers with everything that was recorded before the call.
 pub const CURRENT_PARAMETER: &str = "current";

@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{ConnectionName, TableName};
+use crate::ledger::assessed::{AssessedDatabase, MAX_DATABASES};
 use crate::problem::{Code, Problem};
 use estimate::Estimate;
 pub use table::{AssessedTable, SMALL_FILE_BYTES, TableStatus, plain_copy};
@@ -68,7 +69,7 @@ pub struct Assessment {
     pub waves: Vec<Wave>,
     /// What should hold before the cut-over of the waves' tables.
     #[serde(default)]
-    pub readiness: Vec<crate::programme::ReadinessItem>,
+    pub readiness: Vec<crate::readiness::ReadinessItem>,
     /// Every table and view, by name.
     pub tables: Vec<AssessedTable>,
 }
@@ -250,5 +251,22 @@ fn mark_shared_folders(tables: &mut [AssessedTable]) {
             }
             table.shares_folder_with.get_or_insert(other);
         }
+    }
+}
+
+impl Assessment {
+    /// The totals of the databases that it has seen whole.
+    #[must_use]
+    pub fn whole_databases(&self, is_whole: impl Fn(&TableGroup) -> bool) -> Vec<AssessedDatabase> {
+        let whole = self.databases.iter().filter(|group| is_whole(group)).take(MAX_DATABASES);
+        let totals = whole.map(|group| AssessedDatabase {
+            connection: self.connection.clone(),
+            database: group.name.clone(),
+            at_millis: self.at_millis,
+            tables: group.tables - group.count(TableStatus::View),
+            held_up: group.count(TableStatus::Decision) + group.count(TableStatus::Refused),
+            bytes: group.bytes,
+        });
+        totals.collect()
     }
 }

@@ -12,7 +12,7 @@ use crate::plan::{Plan, Planned};
 use crate::planner;
 use crate::policy::{self, Policy};
 use crate::problem::{Code, Problem};
-use crate::programme::StoredTimes;
+use crate::readiness::StoredTimes;
 
 /// A file below this size costs a query more to open than to read.
 pub const SMALL_FILE_BYTES: u64 = 8 << 20;

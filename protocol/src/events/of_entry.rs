@@ -168,7 +168,7 @@ impl<'a> Moment<'a> {
                 one(EventKind::Differs, fence.migration, self.line_or(fence.migration, &problem.why))
             }
             Entry::LateFilesListed { fence, files } => {
-                let detail = format!("{} with late files", crate::api::partitions(files.partition_count));
+                let detail = format!("{} with late files", crate::shown::partitions(files.partition_count));
                 one(EventKind::Round, fence.migration, self.line_or(fence.migration, &detail))
             }
             Entry::CutoverAdvanced { number, migrations, to, .. } => {

@@ -6,12 +6,12 @@ use super::{Before, Happened, Selection};
 use crate::access::{Rights, Role};
 use crate::api::{Event, EventKind, SHOWN_MIGRATIONS, Transfer, TransferCause};
 use crate::ids::{MigrationId, NodeId};
-use crate::invariant::tests::chance::{entry, founding};
 use crate::ledger::entry::{Request, TransferReason};
 use crate::ledger::fold::{Fold, Proposal};
 use crate::ledger::scenario::{NODE, Scenario, opened, opened_by};
 use crate::ledger::{Answer, Entry, Phase, State};
 use crate::random::Random;
+use crate::tests::chance::{entry, founding};
 
 /// Applies an entry as the next one, and says what happened.
 fn event(scenario: &mut Scenario, entry: Entry) -> Option<Happened> {

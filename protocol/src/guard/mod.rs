@@ -10,7 +10,7 @@ mod tests;
 
 use crate::defects::{self, Defect};
 use crate::ledger::tasks::Task;
-use crate::lifecycle::{FileDelta, FileGroup, TableIndex};
+use crate::lifecycle::{FileDelta, FileGroup, RoundOutcome, TableIndex};
 use crate::machine::RunKind;
 use crate::plan::{Plan, Planned, Refusal};
 use crate::problem::Problem;
@@ -109,5 +109,20 @@ pub fn admit(planned: Planned, surroundings: &Surroundings) -> Planned {
             target: Some(plan.target.name.clone()),
             notes: Vec::new(),
         }),
+    }
+}
+
+impl RoundOutcome {
+    /// The change as the guard sees it.
+    #[must_use]
+    pub fn finished<'a>(&'a self, plan: &'a Plan) -> FinishedChange<'a> {
+        FinishedChange {
+            plan,
+            index: &self.index,
+            removed: &self.removed_groups,
+            added: &self.change.added,
+            target: &self.target,
+            rejects: &self.rejects,
+        }
     }
 }

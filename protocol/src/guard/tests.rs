@@ -15,7 +15,7 @@ fn uuid(number: u128) -> TableUuid {
 
 /// The first copy of `/wh/music.db/plays` to `/lake/music/plays`.
 fn first_copy() -> Plan {
-    crate::planner::tests::ready("")
+    crate::planner::samples::ready("")
 }
 
 fn head() -> TargetHead {

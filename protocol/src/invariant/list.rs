@@ -1,12 +1,12 @@
 //! The list of all invariants.
 
-use super::Verdict;
 use super::rules::audit::{self, Audited};
 use super::rules::requests::Keyed;
 use super::rules::whole::{self, Whole};
 use super::rules::{counts, failures, history, order, ownership, publishing, rounds, transitions};
 use super::step::AppliedChange;
 use super::world::{self, WorldView};
+use super::{Verdict, Violation};
 
 /// One sentence that must always be true, and where it is checked.
 #[derive(Debug, Clone, Copy)]
@@ -358,9 +358,19 @@ pub(super) fn wholes() -> impl Iterator<Item = (&'static str, fn(&Whole<'_>) -> 
 }
 
 /// The same for those over the world.
-pub(super) fn worlds() -> impl Iterator<Item = (&'static str, fn(&WorldView) -> Verdict)> {
+fn worlds() -> impl Iterator<Item = (&'static str, fn(&WorldView) -> Verdict)> {
     ALL.iter().filter_map(|invariant| match invariant.check {
         Check::World(check) => Some((invariant.name, check)),
         _ => None,
     })
+}
+
+/// Checks all that is to be checked of a world.
+#[must_use]
+pub fn check_world(view: &WorldView) -> Vec<Violation> {
+    let found = worlds().filter_map(|(invariant, check)| {
+        let why = check(view).err()?;
+        Some(Violation { invariant, index: None, migration: None, why })
+    });
+    found.collect()
 }

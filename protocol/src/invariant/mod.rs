@@ -21,7 +21,7 @@ use std::fmt;
 
 use crate::ids::MigrationId;
 pub use follower::{Fed, Follower};
-pub use list::{ALL, Check, Invariant, Level};
+pub use list::{ALL, Check, Invariant, Level, check_world};
 pub use rules::audit::Audited;
 pub use rules::requests::{Applied, Keyed};
 pub use rules::whole::Whole;

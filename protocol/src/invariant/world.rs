@@ -5,8 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::list::worlds;
-use super::{Verdict, Violation, ensure};
+use super::{Verdict, ensure};
 use crate::ids::{MigrationId, Run};
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
@@ -124,16 +123,6 @@ impl Holder {
         let at = if self.phase == Phase::Paused { self.from } else { Some(self.phase) };
         matches!(at, Some(Phase::Commit | Phase::Committed | Phase::RollingBack))
     }
-}
-
-/// Checks all that is to be checked of a world.
-#[must_use]
-pub fn check(view: &WorldView) -> Vec<Violation> {
-    let found = worlds().filter_map(|(invariant, check)| {
-        let why = check(view).err()?;
-        Some(Violation { invariant, index: None, migration: None, why })
-    });
-    found.collect()
 }
 
 fn seen(view: &WorldView) -> impl Iterator<Item = (&TargetView, &Visible)> {

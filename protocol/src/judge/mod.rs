@@ -5,6 +5,8 @@
 //! nothing, source = read back directly.
 
 mod only_nulls;
+#[cfg(test)]
+mod witness_tests;
 
 pub use only_nulls::OTHER_SEPARATOR;
 

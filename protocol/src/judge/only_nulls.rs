@@ -111,7 +111,7 @@ mod tests {
     use super::*;
     use crate::evidence::{ColumnReading, RowSum};
     use crate::judge;
-    use crate::planner::sample;
+    use crate::planner::samples::ready as sample;
     use crate::problem::Code;
 
     /// What is judged of a column of ten rows in which `nulls` are null.

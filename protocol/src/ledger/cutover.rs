@@ -5,10 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Migration, Phase, State};
-use crate::defects::{self, Defect};
 use crate::ids::{MigrationId, PolicyName};
-use crate::ledger::tasks::{Comparison, Depth};
 use crate::policy::{Approval, CutoverRules, StopWriters};
 use crate::problem::Problem;
 
@@ -203,60 +200,5 @@ impl Cutover {
     #[must_use]
     pub fn way_out(&self) -> CutoverStep {
         if self.settings.has_command && self.stopped_at.is_some() { CutoverStep::Resume } else { CutoverStep::Aborted }
-    }
-
-    /// Its tables.
-    pub fn migrations<'a>(&'a self, state: &'a State) -> impl Iterator<Item = &'a Migration> + Clone {
-        self.tables.iter().filter_map(|id| state.migration(*id))
-    }
-
-    /// How many rounds its tables have had.
-    #[must_use]
-    pub fn rounds_now(&self, state: &State) -> u64 {
-        self.migrations(state).filter_map(|table| table.following.as_ref()).map(|following| following.rounds).sum()
-    }
-
-    /// Whether no table has a round, a sync or a task that waits or runs.
-    #[must_use]
-    pub fn is_idle(&self, state: &State) -> bool {
-        self.migrations(state).all(|table| {
-            let is_synced = table.following.as_ref().is_some_and(|one| one.syncs_answered == one.syncs_requested);
-            table.step() == Phase::Committed && table.task().is_none() && is_synced
-        })
-    }
-
-    /// Whether the final proof holds for every table as it is now.
-    #[must_use]
-    pub fn is_proved(&self, state: &State) -> bool {
-        let is_proved = |table: &Migration| {
-            let rounds = table.following.as_ref().filter(|one| one.task_problem.is_none()).map(|one| one.rounds);
-            table.verified().is_some_and(|one| {
-                (one.depth, one.result, Some(one.rounds)) == (Depth::Final, Comparison::Equal, rounds)
-            })
-        };
-        let mut tables = self.migrations(state);
-        self.is_idle(state)
-            && if defects::is(Defect::AnyProofCounts) { tables.any(is_proved) } else { tables.all(is_proved) }
-    }
-}
-
-impl State {
-    /// The cut-overs that are some table's last one, by number.
-    #[must_use]
-    pub fn cutovers(&self) -> &BTreeMap<u64, Cutover> {
-        &self.cutovers
-    }
-
-    /// A table's last cut-over.
-    #[must_use]
-    pub fn cutover_of(&self, migration: &Migration) -> Option<&Cutover> {
-        self.cutovers.get(&migration.following.as_ref()?.cutover?)
-    }
-
-    /// Whether no round may change the table any more, because its final proof has begun.
-    #[must_use]
-    pub fn is_frozen(&self, migration: &Migration) -> bool {
-        migration.is_handed_over() && !defects::is(Defect::RoundAfterHandover)
-            || self.cutover_of(migration).is_some_and(|cutover| cutover.step == CutoverStep::Proof)
     }
 }

@@ -49,7 +49,6 @@ impl Migrations {
     }
 
     /// For tests that break something.
-    #[cfg(test)]
     pub(super) fn doctor(&mut self) -> &mut BTreeMap<MigrationId, Box<Migration>> {
         &mut self.0
     }

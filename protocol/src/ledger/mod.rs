@@ -5,7 +5,9 @@
 //! come next (`machine`).
 
 pub mod access;
+pub mod assessed;
 pub mod audit;
+pub mod consumers;
 pub mod cutover;
 pub mod documents;
 pub mod entry;
@@ -15,17 +17,17 @@ pub mod fold;
 pub mod members;
 pub mod migration;
 pub mod outbox;
+mod parts;
 pub mod placement;
 pub mod policies;
 pub mod proposals;
+pub mod scenario;
 pub mod state;
 pub mod views;
 
 mod apply;
 mod due;
 mod migrations;
-#[cfg(test)]
-pub(crate) mod scenario;
 mod tally;
 #[cfg(test)]
 mod tests;

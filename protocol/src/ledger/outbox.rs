@@ -6,11 +6,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::entry::Answer;
-use super::state::State;
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, NodeId, PolicyName};
-use crate::problem::{Code, Problem};
 
 /// Messages that wait for one receiver. Beyond that the oldest is dropped.
 pub const WAITING_PER_RECEIVER: usize = 1000;
@@ -78,10 +75,10 @@ pub struct QueuedMessage {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Outbox {
     /// For each topic, the time of its last incident that was queued.
-    told: BTreeMap<Topic, u64>,
+    pub(crate) told: BTreeMap<Topic, u64>,
     /// The oldest first.
-    waiting: Vec<QueuedMessage>,
-    dropped: u64,
+    pub(crate) waiting: Vec<QueuedMessage>,
+    pub(crate) dropped: u64,
 }
 
 impl Outbox {
@@ -102,50 +99,4 @@ impl Outbox {
     pub fn dropped(&self) -> u64 {
         self.dropped
     }
-}
-
-/// Two leaders may each propose messages about one incident. The later proposal is refused whole.
-pub(super) fn queued(
-    state: &mut State,
-    now: u64,
-    incidents: &[(Topic, u64)],
-    messages: &[QueuedMessage],
-) -> Result<Answer, Problem> {
-    let (outbox, members) = (&mut state.outbox, &state.members);
-    if incidents.iter().any(|(topic, since)| outbox.told(topic) == Some(*since)) {
-        let why = "one of their incidents is in an earlier message";
-        return Err(Problem::new(Code::WrongPhase, "the messages", why, "nothing: the leader queues the others"));
-    }
-    outbox.told.extend(incidents.iter().cloned());
-    if incidents.iter().any(|(topic, _)| matches!(topic, Topic::Node(_))) {
-        outbox.told.retain(|topic, _| !matches!(topic, Topic::Node(node) if !members.contains_key(node)));
-    }
-    if incidents.iter().any(|(topic, _)| matches!(topic, Topic::Cutover(_))) {
-        outbox.told.retain(|topic, _| !matches!(topic, Topic::Cutover(number) if !state.cutovers.contains_key(number)));
-    }
-    outbox.waiting.extend_from_slice(messages);
-    let mut left: BTreeMap<String, usize> = BTreeMap::new();
-    for message in &outbox.waiting {
-        *left.entry(message.to.receiver.clone()).or_default() += 1;
-    }
-    let before = outbox.waiting.len();
-    outbox.waiting.retain(|message| {
-        let later = left.entry(message.to.receiver.clone()).or_insert(1);
-        *later -= 1;
-        *later < WAITING_PER_RECEIVER && now < message.at_millis.saturating_add(WAITING_MILLIS)
-    });
-    outbox.dropped += (before - outbox.waiting.len()) as u64;
-    Ok(Answer::Applied)
-}
-
-pub(super) fn refused(state: &mut State, id: Hash256) -> Answer {
-    let answer = sent(state, id);
-    state.outbox.dropped += u64::from(answer == Answer::Applied);
-    answer
-}
-
-pub(super) fn sent(state: &mut State, id: Hash256) -> Answer {
-    let before = state.outbox.waiting.len();
-    state.outbox.waiting.retain(|message| message.id != id);
-    if state.outbox.waiting.len() < before { Answer::Applied } else { Answer::Unchanged }
 }

@@ -61,7 +61,7 @@ fn top(seats: &Alike) -> u64 {
 }
 
 /// Compares two times that are seconds over slots, without a division: `a/b < c/d` is `a·d < c·b`.
-pub(crate) fn by_time((seconds, slots): (u64, u32), (other_seconds, other_slots): (u64, u32)) -> Ordering {
+pub fn by_time((seconds, slots): (u64, u32), (other_seconds, other_slots): (u64, u32)) -> Ordering {
     (u128::from(seconds) * u128::from(other_slots)).cmp(&(u128::from(other_seconds) * u128::from(slots)))
 }
 

@@ -1,12 +1,12 @@
 //! Decides the next step of a cut-over from the ledger's state and the time.
 
-use crate::api::partitions;
 use crate::ledger::cutover::{Cutover, CutoverStep};
 use crate::ledger::outage::Outage;
 use crate::ledger::tasks::Comparison;
 use crate::ledger::{Migration, Phase, State};
 use crate::problem::{Code, Problem};
 use crate::shown;
+use crate::shown::partitions;
 
 /// What the leader does about a cut-over.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -34,7 +34,7 @@ pub(super) fn files(names: &str) -> Vec<TargetFile> {
 
 /// The plan of a first copy. An existing table has the files `a0` and `b0`.
 pub(super) fn plan(mode: Option<ChangeMode>) -> Plan {
-    let mut plan = Plan::clone(&crate::planner::tests::ready(""));
+    let mut plan = Plan::clone(&crate::planner::samples::ready(""));
     plan.change = mode.map(|mode| Box::new(PlannedChange { mode, base: head(), files: files("a0 b0"), table: None }));
     plan
 }

@@ -1,4 +1,4 @@
-//! Decisions that keep a published table equal to its source. The types that the engine shares are re-exported from the model.
+//! Decisions that keep a published table equal to its source. The types that the engine shares are in [`skein_model::lifecycle`].
 //!
 //! A [poll](TableWatch) compares a listing with the table's [index](TableIndex). Partitions that differ and have settled get a
 //! [round](RoundPlanner). Its [outcome](RoundOutcome) says which files come and go, and its [record](RoundRecord) changes the
@@ -6,7 +6,6 @@
 
 pub mod commit;
 pub mod compaction;
-pub(crate) mod coupling;
 pub mod cutover;
 pub mod drift;
 pub mod first;
@@ -28,6 +27,7 @@ pub mod restore;
 pub mod retire;
 mod round;
 mod rules;
+mod sets;
 pub mod source_columns;
 mod sources;
 pub mod staging;
@@ -41,8 +41,24 @@ pub use outcome::RoundOutcome;
 pub use poll::{CopiedPartitions, Observation, Packed, Settled, TableWatch, next_slot};
 pub use record::{FirstRecord, RoundRecord};
 pub use round::{RoundPlanner, RoundPlanning, add_target_batches};
-pub use skein_model::lifecycle::*;
 pub use sources::SourceTables;
+
+// BEGIN ALIASES
+pub use skein_model::data_plane::{
+    Aggregates, CheckAnswer, CheckPart, CheckRequest, CommitRequest, DamagedFile, FileDelta, FileMatch, FileReading,
+    FileReadings, FindRowsRequest, FoundRows, PartitionSum, ReadFilesRequest, ReadRoundRequest, RowDetails, RowSketch,
+    SnapshotExpiry, StageRoundRequest, StagedRound, Survey, SurveyRequest, TimeSums, VerifiedBatch,
+};
+pub use skein_model::lifecycle::{
+    BACKUP_SUFFIX, ContentsRequest, EntryChange, EntryFacts, EntryRequest, FieldIds, FileBin, FileGroup, FileId,
+    FileShare, Fingerprint, GroupChange, GroupId, GroupKind, GroupSource, HANDOVER_PROPERTY, HANDOVER_REVERTED,
+    HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, ListRequest, LiveTable, LocationKey, LocationUse, Output, Ownership,
+    Partition, PartitionChanges, PartitionFiles, PartitionScope, PlanFollow, PlannedRound, PlannedVerification, Probe,
+    SourceContents, SourceEntry, SourceFolder, SourceListing, SourceViews, StoredFile, TableFootprint, TagRequest,
+    TargetFile, TargetHead, TargetVersion, Writer, backup_name, handover_property, nested_fields, original_name,
+    overlap_key, partition_name, set_aside_folder, split_label,
+};
+// END ALIASES
 
 /// Runs in a row that may be planned again without finishing a batch. After that, a changed source pauses the migration.
 pub const MAX_FRUITLESS_RUNS: u32 = 10;

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::compaction::Compacted;
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
 use super::index::hidden_values::extra_columns;
+use super::index::profiles;
 use super::source_columns::{self, ColumnChange};
 use super::{
     Aggregates, CheckPart, FileDelta, FileGroup, GroupChange, GroupKind, LocationKey, Output, Partition, PlannedRound,
     RoundRecord, StagedRound, TableIndex, TargetFile, TargetHead, rules,
 };
-use crate::anomaly::{self, PartitionProfile, Pattern, ScoredTable, Scoring, history};
+use crate::anomaly::{self, PartitionProfile, Pattern, ScoredTable, Scoring};
 use crate::data_plane::{BatchResult, StagedFile, TableReading};
 use crate::defects::{self, Defect};
 use crate::evidence::{BatchEvidence, RowSum, RuleCheck, SourceEvidence, Sum128, TableEvidence};
-use crate::guard::FinishedChange;
 use crate::ids::{Run, TableUuid};
 use crate::ledger::following::{OpenRound, TableState};
 use crate::plan::change::{ChangeEvidence, ChangeMode};
@@ -45,9 +45,9 @@ pub struct RoundOutcome {
     pub rejected_rows: u64,
     /// A published file that a compaction has found damaged.
     pub damage: Option<String>,
-    change: GroupChange,
+    pub(crate) change: GroupChange,
     /// The groups that `change` removes.
-    removed_groups: Vec<FileGroup>,
+    pub(crate) removed_groups: Vec<FileGroup>,
     undo: Option<Vec<GroupChange>>,
     lost_in_packing: Vec<String>,
     has_new_rules: bool,
@@ -70,7 +70,7 @@ impl RoundOutcome {
         let mut lost_in_packing = packing::differences(plan, &results);
         let first = PlannedRound::empty(0, TargetHead::of_table(TableUuid(uuid::Uuid::nil())));
         let round = plan.round().unwrap_or(&first);
-        let changed_profiles = history::after_round(&index, round, anomaly::take_profiles(&mut results));
+        let changed_profiles = profiles::after_round(&index, round, anomaly::take_profiles(&mut results));
         let taken = index.copied_files().map(|file| file.partition.clone()).collect();
         let ungrouped = index.change_undoably(&round.regrouped);
         let mut displaced = Vec::new();
@@ -162,19 +162,6 @@ impl RoundOutcome {
         }
     }
 
-    /// The change as the guard sees it.
-    #[must_use]
-    pub fn finished<'a>(&'a self, plan: &'a Plan) -> FinishedChange<'a> {
-        FinishedChange {
-            plan,
-            index: &self.index,
-            removed: &self.removed_groups,
-            added: &self.change.added,
-            target: &self.target,
-            rejects: &self.rejects,
-        }
-    }
-
     /// The data files that have the source's rows afterwards.
     #[must_use]
     pub fn own_files(&self) -> BTreeSet<LocationKey> {
@@ -208,7 +195,7 @@ impl RoundOutcome {
         let is_scored = plan.anomalies.is_some() && self.changes_table;
         is_scored.then(|| {
             // A first copy has profiled every partition with rows, while its groups also name the empty ones.
-            let present = if plan.round().is_some() { history::present(&self.index) } else { Vec::new() };
+            let present = if plan.round().is_some() { profiles::present(&self.index) } else { Vec::new() };
             let table = ScoredTable { new: &self.changed_profiles, history: &self.index.profiles, present: &present };
             anomaly::score(plan, table, expected, now, format)
         })

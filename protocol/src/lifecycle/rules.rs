@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::coupling::Coupling;
 use super::source_columns::{self, ColumnChange};
 use super::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, SourceListing, TargetHead, nested_fields};
 use crate::hash::Hash256;
@@ -12,6 +11,7 @@ use crate::ledger::entry::RulesApproval;
 use crate::plan::change::{PlannedChange, TableDefinition};
 use crate::plan::merge::united_path;
 use crate::plan::{Origin, Plan, PlanSource, PlanTarget, TargetColumn};
+use crate::planner::coupling::Coupling;
 use crate::policy::rules::projection::same_name;
 use crate::policy::{Policy, Revision};
 
@@ -114,7 +114,7 @@ pub(super) fn mark(
         contexts: contexts.filter(|(_, context)| *context != 0).collect(),
         round: None,
     });
-    plan.anomalies = crate::anomaly::planned(policy, plan, true);
+    plan.anomalies = crate::planner::anomalies::planned(policy, plan, true);
     plan.notes.push(APPROVAL_NOTE.to_owned());
     if coupling(plan).as_ref().is_some_and(Coupling::is_whole_table) {
         let why = "a rule that removes duplicates, or the witness, spans the whole table: every change copies all of it again";

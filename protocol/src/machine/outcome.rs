@@ -247,7 +247,7 @@ mod tests {
 
     #[test]
     fn a_table_is_not_published_when_its_source_has_changed_since_the_plan() {
-        let plan = crate::planner::tests::ready("");
+        let plan = crate::planner::samples::ready("");
         let migration = MigrationId::derive(&PolicyName::from("p"), Generation(1), &plan.source.dataset);
         let fence = Fence { migration, run: Run(1), epoch: Epoch(1) };
         let table = StagedTable {

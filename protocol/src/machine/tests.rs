@@ -1,6 +1,7 @@
 use super::*;
 use crate::ids::Attempt;
 use crate::ledger::entry::{Entry, Request};
+use crate::ledger::scenario::outages::{RETRY_AT, fail_batch};
 use crate::ledger::scenario::{NODE, Scenario, batch_id, opened};
 
 fn one() -> (Scenario, crate::ids::MigrationId) {
@@ -115,4 +116,13 @@ fn an_interrupted_hand_out_is_tried_again() {
     assert_eq!(migration.next_attempt, Attempt(attempt.0 + 1));
     assert!(matches!(next(migration, 5_000), Step::WaitUntil(_)));
     assert_eq!(next(migration, 5_000 + outcome::FIRST_BACKOFF_MILLIS), Step::Batches(vec![batch]));
+}
+
+#[test]
+fn all_batches_of_a_table_wait_with_the_one_that_failed() {
+    let mut scenario = Scenario::default();
+    let id = scenario.policy("p", &["a"], |_| ())[0];
+    scenario.plan(id, 100, 1);
+    fail_batch(&mut scenario, id);
+    assert_eq!(next(scenario.migration(id), RETRY_AT - 1), Step::WaitUntil(RETRY_AT));
 }

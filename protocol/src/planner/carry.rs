@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{layout, script, spark, stages};
+use super::{coupling, layout, script, spark, stages};
 use crate::hash::Hash256;
 use crate::inspection::SourceFormat;
-use crate::ledger::entry::{BatchTotals, KeptBatch};
-use crate::lifecycle::{FileId, Partition, coupling};
+use crate::lifecycle::{FileId, Partition};
 use crate::plan::change::ChangeMode;
-use crate::plan::{Batch, BatchInput, Plan, PlanSource, PlanTarget, PlannedChecks, StrategyKind};
+use crate::plan::{
+    Batch, BatchInput, BatchTotals, KeptBatch, Plan, PlanSource, PlanTarget, PlannedChecks, StrategyKind,
+};
 
 /// Cuts `plan` again so that its last stage ends with the batches of `earlier` that are still right, and returns those.
 /// `results` are of the earlier plan's last stage. The other batches are [arranged](layout::arrange) if the plan `may_pack`.

@@ -3,6 +3,7 @@
 //! In: types and the policy's type rules. Out: target types and [`Conversion`]s. Not here: casting (the engine).
 
 use crate::plan::Conversion;
+use crate::policy::rules::projection::same_name;
 use crate::policy::{CharRule, IntegerRule, TimestampRule, TypeRules};
 use crate::types::{DataType, StructField};
 
@@ -141,7 +142,7 @@ pub(super) fn united(one: &DataType, other: &DataType) -> Option<DataType> {
         (T::Struct(first), T::Struct(others)) => {
             let mut fields = first.clone();
             for field in others {
-                match fields.iter_mut().find(|known| super::columns::same_name(&known.name, &field.name)) {
+                match fields.iter_mut().find(|known| same_name(&known.name, &field.name)) {
                     Some(known) => known.data_type = united(&known.data_type, &field.data_type)?,
                     None => fields.push(field.clone()),
                 }

@@ -121,7 +121,7 @@ fn unchangeable(target: &TableName, why: impl Into<String>, next: &str) -> Probl
 }
 
 /// The refusal of a table with a delete file that applies to rows which the change would replace.
-pub(crate) fn has_deletes(target: &TableName, file: &str) -> Problem {
+pub fn has_deletes(target: &TableName, file: &str) -> Problem {
     let why = format!(
         "its delete file {file} applies to data files that would be replaced, and Skein does not apply delete files"
     );

@@ -5,10 +5,12 @@
 
 pub mod abilities;
 pub mod adoption;
+pub mod anomalies;
 pub mod carry;
 mod columns;
 pub mod comparison;
 mod conversion;
+pub mod coupling;
 pub mod existing;
 pub mod format;
 pub mod layout;
@@ -18,15 +20,14 @@ mod readers;
 mod rejects;
 pub mod revised;
 mod rules;
+pub mod samples;
 pub mod script;
 pub mod spark;
 mod stages;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 pub mod trial;
 mod witness;
-#[cfg(test)]
-pub(crate) use tests::ready as sample;
 
 use std::collections::BTreeMap;
 
@@ -279,7 +280,7 @@ fn finish(draft: Planned, files: Vec<SourceFile>, policy: &Policy, inspection: &
         return Planned::Refused(Refusal { dataset: dataset.clone(), target: Some(plan.target.name), problems, notes });
     }
     spark::assign(&mut plan, policy, inspection.inputs.is_round);
-    plan.anomalies = crate::anomaly::planned(policy, &plan, false);
+    plan.anomalies = anomalies::planned(policy, &plan, false);
     note_kind(&mut plan, policy);
     let on_readers = readers::notes(&plan);
     plan.notes.extend(on_readers);

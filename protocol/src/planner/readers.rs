@@ -32,7 +32,7 @@ pub(super) fn notes(plan: &Plan) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::planner::sample;
+    use crate::planner::samples::ready as sample;
 
     #[test]
     fn a_plan_names_only_the_engines_that_have_trouble_with_its_table() {

@@ -13,7 +13,7 @@ use crate::problem::{Code, Problem};
 use crate::shown;
 
 /// Words of the note about sampled rows. Release 0.2 quoted a value in it.
-pub(crate) const BROKEN_SAMPLE: &str = "sampled rows break a rule";
+pub const BROKEN_SAMPLE: &str = "sampled rows break a rule";
 
 /// The examples that are about a plan, each with its number in the policy.
 fn examples<'a>(policy: &'a Policy, plan: &'a Plan) -> impl Iterator<Item = (usize, &'a Example)> {

@@ -10,7 +10,7 @@ use crate::plan::{PlannedRule, Rule};
 use crate::policy::Policy;
 use crate::shown;
 use crate::types::DataType;
-use crate::witness::{Rows, Witnessed};
+use skein_model::witness::{Rows, Witnessed};
 
 /// The witness of a dataset, if the policy wants one for it.
 pub(super) fn witness(

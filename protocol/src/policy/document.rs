@@ -22,7 +22,10 @@ use super::yaml::tree::Node;
 use super::yaml::values::choice;
 use crate::expr::{Expression, Kind as ExpressionKind};
 use crate::ids::{PolicyName, TableName};
-use crate::inspection::{ReadOptions, SparkReading};
+use crate::inspection::{ReadOptions, SourceFormat, SparkReading};
+use crate::plan::PlanSource;
+use crate::policy::spark::SparkEngine;
+use crate::problem::{Code, Problem};
 
 /// How a set of datasets is migrated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -295,5 +298,24 @@ impl Decode for Spec {
             approval: Approval::default(),
             run: Run::default(),
         }
+    }
+}
+
+impl Spec {
+    /// The Spark that may work on `dataset`. Only an inspection tells whether `only_unreadable` leaves it out.
+    #[must_use]
+    pub fn spark_for(&self, dataset: &TableName) -> Option<&SparkEngine> {
+        let spark = self.spark.as_ref()?;
+        (spark.tables.is_empty() || spark.tables.iter().any(|glob| glob.matches(dataset))).then_some(spark)
+    }
+
+    /// The problem if Spark has read a published table, and the policy no longer gives it to Spark.
+    #[must_use]
+    pub fn lack_of_spark(&self, table: &PlanSource) -> Option<Problem> {
+        let (SourceFormat::Opaque(format), None) = (&table.format, self.spark_for(&table.dataset)) else { return None };
+        let what = "The policy no longer gives the table to Spark";
+        let why = format!("Skein cannot read {}", format.what);
+        let next = "Set spec.spark for it again; the published rows stay";
+        Some(Problem::new(Code::FormatUnsupported, what, why, next).of(&table.dataset))
     }
 }

@@ -3,14 +3,12 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::Glob;
 use super::quantity::{RangeSize, TimeLimit};
 use super::yaml::decode::{Decode, Decoder};
 use super::yaml::tree::Node;
-use super::{Glob, Spec};
 use crate::connection::{HiveServer2, LegacyEngine};
-use crate::ids::{ConnectionName, TableName};
-use crate::inspection::SourceFormat;
-use crate::plan::PlanSource;
+use crate::ids::ConnectionName;
 use crate::problem::{Code, Problem};
 
 /// A Spark cluster that writes tables, or exports those that Skein cannot read. Skein checks its results.
@@ -40,25 +38,6 @@ fn range_size() -> RangeSize {
 
 fn time_limit() -> TimeLimit {
     TimeLimit::of_seconds(6 * 3_600)
-}
-
-impl Spec {
-    /// The Spark that may work on `dataset`. Only an inspection tells whether `only_unreadable` leaves it out.
-    #[must_use]
-    pub fn spark_for(&self, dataset: &TableName) -> Option<&SparkEngine> {
-        let spark = self.spark.as_ref()?;
-        (spark.tables.is_empty() || spark.tables.iter().any(|glob| glob.matches(dataset))).then_some(spark)
-    }
-
-    /// The problem if Spark has read a published table, and the policy no longer gives it to Spark.
-    #[must_use]
-    pub fn lack_of_spark(&self, table: &PlanSource) -> Option<Problem> {
-        let (SourceFormat::Opaque(format), None) = (&table.format, self.spark_for(&table.dataset)) else { return None };
-        let what = "The policy no longer gives the table to Spark";
-        let why = format!("Skein cannot read {}", format.what);
-        let next = "Set spec.spark for it again; the published rows stay";
-        Some(Problem::new(Code::FormatUnsupported, what, why, next).of(&table.dataset))
-    }
 }
 
 impl SparkEngine {

@@ -6,7 +6,6 @@
 pub mod later;
 pub mod period;
 pub mod proofs;
-mod rows;
 pub mod summary;
 mod witness;
 
@@ -19,7 +18,10 @@ use crate::ids::{ConnectionName, TableName};
 use crate::ledger::migration::{Migration, Phase};
 use crate::plan::{Plan, SparkRole};
 use crate::shown;
-pub use rows::EvidenceRows;
+
+// BEGIN ALIASES
+pub use crate::api::{EvidenceRows, accounts};
+// END ALIASES
 
 /// What became of a migration, in one sentence.
 #[must_use]
@@ -145,28 +147,6 @@ fn nulled(evidence: &TableEvidence) -> String {
     }
 }
 
-/// Where rows came from and went in a merge, with rejects, or in a table that existed: a label and a sentence each.
-#[must_use]
-pub fn accounts(evidence: &TableEvidence) -> Vec<(String, String)> {
-    let sources = evidence.sources.iter().map(|one| {
-        let [read, kept] = [one.read.rows, one.kept.rows].map(shown::number);
-        (format!("From {}", one.dataset), format!("{read} rows read with sum {}, {kept} kept", one.read.sum))
-    });
-    let rejects = evidence
-        .rejects
-        .iter()
-        .map(|one| (format!("In {}", one.table), format!("{} rejected rows", shown::number(one.rows))));
-    let change = evidence.change.iter().map(|change| {
-        let [files, replaced, carried] =
-            [change.removed.len() as u64, change.replaced_rows(), change.carried_rows].map(shown::number);
-        (
-            "The existing table".to_owned(),
-            format!("{files} data files left it: {replaced} rows are replaced, {carried} written again"),
-        )
-    });
-    sources.chain(rejects).chain(change).collect()
-}
-
 /// What an outsider runs on the legacy cluster, and what it must give; `None` where `spark64` was not computed, and for a
 /// transactional table, which Spark does not read correctly.
 #[must_use]
@@ -274,7 +254,7 @@ mod tests {
     fn a_grant_names_exactly_its_principal() {
         let principal = format!("a\tb{}", "c".repeat(300));
         let expected = format!("GRANT SELECT ON TABLE `db`.`t` TO USER `{principal}`;");
-        let mut plan = crate::planner::sample("");
+        let mut plan = crate::planner::samples::ready("");
         plan.grants =
             vec![Grant { kind: "USER".to_owned(), principal, privilege: "select".to_owned(), may_grant: false }];
         assert_eq!(grants(&plan, &TableName::new("db", "t")), [expected]);

@@ -17,7 +17,16 @@ fn settings() -> Settings {
     Settings { max_nodes: 50, finish_within_millis: 3 * HOUR * 1000, startup_millis: 60_000, ..Settings::default() }
 }
 
-impl Scenario {
+trait PoolScenario {
+    fn with_pool() -> Self;
+    fn hours_of_work(&mut self, name: &str, hours: u64, change: impl FnOnce(&mut AppliedPolicy)) -> MigrationId;
+    fn admit_machine(&mut self, node: u64) -> Answer;
+    fn add_machine(&mut self, node: u64);
+    fn reason(&self, settings: &Settings) -> String;
+    fn scale(&mut self, scaler: &mut Scaler, voters: &[u64], seconds: u64) -> Order;
+}
+
+impl PoolScenario for Scenario {
     /// One fixed node with one slot, and a token for two nodes of the pool.
     fn with_pool() -> Self {
         let mut fleet = Self::default();

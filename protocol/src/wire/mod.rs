@@ -13,7 +13,7 @@
 mod format;
 mod kind;
 mod older;
-pub(crate) mod plain;
+pub mod plain;
 mod seal;
 #[cfg(test)]
 mod tests;

@@ -14,13 +14,14 @@ use super::MAX_FRAME_BYTES;
 const MEMORY_PER_BYTE: usize = 16;
 const MAX_MEMORY: usize = MAX_FRAME_BYTES * MEMORY_PER_BYTE;
 
-pub(crate) fn write<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(), String> {
+/// Appends a value to `out`, without the header of a frame.
+pub fn write<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(), String> {
     let written = bincode::serde::encode_into_std_write(value, out, bincode::config::standard());
     written.map(|_| ()).map_err(|error| error.to_string())
 }
 
 /// Returns the value and its length. A wrong length inside of the payload is refused before it is allocated.
-pub(crate) fn read<T: DeserializeOwned>(payload: &[u8]) -> Result<(T, usize), String> {
+pub fn read<T: DeserializeOwned>(payload: &[u8]) -> Result<(T, usize), String> {
     let config = bincode::config::standard().with_limit::<MAX_MEMORY>();
     let mut decoder = DecoderImpl::new(Unread(payload), config, ());
     // The limit is a type parameter, and each value of it compiles every decoder again. So there is one, and the part that this

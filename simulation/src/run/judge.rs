@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use skein_protocol::ids::TableName;
-use skein_protocol::invariant::{end, world};
+use skein_protocol::invariant::{check_world, end};
 use skein_protocol::ledger::tasks::Comparison;
 use skein_protocol::ledger::{Migration, Phase};
 use skein_testing::scripted::{Arrival, What};
@@ -52,7 +52,7 @@ impl Course {
                 ("drained-owns-nothing", end::drained_own_nothing(state)),
             ];
             let found = found.into_iter().filter_map(|(name, verdict)| Some(format!("{name}: {}", verdict.err()?)));
-            let world = world::check(&survey::view(&self.world, &self.plan, state));
+            let world = check_world(&survey::view(&self.world, &self.plan, state));
             found.chain(world.into_iter().map(|violation| violation.to_string())).collect()
         })
     }

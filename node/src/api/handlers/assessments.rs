@@ -23,7 +23,7 @@ use skein_protocol::ledger::Entry;
 use skein_protocol::lifecycle::BACKUP_SUFFIX;
 use skein_protocol::plan::trial::{MeasuredBatch, Trial};
 use skein_protocol::problem::{Code, Problem};
-use skein_protocol::programme::{AssessedDatabase, ReadinessItem, ReadinessTable, shares_names};
+use skein_protocol::programme::{ReadinessItem, ReadinessTable, shares_names};
 use skein_protocol::{policy, shown};
 use tokio::sync::watch;
 
@@ -227,7 +227,7 @@ impl Job {
     }
 
     async fn record_totals(&self, assessment: &Assessment) {
-        let databases = AssessedDatabase::of(assessment, |group| self.sizes.get(&group.name) == Some(&group.tables));
+        let databases = assessment.whole_databases(|group| self.sizes.get(&group.name) == Some(&group.tables));
         if self.core.has_programme()
             && !databases.is_empty()
             && let Err(error) = self.core.record(Entry::Assessed { databases }).await

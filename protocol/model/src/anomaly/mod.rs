@@ -4,27 +4,35 @@
 mod content;
 mod period;
 mod profile;
+mod wording;
+
+use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::expr::{Expression, Kind};
+use crate::lifecycle::Partition;
 use crate::plan::{Origin, Plan, TargetColumn};
 pub use content::{ColumnContent, CommonValues};
 pub use period::Period;
 pub use profile::{ColumnProfile, DistinctSketch, MAX_PROFILED_COLUMNS, PartitionProfile, SAMPLE_ROWS, ValueKind};
+pub use wording::{cause, is_time, subject};
 
-/// The part of a plan that has its partitions profiled and scored.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct PlannedAnomalies {
-    /// Whether a finding holds the table or the round.
-    pub pauses: bool,
-    /// Earlier partitions are not profiled. Days since 1970.
-    pub from_day: i64,
-}
+// BEGIN ALIASES
+pub use crate::plan::PlannedAnomalies;
+// END ALIASES
+
+/// Other partitions of its series that a partition needs to be scored.
+pub const MIN_HISTORY: usize = 14;
 
 impl Plan {
+    /// The periods of the source's partitions that have a date.
+    pub fn periods(&self) -> impl Iterator<Item = Period> {
+        let partitions: BTreeSet<&Partition> = self.source.files.iter().map(|file| &file.partition).collect();
+        partitions.into_iter().filter_map(|partition| Period::of(&self.source.columns, partition))
+    }
+
     /// The target's columns that have profiles, with their positions. The others are the same in every row of a partition.
     pub fn profiled_columns(&self) -> impl Iterator<Item = (usize, &TargetColumn)> {
         let is_key = |name: &String| self.source.columns.iter().any(|source| source.partition && source.name == *name);

@@ -4,9 +4,15 @@
 //! files create new names only (`run`, `epoch`, `batch`, `attempt` are part of the name).
 
 mod availability;
+mod checks;
+mod delta;
 mod placed;
+mod reading;
+mod sketch;
 mod spark;
+mod target;
 mod traits;
+mod verify;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,13 +23,21 @@ use crate::evidence::{BatchEvidence, RowCounts, RuleCheck};
 use crate::glob::DatabaseScope;
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
-use crate::lifecycle::{FileShare, Partition, PartitionScope, VerifiedBatch};
+use crate::lifecycle::{FileShare, Partition, PartitionScope};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
 pub use availability::{ProbeRequest, Service};
+pub use checks::{Aggregates, CheckAnswer, CheckPart, CheckRequest};
+pub use delta::FileDelta;
 pub use placed::{Placement, Reservation, ReserveRequest, is_placed, placed_location};
+pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest};
+pub use sketch::RowSketch;
 pub use spark::{SparkExport, SparkRequest, StagingId, StagingScope, StagingTable};
+pub use target::{
+    CommitRequest, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey, SurveyRequest,
+};
 pub use traits::{BatchRunner, DataPlane, SourceReader, TargetCatalog, TargetStore};
+pub use verify::{DamagedFile, PartitionSum, RowDetails, TimeSums, VerifiedBatch};
 
 /// Whether an effect that failed may have happened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::listing::{FileId, Partition};
-use crate::data_plane::{StagedFile, StagedKind};
 use crate::evidence::{RowCounts, RowSum, Sum128};
 use crate::ids::Run;
 
@@ -170,34 +169,6 @@ pub struct TargetFile {
 }
 
 impl TargetFile {
-    /// A file that a batch has written or adopted.
-    #[must_use]
-    pub fn of(file: &StagedFile) -> Self {
-        Self {
-            location: file.location.clone(),
-            rows: file.rows,
-            bytes: file.bytes,
-            partition: serde_json::Value::from(file.partition.clone()).to_string(),
-            content: file.adopted.is_none().then_some(file.content),
-            sum: None,
-        }
-    }
-
-    /// The form in which it is staged again.
-    #[must_use]
-    pub fn to_staged(&self) -> StagedFile {
-        StagedFile {
-            location: self.location.clone(),
-            kind: StagedKind::Data,
-            rows: self.rows,
-            bytes: self.bytes,
-            content: self.content.unwrap_or_default(),
-            partition: serde_json::from_str(&self.partition).expect("a partition is recorded as a JSON array"),
-            adopted: None,
-            layout: None,
-        }
-    }
-
     /// Its location in the form in which the spellings of manifests and connections are equal.
     #[must_use]
     pub fn key(&self) -> super::LocationKey {
@@ -239,22 +210,5 @@ impl GroupChange {
     pub fn replace(&mut self, group: FileGroup) {
         self.removed.push(group.id);
         self.added.push(group);
-    }
-}
-
-/// The data files that a commit adds and removes.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct FileDelta {
-    /// Files that come.
-    pub added: Vec<StagedFile>,
-    /// Files that go.
-    pub removed: Vec<TargetFile>,
-}
-
-impl FileDelta {
-    /// Whether no file comes or goes.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.added.is_empty() && self.removed.is_empty()
     }
 }

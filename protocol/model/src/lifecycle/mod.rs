@@ -1,21 +1,18 @@
 //! The types with which a published table is kept equal to its source: listings of the source, the index that says which
-//! target files hold the rows of which source files, and the requests of a round to the data plane.
+//! target files hold the rows of which source files, and the parts of a plan that make it a round.
 
-mod checks;
 mod footprint;
 mod handover;
+mod head;
 mod index;
 mod listing;
 mod overlap;
-mod reading;
-mod sketch;
-mod target;
-mod verify;
+
+use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use checks::{Aggregates, CheckAnswer, CheckPart, CheckRequest};
 pub use footprint::{
     ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
     set_aside_folder,
@@ -25,22 +22,24 @@ pub use handover::{
     HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, SourceEntry, SourceViews, TagRequest, backup_name, handover_property,
     original_name,
 };
-pub use index::{FileDelta, FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Output, TargetFile};
+pub use index::{FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Output, TargetFile};
 pub use listing::{
     FileId, Fingerprint, ListRequest, Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name,
 };
 pub use overlap::{overlap_key, split_label};
-pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest};
-pub use sketch::RowSketch;
-pub use target::{
-    CommitRequest, Ownership, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey, SurveyRequest,
-    TargetHead, TargetVersion,
-};
-pub use verify::{DamagedFile, PartitionSum, PlannedVerification, Probe, RowDetails, TimeSums, VerifiedBatch};
 
 use crate::evidence::Sum128;
 use crate::hash::Hash256;
 use crate::types::DataType;
+pub use head::{Ownership, TargetHead, TargetVersion};
+
+// BEGIN ALIASES
+pub use crate::data_plane::{
+    Aggregates, CheckAnswer, CheckPart, CheckRequest, CommitRequest, DamagedFile, FileDelta, FileMatch, FileReading,
+    FileReadings, FindRowsRequest, FoundRows, PartitionSum, ReadFilesRequest, ReadRoundRequest, RowDetails, RowSketch,
+    SnapshotExpiry, StageRoundRequest, StagedRound, Survey, SurveyRequest, TimeSums, VerifiedBatch,
+};
+// END ALIASES
 
 /// The part of a plan that exists only if its source may change. No data file of such a plan mixes source partitions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -177,4 +176,35 @@ pub fn nested_fields(data_type: &DataType) -> i32 {
         DataType::Struct(fields) => fields.iter().map(|field| 1 + nested_fields(&field.data_type)).sum(),
         _ => 0,
     }
+}
+
+/// The part of a round's plan that makes it a verification.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlannedVerification {
+    /// The target's data files. A batch of the last stage that has a `range` reads the files at that position.
+    pub files: Vec<Vec<TargetFile>>,
+    /// At the same positions, the files that are compared with the index alone, because their source files have changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated_files: Vec<Vec<TargetFile>>,
+    /// Source partitions that have changed since they were copied.
+    pub changed: Vec<Partition>,
+    /// Whether the changed files are read too. If not, the target files that were made of them are `outdated_files`.
+    pub reads_changed: bool,
+    /// Iceberg partitions that commits of others have touched, unless those were compactions.
+    pub foreign: BTreeSet<String>,
+    /// Whether others have added or removed rows against which an upsert's rows win or lose.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_new_rivals: bool,
+    /// Present when batches are run again to explain a difference. It is never stored.
+    pub probe: Option<Probe>,
+}
+
+/// Asks a batch for the [details](RowDetails) of some partitions.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Probe {
+    /// Iceberg partitions, as [`TargetFile::partition`].
+    pub partitions: BTreeSet<String>,
+    /// Hashes of the rows whose values are wanted. With any, nothing else is computed.
+    pub rows: BTreeSet<Sum128>,
 }

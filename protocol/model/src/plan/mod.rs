@@ -33,7 +33,7 @@ use crate::problem::{Code, Problem};
 use crate::types::DataType;
 pub use dialect::Dialect;
 pub use masking::Masking;
-pub use stage::{Batch, BatchInput, Stage, StageKind};
+pub use stage::{Batch, BatchInput, BatchTotals, KeptBatch, Stage, StageKind};
 pub use strategy::{PlannedSpark, SparkRole, Strategy, StrategyKind};
 use witness_scope::Witnessed;
 
@@ -99,7 +99,7 @@ pub struct Plan {
     pub comparison: Option<Box<comparison::PlannedComparison>>,
     /// Present if its partitions are scored against the table's history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub anomalies: Option<crate::anomaly::PlannedAnomalies>,
+    pub anomalies: Option<PlannedAnomalies>,
     /// The source's grants in its metastore. Skein gives none on the target.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub grants: Vec<crate::inspection::Grant>,
@@ -568,4 +568,14 @@ impl Plan {
         })
         .collect()
     }
+}
+
+/// The part of a plan that has its partitions profiled and scored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlannedAnomalies {
+    /// Whether a finding holds the table or the round.
+    pub pauses: bool,
+    /// Earlier partitions are not profiled. Days since 1970.
+    pub from_day: i64,
 }

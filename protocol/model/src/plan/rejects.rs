@@ -7,8 +7,9 @@ use uuid::Uuid;
 use super::{Plan, PlanTarget};
 use crate::ids::TableUuid;
 
-/// The name under which evidence counts rejected rows, beside those of the rules.
-pub const REJECTS: &str = "rejects";
+// BEGIN ALIASES
+pub use crate::sums::REJECTS;
+// END ALIASES
 
 /// Where rejected rows go, and how many may.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

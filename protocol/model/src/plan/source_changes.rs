@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use super::PlanSource;
 use crate::defects::{self, Defect};
-use crate::inspection::SourceFile;
+use crate::inspection::{SourceFile, SourceFormat};
+use crate::lifecycle::{overlap_key, split_label};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
 
@@ -56,4 +58,27 @@ pub fn differences(planned: &[SourceFile], listed: &[SourceFile]) -> Option<Prob
 
 fn by_path(files: &[SourceFile]) -> BTreeMap<&str, &SourceFile> {
     files.iter().map(|file| (file.path.as_str(), file)).collect()
+}
+
+impl PlanSource {
+    /// Whether a row of one partition can also be in the other, or move there without changing. For example, `dt=2` and
+    /// `dt=2/region=eu` can share rows, and `dt=1` and `dt=2/region=eu` cannot.
+    #[must_use]
+    pub fn can_share_rows(&self, one: &[Option<String>], other: &[Option<String>]) -> bool {
+        if overlap_key(&self.columns, one) != overlap_key(&self.columns, other) {
+            return false;
+        }
+        let separates = |label: &String| {
+            let (field, value) = split_label(label);
+            let mut others = other.iter().flatten().map(|label| split_label(label));
+            !self.is_reused_field(field) && others.any(|(name, theirs)| name == field && theirs != value)
+        };
+        one == other || !one.iter().flatten().any(separates)
+    }
+
+    /// Whether this name of a partition field has another meaning in some partition specs.
+    #[must_use]
+    pub fn is_reused_field(&self, name: &str) -> bool {
+        matches!(&self.format, SourceFormat::Iceberg(format) if format.reused_fields.contains(name))
+    }
 }

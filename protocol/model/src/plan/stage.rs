@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::pack;
+use crate::hash::Hash256;
 
 /// One stage of a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -66,3 +67,21 @@ pub struct BatchInput {
     /// First row group and number of row groups; absent for the whole file.
     pub row_groups: Option<(u32, u32)>,
 }
+
+/// Totals of a finished batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct BatchTotals {
+    /// Rows as read.
+    pub rows_in: u64,
+    /// Rows removed by rules.
+    pub rows_removed: u64,
+    /// Rows written.
+    pub rows_out: u64,
+    /// Bytes written.
+    pub bytes_out: u64,
+    /// Files written.
+    pub files: u32,
+}
+
+/// A batch of a new plan's last stage that an earlier run has done: its number, result and totals.
+pub type KeptBatch = (u32, Hash256, BatchTotals);

@@ -8,15 +8,18 @@ mod names;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::inspection::SourceFile;
 pub use choice::{Choice, Uncertain, choose};
 pub use names::{BucketFile, Folder, FolderKind};
+
+// BEGIN ALIASES
+pub use crate::source::AcidSnapshot;
+// END ALIASES
 
 /// The transactions, or the writes of one table, that were committed at one moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -76,18 +79,6 @@ pub struct AcidState {
     pub write_ids: ValidIds,
     /// The metastore's transactions: a compaction names its folders after its own.
     pub transactions: ValidIds,
-}
-
-/// A transactional table as it was planned. The rows of the plan's files are counted without those that Hive does not show.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct AcidSnapshot {
-    /// The committed writes. Only transactions that its folders name are included, so other tables do not change the plan.
-    pub state: AcidState,
-    /// The files of delete events, sorted by path: part of the fingerprint.
-    pub delete_files: Vec<SourceFile>,
-    /// The data files that have deleted rows, by their paths.
-    pub deletions: BTreeMap<String, Deletions>,
 }
 
 /// How the deleted rows of one data file are found.

@@ -1,3 +1,5 @@
+use std::collections::BTreeMap;
+
 use super::*;
 use crate::hash::Hash256;
 use crate::inspection::DescribedBy;

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
     use crate::omission::Omission;
     use crate::plan::StageKind;
-    use crate::planner::tests::ready;
+    use crate::planner::samples::ready;
 
     fn is_noted(plan: &Plan, caller: ApiVersion) -> bool {
         let unchanged = PlannedDataset {

@@ -3,13 +3,14 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::removal::RemovalStatements;
 use crate::ids::{MigrationId, PolicyName, TableName};
 use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::ledger::{Migration, Phase, State};
+#[cfg(doc)]
+use crate::lifecycle::retire::Retirement;
 use crate::lifecycle::staging;
 use crate::problem::Problem;
-use crate::programme::ReadinessItem;
+use crate::readiness::ReadinessItem;
 use crate::shown;
 
 /// Asks to hand tables of one policy over together.
@@ -245,99 +246,6 @@ pub struct HandoverStatus {
     pub probation_until: u64,
     /// When its source was retired.
     pub retired_at: Option<u64>,
-}
-
-/// The space that a source takes, and the statements that free it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Retirement {
-    /// The source table.
-    pub dataset: TableName,
-    /// Its data files.
-    pub files: u64,
-    /// Their size.
-    pub bytes: u64,
-    /// The SQL that drops its entry, if it has one. Without `commands`, this deletes its files too.
-    pub drop: Option<String>,
-    /// The shell commands that delete its folders, where they are now.
-    pub commands: Vec<String>,
-    /// The same removal as `drop` and `commands` in two steps, of which the first can be undone. Prefer these statements.
-    #[serde(default)]
-    pub statements: Vec<RemovalStatements>,
-    /// The limits of the first step, for example that the store has no cheap way to set files aside.
-    #[serde(default)]
-    pub set_aside_limits: Vec<String>,
-    /// Why the statements must not be run yet.
-    #[serde(default)]
-    pub warning: Option<String>,
-    /// Files of it that the new table may still read, because it has adopted them. With any, there are no commands.
-    #[serde(default)]
-    pub shared_files: u64,
-    /// When it was retired, milliseconds since 1970.
-    pub retired_at: Option<u64>,
-    /// Whether Skein has dropped its entry.
-    pub is_dropped: bool,
-    /// The reasons against a removal. With any, no statement deletes a file.
-    #[serde(default)]
-    pub withheld: Vec<String>,
-    /// The columns, rows and partitions that the new table lacks, by the policy or by its owners' changes.
-    #[serde(default)]
-    pub only_in_source: Vec<String>,
-    /// The code that still reads or writes the source, by the last scans.
-    #[serde(default)]
-    pub unmoved_consumers: Vec<String>,
-    /// Further things to know before the statements are run.
-    #[serde(default)]
-    pub notes: Vec<String>,
-    /// The value for `since` in requests about further tables.
-    #[serde(default)]
-    pub since: Option<u64>,
-    /// Whether the node is still reading the locations of other tables. Ask again for the result.
-    #[serde(default)]
-    pub is_pending: bool,
-}
-
-impl Retirement {
-    /// No files, statements or findings.
-    #[must_use]
-    pub fn of(dataset: TableName) -> Self {
-        Self {
-            dataset,
-            files: 0,
-            bytes: 0,
-            drop: None,
-            commands: Vec::new(),
-            statements: Vec::new(),
-            set_aside_limits: Vec::new(),
-            warning: None,
-            shared_files: 0,
-            retired_at: None,
-            is_dropped: false,
-            withheld: Vec::new(),
-            only_in_source: Vec::new(),
-            unmoved_consumers: Vec::new(),
-            notes: Vec::new(),
-            since: None,
-            is_pending: false,
-        }
-    }
-
-    /// Whether it has statements that remove something, although the table is not retired.
-    #[must_use]
-    pub fn is_premature(&self) -> bool {
-        self.retired_at.is_none() && (self.drop.is_some() || !self.commands.is_empty())
-    }
-
-    /// Its findings under their headings, as people are shown them.
-    pub fn findings(&self) -> impl Iterator<Item = (&'static str, &Vec<String>)> {
-        let all = [
-            ("No removal is advised", &self.withheld),
-            ("Only in the source", &self.only_in_source),
-            ("Consumers that have not moved", &self.unmoved_consumers),
-            ("Notes", &self.notes),
-        ];
-        all.into_iter().filter(|(_, lines)| !lines.is_empty())
-    }
 }
 
 /// The parameters of a request for a [`Retirement`].

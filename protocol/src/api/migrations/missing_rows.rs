@@ -3,10 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::rounds::partitions;
 use crate::ledger::Migration;
 use crate::ledger::late_files::LateFiles;
 use crate::shown;
+use crate::shown::partitions;
 
 /// The most partitions or files that a sentence names.
 const NAMED: usize = 10;
@@ -84,5 +84,45 @@ fn named(names: &[String], count: u64) -> String {
         _ if first.is_empty() => String::new(),
         0 => format!(" ({})", first.join(", ")),
         more => format!(" ({} and {} more)", first.join(", "), shown::number(more)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::ledger::entry::{Entry, Request};
+    use crate::ledger::scenario::{Doctor, Scenario};
+    use crate::ledger::tasks::Handover;
+    use crate::problem::{Code, Problem};
+
+    #[test]
+    fn an_alert_of_an_earlier_release_counts_until_the_source_is_listed() {
+        for (found, lacks_rows) in [(BTreeSet::from(["dt=000".to_owned()]), true), (BTreeSet::new(), false)] {
+            let mut scenario = Scenario::default();
+            let id = scenario.policy("p", &["t"], |_| ())[0];
+            scenario.commit(id);
+            let table = scenario.state.doctor().migrations.get_mut(&id).expect("it exists");
+            table.following.get_or_insert_default().handover = Some(Handover {
+                at_millis: 1,
+                snapshot: None,
+                is_renamed: false,
+                probation_until: 2,
+                late: 0,
+                retired: None,
+                is_dropped: false,
+                late_files: None,
+            });
+            assert!(!scenario.migration(id).lacks_rows());
+            let fence = scenario.fence(id);
+            let problem = Problem::new(Code::LateWrite, "it", "why", "next");
+            scenario.fact(Entry::WrittenLate { fence, late: 1, problem, files: None });
+            scenario.request(id, Request::Resume);
+            let missing = MissingRows::of(scenario.migration(id)).expect("the alert is not resolved");
+            assert_eq!(missing.label(), "rows may be missing");
+            scenario.fact(Entry::LateFilesListed { fence, files: Box::new(LateFiles::new(7, found, BTreeSet::new())) });
+            assert_eq!(scenario.migration(id).lacks_rows(), lacks_rows);
+        }
     }
 }

@@ -2,8 +2,8 @@
 
 pub(super) mod anomalies;
 pub(super) mod cutover;
+pub(super) mod evidence_rows;
 pub(super) mod missing_rows;
-pub(super) mod removal;
 pub(super) mod rounds;
 pub(super) mod verification;
 
@@ -17,7 +17,7 @@ use crate::hash::Hash256;
 use crate::ids::{ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
 use crate::ledger::migration::{HistoryItem, Phase};
 use crate::problem::{Code, Problem};
-use crate::programme::TableStage;
+use crate::stage::TableStage;
 
 /// A migration in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -192,7 +192,7 @@ pub struct Report {
     pub table: Option<TableEvidence>,
     /// The same as rows for people.
     #[serde(default)]
-    pub rows: crate::report::EvidenceRows,
+    pub rows: crate::api::EvidenceRows,
     /// Evidence batch by batch, as far as they are done: `stage.batch` and the evidence.
     pub batches: Vec<(String, BatchEvidence)>,
     /// The first difference, where the migration paused for one.
@@ -203,7 +203,7 @@ pub struct Report {
     pub readers: Vec<ReaderHint>,
     /// The findings of a comparison. Sample rows are only in the answer of `…/verification`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub comparison: Option<verification::VerificationReport>,
+    pub comparison: Option<crate::lifecycle::verify::VerificationReport>,
     /// How it is undone.
     pub undo: String,
     /// Partitions that are unlike the table's history.

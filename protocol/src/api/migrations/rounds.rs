@@ -16,6 +16,7 @@ use crate::ledger::{Migration, Phase, State};
 use crate::lifecycle::{PartitionChanges, RoundRecord};
 use crate::problem::Problem;
 use crate::shown;
+use crate::shown::partitions;
 
 /// Partitions of each kind that a round's row names.
 const NAMED_PARTITIONS: usize = 100;
@@ -167,12 +168,6 @@ impl super::MigrationRow {
             .as_ref()
             .is_some_and(|follow| follow.is_left_out && follow.cutover.is_none_or(|(_, step)| step.is_end()))
     }
-}
-
-/// A number of partitions in words.
-#[must_use]
-pub fn partitions(count: u64) -> String {
-    if count == 1 { "1 partition".to_owned() } else { format!("{} partitions", shown::number(count)) }
 }
 
 /// Asks for a round of each table now.

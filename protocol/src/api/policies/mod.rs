@@ -1,7 +1,5 @@
 //! Policies: checked, planned, applied, listed.
 
-pub(super) mod published;
-
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
@@ -70,7 +68,7 @@ pub enum PlanLine {
     /// What should hold before the cut-over. Only sent if the query asks for `readiness`.
     Readiness {
         /// The list.
-        items: Vec<crate::programme::ReadinessItem>,
+        items: Vec<crate::readiness::ReadinessItem>,
     },
     /// A failure that ends the answer.
     Failed(Problem),

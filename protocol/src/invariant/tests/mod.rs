@@ -1,6 +1,5 @@
 //! Each invariant: it holds for what the ledger does, and is broken by a doctored view.
 
-pub(crate) mod chance;
 mod ends;
 mod steps;
 mod watched;

@@ -4,7 +4,7 @@ use super::joined;
 use crate::ids::MigrationId;
 use crate::invariant::{Violation, Watch};
 use crate::ledger::migration::{HistoryItem, Phase};
-use crate::ledger::scenario::{NODE, Scenario, opened};
+use crate::ledger::scenario::{Doctor, NODE, Scenario, opened};
 use crate::ledger::state::State;
 
 fn watched() -> (Scenario, MigrationId, Watch) {

@@ -1,7 +1,8 @@
 //! The invariants over the world outside of the nodes.
 
 use crate::ids::{MigrationId, Run};
-use crate::invariant::world::{Holder, NameChange, SourceView, TargetView, Visible, WorldView, check};
+use crate::invariant::check_world;
+use crate::invariant::world::{Holder, NameChange, SourceView, TargetView, Visible, WorldView};
 use crate::ledger::migration::Phase;
 
 fn rows(numbers: &[u64]) -> Vec<String> {
@@ -43,9 +44,9 @@ fn good() -> WorldView {
 
 fn breaks(invariant: &'static str, doctor: impl FnOnce(&mut WorldView)) {
     let mut view = good();
-    assert_eq!(check(&view), []);
+    assert_eq!(check_world(&view), []);
     doctor(&mut view);
-    let broken: Vec<&str> = check(&view).into_iter().map(|violation| violation.invariant).collect();
+    let broken: Vec<&str> = check_world(&view).into_iter().map(|violation| violation.invariant).collect();
     assert!(broken.contains(&invariant), "{invariant} is not among {broken:?}");
 }
 

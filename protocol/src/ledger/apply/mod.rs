@@ -5,10 +5,12 @@ mod allowed;
 mod audit;
 mod comparison;
 mod cutovers;
+mod findings;
 mod joins;
 mod kept;
 mod members;
 mod outages;
+mod outboxes;
 mod ownership;
 mod policy;
 mod progress;
@@ -22,11 +24,10 @@ mod views;
 use super::access::SignIn;
 use super::due::Place;
 use super::entry::{Answer, Entry, Fence};
-use super::exports::{self, Milestone};
+use super::exports::Milestone;
 use super::fold::{Fold, Proposal};
 use super::following::EarlierRun;
 use super::migration::{HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
-use super::outbox;
 use super::state::{Claim, State};
 use super::tally::Part;
 use crate::defects::{self, Defect};
@@ -36,6 +37,7 @@ use crate::problem::{Code, Problem};
 use crate::wire::Format;
 pub use joins::Joining;
 pub use kept::Kept;
+use outboxes::{exports, outbox};
 
 impl Fold for State {
     type Entry = Entry;
@@ -129,12 +131,12 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         }
         Entry::ProposalMade { proposal, replaces } => proposals::made(state, stamp, proposal, *replaces),
         Entry::AnomaliesMarked { migration, patterns, expected, reason: _ } => {
-            super::expected::marked(state, stamp.actor, *migration, (patterns, *expected))
+            findings::expected::marked(state, stamp.actor, *migration, (patterns, *expected))
         }
         Entry::DocumentsChecked(check) => publish::documents_checked(state, stamp, check),
-        Entry::Assessed { databases } => Ok(crate::programme::record_assessment(state, databases)),
+        Entry::Assessed { databases } => Ok(findings::assessments::record_assessment(state, databases)),
         Entry::ConsumersReported { policy, report } => {
-            crate::consumers::reported(state, stamp.at_millis, policy, report)
+            findings::consumers::reported(state, stamp.at_millis, policy, report)
         }
         Entry::Exported { catalog, step } => Ok(exports::stepped(state, (stamp.index, stamp.at_millis), catalog, step)),
         Entry::ProposalDismissed { proposal, reason: _ } => proposals::dismissed(state, stamp, *proposal),

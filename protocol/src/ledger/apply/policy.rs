@@ -11,9 +11,8 @@ use crate::ledger::entry::{Answer, AppliedPolicy, RequestKey};
 use crate::ledger::migration::{Migration, Phase, WorkState};
 use crate::ledger::policies::PolicyRecord;
 use crate::ledger::proposals::Acceptance;
-use crate::ledger::state::{Claim, State};
+use crate::ledger::state::{Claim, State, cycle_with};
 use crate::problem::{Code, Problem};
-use crate::schedule::cycle_with;
 
 /// Answers to requests with a key that are remembered: those of the last hours of a busy team.
 const REQUESTS_KEPT: usize = 1000;

@@ -5,8 +5,6 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::entry::Entry;
 use super::migration::{Migration, Phase};
 use super::state::State;
@@ -16,6 +14,10 @@ use crate::ids::MigrationId;
 use crate::problem::{Code, Problem};
 use crate::shown;
 
+// BEGIN ALIASES
+pub use crate::ledger::entry::DocumentCheck;
+// END ALIASES
+
 /// Limits each list of a [`DocumentCheck`], so that its entry fits into a proposal. The next check records the rest.
 const HASHES_PER_CHECK: usize = 16 << 10;
 
@@ -24,15 +26,6 @@ const AUDIT_LOSS_SHOWN_MILLIS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 const ADVICE: &str = "start any stopped node that may have a copy, and do not remove it; if the copies are lost, \
                       `skein explain DOCUMENT_MISSING` describes how to continue";
-
-/// The difference between the documents that are recorded as missing and those that the leader cannot find now.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DocumentCheck {
-    /// Documents that no reachable node has.
-    pub missing: Vec<Hash256>,
-    /// Documents that are available again, or that the state no longer refers to.
-    pub resolved: Vec<Hash256>,
-}
 
 /// The problem of work that needs a document which no reachable node has.
 #[must_use]

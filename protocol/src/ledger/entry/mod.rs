@@ -20,13 +20,16 @@ use crate::ids::{Attempt, BatchId, Generation, MigrationId, NodeId, PolicyName, 
 use crate::problem::Problem;
 
 mod answer;
-mod parts;
 mod prose;
 
-pub use answer::Answer;
-pub use parts::{
-    AppliedPolicy, BatchTotals, Fence, KeptBatch, PlanSummary, Request, RequestKey, RulesApproval, TransferReason, Work,
+pub use super::parts::{
+    AppliedPolicy, DocumentCheck, Fence, PlanSummary, Request, RequestKey, RulesApproval, TransferReason, Work,
 };
+pub use answer::Answer;
+
+// BEGIN ALIASES
+pub use skein_model::plan::{BatchTotals, KeptBatch};
+// END ALIASES
 
 /// One fact. Formats name it otherwise: openraft has an `Entry`, too.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -570,12 +573,12 @@ pub enum Entry {
         /// The policy.
         policy: crate::ids::PolicyName,
         /// What it found.
-        report: crate::consumers::ConsumersReport,
+        report: crate::ledger::consumers::ConsumersReport,
     },
     /// An assessment has counted whole databases.
     Assessed {
         /// Their totals.
-        databases: Vec<crate::programme::AssessedDatabase>,
+        databases: Vec<crate::ledger::assessed::AssessedDatabase>,
     },
     /// A comparison has come to its verdict.
     Compared {
@@ -594,7 +597,7 @@ pub enum Entry {
         files: Box<super::late_files::LateFiles>,
     },
     /// The leader found that documents are missing, or are available again.
-    DocumentsChecked(Box<super::documents::DocumentCheck>),
+    DocumentsChecked(Box<DocumentCheck>),
     /// A job met an outage, or a poll no longer does.
     Outage(Fence, super::outage::OutageChange),
 }

@@ -4,12 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, Run};
-use crate::ledger::fold::Fold;
-use crate::ledger::migration::WithdrawReason;
-use crate::ledger::tasks::TaskEnd;
-use crate::ledger::{Entry, Migration, Phase, State};
+use crate::ledger::{Migration, Phase};
 use crate::problem::Code;
-use crate::wire::Format;
 
 /// What happened.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +46,7 @@ pub struct Milestone {
 }
 
 impl Milestone {
-    fn of(migration: &Migration, kind: MilestoneKind, at_millis: u64) -> Option<Self> {
+    pub(crate) fn of(migration: &Migration, kind: MilestoneKind, at_millis: u64) -> Option<Self> {
         // Data catalogs would take Skein for the writer of the table.
         if migration.compares {
             return None;
@@ -73,46 +69,6 @@ impl Milestone {
             is_renamed: migration.handover().is_some_and(|handover| handover.is_renamed),
             kind,
         })
-    }
-
-    /// The milestone that an entry may reach, from the state before it. [`Self::confirmed`] tells whether it did.
-    pub(in crate::ledger) fn ahead(state: &State, entry: &Entry, now: u64) -> Option<Self> {
-        let (fence, kind, evidence) = match entry {
-            Entry::Committed { fence, .. } => (fence, MilestoneKind::Published, None),
-            // A cancellation came too late: the table was visible, and others have written it.
-            Entry::WithdrawRefused { fence, .. }
-                if state.format() >= Format::LATE_CANCELLATIONS
-                    && state.migration(fence.migration)?.committed_at.is_none() =>
-            {
-                (fence, MilestoneKind::Published, None)
-            }
-            Entry::RoundClosed { fence, recorded: Some(round), .. } if round.is_committed => {
-                (fence, MilestoneKind::Round, Some(round.record))
-            }
-            Entry::Differs { fence, batch, evidence, .. } => {
-                (fence, MilestoneKind::Stopped(String::new()), evidence.filter(|_| batch.is_none()))
-            }
-            Entry::BatchFailed { fence, .. } | Entry::WorkFailed { fence, .. } => {
-                (fence, MilestoneKind::Stopped(String::new()), None)
-            }
-            Entry::Withdrawn { fence, .. } => (fence, MilestoneKind::RolledBack, None),
-            Entry::TaskEnded { fence, end } if **end == TaskEnd::HandedOver => (fence, MilestoneKind::HandedOver, None),
-            Entry::TaskEnded { fence, end } if **end == TaskEnd::Reverted => (fence, MilestoneKind::Reverted, None),
-            _ => return None,
-        };
-        let milestone = Self::of(state.migration(fence.migration)?, kind, now)?;
-        Some(Self { evidence: evidence.or(milestone.evidence), ..milestone })
-    }
-
-    /// The milestone as the state after its entry has it, if that has it.
-    pub(in crate::ledger) fn confirmed(mut self, state: &State) -> Option<Self> {
-        let migration = state.migration(self.migration)?;
-        match &mut self.kind {
-            MilestoneKind::Stopped(why) => *why = stop_of(migration)?,
-            MilestoneKind::RolledBack if migration.withdrawing != Some(WithdrawReason::Rollback) => return None,
-            _ => self.is_renamed |= migration.handover().is_some_and(|handover| handover.is_renamed),
-        }
-        Some(self)
     }
 
     /// The milestones that a migration's record still tells, in order. Those of rounds name the first plan.
@@ -143,7 +99,7 @@ impl Milestone {
 }
 
 /// Only the code and the subject: a problem's reason can quote values of the table.
-fn stop_of(migration: &Migration) -> Option<String> {
+pub(crate) fn stop_of(migration: &Migration) -> Option<String> {
     let is_stopped = matches!(migration.phase, Phase::Paused | Phase::Quarantined);
     let problem = migration.problem.as_ref().filter(|problem| is_stopped && problem.code != Code::ByRequest)?;
     Some(format!("{}: {}", problem.code, crate::shown::shortened(&problem.what, 200)))

@@ -60,7 +60,7 @@ impl Pool {
         self.curve.back().is_none_or(|last| (last.wanted, last.nodes) != (point.wanted, point.nodes))
     }
 
-    pub(in crate::ledger) fn record(&mut self, target: PoolTarget, point: SizePoint) {
+    pub(crate) fn record(&mut self, target: PoolTarget, point: SizePoint) {
         self.target = target;
         if self.is_change(point) {
             if self.curve.len() == POINTS_KEPT {

@@ -11,8 +11,9 @@ use super::tasks::{Handover, Task, Verified};
 use super::{BatchState, Intent, Migration, Phase};
 use crate::hash::Hash256;
 use crate::ids::Run;
-use crate::ledger::entry::{BatchTotals, PlanSummary};
+use crate::ledger::parts::PlanSummary;
 use crate::lifecycle::TargetVersion;
+use crate::plan::BatchTotals;
 use crate::problem::Problem;
 
 /// Records of rounds that are kept for each table.
@@ -166,7 +167,7 @@ impl Migration {
     }
 
     /// Moves the migration, or its open round, to `phase`.
-    pub(in crate::ledger) fn set_step(&mut self, phase: Phase) {
+    pub(crate) fn set_step(&mut self, phase: Phase) {
         let is_routine = phase.is_active() && phase != Phase::RollingBack;
         match self.following.as_mut().and_then(|following| following.round.as_mut()).filter(|_| is_routine) {
             Some(round) => (round.step, self.phase) = (phase, Phase::Committed),

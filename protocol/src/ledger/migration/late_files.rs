@@ -50,7 +50,7 @@ impl LateFiles {
     }
 
     /// Removes the partitions that a round has copied. Without names, the round copied all partitions.
-    pub(in crate::ledger) fn remove_copied(&mut self, names: &[String]) {
+    pub(crate) fn remove_copied(&mut self, names: &[String]) {
         let listed = self.partitions.len();
         self.partitions.retain(|partition| !names.is_empty() && !names.contains(partition));
         let copied = if names.is_empty() { self.partition_count } else { (listed - self.partitions.len()) as u64 };
@@ -92,44 +92,12 @@ impl Migration {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::MissingRows;
     use crate::hash::Hash256;
-    use crate::ledger::entry::{Entry, Request};
     use crate::ledger::scenario::Scenario;
     use crate::ledger::tasks::{Handover, Task};
-    use crate::problem::Problem;
 
     fn names(count: u32) -> BTreeSet<String> {
         (0..count).map(|number| format!("dt={number:03}")).collect()
-    }
-
-    #[test]
-    fn an_alert_of_an_earlier_release_counts_until_the_source_is_listed() {
-        for (found, lacks_rows) in [(names(1), true), (names(0), false)] {
-            let mut scenario = Scenario::default();
-            let id = scenario.policy("p", &["t"], |_| ())[0];
-            scenario.commit(id);
-            let table = scenario.state.migrations.get_mut(&id).expect("it exists");
-            table.following.get_or_insert_default().handover = Some(Handover {
-                at_millis: 1,
-                snapshot: None,
-                is_renamed: false,
-                probation_until: 2,
-                late: 0,
-                retired: None,
-                is_dropped: false,
-                late_files: None,
-            });
-            assert!(!scenario.migration(id).lacks_rows());
-            let fence = scenario.fence(id);
-            let problem = Problem::new(Code::LateWrite, "it", "why", "next");
-            scenario.fact(Entry::WrittenLate { fence, late: 1, problem, files: None });
-            scenario.request(id, Request::Resume);
-            let missing = MissingRows::of(scenario.migration(id)).expect("the alert is not resolved");
-            assert_eq!(missing.label(), "rows may be missing");
-            scenario.fact(Entry::LateFilesListed { fence, files: Box::new(LateFiles::new(7, found, BTreeSet::new())) });
-            assert_eq!(scenario.migration(id).lacks_rows(), lacks_rows);
-        }
     }
 
     #[test]

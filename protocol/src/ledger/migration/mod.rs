@@ -15,7 +15,8 @@ use crate::ids::{
     Attempt, BatchId, BatchNo, ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, StageNo,
     TableName, TableUuid,
 };
-use crate::ledger::entry::{BatchTotals, Fence, PlanSummary, Work};
+use crate::ledger::parts::{Fence, PlanSummary, Work};
+use crate::plan::BatchTotals;
 use crate::problem::Problem;
 use crate::wire::Format;
 

@@ -5,17 +5,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::Migration;
 use crate::ids::{Attempt, BatchId, ConnectionName, MigrationId, NodeId};
-use crate::ledger::entry::Work;
-use crate::ledger::state::State;
+use crate::ledger::parts::Work;
 use crate::problem::{Code, Problem};
 use crate::shown;
 
 /// An outage that has lasted this long raises an alert.
 pub const LONG_OUTAGE_MILLIS: u64 = 2 * 60_000;
-/// An outage is over when no migration has waited for this long. A shorter gap may be a table between two steps.
-const QUIET_MILLIS: u64 = 60_000;
 
 /// Something that can be down, full or read-only.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -123,46 +119,6 @@ pub struct OutageSpell {
     pub since: u64,
     /// When a migration last began or ceased to wait, milliseconds since 1970.
     pub changed_at: u64,
-    /// The migrations whose [`Migration::outage`] names the resource.
+    /// The migrations whose [`outage`](super::Migration::outage) names the resource.
     pub migrations: BTreeSet<MigrationId>,
-}
-
-impl OutageSpell {
-    /// The migrations that wait, with their outages.
-    pub fn waiting<'a>(&'a self, state: &'a State) -> impl Iterator<Item = (&'a Migration, &'a Outage)> {
-        let migrations = self.migrations.iter().filter_map(|id| state.migration(*id));
-        migrations.filter_map(|migration| Some((migration, state.outage_of(migration)?)))
-    }
-
-    /// Whether it has ended at `now`.
-    #[must_use]
-    pub fn is_over(&self, state: &State, now: u64) -> bool {
-        now >= self.changed_at + QUIET_MILLIS && self.waiting(state).next().is_none()
-    }
-
-    /// The error of one migration that waits, if the outage has lasted long enough to tell people.
-    #[must_use]
-    pub fn long_outage(&self, state: &State, now: u64) -> Option<Outage> {
-        if now < self.since + LONG_OUTAGE_MILLIS {
-            return None;
-        }
-        let (_, outage) = self.waiting(state).next()?;
-        Some(Outage { cause: outage.cause.clone(), since: self.since })
-    }
-}
-
-impl State {
-    /// The outage that a migration waits for. A table that is no longer polled waits for none, whatever its last poll met.
-    #[must_use]
-    pub fn outage_of<'a>(&self, migration: &'a Migration) -> Option<&'a Outage> {
-        let outage = migration.outage.as_deref()?;
-        let has_job = migration.step().is_active() || migration.collects() || migration.tombstone.is_some();
-        let is_on_probation = migration.handover().is_some_and(|handover| handover.retired.is_none());
-        (has_job || is_on_probation || self.follows(migration)).then_some(outage)
-    }
-
-    /// The last outage of each resource that has had one.
-    pub fn outages(&self) -> impl Iterator<Item = (&Resource, &OutageSpell)> {
-        self.outages.iter()
-    }
 }

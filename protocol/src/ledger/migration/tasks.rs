@@ -11,7 +11,7 @@ use crate::lifecycle::TargetVersion;
 use crate::problem::Problem;
 
 /// The line of a history that records a revert.
-pub(crate) const REVERTED: &str = "the hand-over is reverted: the source counts again";
+pub const REVERTED: &str = "the hand-over is reverted: the source counts again";
 
 /// Work on a published table other than copying what has changed. A table has one at a time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

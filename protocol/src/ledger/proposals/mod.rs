@@ -1,11 +1,9 @@
 //! The agent's proposals as the ledger keeps them. Diff, evidence and what was sent to a model are in a blob.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Migration, Phase, State};
+use super::{Migration, Phase};
 use crate::hash::Hash256;
 use crate::ids::{Generation, MigrationId, PolicyName, Run, TableName};
 use crate::problem::Code;
@@ -155,24 +153,6 @@ impl Migration {
 }
 
 impl ProposalRecord {
-    /// Its state.
-    #[must_use]
-    pub fn state(&self, state: &State) -> ProposalState {
-        let made = &self.made;
-        let is_stuck =
-            |(id, run): &(MigrationId, Run)| state.migration(*id).is_some_and(|one| one.run == *run && one.is_stuck());
-        match (&self.decided_by, self.generation) {
-            (Some(_), Some(_)) => ProposalState::Accepted,
-            (Some(_), None) => ProposalState::Dismissed,
-            _ if made.body.is_none() => ProposalState::Working,
-            _ if made.kind != ProposalKind::Stuck && (made.is_of_file || made.effect.is_none()) => {
-                ProposalState::Answered
-            }
-            _ if made.runs.iter().all(is_stuck) => ProposalState::Open,
-            _ => ProposalState::Obsolete,
-        }
-    }
-
     /// Whether a policy can let it be accepted without a person.
     #[must_use]
     pub fn is_certain(&self) -> bool {
@@ -181,36 +161,5 @@ impl ProposalRecord {
             && made.effect == Some(ProposalEffect::Lossless)
             && !made.has_doubt
             && made.model.is_none()
-    }
-}
-
-impl State {
-    /// The agent's proposals by number.
-    #[must_use]
-    pub fn proposals(&self) -> &BTreeMap<u64, ProposalRecord> {
-        &self.proposals
-    }
-
-    /// The stuck migrations that no open or dismissed proposal is about, by policy and cause.
-    #[must_use]
-    pub fn unhelped(&self) -> BTreeMap<(PolicyName, String), Vec<&Migration>> {
-        let standing = self
-            .proposals
-            .values()
-            .filter(|record| matches!(record.state(self), ProposalState::Open | ProposalState::Dismissed));
-        let covered: BTreeSet<_> = standing
-            .flat_map(|record| {
-                record.made.tables.iter().map(|table| (&record.made.policy, record.made.cause.as_str(), table))
-            })
-            .collect();
-        let stopped = self.in_phase(Phase::Quarantined).chain(self.in_phase(Phase::Paused));
-        let mut all: BTreeMap<_, Vec<&Migration>> = BTreeMap::new();
-        for migration in stopped.filter(|migration| migration.is_stuck()) {
-            let cause = migration.problem.as_ref().map(|problem| problem.cause().key()).unwrap_or_default();
-            if !covered.contains(&(&migration.policy, cause.as_str(), &migration.dataset)) {
-                all.entry((migration.policy.clone(), cause)).or_default().push(migration);
-            }
-        }
-        all
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Occasion, bytes_of};
-use crate::lifecycle::coupling::Sets;
+use crate::lifecycle::sets::Sets;
 use crate::lifecycle::{FileBin, FileGroup, GroupKind, Partition, TableIndex, TargetFile};
 use crate::policy::Policy;
 

@@ -6,13 +6,13 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::coupling::Sets;
 use super::groups::merged_sources;
 use super::restore::cut::owners;
 use super::{FileBin, FileGroup, GroupChange, GroupId, GroupKind, PlannedRound, TableIndex, TargetFile, rules};
 use crate::data_plane::BatchResult;
 use crate::evidence::Sum128;
 use crate::ledger::cutover::CutoverStep;
+use crate::lifecycle::sets::Sets;
 use crate::plan::{Batch, Plan, Stage, StageKind};
 pub use choice::bins;
 

@@ -1,17 +1,18 @@
 //! Compares a published table with a version of its policy: whether it has that version's rules, and how it would get them.
 
 pub(super) mod clear_values;
+mod published;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::TableIndex;
 use super::rules::{self, Outdated};
-use crate::api::{PublishedTable, RulesEffect};
 use crate::ledger::{Migration, Phase};
 use crate::plan::{Plan, PlanSource, difference};
 use crate::planner::revised::{RevisedRules, revise};
 use crate::planner::{self, script};
 use crate::policy::Policy;
+pub use published::{PublishedTable, RulesEffect};
 
 /// The rules that made the present rows of a table.
 #[derive(Debug)]

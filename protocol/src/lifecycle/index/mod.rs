@@ -3,6 +3,7 @@
 mod checks;
 pub(super) mod hidden_values;
 mod labels;
+pub(super) mod profiles;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,7 +3,8 @@ use crate::ids::Run;
 use crate::lifecycle::rules;
 use crate::omission::Omission;
 use crate::plan::Planned;
-use crate::planner::{self, sample};
+use crate::planner;
+use crate::planner::samples::ready as sample;
 use crate::wire::Format;
 
 fn plan_with(omission: Omission) -> Plan {

@@ -7,7 +7,6 @@ mod rewrite;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::coupling::Sets;
 use super::groups::{self, FIRST_OF_OTHERS, FIRST_OF_OTHERS_IN_REJECTS};
 use super::{
     FileGroup, FileReadings, FoundRows, GroupChange, GroupId, GroupKind, LocationKey, Output, Survey, SurveyRequest,
@@ -15,6 +14,7 @@ use super::{
 };
 use crate::evidence::Sum128;
 use crate::ids::{MigrationId, Run, TableName};
+use crate::lifecycle::sets::Sets;
 use crate::problem::{Code, Problem};
 use rewrite::Rewrite;
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::ids::Run;
 use crate::inspection::SourceFile;
-use crate::planner::tests::inspection;
+use crate::planner::samples::inspection;
 
 const PARTITIONS: usize = 4_320;
 const MINUTE: u64 = 60_000;

@@ -2,6 +2,7 @@
 
 pub(super) mod cut;
 mod history;
+mod preview;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,6 @@ use super::{
     FileGroup, FileReadings, Fingerprint, GroupChange, GroupId, GroupKind, LocationKey, Output, Partition,
     PlannedRound, RoundRecord, TableIndex, TargetFile, rules,
 };
-use crate::api::RestoredPartition;
 use crate::evidence::Sum128;
 use crate::ids::Run;
 use crate::ledger::entry::RulesApproval;
@@ -20,6 +20,7 @@ use crate::plan::Plan;
 use crate::plan::change::ChangeMode;
 use cut::{Cut, owners};
 use history::{EarlierState, earlier_states, fingerprint};
+pub use preview::RestoredPartition;
 
 const MIXED: &str = "others have rewritten its data files together with rows of their own";
 

@@ -107,7 +107,7 @@ impl HandoverFacts {
         let new = listing.files.iter().filter(|file| !migrated.contains(&file.id()));
         let new: Vec<String> = new.map(|file| self.index.shown_path(file)).collect();
         if !new.is_empty() {
-            let counted = if self.index.rules.source.format.is_opaque() { crate::api::partitions } else { files };
+            let counted = if self.index.rules.source.format.is_opaque() { crate::shown::partitions } else { files };
             let count = counted(new.len() as u64);
             doubts.push(format!("never migrated: {count} written or changed after the hand-over ({})", listed(&new)));
         } else if (listing.acid.is_some() || self.is_delta_source()) && !self.index.changed(listing).is_empty() {

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HandoverFacts, RetirementRecord};
-use crate::api::RemovalStatements;
+use super::{HandoverFacts, RemovalStatements, RetirementRecord};
 use crate::ids::Run;
 use crate::lifecycle::sources::identity_of;
 use crate::lifecycle::{FileGroup, FileId, GroupId, GroupKind, GroupSource, Partition, SourceTables, TableIndex};
@@ -68,7 +67,7 @@ pub fn advice_for_all(mut records: Vec<RetirementRecord>) -> RetirementRecord {
         return records.remove(0);
     }
     let mut all = RetirementRecord {
-        advice: crate::api::Retirement::of(records[0].advice.dataset.clone()),
+        advice: crate::lifecycle::retire::Retirement::of(records[0].advice.dataset.clone()),
         folders: records.iter().flat_map(|record| record.folders.clone()).collect(),
         auxiliary: BTreeSet::new(),
         merged: Vec::new(),

@@ -8,6 +8,7 @@ mod inventory;
 mod merge;
 mod only_in_source;
 mod probation;
+mod removal;
 mod set_aside;
 mod statements;
 #[cfg(test)]
@@ -18,12 +19,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{FileId, LocationKey, SourceEntry, SourceFolder};
-use crate::api::{RemovalStatements, Retirement};
 use crate::shown;
 pub use facts::{EntryNaming, HandoverFacts, NOT_INTACT};
 pub use inventory::{Inventory, Overlap};
 pub use merge::{advice_for_all, facts_of_merge};
 pub use probation::{alert, new_strays, vanished_partitions};
+pub use removal::{NOT_RETIRED, RemovalStatements, RemovalStep, Retirement};
 
 /// Items that a message names; further ones are counted.
 const NAMED: usize = 20;

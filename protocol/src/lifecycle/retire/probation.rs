@@ -1,10 +1,10 @@
 //! The alerts of a probation: writes to the old folders, and damage to the new table.
 
 use super::{HandoverFacts, files, listed, only_in_source};
-use crate::api::partitions;
 use crate::hash::Hash256;
 use crate::lifecycle::StoredFile;
 use crate::problem::{Code, Problem};
+use crate::shown::partitions;
 
 /// The data files that came into the source's folders from `since` on, and that its table does not show. Hidden files are
 /// left out: a job that is still writing them has delivered nothing.

@@ -4,8 +4,7 @@
 //! while the data still exists.
 
 use super::statements::{self, StorageTool, quoted_path, quoted_table};
-use super::{EntryNaming, HandoverFacts, Surroundings};
-use crate::api::RemovalStatements;
+use super::{EntryNaming, HandoverFacts, RemovalStatements, Surroundings};
 use crate::connection::{is_hdfs, is_object};
 use crate::lifecycle::{SourceEntry, SourceFolder, backup_name, set_aside_folder};
 

@@ -55,7 +55,7 @@ fn make_iceberg(facts: &mut HandoverFacts) {
 
 /// An external table in `location` whose one file, at `path`, was migrated.
 fn migrated(location: &str, path: &str) -> HandoverFacts {
-    let mut index = TableIndex::of_first(&crate::planner::tests::ready(""), Run(1), Vec::new());
+    let mut index = TableIndex::of_first(&crate::planner::samples::ready(""), Run(1), Vec::new());
     let file = source_file(path);
     let partition = r#"["1"]"#.to_owned();
     let written =

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::RoundPlanner;
-use crate::lifecycle::coupling::{Coupling, Sets};
 use crate::lifecycle::index::{Known, differences};
 use crate::lifecycle::poll::hold;
+use crate::lifecycle::sets::Sets;
 use crate::lifecycle::{Fingerprint, Partition, SourceListing};
+use crate::planner::coupling::Coupling;
 use crate::problem::{Code, Problem};
 
 /// The partitions that differ, by whether this round takes them.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::RoundPlanner;
 use super::choice::Choice;
 use crate::inspection::{Inspection, SourceFile};
-use crate::lifecycle::coupling::Coupling;
 use crate::lifecycle::rules::{NewColumn, Outdated, RulesChange};
 use crate::lifecycle::{FileGroup, FileId, GroupId, GroupKind, Partition, PartitionFiles};
+use crate::planner::coupling::Coupling;
 
 impl RoundPlanner {
     /// The groups that the round replaces, and those that it would replace if their partitions were not blocked.

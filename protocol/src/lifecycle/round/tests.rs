@@ -19,7 +19,7 @@ fn upsert_with_rejects() -> (RoundPlanner, SourceListing) {
         index.groups.iter_mut().for_each(|group| group.sources.push(source.clone()));
     }
     let planner = RoundPlanner {
-        policy: Arc::new(crate::planner::tests::policy("")),
+        policy: Arc::new(crate::planner::samples::policy("")),
         generation: Generation(1),
         number: 1,
         index,

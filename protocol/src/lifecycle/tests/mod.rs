@@ -1,4 +1,7 @@
+mod drift;
+mod lost_documents;
 mod source_changes;
+mod stored_index;
 
 use std::collections::BTreeSet;
 

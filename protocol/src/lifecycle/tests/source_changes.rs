@@ -20,7 +20,7 @@ use crate::lifecycle::{
     RoundRecord, SourceListing, SourceTables, StagedRound, TableIndex, source_columns,
 };
 use crate::plan::{Plan, Planned};
-use crate::planner::tests::{inspection, policy};
+use crate::planner::samples::{inspection, policy};
 use crate::planner::{self, merge};
 
 /// Labels as `skein rollback` takes them.

@@ -1,8 +1,7 @@
 //! Judges the comparison of a source with a table that has no index, because another tool has made it.
 
 use super::causes::{self, PartitionSides};
-use super::{Findings, counts, target_name};
-use crate::api::{SampleRow, VerificationReport};
+use super::{Findings, SampleRow, VerificationReport, counts, target_name};
 use crate::evidence::RowSum;
 use crate::ids::{Run, TableName};
 use crate::inspection::DescribedBy;
@@ -127,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_table_with_more_partitions_than_a_batch_keeps_is_judged_as_a_whole() {
-        let plan = crate::planner::comparison::tests::compared(|_| ());
+        let plan = crate::planner::samples::compared(|_| ());
         let share = |source, target: &str, sum| PartitionSum {
             source,
             target: target.to_owned(),

@@ -7,18 +7,17 @@ mod causes;
 mod comparison;
 pub(super) mod integrity;
 mod repair;
+mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::coupling::Coupling;
 use super::{
     DamagedFile, FileGroup, FileReading, FileReadings, GroupKind, Output, Partition, PlannedVerification, RowDetails,
     SourceListing, Survey, TableIndex, TargetFile, TargetVersion, VerifiedBatch,
 };
-use crate::api::{Finding, SampleRow, VerificationReport, partitions};
 use crate::data_plane::BatchResult;
 use crate::defects::{self, Defect};
 use crate::evidence::{RowSum, RuleCheck};
@@ -28,12 +27,15 @@ use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::plan::Rule;
 use crate::plan::comparison::CHANGED_IN_READING;
+use crate::planner::coupling::Coupling;
 use crate::policy::Follow;
 use crate::problem::{Code, Problem};
+use crate::shown::partitions;
 use crate::witness::Testimony;
 use crate::{shown, witness};
 pub use comparison::comparison_problem;
 pub use repair::repair;
+pub use report::{Finding, SampleRow, VerificationReport};
 
 /// Findings that are kept; further ones are counted.
 const FINDINGS_KEPT: usize = 100;

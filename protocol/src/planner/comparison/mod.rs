@@ -3,7 +3,7 @@
 mod columns;
 mod known;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 
 use super::{script, spark, stages};
 use crate::ids::TableName;

@@ -1,24 +1,8 @@
 use super::*;
-use crate::planner::tests::{inspection, ready};
+use crate::planner::samples::compared;
+use crate::planner::samples::comparison as planned;
+use crate::planner::samples::inspection;
 use crate::types::DataType;
-
-/// The comparison of the sample table with one that has the columns of its copy, before `change`.
-fn planned(spec: &str, change: impl FnOnce(&mut Inspection)) -> Planned {
-    let mut table = inspection();
-    for (column, copied) in table.columns.iter_mut().zip(ready("").target.columns) {
-        column.data_type = copied.data_type;
-        column.partition = false;
-    }
-    change(&mut table);
-    plan(Planned::Ready(Box::new(ready(spec))), &inspection(), table, None)
-}
-
-pub(crate) fn compared(change: impl FnOnce(&mut Inspection)) -> Plan {
-    match planned("", change) {
-        Planned::Ready(plan) => *plan,
-        Planned::Refused(refusal) => panic!("{:?}", refusal.problems),
-    }
-}
 
 #[test]
 fn types_are_compared_only_in_a_type_that_keeps_different_values_apart() {
@@ -68,6 +52,6 @@ fn the_tables_types_are_known_only_for_columns_whose_values_no_rule_changes() {
         partition: false,
     };
     let known =
-        known_columns(&crate::planner::tests::policy(spec), &inspection().dataset, &["B", "c", "d"].map(column));
+        known_columns(&crate::planner::samples::policy(spec), &inspection().dataset, &["B", "c", "d"].map(column));
     assert_eq!(known.columns, ["a", "d"].map(column));
 }

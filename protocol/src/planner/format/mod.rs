@@ -72,7 +72,7 @@ pub fn read(json: &[u8]) -> Result<Plan, Problem> {
 }
 
 /// Deserializes a plan, which may be boxed or optional, unless some of it would be ignored.
-pub(crate) fn understood<'de, D, P>(deserializer: D) -> Result<P, D::Error>
+pub fn understood<'de, D, P>(deserializer: D) -> Result<P, D::Error>
 where
     D: Deserializer<'de>,
     P: Serialize + DeserializeOwned,

@@ -1,11 +1,9 @@
 use serde_json::json;
 
 use super::*;
-use crate::ids::Run;
 use crate::inspection::IcebergFormat;
-use crate::lifecycle::TableIndex;
 use crate::omission::{Omission, OmissionKind};
-use crate::planner::sample;
+use crate::planner::samples::ready as sample;
 
 /// A plain plan with one more field, or another value, in the object at `pointer`.
 fn stored(pointer: &str, name: &str, value: Value) -> Value {
@@ -38,7 +36,7 @@ fn a_table_that_its_catalog_places_is_kept_from_released_nodes() {
 }
 
 #[test]
-fn a_plan_with_anything_unknown_is_refused_by_name_also_within_an_index() {
+fn a_plan_with_anything_unknown_is_refused_by_name() {
     for (pointer, name, value, named) in [
         ("", "format", json!(200), "format 200"),
         ("", "sampling", json!({}), "plan.sampling"),
@@ -49,9 +47,6 @@ fn a_plan_with_anything_unknown_is_refused_by_name_also_within_an_index() {
         let plan = stored(pointer, name, value);
         let problem = read(canonical_json(&plan).unwrap().as_bytes()).unwrap_err();
         assert!(problem.code == Code::PlanChanged && problem.why.contains(named), "{problem}");
-        let mut index = json!(TableIndex::of_first(&sample(""), Run(1), Vec::new()));
-        index["follow"] = plan;
-        assert!(serde_json::from_value::<TableIndex>(index).unwrap_err().to_string().contains(named));
     }
 }
 

@@ -38,7 +38,7 @@ pub fn notes(plan: &Plan, partitions: u64) -> Vec<String> {
         "expect about {} of {} in {}",
         if files == 1 { "1 data file".to_owned() } else { format!("{} data files", shown::number(files)) },
         shown::bytes(bytes / files),
-        crate::api::partitions(partitions)
+        crate::shown::partitions(partitions)
     );
     if is_sampled {
         note += ", by a sample";

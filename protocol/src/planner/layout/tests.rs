@@ -1,15 +1,14 @@
 use super::*;
 use crate::hash::Hash256;
 use crate::inspection::SourceFile;
-use crate::ledger::entry::BatchTotals;
 use crate::lifecycle::PlanFollow;
 use crate::partitioning::Transform;
-use crate::plan::{BatchInput, OrderBy};
+use crate::plan::{BatchInput, BatchTotals, OrderBy};
 use crate::planner::{carry, stages};
 
 /// The sample plan over partitions with so many files of 16 MiB.
 fn plan_of(partitions: &[usize]) -> Plan {
-    let mut plan = crate::planner::sample("");
+    let mut plan = crate::planner::samples::ready("");
     let model = plan.source.files[0].clone();
     let file = |(partition, number): (usize, usize)| SourceFile {
         path: format!("{partition:04}/{number:04}"),

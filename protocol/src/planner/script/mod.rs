@@ -1,8 +1,9 @@
 //! Renders a plan as Spark SQL that builds the same table without Skein. Where Spark cannot do the same, a comment says so.
 //! A plan that gives work to Spark gets the statements of its ranges instead, which are made of the same parts.
 
+pub(super) mod exports;
 mod keys;
-pub(crate) mod parts;
+pub mod parts;
 pub(super) mod ranges;
 mod source;
 mod spark_sql;
@@ -12,7 +13,7 @@ mod union;
 use crate::expr::{Expression, Kind, quote_identifier as name, quote_text};
 use crate::plan::{OrderBy, Plan, PlanSource, PlannedRule, Rule};
 use crate::types::DataType;
-use crate::witness::spark_comparable;
+use skein_model::witness::spark_comparable;
 use spark_sql::{Script, contains, order_term};
 
 /// The view of the source's rows.
@@ -38,7 +39,7 @@ pub fn render(plan: &Plan) -> String {
 }
 
 /// The script that builds the plan's table without Skein.
-pub(crate) fn equivalent(plan: &Plan) -> String {
+pub fn equivalent(plan: &Plan) -> String {
     let mut script = Script::default();
     title(&mut script, plan);
     settings(&mut script, plan);

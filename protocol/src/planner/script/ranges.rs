@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::exports::{FILE_COLUMN, MAX_PARTITIONS, export_shape, files_for_spark};
 use super::spark_sql::{Script, contains, lines, table_name, type_name};
 use super::target::iceberg_type;
 use super::{declare_rules, declare_source, source, target, title};
@@ -11,9 +12,8 @@ use crate::ids::{Attempt, BatchId, BatchNo, Epoch, Run, StageNo};
 use crate::inspection::{HIVE_NULL_PARTITION, SourceColumn, SourceFormat};
 use crate::lifecycle::{backup_name, partition_name};
 use crate::plan::{Plan, PlanSource, PlanTarget, SparkRole};
-use crate::planner::spark::{FILE_COLUMN, MAX_PARTITIONS, export_shape, files_for_spark};
 use crate::types::DataType;
-use crate::witness::spark_comparable;
+use skein_model::witness::spark_comparable;
 
 /// Ranges that a script names.
 const NAMED_RANGES: usize = 50;
@@ -32,15 +32,15 @@ const SETTINGS: [&str; 8] = [
 ];
 
 /// The statements of one hand-out.
-pub(in crate::planner) struct RangeStatements {
-    pub(in crate::planner) setup: Vec<String>,
-    pub(in crate::planner) tables: Vec<StagingTable>,
+pub(crate) struct RangeStatements {
+    pub(crate) setup: Vec<String>,
+    pub(crate) tables: Vec<StagingTable>,
     /// Where Spark's rows can differ from Skein's.
-    pub(in crate::planner) differences: Vec<String>,
+    pub(crate) differences: Vec<String>,
 }
 
 /// The statements for the source's `files`. After a cut-over has swapped names, the source `is_renamed` to its backup name.
-pub(in crate::planner) fn statements(plan: &Plan, id: StagingId, files: &[u32], is_renamed: bool) -> RangeStatements {
+pub(crate) fn statements(plan: &Plan, id: StagingId, files: &[u32], is_renamed: bool) -> RangeStatements {
     let mut script = Script::default();
     SETTINGS.iter().for_each(|setting| script.statement(&format!("SET spark.sql.{setting}")));
     // Otherwise timestamps are the wall clocks that the server shows its users.
@@ -74,7 +74,7 @@ pub(in crate::planner) fn statements(plan: &Plan, id: StagingId, files: &[u32], 
 }
 
 /// Why Spark would not read the source as Skein does, or only through a table in its metastore.
-pub(in crate::planner) fn reading_obstacle(plan: &Plan) -> Option<String> {
+pub(crate) fn reading_obstacle(plan: &Plan) -> Option<String> {
     let mut script = Script::default();
     if !declare_source(&mut script, plan, &|_| None).is_empty() {
         return Some("it reads this format only through a metastore".to_owned());
@@ -83,7 +83,7 @@ pub(in crate::planner) fn reading_obstacle(plan: &Plan) -> Option<String> {
 }
 
 /// The name that a script gives the staging table of a batch.
-pub(in crate::planner) fn example_id(stage: u32, batch: u32) -> StagingId {
+pub(crate) fn example_id(stage: u32, batch: u32) -> StagingId {
     let batch = BatchId { stage: StageNo(stage), batch: BatchNo(batch) };
     StagingId { run: Run(1), epoch: Epoch(1), batch, attempt: Attempt(1), part: 0 }
 }

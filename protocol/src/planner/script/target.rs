@@ -115,7 +115,8 @@ fn merge_into(table: &str, key: &[String], order: &[OrderBy]) -> String {
     )
 }
 
-pub(crate) fn iceberg_type(data_type: &DataType) -> String {
+/// The type that Spark shows for a column of an Iceberg table.
+pub fn iceberg_type(data_type: &DataType) -> String {
     type_name(data_type, "timestamp_ntz")
 }
 
@@ -145,7 +146,8 @@ fn create_table(target: &PlanTarget, table: &str) -> String {
     format!("{sql}\nTBLPROPERTIES {}", properties(all))
 }
 
-pub(crate) fn partition_field(field: &PartitionField) -> String {
+/// A partition field as it is written in Spark's `PARTITIONED BY`.
+pub fn partition_field(field: &PartitionField) -> String {
     let column = name(&field.column);
     match field.transform {
         Transform::Identity => column,

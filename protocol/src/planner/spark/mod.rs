@@ -5,28 +5,19 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::conversion::natural;
 use super::layout::united;
+use super::script::exports::{MAX_PARTITIONS, files_for_spark, is_opaque};
 use super::script::ranges;
 use super::stages::batch_of;
 use crate::data_plane::{BatchRequest, SparkRequest, StagingId};
 use crate::ids::BatchId;
-use crate::inspection::{SourceFile, SourceFormat};
-use crate::lifecycle::coupling::Coupling;
+use crate::inspection::SourceFile;
 use crate::lifecycle::{Partition, PartitionScope, SourceListing};
-use crate::partitioning::{PartitionField, Transform};
-use crate::plan::{
-    Batch, Conversion, Origin, Plan, PlanSource, PlanTarget, PlannedSpark, Rule, SparkRole, StageKind, StrategyKind,
-    TargetColumn,
-};
-use crate::policy::{Policy, Strategy, TypeRules};
+use crate::plan::{Batch, Plan, PlanSource, PlannedSpark, Rule, SparkRole, StrategyKind};
+use crate::planner::coupling::Coupling;
+use crate::policy::{Policy, Strategy};
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
-
-/// Most partitions in one statement, which names each of them.
-pub(super) const MAX_PARTITIONS: usize = 200;
-/// The column of an export that has the position of each row's source file.
-pub(super) const FILE_COLUMN: &str = "skein_file";
 
 /// The beginning of the note of a plan whose source Spark exports.
 pub(super) const WEAKER_PROOF: &str = "weaker proof:";
@@ -71,10 +62,6 @@ pub(super) fn assign(plan: &mut Plan, policy: &Policy, is_round: bool) {
     let differences = BTreeSet::from_iter(ranges::statements(plan, ranges::example_id(0, 0), &[], false).differences);
     let note = |difference| format!("Spark differs: {difference}. If that changes a row, nothing is published");
     plan.notes.extend(differences.iter().map(note));
-}
-
-fn is_opaque(table: &PlanSource) -> bool {
-    matches!(table.format, SourceFormat::Opaque(_))
 }
 
 /// Why Spark cannot write the rows that Skein would.
@@ -123,47 +110,6 @@ fn in_ranges(source: &PlanSource, batch: &Batch, range_bytes: u64) -> Vec<Batch>
     }
     ranges.extend((!open.is_empty()).then(|| united(&open)));
     ranges
-}
-
-/// The positions of the source files whose rows a batch gets from Spark.
-pub(super) fn files_for_spark(plan: &Plan, id: BatchId) -> Vec<u32> {
-    let files = plan.batch(id).into_iter().flat_map(|batch| &batch.inputs).map(|input| input.file);
-    match plan.strategy.spark_role() {
-        Some(SparkRole::Writes) if plan.stage(id.stage).is_some_and(|stage| stage.kind == StageKind::Write) => {
-            files.collect()
-        }
-        Some(SparkRole::Reads) if id.stage.0 == 0 => {
-            files.filter(|file| plan.table_of(*file).is_some_and(|(table, _)| is_opaque(table))).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-/// The staging table for a table's rows as they are. Its columns are numbered, so that no name can clash or be reserved.
-/// Strings are bytes in it, since Spark's need not be UTF-8.
-pub(super) fn export_shape(plan: &Plan, table: &PlanSource) -> PlanTarget {
-    let column = |name: String, data_type: DataType| TargetColumn {
-        origin: Origin::Source { column: name.clone() },
-        name,
-        data_type,
-        doc: None,
-        conversion: Conversion::Same,
-    };
-    let types = table.columns.iter().map(|own| natural(&own.data_type, &TypeRules::default()).with_strings_as_bytes());
-    let columns = types.enumerate().map(|(position, data_type)| column(format!("c{position}"), data_type));
-    let by_file =
-        PartitionField { column: FILE_COLUMN.to_owned(), transform: Transform::Identity, name: FILE_COLUMN.to_owned() };
-    PlanTarget {
-        columns: columns.chain([column(FILE_COLUMN.to_owned(), DataType::Int)]).collect(),
-        partitioning: vec![by_file],
-        evolved_ids: Vec::new(),
-        sort: Vec::new(),
-        zstd_level: 1,
-        file_bytes: super::FILE_BYTES,
-        properties: BTreeMap::new(),
-        existing: None,
-        ..plan.target.clone()
-    }
 }
 
 /// Spark's part of a hand-out, if it has one. After a cut-over has swapped names, the source `is_renamed` to its backup name.

@@ -2,9 +2,9 @@ use std::sync::Arc;
 
 use super::*;
 use crate::hash::Hash256;
-use crate::inspection::{DescribedBy, Inspection, OpaqueFormat};
+use crate::inspection::{DescribedBy, Inspection, OpaqueFormat, SourceFormat};
 use crate::plan::Planned;
-use crate::planner::tests::{inspection, planned, ready};
+use crate::planner::samples::{inspection, planned, ready};
 use crate::planner::{carry, layout};
 
 const SPARK: &str = "  spark: { connection: cluster }\n";

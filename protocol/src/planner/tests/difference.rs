@@ -1,6 +1,6 @@
 use crate::ids::{Generation, MigrationId};
 use crate::plan::difference::*;
-use crate::planner::sample;
+use crate::planner::samples::ready as sample;
 
 fn said(difference: &PlanDifference) -> Vec<String> {
     let text = |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());

@@ -1,82 +1,13 @@
 mod difference;
-mod drift;
 mod masks;
 mod witness;
 
+use super::samples::{inspection, planned, policy, ready};
 use super::*;
-use crate::ids::PolicyName;
-use crate::inspection::{SourceColumn, SourceFile, SourceFormat, TargetState};
+use crate::inspection::SourceColumn;
 use crate::partitioning::{PartitionField, Transform};
 use crate::plan::{Rule, StageKind};
 use crate::types::DataType;
-
-pub(crate) fn policy(spec: &str) -> Policy {
-    let text = format!(
-        "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: p, owner: team }}\nspec:\n  source: {{ connection: legacy, include: [\"music.*\"] }}\n{spec}"
-    );
-    let with_target = if spec.contains("target:") { text } else { format!("{text}  target: {{ connection: lake }}\n") };
-    policy::parse(&with_target).unwrap_or_else(|errors| panic!("{errors:?}\n{with_target}"))
-}
-
-pub(crate) fn inspection() -> Inspection {
-    let column = |name: &str, data_type: &str, partition| SourceColumn {
-        name: name.to_owned(),
-        data_type: data_type.parse().unwrap(),
-        partition,
-    };
-    let file = |partition: &str| SourceFile {
-        path: format!("dt={partition}/part-0"),
-        bytes: 1000,
-        modified_nanos: 5,
-        version: "1".to_owned(),
-        partition: vec![Some(partition.to_owned())],
-        rows: Some(10),
-        row_groups: vec![10],
-        deleted: None,
-    };
-    Inspection {
-        dataset: "music.plays".parse().unwrap(),
-        connection: "legacy".into(),
-        location: "/wh/music.db/plays".to_owned(),
-        described_by: DescribedBy::Description,
-        format: Some(SourceFormat::Parquet(Default::default())),
-        columns: vec![
-            column("i", "int", false),
-            column("Ti", "tinyint", false),
-            column("c", "char(6)", false),
-            column("ts", "timestamp", false),
-            column("arr", "array<smallint>", false),
-            column("dt", "string", true),
-        ],
-        files: vec![file("2024-01-01"), file("2024-01-02")],
-        other_formats: Vec::new(),
-        partitioning: Vec::new(),
-        partitioned_columns: Default::default(),
-        documentation: Default::default(),
-        problems: Vec::new(),
-        notes: Vec::new(),
-        omissions: Default::default(),
-        target: TargetState { location: "/lake/music/plays".to_owned(), occupied_by: None },
-        absent_columns: Default::default(),
-        inputs: Default::default(),
-        view: None,
-        adoption: Default::default(),
-    }
-}
-
-pub(super) fn planned(spec: &str, inspection: &Inspection) -> Planned {
-    let policy = policy(spec);
-    let id = MigrationId::derive(&PolicyName("p".to_owned()), Generation(1), &inspection.dataset);
-    plan(&policy, id, Generation(1), &target_name(&policy, &inspection.dataset).unwrap(), inspection)
-}
-
-/// The plan of a small table under a policy with this in its `spec`.
-pub(crate) fn ready(spec: &str) -> Plan {
-    match planned(spec, &inspection()) {
-        Planned::Ready(plan) => *plan,
-        Planned::Refused(refusal) => panic!("{:?}", refusal.problems),
-    }
-}
 
 fn refused(spec: &str) -> Vec<Code> {
     match planned(spec, &inspection()) {

@@ -1,9 +1,8 @@
 use crate::connection::LegacyEngine;
-use crate::evidence::{BatchEvidence, SignedSum, TableEvidence};
-use crate::judge;
 use crate::plan::Plan;
-use crate::planner::sample;
-use crate::witness::*;
+use crate::planner::samples::ready as sample;
+use skein_model::evidence::{BatchEvidence, SignedSum};
+use skein_model::witness::*;
 
 const WITNESS: &str = "  validate: { witness: { connection: hs2 } }\n";
 
@@ -166,40 +165,6 @@ fn wide_tables_are_asked_about_in_parts_and_their_rows_counted_once() {
     }
     assert_eq!(all.rows, 0, "the first part has a timestamp, which 1 is none of; the second counts no rows");
     assert_eq!(all.columns[155].sum, Some(SignedSum(1)));
-}
-
-#[test]
-fn the_first_difference_names_the_column_and_both_values() {
-    let plan = plan("");
-    let scope = Scope::of(&plan).expect("it has a witness");
-    let [query] = &ask(&plan, LegacyEngine::Spark, 9)[..] else { panic!("one query") };
-    let facts = query.read(&scope, LegacyEngine::Spark, &answer()).expect("it is an answer");
-    let said = Answer {
-        engine: LegacyEngine::Spark,
-        version: "3.5".to_owned(),
-        query: query.sql.clone(),
-        queries: 1,
-        facts: facts.clone(),
-    };
-    let judged = |found: Facts| {
-        let evidence =
-            TableEvidence { witness: Some(Testimony::of(&scope, said.clone(), found)), ..TableEvidence::default() };
-        let mut plan = plan.clone();
-        (plan.source.files, plan.checks.nulls) = (Vec::new(), false);
-        judge::whole(&plan, &evidence)
-            .map(|difference| (difference.to_string(), judge::problem(&difference, &plan).next))
-    };
-    assert_eq!(judged(facts.clone()), None);
-    let mut other = facts.clone();
-    other.columns[3].least = Some("1970-01-01 01:00:00".to_owned());
-    let (difference, next) = judged(other).expect("they differ");
-    assert_eq!(
-        difference,
-        "the table, column ts: what the legacy engine computes, against the new table: least value: expected 1970-01-01 00:00:00, found 1970-01-01 01:00:00"
-    );
-    assert!(next.contains("time zone"), "{next}");
-    let (difference, _) = judged(Facts { rows: 3, ..facts }).expect("they differ");
-    assert!(difference.ends_with("rows: expected 2, found 3"), "{difference}");
 }
 
 #[test]

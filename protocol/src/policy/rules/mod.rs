@@ -4,9 +4,9 @@
 //! All rules name the source's columns as they are in the source, so their order in a document means nothing.
 
 mod default_value;
-pub(crate) mod exception;
+pub mod exception;
 mod forms;
-pub(crate) mod projection;
+pub mod projection;
 mod types;
 
 use schemars::JsonSchema;
@@ -47,7 +47,7 @@ macro_rules! schema_rules {
 
         impl SchemaRules {
             /// Every rule, in the order in which they are lowered.
-            pub(crate) fn all(&self) -> Vec<ListedRule<'_>> {
+            pub fn all(&self) -> Vec<ListedRule<'_>> {
                 let mut all = Vec::new();
                 $(all.extend(self.$key.iter().enumerate().map(|(index, rule)| {
                     ListedRule { key: stringify!($key), kind: &$key::KIND, index, rule }
@@ -131,7 +131,7 @@ pub(crate) struct RuleKind {
 }
 
 /// A rule about one column.
-pub(crate) trait ColumnRule {
+pub trait ColumnRule {
     /// The column that it names.
     fn column(&self) -> &str;
 
@@ -158,11 +158,13 @@ pub(crate) trait ColumnRule {
 }
 
 /// A rule with its place in the document.
-pub(crate) struct ListedRule<'a> {
-    pub(crate) key: &'static str,
+pub struct ListedRule<'a> {
+    /// The key of its list, such as `mask`.
+    pub key: &'static str,
     pub(crate) kind: &'static RuleKind,
     pub(crate) index: usize,
-    pub(crate) rule: &'a dyn ColumnRule,
+    /// The rule itself.
+    pub rule: &'a dyn ColumnRule,
 }
 
 /// Makes a rule that is a column's name alone, or that name with `ifMissing`.

@@ -7,7 +7,7 @@ use crate::problem::Problem;
 use crate::types::DataType;
 
 /// Whether Hive takes two names for the same.
-pub(crate) fn same_name(one: &str, two: &str) -> bool {
+pub fn same_name(one: &str, two: &str) -> bool {
     // Most names are ASCII, and every pair of a wide table is compared.
     let ascii = one.is_ascii() && two.is_ascii();
     if ascii { one.eq_ignore_ascii_case(two) } else { one.to_lowercase() == two.to_lowercase() }
@@ -22,7 +22,7 @@ fn first_step<'p, 'n>(path: &'p str, names: impl Iterator<Item = &'n str> + Clon
 
 /// Why a rule does not fit a table.
 #[derive(Debug)]
-pub(crate) enum NotLowered {
+pub enum NotLowered {
     /// The table lacks a column, so `ifMissing` decides.
     Missing(String),
     /// The rule names a field of a string or binary column, whose values may be documents that have the field.
@@ -34,43 +34,50 @@ pub(crate) enum NotLowered {
 }
 
 impl NotLowered {
-    pub(crate) fn unfit(why: impl Into<String>, next: impl Into<String>) -> Self {
+    /// A rule without a certain meaning: the reason, and what to do.
+    pub fn unfit(why: impl Into<String>, next: impl Into<String>) -> Self {
         Self::Unfit(Objection { why: why.into(), next: next.into() })
     }
 }
 
 /// Where a column's values come from.
 #[derive(Debug)]
-pub(crate) enum ColumnValue {
+pub enum ColumnValue {
     /// A column or field of the source, by the SQL that reads it.
     Source(String),
+    /// The same value in every row; `None` is null.
     Constant(Option<String>),
+    /// An SQL expression over the source's columns.
     Computed(String),
 }
 
 /// A column of the target, or a field of one.
 #[derive(Debug)]
-pub(crate) struct Projected {
+pub struct Projected {
     /// The name by which rules find it; `column.field` for a field.
-    pub(crate) path: String,
+    pub path: String,
     /// Its name in the target.
-    pub(crate) name: String,
+    pub name: String,
     /// The source's column or field whose place it has.
-    pub(crate) source: Option<String>,
-    pub(crate) value: ColumnValue,
+    pub source: Option<String>,
+    /// The origin of its values.
+    pub value: ColumnValue,
     /// The type of `value`.
-    pub(crate) data_type: DataType,
+    pub data_type: DataType,
     /// The type that a rule states.
-    pub(crate) cast: Option<DataType>,
-    pub(crate) doc: Option<String>,
+    pub cast: Option<DataType>,
+    /// Its comment in the target.
+    pub doc: Option<String>,
     /// The fields of a struct, once a rule has named one.
-    pub(crate) fields: Vec<Projected>,
+    pub fields: Vec<Projected>,
     /// Its place among the columns that come first.
-    pub(crate) rank: Option<usize>,
-    pub(crate) is_dropped: bool,
+    pub rank: Option<usize>,
+    /// Whether a rule leaves it out of the target.
+    pub is_dropped: bool,
     /// Whether the source's values must appear nowhere.
-    pub(crate) is_hidden: bool,
-    pub(crate) notes: Vec<String>,
+    pub is_hidden: bool,
+    /// Notes for the plan about the rules that changed it.
+    pub notes: Vec<String>,
 }
 
 impl Projected {
@@ -104,7 +111,7 @@ impl Projected {
     }
 
     /// The SQL of its value. A struct whose fields change is built again.
-    pub(crate) fn sql(&self) -> String {
+    pub fn sql(&self) -> String {
         let whole = match &self.value {
             ColumnValue::Source(sql) | ColumnValue::Computed(sql) => sql.clone(),
             ColumnValue::Constant(value) => value.as_deref().map_or_else(|| "NULL".to_owned(), quote_text),
@@ -119,7 +126,7 @@ impl Projected {
     }
 
     /// It and all its fields that rules have opened.
-    pub(crate) fn with_fields(&self) -> Vec<&Self> {
+    pub fn with_fields(&self) -> Vec<&Self> {
         std::iter::once(self).chain(self.fields.iter().flat_map(Self::with_fields)).collect()
     }
 
@@ -165,16 +172,17 @@ impl Projected {
 
 /// The columns of one table.
 #[derive(Debug)]
-pub(crate) struct Projection<'a> {
+pub struct Projection<'a> {
     source: &'a [SourceColumn],
-    pub(crate) columns: Vec<Projected>,
+    /// The source's columns in their order, and then the added ones.
+    pub columns: Vec<Projected>,
     /// Notes about no column of the target.
-    pub(crate) notes: Vec<String>,
+    pub notes: Vec<String>,
 }
 
 impl<'a> Projection<'a> {
     /// The source's columns as they are.
-    pub(crate) fn of(inspection: &'a Inspection) -> Self {
+    pub fn of(inspection: &'a Inspection) -> Self {
         let columns = inspection.columns.iter().map(|column| Projected {
             doc: inspection.documentation.columns.get(&column.name).cloned(),
             ..Projected::new(
@@ -187,13 +195,13 @@ impl<'a> Projection<'a> {
     }
 
     /// The column that a rule names.
-    pub(crate) fn column(&mut self, name: &str) -> Result<&mut Projected, NotLowered> {
+    pub fn column(&mut self, name: &str) -> Result<&mut Projected, NotLowered> {
         let found = self.columns.iter_mut().find(|column| same_name(&column.path, name));
         found.ok_or_else(|| NotLowered::Missing("there is no such column".to_owned()))
     }
 
     /// The column that a rule names, or else the field of a struct.
-    pub(crate) fn field(&mut self, path: &str) -> Result<&mut Projected, NotLowered> {
+    pub fn field(&mut self, path: &str) -> Result<&mut Projected, NotLowered> {
         match first_step(path, self.columns.iter().map(|column| column.path.as_str())) {
             Some((position, Some(rest))) => self.columns[position].field(rest),
             _ => self.column(path),
@@ -201,7 +209,7 @@ impl<'a> Projection<'a> {
     }
 
     /// The canonical SQL of an expression over the source's columns, and its type unless it is a bare null.
-    pub(crate) fn typed(&self, expression: &Expression) -> Result<(String, Option<DataType>), NotLowered> {
+    pub fn typed(&self, expression: &Expression) -> Result<(String, Option<DataType>), NotLowered> {
         let columns: Vec<_> = self.source.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
         expression.planned_value(&columns).map_err(|error| match error {
             NotPlanned::Columns(unknown) => NotLowered::Missing(unknown.to_string()),

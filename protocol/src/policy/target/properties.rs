@@ -71,7 +71,7 @@ impl Decode for Properties {
 
 /// Whether a property of a source table may go to its target. Those that steer Iceberg's readers and writers may not: only a policy
 /// sets them.
-pub(crate) fn may_carry_over(key: &str, value: &str) -> bool {
+pub fn may_carry_over(key: &str, value: &str) -> bool {
     const OF_ICEBERG: [&str; 9] =
         ["write.", "read.", "commit.", "history.", "gc.", "schema.", "engine.", "encryption.", "compatibility."];
     /// The length of a parameter's value in a Hive Metastore.

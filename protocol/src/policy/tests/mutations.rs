@@ -3,7 +3,7 @@
 use super::documented;
 use crate::hash::canonical_json;
 use crate::policy::parse;
-use crate::random::Random;
+use skein_model::random::Random;
 
 const PIECES: [&str; 36] = [
     ":", ": ", "\n", "\n  ", "- ", "[", "]", "{", "}", "\"", "'", "|\n", ">", "&a ", "*a", "!!str ", "#", "\t", "~",

@@ -1,31 +1,11 @@
 use super::*;
-use crate::alert::{self, Due, IncidentKind};
 use crate::ids::NodeId;
-use crate::ledger::entry::{Entry, Request, Work};
+use crate::ledger::entry::{Entry, Work};
 use crate::ledger::migration::Phase;
-use crate::ledger::outage::LONG_OUTAGE_MILLIS;
 use crate::ledger::scenario::Scenario;
-use crate::machine::{self, Step};
+use crate::ledger::scenario::outages::{fail_batch, finish_batch, met};
 use crate::problem::Code;
 use crate::wire::{self, Kind};
-
-const RETRY_AT: u64 = 60_000;
-
-fn met(scenario: &Scenario, id: MigrationId, job: BlockedJob) -> Entry {
-    let problem = Problem::new(Code::DiskFull, "writing failed", "no space", "free some");
-    let cause = Box::new(OutageCause { resource: Resource::Connection("lake".into()), problem, is_total: true });
-    Entry::Outage(scenario.fence(id), OutageChange::Met { job, cause, retry_at: RETRY_AT })
-}
-
-fn fail_batch(scenario: &mut Scenario, id: MigrationId) {
-    let (batch, attempt) = scenario.start(id, 0);
-    scenario.fact(met(scenario, id, BlockedJob::Batch(batch, attempt)));
-}
-
-fn finish_batch(scenario: &mut Scenario, id: MigrationId) {
-    let started = scenario.start(id, 0);
-    scenario.finish(id, started);
-}
 
 #[test]
 fn an_outage_uses_no_attempt_and_leaves_one_line_in_the_history() {
@@ -74,15 +54,6 @@ fn batches_that_meet_different_disks_in_turn_share_one_wait() {
 }
 
 #[test]
-fn all_batches_of_a_table_wait_with_the_one_that_failed() {
-    let mut scenario = Scenario::default();
-    let id = scenario.policy("p", &["a"], |_| ())[0];
-    scenario.plan(id, 100, 1);
-    fail_batch(&mut scenario, id);
-    assert_eq!(machine::next(scenario.migration(id), RETRY_AT - 1), Step::WaitUntil(RETRY_AT));
-}
-
-#[test]
 fn the_report_of_a_job_that_is_over_is_refused() {
     let mut scenario = Scenario::default();
     let id = scenario.policy("p", &["a"], |_| ())[0];
@@ -96,32 +67,4 @@ fn the_report_of_a_job_that_is_over_is_refused() {
     }
     scenario.fact(met(&scenario, id, BlockedJob::Work(Work::Validate)));
     assert!(matches!(scenario.apply(Entry::Outage(scenario.fence(id), OutageChange::Over)), Answer::Refused(_)));
-}
-
-#[test]
-fn an_outage_is_one_incident_while_tables_come_and_go_and_the_next_is_another() {
-    let mut scenario = Scenario::default();
-    let ids = scenario.policy("p", &["a", "b", "c"], |_| ());
-    ids.iter().for_each(|id| scenario.plan(*id, 1, 1));
-    let now = |scenario: &Scenario| scenario.entries * 1000;
-    let later = |scenario: &Scenario| alert::due(&scenario.state, now(scenario) + LONG_OUTAGE_MILLIS);
-    fail_batch(&mut scenario, ids[0]);
-    assert_eq!(alert::due(&scenario.state, now(&scenario)), Due::default());
-    let first = later(&scenario).opened.remove(0);
-    assert_eq!((first.kind, &first.connection), (IncidentKind::Outage, &Some("lake".into())));
-    scenario.fact(Entry::AlertDelivered { incident: first.id, resolved: false });
-
-    scenario.request(ids[0], Request::Cancel);
-    assert_eq!(alert::due(&scenario.state, now(&scenario)), Due::default());
-    fail_batch(&mut scenario, ids[1]);
-    assert_eq!(later(&scenario), Due::default());
-
-    finish_batch(&mut scenario, ids[1]);
-    let resolved = later(&scenario).resolved.remove(0);
-    assert_eq!((resolved.id, resolved.kind), (first.id, IncidentKind::Outage));
-    scenario.fact(Entry::AlertDelivered { incident: first.id, resolved: true });
-
-    scenario.entries += 600;
-    fail_batch(&mut scenario, ids[2]);
-    assert_ne!(later(&scenario).opened[0].id, first.id);
 }

@@ -1,7 +1,7 @@
 //! The statements that set a source aside, bring it back and delete it, for each kind of source and store.
 
 use super::*;
-use crate::api::RemovalStep;
+use crate::lifecycle::retire::RemovalStep;
 
 /// All statements of each step: setting aside, bringing back, deleting.
 fn steps(advice: &Retirement) -> [Vec<&str>; 3] {

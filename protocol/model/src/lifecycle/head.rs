@@ -1,0 +1,96 @@
+//! The state of a published table, as its catalog has it.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{HANDOVER_REVERTED, HANDOVER_TAG, handover_property};
+use crate::ids::{MigrationId, Run, TableUuid};
+
+/// The ids that decide what readers of a table see. Snapshot expiry and changed properties leave them alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TargetVersion {
+    /// The snapshot of the main branch.
+    pub snapshot: Option<i64>,
+    /// The current schema.
+    pub schema: i32,
+    /// The default partition spec.
+    pub spec: i32,
+}
+
+impl TargetVersion {
+    /// The same snapshot under a version that no table has, so that the next round surveys the table.
+    #[must_use]
+    pub fn unsurveyed(self) -> Self {
+        Self { spec: -1, ..self }
+    }
+}
+
+/// The state of a published table, from its metadata file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TargetHead {
+    /// The table's uuid. Nil if its metadata cannot be Skein's.
+    pub uuid: TableUuid,
+    /// The metadata file.
+    pub metadata_location: String,
+    /// The version that readers see.
+    pub version: TargetVersion,
+    /// The last sequence number, of any branch.
+    pub sequence: i64,
+    /// The highest field id that was ever assigned.
+    pub last_field_id: i32,
+    /// The property `skein.round`. It names the last round that was committed, and survives snapshot expiry.
+    pub marker: Option<String>,
+    /// Empty in a head that was stored with a plan or a record: only a fresh one can tell.
+    #[serde(skip)]
+    pub ownership: Ownership,
+}
+
+/// Signs that a table is no longer Skein's alone, which its [version](TargetVersion) does not show.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Ownership {
+    /// Its properties whose names begin with `skein.`.
+    pub properties: BTreeMap<String, String>,
+    /// The snapshots of its branches and tags, but for `main`.
+    pub refs: BTreeMap<String, i64>,
+    /// Whether anything was committed since it was created.
+    pub has_commits: bool,
+}
+
+impl Ownership {
+    /// The run that handed it over, unless the table shows a revert. 0 if it has only the tag, as before format 8.
+    #[must_use]
+    pub fn handed_over(&self, guest: Option<MigrationId>) -> Option<Run> {
+        match self.properties.get(&handover_property(guest)).map(String::as_str) {
+            Some(HANDOVER_REVERTED) => None,
+            // No recorded revert is later than a run that cannot be read.
+            Some(run) => Some(Run(run.parse().unwrap_or(u32::MAX))),
+            None => (guest.is_none() && self.refs.contains_key(HANDOVER_TAG)).then_some(Run(0)),
+        }
+    }
+}
+
+impl TargetHead {
+    /// A table of which only the uuid is known.
+    #[must_use]
+    pub fn of_table(uuid: TableUuid) -> Self {
+        Self {
+            uuid,
+            metadata_location: String::new(),
+            version: TargetVersion::default(),
+            sequence: 0,
+            last_field_id: 0,
+            marker: None,
+            ownership: Ownership::default(),
+        }
+    }
+
+    /// Whether a commit that was prepared on `base` still applies. Once it does not, it never will.
+    #[must_use]
+    pub fn accepts_commit_on(&self, base: &Self) -> bool {
+        (self.uuid, self.version, self.sequence) == (base.uuid, base.version, base.sequence)
+    }
+}

@@ -1,0 +1,28 @@
+//! The columns that an inspection starts from when nothing describes a table.
+
+use serde::{Deserialize, Serialize};
+
+use super::SourceColumn;
+
+/// Columns that are known before the files are read. An inspection keeps each type that holds the files' values, so that
+/// its result does not depend on which partitions it reads.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct KnownColumns {
+    /// The columns, under their names in the source.
+    pub columns: Vec<SourceColumn>,
+    /// Why the table is inspected.
+    pub purpose: InspectionPurpose,
+}
+
+/// Why a table with known columns is inspected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum InspectionPurpose {
+    /// To copy new files into the published table, whose source had the known columns.
+    Round,
+    /// To read files again that were copied with the known columns.
+    Verification,
+    /// To compare the files with an existing table that has the known columns.
+    Comparison,
+}

@@ -1,0 +1,66 @@
+//! A table's evidence as the rows that every front end shows.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::evidence::{RowSum, RuleCheck, TableEvidence};
+use crate::plan::SparkRole;
+use crate::shown;
+
+/// The evidence of a table, in words.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EvidenceRows {
+    /// Count and checksum at each step from the source to the target.
+    pub sums: Vec<(String, RowSum)>,
+    /// Where rows came from and went in a merge, with rejects, or in a table that existed.
+    pub accounts: Vec<(String, String)>,
+    /// The columns with values that became null, were shortened or had invalid bytes, and how many.
+    pub misfits: Vec<(String, String)>,
+    /// Skein's checks and the policy's.
+    pub checks: Vec<RuleCheck>,
+}
+
+impl EvidenceRows {
+    /// The rows of some evidence.
+    #[must_use]
+    pub fn of(table: &TableEvidence) -> Self {
+        let is_exported = table.spark_role == Some(SparkRole::Reads);
+        let source = if is_exported { "source as Spark exported it" } else { "source as read" };
+        let mut sums = vec![(source.to_owned(), table.source)];
+        sums.extend(table.removed.iter().map(|removed| (format!("removed by {}", removed.rule), removed.rows)));
+        let rest = [("kept", table.kept), ("target as expected", table.expected), ("target read back", table.found)];
+        sums.extend(rest.map(|(step, sum)| (step.to_owned(), sum)));
+        Self {
+            sums,
+            accounts: accounts(table),
+            misfits: table
+                .columns
+                .iter()
+                .filter_map(|one| Some((one.column.clone(), one.reading.misfits()?)))
+                .collect(),
+            checks: table.partition_read.iter().chain(&table.checks).cloned().collect(),
+        }
+    }
+}
+
+/// Where rows came from and went in a merge, with rejects, or in a table that existed: a label and a sentence each.
+#[must_use]
+pub fn accounts(evidence: &TableEvidence) -> Vec<(String, String)> {
+    let sources = evidence.sources.iter().map(|one| {
+        let [read, kept] = [one.read.rows, one.kept.rows].map(shown::number);
+        (format!("From {}", one.dataset), format!("{read} rows read with sum {}, {kept} kept", one.read.sum))
+    });
+    let rejects = evidence
+        .rejects
+        .iter()
+        .map(|one| (format!("In {}", one.table), format!("{} rejected rows", shown::number(one.rows))));
+    let change = evidence.change.iter().map(|change| {
+        let [files, replaced, carried] =
+            [change.removed.len() as u64, change.replaced_rows(), change.carried_rows].map(shown::number);
+        (
+            "The existing table".to_owned(),
+            format!("{files} data files left it: {replaced} rows are replaced, {carried} written again"),
+        )
+    });
+    sources.chain(rejects).chain(change).collect()
+}

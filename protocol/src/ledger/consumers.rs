@@ -1,0 +1,183 @@
+//! Consumers: the code that reads and writes a policy's tables. The command line scans that code where it is, and the ledger keeps
+//! what each scan found.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::TableName;
+
+/// Most characters of a name, path, URL or note.
+pub const MAX_TEXT_CHARS: usize = 300;
+/// How many writers a refusal names.
+const NAMED_WRITERS: usize = 10;
+
+/// The name under which the source's views are recorded, as if they were a repository.
+pub const VIEWS_REPOSITORY: &str = "views of the source";
+
+/// The [file](Consumer::file) under which a view is recorded.
+#[must_use]
+pub fn view_file(view: &TableName) -> String {
+    format!("view {view}")
+}
+
+/// What happens to a use of a table. The greatest needs the most work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum ConsumerState {
+    /// It uses the new table.
+    Moved,
+    /// It works unchanged, because the new table takes the old name.
+    Fine,
+    /// `skein consumers rewrite` has an edit for it.
+    NeedsEdit,
+    /// No rule can rewrite it.
+    NeedsPerson,
+}
+
+/// How far an edit is proved. The greatest is the best.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum ProofLevel {
+    /// The old code runs, and the new code fails or gives another result.
+    Differs,
+    /// The new code can be parsed.
+    Parses,
+    /// The engine knows all its names.
+    Binds,
+    /// Old and new code give the same columns, types, counts and checksums.
+    SameResult,
+}
+
+/// The state of a pull request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum PullState {
+    /// It waits for its reviewers.
+    Open,
+    /// A person merged it.
+    Merged,
+    /// A person closed it without merging.
+    Closed,
+}
+
+impl ConsumerState {
+    /// The state in words.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Moved => "moved",
+            Self::Fine => "fine",
+            Self::NeedsEdit => "needs an edit",
+            Self::NeedsPerson => "needs a person",
+        }
+    }
+
+    /// Whether the code would go on using the old table.
+    #[must_use]
+    pub fn is_left(self) -> bool {
+        self >= Self::NeedsEdit
+    }
+}
+
+impl ProofLevel {
+    /// The level in words.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Differs => "differs",
+            Self::Parses => "parses",
+            Self::Binds => "binds",
+            Self::SameResult => "same result",
+        }
+    }
+}
+
+impl PullState {
+    /// The state in a word.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Open => "open",
+            Self::Merged => "merged",
+            Self::Closed => "closed",
+        }
+    }
+}
+
+/// A use of a table in code.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Consumer {
+    /// The source table.
+    pub table: TableName,
+    /// The file's path.
+    pub file: String,
+    /// The line, from 1.
+    pub line: u32,
+    /// Whether it writes the table.
+    pub writes: bool,
+    /// What happens to it.
+    pub state: ConsumerState,
+    /// How far its edit is proved; null if it was not verified.
+    pub level: Option<ProofLevel>,
+    /// Whether a model wrote its edit.
+    pub by_model: bool,
+    /// What the edit does, or what a person must do.
+    pub note: String,
+}
+
+/// A pull request with the edits of one repository.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct PullRequest {
+    /// Its page.
+    pub url: String,
+    /// Its state when Skein last asked.
+    pub state: PullState,
+}
+
+/// What a scan found in one repository.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct RepositoryScan {
+    /// The uses of the policy's tables.
+    pub consumers: Vec<Consumer>,
+    /// The number of files that were not understood, and may hold further uses.
+    pub unread_files: u32,
+    /// Its pull request.
+    pub pull_request: Option<PullRequest>,
+}
+
+/// Records the scan of a repository in the place of its last one.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ConsumersReport {
+    /// The repository's name.
+    pub repository: String,
+    /// What was found; null forgets the repository.
+    pub scan: Option<RepositoryScan>,
+}
+
+/// The last scan of a repository.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ScannedRepository {
+    /// Its name.
+    pub repository: String,
+    /// When the scan was recorded, in milliseconds since 1970.
+    pub at_millis: u64,
+    /// What was found.
+    pub scan: RepositoryScan,
+}
+
+/// The advice for writers that have not moved. Where a merge deploys, a running job would write the new table too early.
+pub const MOVE_WRITERS: &str = "stop each job before you merge what `skein consumers rewrite` proposes, then scan again. Start the jobs only after the cut-over";
+
+/// The first few of `writers` in a sentence.
+#[must_use]
+pub fn writers_in_words(writers: &[String]) -> String {
+    let more =
+        writers.len().checked_sub(NAMED_WRITERS).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
+    let named = writers[..writers.len().min(NAMED_WRITERS)].join(", ");
+    format!("writers have not moved: {named}{}", more.unwrap_or_default())
+}

@@ -1,0 +1,208 @@
+//! The parts that entries and the state share: fences, policies as applied, summaries and requests.
+//!
+//! As in entries, a variant or field is added at the end and never moved.
+
+use serde::{Deserialize, Serialize};
+
+use crate::hash::{Hash256, canonical_json};
+use crate::ids::{ConnectionName, Epoch, MigrationId, PolicyName, Run, TableName};
+use crate::policy::Policy;
+
+/// Names the migration, run and epoch that an entry speaks for; it is refused when any of them is over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fence {
+    /// The migration.
+    pub migration: MigrationId,
+    /// Its run.
+    pub run: Run,
+    /// The owner's epoch.
+    pub epoch: Epoch,
+}
+
+/// A policy as it was applied.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppliedPolicy {
+    /// Name.
+    pub name: PolicyName,
+    /// Hash of the document's canonical form.
+    pub hash: Hash256,
+    /// The document, canonical JSON.
+    pub document: String,
+    /// Who is responsible.
+    pub owner: String,
+    /// Labels, sorted by key.
+    pub labels: Vec<(String, String)>,
+    /// 0 to 100; greater goes first.
+    pub priority: u8,
+    /// Most batches at once over all migrations of the policy.
+    pub max_parallel: u32,
+    /// Attempts before quarantine.
+    pub attempts: u32,
+    /// Most bytes of working memory of a batch.
+    pub batch_memory_bytes: u64,
+    /// Whether plans wait for an approval.
+    pub approval_required: bool,
+    /// Source connection.
+    pub source_connection: ConnectionName,
+    /// Target connection.
+    pub target_connection: ConnectionName,
+    /// Policies whose migrations are committed before the first of these begins.
+    pub after: Vec<PolicyName>,
+    /// Selected datasets and their targets, sorted.
+    pub datasets: Vec<(TableName, TableName)>,
+    /// Whether it has `follow`.
+    pub follows: bool,
+    /// Whether the datasets of one target are one migration.
+    pub merges: bool,
+    /// Whether it changes targets that exist. Its migrations then claim no name.
+    pub changes_tables: bool,
+    /// Whether it only compares its targets.
+    pub compares: bool,
+}
+
+impl AppliedPolicy {
+    /// What the ledger keeps of a policy over these datasets; its batches have `memory_bytes` unless it says otherwise.
+    ///
+    /// # Errors
+    /// When the policy cannot be written as a document.
+    pub fn of(
+        policy: &Policy,
+        memory_bytes: u64,
+        datasets: Vec<(TableName, TableName)>,
+    ) -> Result<Self, serde_json::Error> {
+        let document = canonical_json(policy)?;
+        let run = &policy.spec.run;
+        Ok(Self {
+            name: policy.metadata.name.clone(),
+            hash: Hash256::of(document.as_bytes()),
+            document,
+            owner: policy.metadata.owner.clone(),
+            labels: policy.metadata.labels.iter().map(|(key, value)| (key.clone(), value.clone())).collect(),
+            priority: run.priority,
+            max_parallel: run.max_parallel.unwrap_or(u32::MAX),
+            attempts: run.attempts,
+            batch_memory_bytes: run.memory.map_or(memory_bytes, |memory| memory.bytes()),
+            approval_required: policy.spec.approval.required,
+            source_connection: policy.spec.source.connection.clone(),
+            target_connection: policy.spec.target.connection.clone(),
+            after: run.after.clone(),
+            datasets,
+            follows: policy.spec.follow.is_some(),
+            merges: policy.spec.strategy == crate::policy::Strategy::Merge,
+            changes_tables: policy.spec.target.if_exists.is_some(),
+            compares: policy.spec.strategy == crate::policy::Strategy::Compare,
+        })
+    }
+
+    /// The migrations of the datasets that `wanted` accepts: each one's first dataset, its target, and all its datasets if it is a
+    /// merge.
+    #[must_use]
+    pub fn migrations(&self, wanted: impl Fn(&TableName) -> bool) -> Vec<(&TableName, &TableName, Vec<TableName>)> {
+        let (mut all, mut by_target) = (Vec::new(), std::collections::BTreeMap::new());
+        for (dataset, target) in self.datasets.iter().filter(|(dataset, _)| wanted(dataset)) {
+            let position = if self.merges { *by_target.entry(target).or_insert(all.len()) } else { all.len() };
+            if position == all.len() {
+                all.push((dataset, target, Vec::new()));
+            }
+            all[position].2.extend(self.merges.then(|| dataset.clone()));
+        }
+        all
+    }
+}
+
+/// A caller's name for a request: the same request under the same key is done once.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestKey {
+    /// The key.
+    pub key: String,
+    /// Hash of what was asked for.
+    pub document: Hash256,
+}
+
+/// Why migrations change their owner while both nodes live.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TransferReason {
+    /// The other node had nothing to do.
+    Steal,
+    /// The owner is drained.
+    Drain,
+    /// The other node follows fewer tables.
+    Spread,
+}
+
+/// The parts of a plan that the ledger keeps.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlanSummary {
+    /// The plan's hash, which is also the name of its blob.
+    pub hash: Hash256,
+    /// Strategy, as text for lists.
+    pub strategy: String,
+    /// Batches of each stage.
+    pub batches: Vec<u32>,
+    /// Rows by the footers.
+    pub rows: Option<u64>,
+    /// Bytes of the source.
+    pub bytes: u64,
+    /// Estimated seconds of one slot.
+    pub seconds: u64,
+    /// Source files.
+    pub files: u64,
+    /// Notes in the plan.
+    pub notes: u32,
+    /// Present if an approval is of the plan's rules, whatever files the source has.
+    pub rules: Option<Box<RulesApproval>>,
+    /// Why its table can have no rounds, if it cannot.
+    pub without_rounds: Option<Box<str>>,
+    /// Whether it changes a table that exists.
+    pub is_change: bool,
+    /// Spark's part in the work.
+    pub spark: Option<crate::plan::SparkRole>,
+}
+
+/// The approval that a plan of a changing source needs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RulesApproval {
+    /// Hash of the rules and of the question. An approval holds for every plan with the same key.
+    pub key: Hash256,
+    /// Whether the rules are new, so that they need an approval where the policy requires one.
+    pub are_new: bool,
+    /// A change of the source that a person must approve, whatever the policy requires.
+    pub question: Option<String>,
+}
+
+/// Work that is not a batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Work {
+    /// Inspecting the dataset and making its plan.
+    Prepare,
+    /// Writing and reading the staged table, the source's list, up to the verdict.
+    Validate,
+    /// Registering the table under its name.
+    Publish,
+    /// Taking the name back.
+    Withdraw,
+}
+
+/// What a person asks for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Request {
+    /// Stop handing out work, keep what is done.
+    Pause,
+    /// Go on.
+    Resume,
+    /// End it; a target that is being published is taken back first.
+    Cancel,
+    /// Open the next run.
+    Retry,
+    /// Take the published target back.
+    Rollback,
+}
+
+/// The difference between the documents that are recorded as missing and those that the leader cannot find now.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DocumentCheck {
+    /// Documents that no reachable node has.
+    pub missing: Vec<Hash256>,
+    /// Documents that are available again, or that the state no longer refers to.
+    pub resolved: Vec<Hash256>,
+}

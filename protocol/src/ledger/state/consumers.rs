@@ -1,0 +1,58 @@
+//! The code that uses the tables of a policy, by the last scans.
+
+use super::State;
+use crate::ids::{MigrationId, PolicyName, TableName};
+use crate::ledger::Migration;
+use crate::ledger::consumers::{RepositoryScan, ScannedRepository};
+
+impl State {
+    /// The scanned repositories of a policy, by name.
+    pub fn repositories(&self, policy: &PolicyName) -> impl Iterator<Item = &ScannedRepository> + use<'_> {
+        self.consumers.get(policy).into_iter().flat_map(|scans| scans.values())
+    }
+
+    /// The repositories that use a migration's tables or have unread files, with those uses alone.
+    #[must_use]
+    pub fn consumers_of(&self, migration: &Migration) -> Vec<ScannedRepository> {
+        let narrowed = self.repositories(&migration.policy).map(|ScannedRepository { repository, at_millis, scan }| {
+            let own = scan.consumers.iter().filter(|one| migration.datasets().any(|table| *table == one.table));
+            let (consumers, pull_request) = (own.cloned().collect(), scan.pull_request.clone());
+            let scan = RepositoryScan { consumers, unread_files: scan.unread_files, pull_request };
+            ScannedRepository { repository: repository.clone(), at_millis: *at_millis, scan }
+        });
+        narrowed.filter(|one| !one.scan.consumers.is_empty() || one.scan.unread_files > 0).collect()
+    }
+
+    /// The code that would go on writing the sources of these migrations, each as `repository: file:line (table)`.
+    /// Files that were not understood may write any table, so they count too.
+    #[must_use]
+    pub fn unmoved_writers(&self, policy: &PolicyName, migrations: &[MigrationId]) -> Vec<String> {
+        let tables: std::collections::BTreeSet<&TableName> =
+            migrations.iter().filter_map(|id| self.migration(*id)).flat_map(Migration::datasets).collect();
+        let mut writers = Vec::new();
+        for ScannedRepository { repository, scan, .. } in self.repositories(policy) {
+            let left = scan.consumers.iter().filter(|one| one.writes && one.state.is_left());
+            let left = left.filter(|one| tables.contains(&one.table));
+            writers.extend(left.map(|one| format!("{repository}: {}:{} ({})", one.file, one.line, one.table)));
+            match scan.unread_files {
+                0 => {}
+                1 => writers.push(format!("{repository}: 1 file that is not understood and may write")),
+                count => writers.push(format!("{repository}: {count} files that are not understood and may write")),
+            }
+        }
+        writers
+    }
+
+    /// The readers and writers of a migration's source that have not moved.
+    #[must_use]
+    pub fn unmoved_consumers(&self, migration: &Migration) -> Vec<String> {
+        let mut unmoved = Vec::new();
+        for ScannedRepository { repository, scan, .. } in self.consumers_of(migration) {
+            for one in scan.consumers.iter().filter(|one| one.state.is_left()) {
+                let role = if one.writes { "writer" } else { "reader" };
+                unmoved.push(format!("{repository}: {}:{} ({role}, {})", one.file, one.line, one.state.name()));
+            }
+        }
+        unmoved
+    }
+}

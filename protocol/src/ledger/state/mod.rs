@@ -1,0 +1,429 @@
+//! The state that the ledger folds into.
+
+mod approvals;
+mod consumers;
+mod cutovers;
+mod expected;
+mod outages;
+mod proposals;
+mod waits;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::access::Access;
+use super::audit::AuditLog;
+use super::cutover::Cutover;
+use super::due::{Due, Queue};
+use super::entry::{Answer, RequestKey};
+use super::exports::Milestone;
+use super::members::pool::{Pool, SizePoint};
+use super::members::{JoinToken, Member, Standing};
+use super::migration::{Migration, Phase, Tombstone};
+use super::migrations::Migrations;
+use super::outage::{OutageSpell, Resource};
+use super::outbox::Outbox;
+use super::policies::PolicyRecord;
+use super::tally::Tally;
+use super::views::{View, ViewId};
+use crate::defects::{self, Defect};
+use crate::hash::Hash256;
+use crate::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName, TableName};
+use crate::ledger::assessed::AssessedDatabase;
+use crate::ledger::exports::ExportQueue;
+use crate::ledger::fold::Fold;
+use crate::wire::Format;
+pub use waits::{cycle, cycle_with};
+
+/// Everything that is known, except for the documents that blobs hold.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(from = "Stored")]
+pub struct State {
+    pub(super) policies: BTreeMap<PolicyName, PolicyRecord>,
+    pub(super) migrations: Migrations,
+    /// The nodes of the fleet, those that were removed too.
+    pub(super) members: BTreeMap<NodeId, Member>,
+    /// Join tokens by the hashes of their secrets.
+    pub(super) join_tokens: BTreeMap<Hash256, JoinToken>,
+    /// Answers to requests with a key, the oldest first.
+    pub(super) requests: Vec<(RequestKey, Answer)>,
+    /// Incidents that were told; whether their end was told too.
+    pub(super) alerts: BTreeMap<Hash256, bool>,
+    /// Which migration a target's name belongs to.
+    pub(super) claims: BTreeMap<Claim, MigrationId>,
+    /// Migrations by phase: for counts.
+    pub(super) by_phase: BTreeMap<Phase, BTreeSet<MigrationId>>,
+    /// Migrations with work left, in order: for the scheduler.
+    pub(super) due: Due,
+    /// Who may call, and who has approved what.
+    pub(super) access: Access,
+    /// Names that people gave to what lists show.
+    pub(super) views: BTreeMap<ViewId, View>,
+    /// Who changed what, and why.
+    pub(super) audit: AuditLog,
+    /// The format that all members read; none: the first one.
+    pub(super) raised_to: Option<Format>,
+    /// What scaling decided.
+    pub(super) pool: Pool,
+    /// Messages for people.
+    pub(super) outbox: Outbox,
+    /// Cut-overs by number.
+    pub(super) cutovers: BTreeMap<u64, Cutover>,
+    /// The agent's proposals by number.
+    pub(super) proposals: BTreeMap<u64, super::proposals::ProposalRecord>,
+    /// Expected anomalies, by policy and source table.
+    pub(super) expected: BTreeMap<(PolicyName, TableName), Vec<super::expected::ExpectedPattern>>,
+    /// The outboxes of data catalogs.
+    pub(super) exports: BTreeMap<String, ExportQueue>,
+    /// The last scans of consumers, by policy and repository.
+    pub(super) consumers: BTreeMap<PolicyName, BTreeMap<String, crate::ledger::consumers::ScannedRepository>>,
+    /// The totals of each database's last assessment.
+    pub(super) assessed: BTreeMap<(ConnectionName, String), AssessedDatabase>,
+    /// The last outage of each connection and disk.
+    pub(super) outages: BTreeMap<Resource, OutageSpell>,
+    /// Documents that no reachable node has, each with the time when that was found.
+    pub(super) missing_documents: BTreeMap<Hash256, u64>,
+    /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
+    #[serde(skip)]
+    pub(super) tally: Tally,
+}
+
+/// A state as it is stored, field by field in the same order.
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(Default, Serialize))]
+struct Stored {
+    policies: BTreeMap<PolicyName, PolicyRecord>,
+    migrations: Migrations,
+    members: BTreeMap<NodeId, Member>,
+    join_tokens: BTreeMap<Hash256, JoinToken>,
+    requests: Vec<(RequestKey, Answer)>,
+    alerts: BTreeMap<Hash256, bool>,
+    claims: BTreeMap<Claim, MigrationId>,
+    by_phase: BTreeMap<Phase, BTreeSet<MigrationId>>,
+    due: Due,
+    access: Access,
+    views: BTreeMap<ViewId, View>,
+    audit: AuditLog,
+    raised_to: Option<Format>,
+    pool: Pool,
+    outbox: Outbox,
+    cutovers: BTreeMap<u64, Cutover>,
+    proposals: BTreeMap<u64, super::proposals::ProposalRecord>,
+    expected: BTreeMap<(PolicyName, TableName), Vec<super::expected::ExpectedPattern>>,
+    exports: BTreeMap<String, ExportQueue>,
+    consumers: BTreeMap<PolicyName, BTreeMap<String, crate::ledger::consumers::ScannedRepository>>,
+    assessed: BTreeMap<(ConnectionName, String), AssessedDatabase>,
+    outages: BTreeMap<Resource, OutageSpell>,
+    missing_documents: BTreeMap<Hash256, u64>,
+}
+
+impl From<Stored> for State {
+    fn from(stored: Stored) -> Self {
+        let tally = Tally::of(stored.migrations.values());
+        Self {
+            policies: stored.policies,
+            migrations: stored.migrations,
+            members: stored.members,
+            join_tokens: stored.join_tokens,
+            requests: stored.requests,
+            alerts: stored.alerts,
+            claims: stored.claims,
+            by_phase: stored.by_phase,
+            due: stored.due,
+            access: stored.access,
+            views: stored.views,
+            audit: stored.audit,
+            raised_to: stored.raised_to,
+            pool: stored.pool,
+            outbox: stored.outbox,
+            cutovers: stored.cutovers,
+            proposals: stored.proposals,
+            expected: stored.expected,
+            exports: stored.exports,
+            consumers: stored.consumers,
+            assessed: stored.assessed,
+            outages: stored.outages,
+            missing_documents: stored.missing_documents,
+            tally,
+        }
+    }
+}
+
+impl State {
+    /// All policies by name.
+    #[must_use]
+    pub fn policies(&self) -> &BTreeMap<PolicyName, PolicyRecord> {
+        &self.policies
+    }
+
+    /// All migrations by id.
+    #[must_use]
+    pub fn migrations(&self) -> &Migrations {
+        &self.migrations
+    }
+
+    /// One migration.
+    #[must_use]
+    pub fn migration(&self, id: MigrationId) -> Option<&Migration> {
+        self.migrations.get(&id)
+    }
+
+    /// The migrations in `phase`.
+    pub fn in_phase(&self, phase: Phase) -> impl Iterator<Item = &Migration> {
+        self.by_phase.get(&phase).into_iter().flatten().filter_map(|id| self.migrations.get(id))
+    }
+
+    /// The ids of the migrations in `phase`, in order.
+    pub fn ids_in_phase(&self, phase: Phase) -> impl Iterator<Item = MigrationId> {
+        self.by_phase.get(&phase).into_iter().flatten().copied()
+    }
+
+    /// Whether a migration has reserved its target's name against other migrations.
+    pub fn holds_claim(&self, migration: &Migration) -> bool {
+        self.claims.get(&Claim::of(&migration.target_connection, &migration.target)) == Some(&migration.id)
+    }
+
+    /// How many migrations are in `phase`.
+    #[must_use]
+    pub fn count(&self, phase: Phase) -> usize {
+        self.by_phase.get(&phase).map_or(0, BTreeSet::len)
+    }
+
+    /// The migrations of all owners in `phase` with work left, owner by owner.
+    pub fn due(&self, phase: Phase) -> impl Iterator<Item = &Migration> {
+        self.due.of_all(phase).filter_map(|id| self.migrations.get(&id))
+    }
+
+    /// Whether Skein polls the migration's source: its table is published and not handed over, and its policy has `follow`.
+    #[must_use]
+    pub fn follows(&self, migration: &Migration) -> bool {
+        is_ours(migration, self.format())
+            && self.policies.get(&migration.policy).is_some_and(|record| record.policy.follows)
+    }
+
+    /// The migrations that Skein [follows](Self::follows).
+    pub fn followed(&self) -> impl Iterator<Item = &Migration> {
+        let ids = self.policies.values().filter(|record| record.policy.follows).flat_map(|record| &record.migrations);
+        ids.filter_map(|id| self.migrations.get(id)).filter(|migration| is_ours(migration, self.format()))
+    }
+
+    /// The other migrations that have changed, or may be changing, the target of `migration`. Nodes before format 8 know none.
+    #[must_use]
+    pub fn guests_of(&self, migration: &Migration) -> Vec<MigrationId> {
+        if self.format() < Format::ROUNDS_FOR_ALL {
+            return Vec::new();
+        }
+        let ids =
+            self.policies.values().filter(|record| record.policy.changes_tables).flat_map(|record| &record.migrations);
+        let others = ids.filter(|id| **id != migration.id).filter_map(|id| self.migrations.get(id));
+        let same = others.filter(|other| {
+            (&other.target, &other.target_connection) == (&migration.target, &migration.target_connection)
+        });
+        same.filter(|other| other.is_settled()).filter_map(Migration::as_guest).collect()
+    }
+
+    /// The migrations of `owner` in `phase` with work left, what goes first coming first: by priority, then longest first,
+    /// then age.
+    pub fn due_of(&self, owner: NodeId, phase: Phase) -> impl Iterator<Item = &Migration> {
+        self.due.of(owner, phase).filter_map(|id| self.migrations.get(&id))
+    }
+
+    /// How many batches run, by policy and target connection.
+    pub fn running_batches(&self) -> impl Iterator<Item = (&PolicyName, &ConnectionName, u32)> {
+        self.tally.running()
+    }
+
+    /// How many migrations of a policy are committed, those of its earlier generations too.
+    #[must_use]
+    pub fn committed_of(&self, policy: &PolicyName) -> u64 {
+        self.tally.committed(policy)
+    }
+
+    /// What `owner` has due in `phase`, a queue for each policy.
+    pub fn queues_of(&self, owner: NodeId, phase: Phase) -> impl Iterator<Item = (&PolicyName, &Queue)> {
+        self.due.queues(owner, phase)
+    }
+
+    /// The nodes of the fleet, those that were removed too.
+    #[must_use]
+    pub fn members(&self) -> &BTreeMap<NodeId, Member> {
+        &self.members
+    }
+
+    /// One node of the fleet.
+    #[must_use]
+    pub fn member(&self, node: NodeId) -> Option<&Member> {
+        self.members.get(&node)
+    }
+
+    /// A node's name, or its number if it has none.
+    #[must_use]
+    pub fn node_label(&self, node: NodeId) -> String {
+        self.members.get(&node).and_then(|member| member.name.clone()).unwrap_or_else(|| node.to_string())
+    }
+
+    /// Messages for people.
+    #[must_use]
+    pub fn outbox(&self) -> &Outbox {
+        &self.outbox
+    }
+
+    /// The nodes that work at the moment, as far as the ledger knows, draining ones included.
+    pub fn active(&self) -> impl Iterator<Item = &Member> {
+        self.members.values().filter(|member| member.standing == Standing::Active)
+    }
+
+    /// What scaling decided.
+    #[must_use]
+    pub fn pool(&self) -> &Pool {
+        &self.pool
+    }
+
+    /// The members that scaling may remove, with or without a session.
+    pub fn pool_members(&self) -> impl Iterator<Item = &Member> {
+        self.members.values().filter(|member| member.pooled && member.standing != Standing::Removed)
+    }
+
+    /// How many members the pool has.
+    #[must_use]
+    pub fn pool_size(&self) -> u32 {
+        self.pool_members().map(|member| u32::from(member.replaces.is_none())).sum()
+    }
+
+    /// How many members outside of the pool have or had a session.
+    #[must_use]
+    pub fn fixed_size(&self) -> u32 {
+        self.members.values().map(|member| u32::from(!member.pooled && member.standing.reads_ledger())).sum()
+    }
+
+    /// The fleet's present size, beside its size with so many machines in the pool.
+    #[must_use]
+    pub fn size_point(&self, machines: u32, at: u64) -> SizePoint {
+        let nodes = u32::try_from(self.active().count()).unwrap_or(u32::MAX);
+        SizePoint { at, wanted: self.fixed_size().saturating_add(machines), nodes }
+    }
+
+    /// Join tokens by the hashes of their secrets.
+    #[must_use]
+    pub fn join_tokens(&self) -> &BTreeMap<Hash256, JoinToken> {
+        &self.join_tokens
+    }
+
+    /// The answer to an earlier request with this key, and the hash of what was asked for.
+    #[must_use]
+    pub fn request(&self, key: &str) -> Option<(Hash256, &Answer)> {
+        let found = self.requests.iter().rev().find(|(known, _)| known.key == key);
+        found.map(|(known, answer)| (known.document, answer))
+    }
+
+    /// How many answers to requests with a key are kept.
+    #[must_use]
+    pub fn remembered_requests(&self) -> usize {
+        self.requests.len()
+    }
+
+    /// Who may call, and who has approved what.
+    #[must_use]
+    pub fn access(&self) -> &Access {
+        &self.access
+    }
+
+    /// Names that people gave to what lists show.
+    #[must_use]
+    pub fn views(&self) -> &BTreeMap<ViewId, View> {
+        &self.views
+    }
+
+    /// Who changed what, and why.
+    #[must_use]
+    pub fn audit(&self) -> &AuditLog {
+        &self.audit
+    }
+
+    /// Incidents that were told, by their ids; whether their end was told too.
+    #[must_use]
+    pub fn alerts(&self) -> &BTreeMap<Hash256, bool> {
+        &self.alerts
+    }
+
+    /// The outboxes of data catalogs, by their names in the configuration.
+    #[must_use]
+    pub fn exports(&self) -> &BTreeMap<String, ExportQueue> {
+        &self.exports
+    }
+
+    /// The assessed databases, by connection and name.
+    pub fn assessed(&self) -> impl Iterator<Item = &AssessedDatabase> {
+        self.assessed.values()
+    }
+
+    /// Every document that the state names.
+    #[must_use]
+    pub fn documents(&self) -> Vec<Hash256> {
+        let of_migrations = self.migrations().values().flat_map(Migration::documents);
+        let audited = self.audit().sealed().iter().map(|sealed| sealed.blob);
+        let proposed = self.proposals().values().filter_map(|record| record.made.body);
+        let exported = self.exports().values().flat_map(|queue| &queue.waiting).flat_map(Milestone::documents);
+        of_migrations.chain(audited).chain(proposed).chain(exported).collect()
+    }
+
+    /// True when a newer generation of its policy took a migration's place: lists leave it out.
+    #[must_use]
+    pub fn is_superseded(&self, migration: &Migration) -> bool {
+        matches!(migration.phase, Phase::Cancelled | Phase::RolledBack)
+            && self.policies.get(&migration.policy).is_some_and(|record| migration.stands_for < record.generation)
+    }
+
+    /// The generation that `policy` has, or gets, when a document with this hash and these datasets is applied.
+    #[must_use]
+    pub fn generation_of(&self, policy: &PolicyName, hash: Hash256, datasets: &[(TableName, TableName)]) -> Generation {
+        match self.policies.get(policy) {
+            Some(record) if record.policy.hash == hash && record.datasets == PolicyRecord::hash_of(datasets) => {
+                record.generation
+            }
+            Some(record) => record.generation.next(),
+            None => Generation(1),
+        }
+    }
+
+    /// The tombstone, of whichever migration, that stands under a target's name with this metadata file.
+    #[must_use]
+    pub fn tombstone_at(&self, connection: &ConnectionName, target: &TableName, location: &str) -> Option<&Tombstone> {
+        let standing = self.migrations.values().filter(|m| m.target == *target && m.target_connection == *connection);
+        standing.filter_map(|migration| migration.tombstone.as_deref()).find(|tombstone| tombstone.location == location)
+    }
+}
+
+fn is_ours(migration: &Migration, format: Format) -> bool {
+    migration.is_published()
+        && migration.left_out().is_none()
+        && migration.without_rounds(format).is_none()
+        && (!migration.is_handed_over() || defects::is(Defect::RoundAfterHandover))
+}
+
+/// A target's name in a connection, shortened: there are as many as migrations.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Claim([u8; 16]);
+
+impl Claim {
+    /// The name `target` in `connection`: 128 bits of a cryptographic hash, so two names never meet.
+    pub(super) fn of(connection: &ConnectionName, target: &TableName) -> Self {
+        let hash = Hash256::of(format!("{connection}\n{}\n{}", target.database, target.table).as_bytes());
+        let mut short = [0; 16];
+        short.copy_from_slice(&hash.0[..16]);
+        Self(short)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Snapshots have no field names, and two empty maps look alike, so a round trip of a sample would not notice a swap.
+    #[test]
+    fn a_state_is_read_in_the_order_in_which_it_is_written() {
+        let written = serde_json::to_string(&State::default()).unwrap();
+        assert_eq!(written, serde_json::to_string(&Stored::default()).unwrap());
+    }
+}

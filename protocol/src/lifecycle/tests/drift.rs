@@ -1,0 +1,79 @@
+//! Published tables under a changed policy.
+
+use std::collections::BTreeMap;
+
+use crate::ids::Run;
+use crate::ledger::Migration;
+use crate::ledger::scenario::Scenario;
+use crate::ledger::tasks::Handover;
+use crate::lifecycle::TableIndex;
+use crate::lifecycle::drift::{PublishedTable, RulesEffect, RulesInForce};
+use crate::plan::Plan;
+use crate::planner::samples::{inspection, policy, ready};
+
+const MASK: &str = "  schema: { mask: [{ column: c, with: hash }] }\n";
+
+fn migration() -> Migration {
+    let mut scenario = Scenario::default();
+    let id = scenario.policy("p", &["plays"], |_| {})[0];
+    let dataset = inspection().dataset;
+    Migration { target: dataset.clone(), dataset, target_connection: "lake".into(), ..scenario.migration(id).clone() }
+}
+
+fn compared(first: Plan, migration: &Migration, spec: &str) -> PublishedTable {
+    RulesInForce::of(first, None).compare(migration, &policy(spec), BTreeMap::new())
+}
+
+#[test]
+fn a_changed_policy_says_whether_and_how_a_published_table_gets_its_rules() {
+    use RulesEffect::{KeepsOldRules, NeedsSync, Rewritten, Unchanged, Updated};
+    for (spec, effect, words) in [
+        ("  follow: {}\n  run: { priority: 9 }\n", Unchanged, ""),
+        ("  schema: { mask: [{ column: none, with: hash, ifMissing: skip }] }\n", Unchanged, ""),
+        ("  follow: {}\n  filter: i < 10\n", Rewritten, "every partition is copied again"),
+        ("  follow: {}\n  validate: { checks: [{ sql: count(*) > 0 }] }\n", Updated, "no row is copied"),
+        (MASK, NeedsSync, "skein sync music.plays"),
+        ("  schema: { drop: [none] }\n", KeepsOldRules, "do not fit"),
+        ("  rejects: { maxPercent: 1 }\n", NeedsSync, "no row is copied"),
+        ("  target: { connection: lake, partitioning: none }\n", KeepsOldRules, "another partitioning"),
+        ("  target: { connection: lake, name: 'new.{table}' }\n", Unchanged, "it stays music.plays"),
+    ] {
+        let table = compared(ready(""), &migration(), spec);
+        let said = table.warnings.concat();
+        assert!(table.effect == effect && said.contains(words), "{spec}{table:#?}");
+        assert_eq!(said.is_empty(), words.is_empty(), "{said}");
+    }
+}
+
+#[test]
+fn a_published_table_that_is_handed_over_keeps_its_clear_values() {
+    let mut handed_over = migration();
+    handed_over.following.get_or_insert_default().handover = Some(Handover {
+        at_millis: 1,
+        snapshot: None,
+        is_renamed: false,
+        probation_until: 2,
+        late: 0,
+        retired: None,
+        is_dropped: false,
+        late_files: None,
+    });
+    let table = compared(ready(""), &handed_over, MASK);
+    assert_eq!((table.effect, &table.masked_late[..]), (RulesEffect::KeepsOldRules, &["c".to_owned()][..]));
+    assert!(table.warnings[0].contains("--revert"), "{table:#?}");
+}
+
+#[test]
+fn clear_values_of_a_published_table_are_named_after_its_rewrite_too() {
+    let renamed = "  schema: { rename: [{ from: c, to: d }] }\n";
+    let dropped = "  schema: { drop: [c] }\n";
+    let redacted = MASK.replace("hash", "redact");
+    for (first, was_clear) in [("", true), (renamed, true), (dropped, false), (MASK, false), (&redacted, false)] {
+        let index = TableIndex::of_first(&ready(MASK), Run(1), Vec::new());
+        let rules = RulesInForce::of(ready(first), Some(index));
+        let table = rules.compare(&migration(), &policy(MASK), BTreeMap::new());
+        assert_eq!(table.effect, RulesEffect::Unchanged, "{first}");
+        assert_eq!(table.warnings.concat().contains("expire_snapshots"), was_clear, "{first}");
+        assert!(rules.plan.script.contains("sha2"), "{first}");
+    }
+}

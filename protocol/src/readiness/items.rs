@@ -1,0 +1,175 @@
+//! Judges one item of readiness for one table.
+
+use std::collections::BTreeMap;
+
+use super::{ReadinessFacts, ReadinessState, ReadinessTable, catalog, timestamps};
+use crate::consumers::{ConsumerState, MOVE_WRITERS, VIEWS_REPOSITORY, view_file};
+use crate::ids::TableName;
+use crate::ledger::tasks::{Comparison, Depth};
+use crate::ledger::{Migration, Phase, State};
+use crate::policy::ReadinessKey;
+use crate::shown;
+use crate::stage::{PolicyScans, is_in_step};
+
+pub(super) const NAMES: [(ReadinessKey, &str); 11] = [
+    (ReadinessKey::InStep, "in step"),
+    (ReadinessKey::Verified, "verified"),
+    (ReadinessKey::ConsumersScanned, "consumers scanned"),
+    (ReadinessKey::WritersMoved, "writers moved"),
+    (ReadinessKey::ReadersMoved, "readers moved"),
+    (ReadinessKey::Views, "views"),
+    (ReadinessKey::Grants, "grants"),
+    (ReadinessKey::Timestamps, "timestamps"),
+    (ReadinessKey::External, "external"),
+    (ReadinessKey::Engines, "engines"),
+    (ReadinessKey::Catalog, "catalog"),
+];
+
+/// Why an item is not met.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Gap {
+    pub(super) state: ReadinessState,
+    pub(super) cure: String,
+}
+
+pub(super) fn open(cure: impl Into<String>) -> Option<Gap> {
+    Some(Gap { state: ReadinessState::Open, cure: cure.into() })
+}
+
+pub(super) fn unknown(cure: impl Into<String>) -> Option<Gap> {
+    Some(Gap { state: ReadinessState::Unknown, cure: cure.into() })
+}
+
+pub(super) struct Judge<'a> {
+    state: &'a State,
+    facts: &'a ReadinessFacts<'a>,
+    scans: PolicyScans<'a>,
+    /// The recorded state of each view's use of each table.
+    scanned_views: BTreeMap<(&'a str, &'a TableName), ConsumerState>,
+    renames: bool,
+}
+
+impl<'a> Judge<'a> {
+    pub(super) fn new(state: &'a State, facts: &'a ReadinessFacts<'a>, scans: PolicyScans<'a>) -> Self {
+        let recorded = state.repositories(&facts.policy.metadata.name).filter(|one| one.repository == VIEWS_REPOSITORY);
+        let uses = recorded.flat_map(|one| &one.scan.consumers);
+        let scanned_views = uses.map(|one| ((one.file.as_str(), &one.table), one.state)).collect();
+        Self { state, facts, scans, scanned_views, renames: facts.policy.spec.renames() }
+    }
+
+    /// `None` if the item is met.
+    pub(super) fn gap(&self, key: ReadinessKey, table: &ReadinessTable) -> Option<Gap> {
+        let migration = table.migration.and_then(|id| self.state.migration(id));
+        let is_scanned = || migration.is_some_and(|migration| self.scans.cover(migration));
+        let unmoved = || migration.map(|migration| self.scans.unmoved(migration)).unwrap_or_default();
+        let moved = |is_left: bool, cure: &str| match (is_left, is_scanned()) {
+            (true, _) => open(cure),
+            (false, false) => unknown("scan them"),
+            (false, true) => None,
+        };
+        let worst = |judge: &dyn Fn(&TableName) -> Option<Gap>| {
+            table.datasets.iter().filter_map(judge).max_by_key(|gap| gap.state)
+        };
+        match key {
+            ReadinessKey::InStep => in_step(migration, table.has_old_rules),
+            ReadinessKey::Verified => verified(migration),
+            ReadinessKey::ConsumersScanned if is_scanned() => None,
+            ReadinessKey::ConsumersScanned => {
+                let harm = if self.renames {
+                    ". Under the old name, an unchanged INSERT OVERWRITE erases partitions"
+                } else {
+                    ""
+                };
+                open(format!(
+                    "run `skein consumers scan --report` on each repository, until every file is understood{harm}"
+                ))
+            }
+            ReadinessKey::WritersMoved => moved(unmoved().has_writers, MOVE_WRITERS),
+            ReadinessKey::ReadersMoved => {
+                moved(unmoved().has_readers, "merge what `skein consumers rewrite` proposes, and scan again")
+            }
+            ReadinessKey::Views => worst(&|dataset| self.views(dataset)),
+            ReadinessKey::Grants => worst(&|dataset| self.grants(dataset)),
+            ReadinessKey::Timestamps => worst(&|dataset| timestamps::gap(table.times, self.facts, dataset)),
+            ReadinessKey::External => worst(&|dataset| self.external(dataset)),
+            ReadinessKey::Engines if self.renames => unknown(
+                "each must read Iceberg under the old name, Spark with SparkSessionCatalog: `skein docs engines`",
+            ),
+            ReadinessKey::Engines => unknown("each needs the target's catalog: `skein docs engines`"),
+            ReadinessKey::Catalog => catalog::gap(self.facts, table.migration),
+        }
+    }
+
+    fn views(&self, dataset: &TableName) -> Option<Gap> {
+        let views = match self.facts.views {
+            Ok(views) => views,
+            Err(why) => return unknown(format!("they could not be read: {why}")),
+        };
+        let mut unmoved = Vec::new();
+        let mut unscanned = Vec::new();
+        let mut has_foreign = false;
+        for (name, _) in views.iter().filter(|(_, view)| view.may_read(dataset)) {
+            match self.scanned_views.get(&(view_file(name).as_str(), dataset)) {
+                _ if !self.facts.rules.allow(&self.facts.policy.metadata.owner, name) => has_foreign = true,
+                Some(state) if state.is_left() => unmoved.push(name.to_string()),
+                Some(_) => {}
+                None => unscanned.push(name.to_string()),
+            }
+        }
+        let listed = |names: &[String]| shown::shortened(&names.join(", "), 300);
+        if !unmoved.is_empty() {
+            open(format!("replace {} as `skein consumers views --all` prints, and scan again", listed(&unmoved)))
+        } else if !unscanned.is_empty() {
+            unknown(format!("read by {}; `skein consumers scan --report` checks views too", listed(&unscanned)))
+        } else if has_foreign {
+            unknown("read by views that its team may not see; an administrator's `skein assess` lists them")
+        } else {
+            None
+        }
+    }
+
+    fn grants(&self, dataset: &TableName) -> Option<Gap> {
+        match self.facts.entries.get(dataset).and_then(|entry| entry.has_grants) {
+            None => unknown("they could not be read; give the new table the old one's"),
+            Some(true) if !self.renames => {
+                unknown("give them to the new table: `skein report TABLE` prints the statements")
+            }
+            Some(_) => None,
+        }
+    }
+
+    fn external(&self, dataset: &TableName) -> Option<Gap> {
+        match self.facts.entries.get(dataset).and_then(|entry| entry.is_external) {
+            _ if !self.renames => None,
+            Some(true) => None,
+            Some(false) => open(
+                "Hive would move its files with its name. Unless it is transactional, run in Hive: ALTER TABLE … SET TBLPROPERTIES ('EXTERNAL'='TRUE')",
+            ),
+            None => unknown("its entry in a metastore could not be read"),
+        }
+    }
+}
+
+fn in_step(migration: Option<&Migration>, has_old_rules: bool) -> Option<Gap> {
+    let Some(table) = migration.filter(|table| table.is_published()) else { return open("publish it") };
+    let was_compared = table.following.as_ref().is_some_and(|one| one.lag.as_of > 0 || one.lag.behind > 0);
+    if table.phase != Phase::Committed {
+        open("`skein inbox` shows what it waits for")
+    } else if has_old_rules || was_compared && !is_in_step(table) {
+        open("run `skein sync`")
+    } else if was_compared {
+        None
+    } else {
+        unknown("run `skein sync`")
+    }
+}
+
+fn verified(migration: Option<&Migration>) -> Option<Gap> {
+    let following = migration.and_then(|table| table.following.as_deref());
+    let last = following.and_then(|one| one.verified.as_ref().filter(|last| last.rounds == one.rounds));
+    match last.map(|last| (last.result, last.depth)) {
+        Some((Comparison::Equal, Depth::Full | Depth::Final)) => None,
+        Some((Comparison::Differs, _)) => open("run `skein verify --repair`"),
+        _ => unknown("run `skein verify`, or let the cut-over do it"),
+    }
+}

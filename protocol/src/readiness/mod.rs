@@ -1,0 +1,150 @@
+//! The list of what should hold before a cut-over. An item that Skein cannot see is unknown, never met.
+
+mod catalog;
+mod items;
+#[cfg(test)]
+mod tests;
+mod timestamps;
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::access::tables::ConnectionRules;
+use crate::connection::{Ability, Connection};
+use crate::ids::{MigrationId, TableName};
+use crate::ledger::State;
+use crate::lifecycle::{EntryFacts, SourceViews};
+use crate::policy::{Policy, ReadinessKey};
+use crate::problem::{Code, Problem};
+use crate::stage::PolicyScans;
+pub use catalog::{commit_obstacle, shares_names};
+pub use timestamps::StoredTimes;
+
+/// Whether an item holds. The greatest is the worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum ReadinessState {
+    /// It holds.
+    Met,
+    /// Skein cannot tell.
+    Unknown,
+    /// It does not hold.
+    Open,
+}
+
+impl ReadinessState {
+    /// In a word.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Met => "met",
+            Self::Unknown => "unknown",
+            Self::Open => "open",
+        }
+    }
+}
+
+/// One condition of a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ReadinessItem {
+    /// Its name in `spec.cutover.require`.
+    pub key: ReadinessKey,
+    /// Its name for people.
+    pub name: String,
+    /// The worst state among the tables.
+    pub state: ReadinessState,
+    /// Whether the policy lets no cut-over begin until it is met.
+    pub is_required: bool,
+    /// What to do, and for which tables if not for all. Empty if it is met.
+    pub cure: String,
+    /// The tables for which it is not met.
+    pub tables: Vec<TableName>,
+}
+
+/// What is known of one table beside the ledger.
+#[derive(Debug, Clone)]
+pub struct ReadinessTable {
+    /// Its source, or all sources of a merge.
+    pub datasets: Vec<TableName>,
+    /// Its migration, once a policy is applied.
+    pub migration: Option<MigrationId>,
+    /// Whether it lacks its policy's present rules.
+    pub has_old_rules: bool,
+    /// How its files store timestamps. Absent without a plan.
+    pub times: Option<StoredTimes>,
+}
+
+/// Everything that the readiness of a policy's tables depends on, beside the ledger.
+#[derive(Debug)]
+pub struct ReadinessFacts<'a> {
+    /// The policy, applied or not.
+    pub policy: &'a Policy,
+    /// Its source connection.
+    pub source: Option<&'a Connection>,
+    /// The rules of that connection.
+    pub rules: &'a ConnectionRules,
+    /// Its target connection.
+    pub target: Option<&'a Connection>,
+    /// The source's views, or why they could not be read.
+    pub views: Result<&'a SourceViews, &'a str>,
+    /// The sources' entries, as far as they could be read.
+    pub entries: &'a BTreeMap<TableName, EntryFacts>,
+    /// Whether the catalog takes commits to each published table.
+    pub commits: &'a BTreeMap<MigrationId, Ability>,
+}
+
+/// The verdict on some tables.
+#[derive(Debug, Default)]
+pub struct Readiness {
+    /// The list for all of them.
+    pub items: Vec<ReadinessItem>,
+    /// For each migration, the required items that it does not meet, with their cures.
+    unmet: BTreeMap<MigrationId, Vec<(ReadinessKey, String)>>,
+}
+
+impl Readiness {
+    /// Judges each item for each table.
+    #[must_use]
+    pub fn of(state: &State, facts: &ReadinessFacts<'_>, tables: &[ReadinessTable]) -> Self {
+        let mut readiness = Self::default();
+        let judge = items::Judge::new(state, facts, PolicyScans::of(state, &facts.policy.metadata.name));
+        for (key, name) in items::NAMES {
+            let is_required = facts.policy.spec.cutover.as_ref().is_some_and(|rules| rules.require.contains(&key));
+            let mut gaps: Vec<(&ReadinessTable, items::Gap)> =
+                tables.iter().filter_map(|table| Some((table, judge.gap(key, table)?))).collect();
+            gaps.sort_by_key(|(table, gap)| (std::cmp::Reverse(gap.state), &table.datasets));
+            for (table, gap) in &gaps {
+                if is_required && let Some(id) = table.migration {
+                    let cure = format!("\"{name}\" is {}: {}", gap.state.name(), gap.cure);
+                    readiness.unmet.entry(id).or_default().push((key, cure));
+                }
+            }
+            let names: Vec<TableName> = gaps.iter().filter_map(|(table, _)| table.datasets.first().cloned()).collect();
+            let worst = gaps.first().map(|(_, gap)| gap);
+            let is_of_all = gaps.len() == tables.len() && gaps.iter().all(|(_, gap)| Some(gap) == worst);
+            let cure = match (worst, names.as_slice()) {
+                (Some(gap), [only]) if !is_of_all => format!("{only}: {}", gap.cure),
+                (Some(gap), [first, others @ ..]) if !is_of_all => {
+                    format!("{first} (and {} more): {}", others.len(), gap.cure)
+                }
+                _ => worst.map(|gap| gap.cure.clone()).unwrap_or_default(),
+            };
+            let state = worst.map_or(ReadinessState::Met, |gap| gap.state);
+            readiness.items.push(ReadinessItem { key, name: name.to_owned(), state, is_required, cure, tables: names });
+        }
+        readiness
+    }
+
+    /// The problem of a table that lacks a required item. A request that `ignores_writers` waives the one about them.
+    #[must_use]
+    pub fn obstacle(&self, migration: MigrationId, ignores_writers: bool) -> Option<Problem> {
+        let mut unmet = self.unmet.get(&migration)?.iter();
+        let (key, why) = unmet.find(|(key, _)| !(ignores_writers && *key == ReadinessKey::WritersMoved))?;
+        let next =
+            format!("cure it, leave the table out with --skip-blocked, or take {key} out of spec.cutover.require");
+        Some(Problem::new(Code::WrongPhase, "the cut-over", why, next))
+    }
+}

@@ -1,0 +1,143 @@
+//! How far a table has come on its way from a policy to its retirement.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::consumers::VIEWS_REPOSITORY;
+use crate::ids::{PolicyName, TableName};
+use crate::ledger::tasks::Comparison;
+use crate::ledger::{Migration, Phase, State};
+
+/// The furthest step of the programme that a table has reached.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum TableStage {
+    /// A policy selects it, and it is not published.
+    Planned,
+    /// It is published.
+    Copied,
+    /// It equalled its source at the last poll, sync or verification.
+    InStep,
+    /// It is in step, and the recorded scans found no code that still needs its source.
+    ConsumersMoved,
+    /// Its writers own it.
+    HandedOver,
+    /// Its source is retired.
+    Retired,
+}
+
+impl TableStage {
+    /// All of them, in order.
+    pub const ALL: [Self; 6] =
+        [Self::Planned, Self::Copied, Self::InStep, Self::ConsumersMoved, Self::HandedOver, Self::Retired];
+
+    /// As filters have it.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Planned => "planned",
+            Self::Copied => "copied",
+            Self::InStep => "in-step",
+            Self::ConsumersMoved => "consumers-moved",
+            Self::HandedOver => "handed-over",
+            Self::Retired => "retired",
+        }
+    }
+
+    /// In words.
+    #[must_use]
+    pub fn name(self) -> String {
+        self.as_str().replace('-', " ")
+    }
+}
+
+pub(crate) fn is_in_step(migration: &Migration) -> bool {
+    let Some(following) = migration.following.as_deref().filter(|_| migration.phase == Phase::Committed) else {
+        return false;
+    };
+    let lag = &following.lag;
+    let is_doubted =
+        migration.verified().is_some_and(|one| one.result > Comparison::Behind && one.rounds == following.rounds);
+    lag.as_of > 0
+        && lag.behind == 0
+        && lag.problem.is_none()
+        && migration.held() == 0
+        && !is_doubted
+        && following.left_out.is_none()
+}
+
+/// The recorded scans of a policy's consumers. They are indexed at the first question, so keep one for all tables of a policy.
+#[derive(Debug)]
+pub struct PolicyScans<'a> {
+    state: &'a State,
+    policy: &'a PolicyName,
+    unmoved: OnceCell<BTreeMap<&'a TableName, UnmovedUses>>,
+}
+
+/// The kinds of code that still use a source table.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct UnmovedUses {
+    pub(crate) has_writers: bool,
+    pub(crate) has_readers: bool,
+}
+
+impl<'a> PolicyScans<'a> {
+    /// The scans of a policy.
+    #[must_use]
+    pub fn of(state: &'a State, policy: &'a PolicyName) -> Self {
+        Self { state, policy, unmoved: OnceCell::new() }
+    }
+
+    /// The stage of one of the policy's migrations. A comparison has none, nor has one that was cancelled or superseded.
+    #[must_use]
+    pub fn stage(&self, migration: &Migration) -> Option<TableStage> {
+        (is_counted(self.state, migration) && !migration.compares).then(|| match migration.handover() {
+            Some(handover) if handover.retired.is_some() => TableStage::Retired,
+            Some(_) => TableStage::HandedOver,
+            None if !migration.is_published() => TableStage::Planned,
+            None if !is_in_step(migration) => TableStage::Copied,
+            None if self.show_no_use_of(migration) => TableStage::ConsumersMoved,
+            None => TableStage::InStep,
+        })
+    }
+
+    /// Whether a table counts as "consumers moved". A cut-over is no evidence of that, so later stages need the scans too.
+    #[must_use]
+    pub fn have_consumers_moved(&self, migration: &Migration) -> bool {
+        self.stage(migration) >= Some(TableStage::ConsumersMoved) && self.show_no_use_of(migration)
+    }
+
+    fn show_no_use_of(&self, migration: &Migration) -> bool {
+        self.cover(migration) && self.unmoved(migration) == UnmovedUses::default()
+    }
+
+    /// Whether there are scans, and each has looked for this table and understood all files.
+    pub(crate) fn cover(&self, migration: &Migration) -> bool {
+        let mut scans =
+            self.state.repositories(self.policy).filter(|one| one.repository != VIEWS_REPOSITORY).peekable();
+        scans.peek().is_some() && scans.all(|one| one.scan.unread_files == 0 && one.at_millis >= migration.created_at)
+    }
+
+    pub(crate) fn unmoved(&self, migration: &Migration) -> UnmovedUses {
+        let all = self.unmoved.get_or_init(|| {
+            let mut all: BTreeMap<&TableName, UnmovedUses> = BTreeMap::new();
+            let consumers = self.state.repositories(self.policy).flat_map(|one| &one.scan.consumers);
+            for consumer in consumers.filter(|consumer| consumer.state.is_left()) {
+                let uses = all.entry(&consumer.table).or_default();
+                uses.has_writers |= consumer.writes;
+                uses.has_readers |= !consumer.writes;
+            }
+            all
+        });
+        let own = || migration.datasets().filter_map(|table| all.get(table));
+        UnmovedUses { has_writers: own().any(|uses| uses.has_writers), has_readers: own().any(|uses| uses.has_readers) }
+    }
+}
+
+/// Whether a migration belongs to the programme.
+pub(crate) fn is_counted(state: &State, migration: &Migration) -> bool {
+    migration.phase != Phase::Cancelled && !state.is_superseded(migration)
+}
