@@ -15,7 +15,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[3]
 PROGRAM = re.search(r"```python\n(.*?)```", (ROOT / "docs/monitoring/audit.md").read_text(encoding="utf-8"), re.S).group(1)
-VECTORS = (ROOT / "protocol/src/audit/vectors.jsonl").read_text(encoding="utf-8").rstrip("\n").split("\n")
+VECTORS = (ROOT / "protocol/ledger/src/audit/vectors.jsonl").read_text(encoding="utf-8").rstrip("\n").split("\n")
 
 
 def run(lines: list[str]) -> subprocess.CompletedProcess[str]:

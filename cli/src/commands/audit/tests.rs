@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::*;
 use crate::client::tests::node;
 
-const LINES: &str = include_str!("../../../../protocol/src/audit/vectors.jsonl");
+const LINES: &str = include_str!("../../../../protocol/ledger/src/audit/vectors.jsonl");
 
 /// A file with these lines, of this process and test alone.
 struct Written(PathBuf);

@@ -351,7 +351,7 @@ impl NewValues<'_> {
     fn added(&mut self, name: &str, value: &str, released: &Value) {
         let addition = ADDITIONS.iter().find(|one| one.name == name && one.value == value && one.since > self.release);
         let fault = match addition.map(|addition| addition.for_older) {
-            None => "add it to protocol/src/api/compatibility/additions.rs",
+            None => "add it to protocol/api/src/api/compatibility/additions.rs",
             Some(ForOlder::StandIn(json)) if !is_variant(self.old, released, json) => "its stand-in is unknown too",
             Some(ForOlder::Unchanged) if !UPGRADING.contains(&format!("`{value}`")) => "name it in docs/upgrading.md",
             Some(_) => return,
@@ -416,9 +416,9 @@ pub(super) fn enums_without_a_rule_for_unknown_values(api: &Value) -> Vec<String
             Some(json) if is_variant(api, schema, json) => None,
             Some(json) => Some(format!("the stand-in {json} is no {name}")),
             None if LEFT_OUT_IF_UNKNOWN.contains(&name.as_str()) => None,
-            None => {
-                Some(format!("add {name} to protocol/src/api/compatibility/stand_ins.rs, or to LEFT_OUT_IF_UNKNOWN"))
-            }
+            None => Some(format!(
+                "add {name} to protocol/api/src/api/compatibility/stand_ins.rs, or to LEFT_OUT_IF_UNKNOWN"
+            )),
         }
     };
     reached.iter().filter_map(fault).collect()

@@ -1,0 +1,64 @@
+//! Records the scan of a repository.
+
+use crate::ids::PolicyName;
+use crate::ledger::consumers::{
+    ConsumerState, ConsumersReport, MAX_TEXT_CHARS, PullState, RepositoryScan, ScannedRepository,
+};
+use crate::ledger::{Answer, State};
+use crate::problem::{Code, Problem};
+
+/// Most consumers of one repository, and of all repositories together. They are part of the ledger's state.
+const MAX_OF_REPOSITORY: usize = 5_000;
+
+const MAX_IN_ALL: usize = 100_000;
+
+impl RepositoryScan {
+    fn check(&self, repository: &str, others: usize) -> Result<(), String> {
+        let url = self.pull_request.as_ref().map(|pull| pull.url.as_str());
+        let texts = self.consumers.iter().flat_map(|one| [&one.file, &one.note, &one.table.database, &one.table.table]);
+        let mut texts = texts.map(String::as_str).chain(url).chain([repository]);
+        if repository.is_empty() || texts.any(|text| text.chars().count() > MAX_TEXT_CHARS) {
+            return Err(format!("its name is empty, or a string has more than {MAX_TEXT_CHARS} characters"));
+        }
+        if url.is_some_and(|url| !url.starts_with("https://") && !url.starts_with("http://")) {
+            return Err("the pull request's URL does not begin with https:// or http://".to_owned());
+        }
+        if self.consumers.len() > MAX_OF_REPOSITORY || others + self.consumers.len() >= MAX_IN_ALL {
+            let found = self.consumers.len();
+            return Err(format!(
+                "it has {found} uses; a repository can have {MAX_OF_REPOSITORY}, and all {MAX_IN_ALL}"
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// Applies [`crate::ledger::Entry::ConsumersReported`].
+pub(in crate::apply) fn reported(
+    state: &mut State,
+    at_millis: u64,
+    policy: &PolicyName,
+    ConsumersReport { repository, scan }: &ConsumersReport,
+) -> Result<Answer, Problem> {
+    if !state.policies().contains_key(policy) {
+        return Err(Problem::new(Code::NotFound, format!("policy {policy}"), "there is none", "list the policies"));
+    }
+    let Some(mut scan) = scan.clone() else {
+        let known = state.consumers.get_mut(policy).and_then(|scans| scans.remove(repository));
+        return Ok(if known.is_some() { Answer::Applied } else { Answer::Unchanged });
+    };
+    let last = state.consumers.get(policy).and_then(|scans| scans.get(repository)).map(|last| &last.scan);
+    let size = |scan: &RepositoryScan| 1 + scan.consumers.len();
+    let all: usize = state.consumers.values().flat_map(|scans| scans.values()).map(|one| size(&one.scan)).sum();
+    let next = "report its folders under names of their own, or forget repositories that have moved";
+    let checked = scan.check(repository, all - last.map_or(0, size));
+    checked.map_err(|why| Problem::new(Code::RequestInvalid, "the scan", why, next))?;
+    // A scan without a forge does not know the pull request. An open one is of no use once nothing is left to edit.
+    let has_edits = scan.consumers.iter().any(|one| one.state == ConsumerState::NeedsEdit);
+    let known =
+        last.and_then(|last| last.pull_request.clone()).filter(|pull| has_edits || pull.state != PullState::Open);
+    scan.pull_request = scan.pull_request.or(known);
+    let scanned = ScannedRepository { repository: repository.clone(), at_millis, scan };
+    state.consumers.entry(policy.clone()).or_default().insert(repository.clone(), scanned);
+    Ok(Answer::Applied)
+}

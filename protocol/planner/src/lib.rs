@@ -1,0 +1,512 @@
+//! Makes the plan for one table. [`plan`](fn@plan) takes a [`Policy`] and the [`Inspection`] of a source, and returns an
+//! immutable plan or a refusal with every problem. The same input gives the same plan, byte for byte, because people approve a
+//! plan by its hash. [`script`] shows a plan as Spark SQL.
+
+pub mod abilities;
+pub mod adoption;
+pub mod anomalies;
+pub mod carry;
+mod columns;
+pub mod comparison;
+mod conversion;
+pub mod coupling;
+pub mod existing;
+pub mod format;
+pub mod layout;
+mod masked_paths;
+pub mod merge;
+mod readers;
+mod rejects;
+pub mod revised;
+mod rules;
+pub mod samples;
+pub mod script;
+pub mod spark;
+mod stages;
+#[cfg(test)]
+mod tests;
+pub mod trial;
+mod witness;
+
+use std::collections::BTreeMap;
+
+use crate::data_plane::is_placed;
+use crate::expr::Expression;
+use crate::expr::typed::NotPlanned;
+use crate::ids::{Generation, MigrationId, TableName};
+use crate::inspection::{DescribedBy, Documentation, Inspection, SourceFile};
+use crate::plan::change::ChangeMode;
+use crate::plan::write_properties::WriteProperties;
+use crate::plan::{
+    Conversion, Dialect, Origin, PLAN_FORMAT, Plan, PlanTarget, Planned, PlannedChecks, Refusal, SqlCheck, Strategy,
+    StrategyKind, TargetColumn,
+};
+use crate::policy::{BatchComparison, FinalComparison, IfMissing, Policy};
+use crate::problem::{Code, Problem};
+use crate::types::DataType;
+
+use columns::Columns;
+
+// BEGIN ALIASES
+use crate as planner;
+use skein_model::{
+    anomaly, connection, data_plane, expr, hash, ids, inspection, lifecycle, omission, partitioning, plan, problem,
+    shown, types,
+};
+use skein_policy as policy;
+use skein_wire as wire;
+// END ALIASES
+
+/// Iceberg's format version of target tables, unless the policy says another: version 2 is what every reader knows.
+const FORMAT_VERSION: u8 = 2;
+/// zstd's level in data files, unless the policy says another: the level of most writers, near the knee of its curve.
+const ZSTD_LEVEL: u8 = 3;
+/// Size at which a data file is closed, unless the policy says another, bytes: Iceberg's usual target.
+const FILE_BYTES: u64 = 512 << 20;
+/// Longest name of a namespace or table: file systems allow 255 bytes in a folder's name.
+const MOST_NAME_BYTES: usize = 200;
+
+/// The datasets of `all` that a policy selects, sorted.
+#[must_use]
+pub fn selected(policy: &Policy, all: &[TableName]) -> Vec<TableName> {
+    let mut chosen: Vec<TableName> = all
+        .iter()
+        .filter(|dataset| {
+            policy.spec.source.selects(dataset) && !dataset.table.ends_with(crate::lifecycle::BACKUP_SUFFIX)
+        })
+        .cloned()
+        .collect();
+    chosen.sort();
+    chosen.dedup();
+    chosen
+}
+
+/// The target's name for `dataset`.
+///
+/// # Errors
+/// `TARGET_NAME_INVALID` when the template makes a name that catalogs or file systems do not take.
+pub fn target_name(policy: &Policy, dataset: &TableName) -> Result<TableName, Problem> {
+    let name = policy.spec.target.name.render(dataset);
+    check_target_name(dataset, &name).map(|()| name)
+}
+
+/// Checks the name of the target of `dataset`.
+///
+/// # Errors
+/// As of [`target_name`].
+pub fn check_target_name(dataset: &TableName, name: &TableName) -> Result<(), Problem> {
+    for part in [&name.database, &name.table] {
+        let plain = part.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-');
+        if part.is_empty() || part.len() > MOST_NAME_BYTES || !plain {
+            return Err(Problem::new(
+                Code::TargetNameInvalid,
+                format!("target {name}"),
+                format!("{part:?} is not a name: letters, digits, `_` and `-`, at most {MOST_NAME_BYTES} bytes"),
+                too_high(dataset).unwrap_or_else(|| {
+                    "exclude the table or change the naming template in the policy, or rename its folder".to_owned()
+                }),
+            )
+            .of(dataset));
+        }
+    }
+    Ok(())
+}
+
+/// The advice for a "table" that is the folder of a database.
+#[must_use]
+pub fn too_high(found: &TableName) -> Option<String> {
+    let TableName { database, table } = found;
+    table.strip_suffix(".db").filter(|_| database != "default").map(|_| {
+        format!("{database}/{table} looks like a database: if so, the connection's warehouse is one folder too high, so add /{database} to it")
+    })
+}
+
+/// Plans one dataset.
+#[must_use]
+pub fn plan(
+    policy: &Policy,
+    migration: MigrationId,
+    generation: Generation,
+    target: &TableName,
+    inspection: &Inspection,
+) -> Planned {
+    let draft = draft(policy, migration, generation, target, inspection);
+    finish(draft, inspection.files.clone(), policy, inspection)
+}
+
+/// The same without a copy of the inspection's files, of which there may be a million.
+#[must_use]
+pub fn plan_taking_files(
+    policy: &Policy,
+    migration: MigrationId,
+    generation: Generation,
+    target: &TableName,
+    inspection: &mut Inspection,
+) -> Planned {
+    let draft = draft(policy, migration, generation, target, inspection);
+    finish(draft, std::mem::take(&mut inspection.files), policy, inspection)
+}
+
+/// The plan as far as it needs no list of files of its own.
+fn draft(
+    policy: &Policy,
+    migration: MigrationId,
+    generation: Generation,
+    target: &TableName,
+    inspection: &Inspection,
+) -> Planned {
+    let dataset = &inspection.dataset;
+    let columns = Columns::of(policy, inspection);
+    // Other problems and notes may quote the very paths that have the masked values.
+    if !columns.masked_paths.is_empty() {
+        let problems = columns.masked_paths.into_iter().map(|problem| problem.of(dataset)).collect();
+        let target = Some(target.clone());
+        return Planned::Refused(Refusal { dataset: dataset.clone(), target, problems, notes: Vec::new() });
+    }
+    let rules = rules::rules(policy, inspection, &columns);
+    let mut checks = checks(policy, dataset, &columns);
+    let mut problems = masked_paths::inspection_problems(&policy.spec.schema_of(dataset), inspection);
+    let existing = inspection.inputs.existing.as_deref().zip(policy.spec.target.change_mode());
+    let change =
+        existing.map(|(table, mode)| existing::change(mode, target, table, &inspection.inputs, &columns.target));
+    let change = change.and_then(|change| change.map_err(|problem| problems.push(problem)).ok());
+    let rejects =
+        rejects::rejects(policy, inspection, target, &columns).map_err(|problem| problems.push(problem)).ok().flatten();
+    if let Some(metadata) = inspection.target.occupied_by.as_ref().filter(|_| existing.is_none()) {
+        problems.push(Problem::new(
+            Code::TargetExists,
+            format!("target {target}"),
+            format!("a table of that name already exists, with metadata {metadata}"),
+            "choose another name for the target in the policy (spec.target.name), or set spec.target.ifExists; the existing table stays as it is",
+        ));
+    }
+    // Without readable columns every rule would complain; the first cause is enough.
+    if !inspection.columns.is_empty() {
+        problems.extend(columns.problems.iter().chain(&rules.problems).chain(&checks.1).cloned());
+    }
+    let mut notes = inspection.notes.clone();
+    let has_footers = !matches!(inspection.format, Some(crate::inspection::SourceFormat::Plain(_)));
+    if inspection.described_by == DescribedBy::Footers
+        && has_footers
+        && problems.is_empty()
+        && !inspection.inputs.reading.file_types
+    {
+        notes.push(
+            "nothing describes the table: columns come from the files' footers, partition columns are strings"
+                .to_owned(),
+        );
+    }
+    notes.extend(inspection.inputs.reading.notes());
+    notes.extend(columns.notes.iter().chain(&rules.notes).cloned());
+    if let Some((witness, told)) = witness::witness(policy, inspection, &rules.rules) {
+        checks.0.witness = Some(witness);
+        notes.extend(told);
+    }
+    let (own_properties, left_behind): (Vec<_>, Vec<_>) =
+        inspection.documentation.properties.iter().partition(|(name, value)| policy::may_carry_over(name, value));
+    // An Iceberg source that Skein published has Skein's own, which the new table gets anew.
+    let left_behind: Vec<_> = left_behind.into_iter().filter(|(name, _)| !name.starts_with("skein.")).collect();
+    if !left_behind.is_empty() {
+        let names: Vec<String> = left_behind.iter().map(|(name, _)| format!("{name:?}")).collect();
+        notes.push(format!(
+            "table properties that are left behind, because they would change how Iceberg behaves or are too long: {}",
+            names.join(", ")
+        ));
+    }
+    let (mut stages, staged_note) = stages::stages(&inspection.files, &inspection.columns, &rules.rules);
+    if let Some(table) = change.as_ref().and_then(|change| change.table.as_ref()) {
+        stages::add_target(&mut stages, inspection.files.len(), &table.files);
+    }
+    notes.extend(staged_note);
+    let strategy = strategy(policy, inspection, &columns, !rules.rules.is_empty());
+    let (Some(source), true, Ok(strategy)) = (inspection.as_source_without_files(), problems.is_empty(), &strategy)
+    else {
+        problems.extend(strategy.err());
+        if problems.is_empty() {
+            problems.push(Problem::new(
+                Code::FormatUnsupported,
+                "the table's format",
+                "it is not known",
+                "describe the table",
+            ));
+        }
+        let problems = problems.into_iter().map(|problem| problem.of(dataset)).collect();
+        return Planned::Refused(Refusal { dataset: dataset.clone(), target: Some(target.clone()), problems, notes });
+    };
+    let mut plan = Plan {
+        format: PLAN_FORMAT,
+        migration,
+        policy: policy.metadata.name.clone(),
+        generation,
+        source,
+        target: PlanTarget {
+            partitioning: columns.partitioning,
+            sort: columns.sort,
+            distinct_counts: policy.spec.target.distinct_counts && existing.is_none(),
+            properties: properties(&inspection.documentation, &own_properties, &policy.spec.target.table_properties),
+            ..new_table(policy, target, &inspection.target.location, columns.target)
+        },
+        strategy: strategy.clone(),
+        dialect: Dialect::default(),
+        rules: rules.rules,
+        stages,
+        checks: checks.0,
+        notes,
+        omissions: inspection.omissions.clone(),
+        script: String::new(),
+        undo: format!(
+            "skein rollback {dataset} withdraws {target} if it is still what was published; the source is never touched"
+        ),
+        follow: None,
+        masking: columns.masking,
+        merged: inspection.inputs.merged.clone(),
+        rejects,
+        comparison: None,
+        anomalies: None,
+        // A grant on one of several tables must not open the rows of the others.
+        grants: Some(inspection.documentation.grants.clone())
+            .filter(|_| change.is_none() && inspection.inputs.merged.is_empty())
+            .unwrap_or_default(),
+        change: change.map(Box::new),
+    };
+    if let Some(layout) = existing.and_then(|(table, _)| table.layout.as_ref().ok()) {
+        (plan.target.location, plan.target.format_version) = (layout.location.clone(), layout.format_version);
+        (plan.target.existing, plan.target.properties) = (Some(layout.definition.clone()), BTreeMap::new());
+        plan.undo =
+            format!("skein rollback {dataset} commits the reverse of this change to {target}; other commits stay");
+    }
+    Planned::Ready(Box::new(plan))
+}
+
+fn finish(draft: Planned, files: Vec<SourceFile>, policy: &Policy, inspection: &Inspection) -> Planned {
+    let Planned::Ready(mut plan) = draft else { return draft };
+    let dataset = &inspection.dataset;
+    plan.source.files = files;
+    if policy.spec.strategy == policy::Strategy::Adopt
+        && let Err(problem) = adoption::adopt(&mut plan, inspection)
+    {
+        let (problems, notes) = (vec![problem.of(dataset)], plan.notes);
+        return Planned::Refused(Refusal { dataset: dataset.clone(), target: Some(plan.target.name), problems, notes });
+    }
+    spark::assign(&mut plan, policy, inspection.inputs.is_round);
+    plan.anomalies = anomalies::planned(policy, &plan, false);
+    note_kind(&mut plan, policy);
+    let on_readers = readers::notes(&plan);
+    plan.notes.extend(on_readers);
+    let warnings = mask_warnings(policy, &plan);
+    plan.notes.splice(..0, warnings.iter().map(|warning| format!("warning: {warning}")));
+    // A plan without expressions names no dialect, so that it has the form of every release.
+    if plan.has_expressions() {
+        plan.dialect = Dialect::Hive;
+    }
+    plan.script = script::render(&plan);
+    Planned::Ready(plan)
+}
+
+/// A warning for each column of the target that an exception keeps from its mask.
+#[must_use]
+pub fn mask_warnings(policy: &Policy, plan: &Plan) -> Vec<String> {
+    let is_published = |lost: &&policy::LostMask| {
+        let mut names = plan.target.columns.iter().flat_map(|column| [name_in_rules(column), &column.name]);
+        names.any(|name| policy::rules::exception::is_part_of(&lost.column, name))
+    };
+    policy.spec.lost_masks(&plan.source.dataset).iter().filter(is_published).map(ToString::to_string).collect()
+}
+
+/// The name by which column rules refer to a column of the target.
+pub fn name_in_rules(column: &TargetColumn) -> &str {
+    column.origin.source_column().unwrap_or(&column.name)
+}
+
+/// A table without partitions, sort order and properties.
+fn new_table(policy: &Policy, name: &TableName, location: &str, columns: Vec<TargetColumn>) -> PlanTarget {
+    let wanted = &policy.spec.target;
+    PlanTarget {
+        connection: wanted.connection.clone(),
+        name: name.clone(),
+        location: location.to_owned(),
+        format_version: wanted.format_version.unwrap_or(FORMAT_VERSION),
+        columns,
+        evolved_ids: Vec::new(),
+        partitioning: Vec::new(),
+        sort: Vec::new(),
+        zstd_level: wanted.zstd_level.unwrap_or(ZSTD_LEVEL),
+        distinct_counts: false,
+        file_bytes: wanted.file_size.map_or(FILE_BYTES, policy::FileSize::bytes),
+        properties: BTreeMap::new(),
+        existing: None,
+    }
+}
+
+/// Says what a change, a table of rejects or a write property means for the migration.
+fn note_kind(plan: &mut Plan, policy: &Policy) {
+    if is_placed(&plan.target.location) && plan.change.is_none() {
+        let note = "the catalog chooses the table's location, so readers see an empty table during the first copy; \
+                    a rollback drops the table, and the catalog may then delete its files";
+        plan.notes.push(note.to_owned());
+    }
+    let rows =
+        plan.source_rows().map_or_else(|| "the".to_owned(), |rows| format!("at most {}", crate::shown::number(rows)));
+    match (policy.spec.target.change_mode(), &plan.change) {
+        (Some(mode), Some(_)) => {
+            let others =
+                if mode == ChangeMode::Append { "no existing row or file is touched" } else { "other rows stay" };
+            plan.notes.push(format!(
+                "the table exists, and gets {rows} new rows by {} in one commit; {others}",
+                mode.as_str()
+            ));
+            let displaced =
+                if mode == ChangeMode::Append { "" } else { "; a row that it displaced returns only with a rollback" };
+            plan.notes.push(format!(
+                "later rounds keep these rows in step: a row that leaves the source leaves the table{displaced}"
+            ));
+        }
+        (Some(_), None) => plan.notes.push("the table does not exist, and is created".to_owned()),
+        (None, _) => {}
+    }
+    if let Some(rejects) = &plan.rejects {
+        plan.notes.push(format!(
+            "rows that break a rule go to {}, up to {} % of the rows read",
+            rejects.target.name, rejects.max_percent
+        ));
+    }
+    let is_plain = |name: &str| {
+        plan.target.columns.iter().any(|column| column.name == name && column.data_type.iceberg_primitive().is_some())
+    };
+    let passed_on = WriteProperties(&plan.target.properties).only_passed_on(is_plain);
+    if !passed_on.is_empty() {
+        plan.notes.push(format!(
+            "these properties are set for the table's later writers, and Skein's own files do not follow them: {}",
+            passed_on.join(", ")
+        ));
+    }
+    if policy.spec.target.distinct_counts && plan.change.is_some() {
+        plan.notes
+            .push("it gets no distinct counts: the statistics of an existing table are left to its owners".to_owned());
+    }
+    if plan.rejects.is_some() && plan.can_shift_masked_values() {
+        plan.notes.push(
+            "a malformed line can have a masked value in any column, so rejects keep only the form of strings"
+                .to_owned(),
+        );
+    }
+}
+
+/// What the source says of itself, under the names by which Spark and Trino show it; what the policy says goes before.
+fn properties(
+    documentation: &Documentation,
+    own: &[(&String, &String)],
+    given: &BTreeMap<String, String>,
+) -> BTreeMap<String, String> {
+    let owner = documentation.owner.iter().map(|owner| ("owner".to_owned(), owner.clone()));
+    let comment = documentation.comment.iter().map(|comment| ("comment".to_owned(), comment.clone()));
+    let own = own.iter().map(|(name, value)| ((*name).clone(), (*value).clone()));
+    own.chain(owner).chain(comment).chain(given.clone()).collect()
+}
+
+fn strategy(policy: &Policy, inspection: &Inspection, columns: &Columns, has_rules: bool) -> Result<Strategy, Problem> {
+    let mut reasons = Vec::new();
+    if has_rules {
+        reasons.push("rules remove rows".to_owned());
+    }
+    let (computed, others): (Vec<_>, Vec<_>) =
+        columns.target.iter().partition(|c| matches!(c.origin, Origin::Computed { .. }));
+    let count = |wanted: fn(&Conversion) -> bool| others.iter().filter(|c| wanted(&c.conversion)).count();
+    for (number, what) in [
+        (count(|c| matches!(c, Conversion::Add)), "added"),
+        (count(|c| matches!(c, Conversion::Cast { .. } | Conversion::TrimPadding)), "changed"),
+        (computed.len(), "computed"),
+    ] {
+        if number > 0 {
+            reasons.push(format!("{number} {} {what}", if number == 1 { "column is" } else { "columns are" }));
+        }
+    }
+    let renamed = columns.target.iter().any(|c| matches!(&c.origin, Origin::Source { column } if *column != c.name));
+    if renamed {
+        reasons.push("columns are renamed".to_owned());
+    }
+    let copies = reasons.is_empty();
+    match policy.spec.strategy {
+        policy::Strategy::Merge => {
+            let names: Vec<String> = inspection.inputs.merged.iter().map(|table| table.dataset.to_string()).collect();
+            reasons.insert(
+                0,
+                format!("{} tables become one ({})", names.len(), crate::shown::shortened(&names.join(", "), 400)),
+            );
+            Ok(Strategy::new(StrategyKind::Merge, reasons.join(", ")))
+        }
+        policy::Strategy::Copy if !copies => Err(Problem::new(
+            Code::RuleInapplicable,
+            "strategy copy",
+            reasons.join(", "),
+            "remove these rules or choose the strategy auto",
+        )),
+        policy::Strategy::Transform if copies => {
+            Ok(Strategy::new(StrategyKind::Transform, "the policy asks for it".to_owned()))
+        }
+        _ if copies => Ok(Strategy::new(
+            StrategyKind::Copy,
+            "no rule changes or removes anything; rows go as they are into new files".to_owned(),
+        )),
+        _ => Ok(Strategy::new(StrategyKind::Transform, reasons.join(", "))),
+    }
+}
+
+fn checks(policy: &Policy, dataset: &TableName, columns: &Columns) -> (PlannedChecks, Vec<Problem>) {
+    let validate = &policy.spec.validate;
+    let known: Vec<(&str, &DataType)> =
+        columns.target.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
+    let mut problems = Vec::new();
+    let mut planned = |name: String, sql: &Expression, if_missing: IfMissing| {
+        let what = format!("check {name}");
+        match sql.planned(&known) {
+            Ok(sql) => return Some(SqlCheck { name, sql }),
+            Err(NotPlanned::Columns(_)) if if_missing == IfMissing::Skip => {}
+            Err(NotPlanned::Meaning(objection)) => {
+                problems.push(Problem::new(Code::RuleInapplicable, what, objection.why, objection.next))
+            }
+            Err(NotPlanned::Columns(unknown)) => {
+                let next = "correct the check, or let it skip such datasets (ifMissing: skip)";
+                problems.push(Problem::new(Code::ColumnMissing, what, unknown.to_string(), next));
+            }
+        }
+        None
+    };
+    let sql = validate
+        .checks
+        .iter()
+        .enumerate()
+        .filter_map(|(index, check)| planned(check.label(index), &check.sql, check.if_missing))
+        .collect();
+    let rows = validate
+        .rows
+        .iter()
+        .enumerate()
+        .filter_map(|(index, check)| planned(check.label(index), &check.sql, check.if_missing));
+    let rows = rows.chain(columns.required.iter().cloned()).collect();
+    let may_be_null = |column: &&TargetColumn| {
+        let tolerated = &validate.tolerances.only_nulls;
+        column.origin.source_column().is_some_and(|column| tolerated.iter().any(|glob| glob.matches(dataset, column)))
+    };
+    // Only its batch proves that a rewritten file of an upsert's target has lost nothing.
+    let batch = |wanted| validate.each_batch.contains(&wanted) || policy.spec.target.upsert.is_some();
+    let end = |wanted| validate.at_end.contains(&wanted);
+    let planned = PlannedChecks {
+        batch_count: batch(BatchComparison::Count),
+        batch_checksum: batch(BatchComparison::Checksum),
+        final_count: end(FinalComparison::Count),
+        final_checksum: end(FinalComparison::Checksum),
+        nulls: end(FinalComparison::Nulls),
+        min_max: end(FinalComparison::MinMax),
+        // Its query reads one table.
+        spark64: end(FinalComparison::Spark64) && policy.spec.strategy != policy::Strategy::Merge,
+        sql,
+        rows,
+        removed_rows_percent: validate.tolerances.removed_rows_percent.map(policy::Percent::value),
+        filtered_rows_percent: validate.tolerances.filtered_rows_percent.map(policy::Percent::value),
+        invalid_utf8_percent: validate.tolerances.invalid_utf8_percent.map(policy::Percent::value),
+        witness: None,
+        only_nulls: columns.target.iter().filter(may_be_null).map(|column| column.name.clone()).collect(),
+    };
+    (planned, problems)
+}
