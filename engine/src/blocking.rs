@@ -5,7 +5,7 @@ use std::any::Any;
 use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
 
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::failure::internal;
 
 /// Runs `work` on a thread that may block. It is told to stop when the returned future is dropped.

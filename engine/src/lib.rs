@@ -5,6 +5,7 @@
 pub mod batch;
 mod batch_size;
 mod blocking;
+pub mod cancel;
 pub mod checks;
 pub mod checksum;
 mod dictionaries;
@@ -14,6 +15,7 @@ mod expression;
 mod extremes;
 pub mod failure;
 pub mod files;
+mod fingerprint;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
 mod glue;
@@ -24,6 +26,7 @@ mod kerberos;
 mod metastore;
 pub mod metrics;
 mod outgoing;
+mod places;
 mod progress;
 pub mod sample;
 pub mod settings;

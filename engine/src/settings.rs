@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::ids::ConnectionName;
 
 use crate::batch::BATCH_ROWS;
+use crate::transform::MaskingKeys;
 
 /// What can be set about an engine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +35,3 @@ impl Default for EngineSettings {
         }
     }
 }
-
-/// Keys by name.
-pub type MaskingKeys = BTreeMap<String, skein_model::secret::Secret>;

@@ -17,7 +17,8 @@ use skein_model::inspection::TargetState;
 use skein_model::plan::{Batch, BatchInput, Plan, Planned, Stage, StageKind};
 use skein_protocol::{judge, packing, planner, policy};
 
-use super::{Cancel, Counters, Work, run_batch};
+use super::{Counters, Work, run_batch};
+use crate::cancel::Cancel;
 use crate::checksum::RowHasher;
 use crate::files::Files;
 use crate::progress::ReadProgress;

@@ -9,7 +9,6 @@
 //! Plans whose duplicates may lie anywhere have two stages before that, in `dedup`. Where several batches write to one
 //! partition, `pack` makes its files in a stage after it.
 
-mod cancel;
 mod dedup;
 mod failures;
 #[cfg(test)]
@@ -28,7 +27,6 @@ mod write;
 use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::plan::StageKind;
 
-pub use cancel::{Cancel, CancelOnDrop};
 use dedup::{identify, matching, resolve};
 pub(crate) use trial::try_plan;
 pub use work::{Counters, Work};

@@ -7,7 +7,7 @@ use skein_model::connection::LegacyEngine;
 use skein_model::data_plane::{BatchRequest, Failure};
 use skein_model::plan::{Batch, Plan, Stage};
 
-use super::cancel::Cancel;
+use crate::cancel::Cancel;
 use crate::failure::internal;
 use crate::files::{Files, Throttle};
 use crate::iceberg::names::{Handout, staged_path};
@@ -95,7 +95,7 @@ pub struct Work<'a> {
     /// The engine that is the plan's witness, where that is known.
     pub legacy_engine: Option<LegacyEngine>,
     /// The keys of keyed hashes.
-    pub keys: &'a crate::settings::MaskingKeys,
+    pub keys: &'a crate::transform::MaskingKeys,
     /// The rate at which the source is read.
     pub throttle: Option<&'a Arc<Throttle>>,
     /// The staging folder of the plan's Spark, in a batch.

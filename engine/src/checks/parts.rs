@@ -6,7 +6,7 @@ use skein_model::lifecycle::{Aggregates, CheckAnswer, CheckPart, CheckRequest};
 use skein_model::plan::SqlCheck;
 
 use super::{Checks, columns_of, evaluate};
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::files::Files;
 use crate::iceberg::lifecycle::{metadata_at, spelt, updated};
 use crate::iceberg::read::Scan;

@@ -36,14 +36,14 @@ use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_model::witness::Answer;
 
-use crate::batch::{self, Counters};
+use crate::batch::Counters;
 use crate::blocking::blocking;
+use crate::cancel::Cancel;
 use crate::checks;
 use crate::failure::{internal, of_io};
-use crate::files::{Files, Hdfs, ObjectStores, Vended, path_of, table_bucket};
+use crate::files::{BESIDE, Files, Hdfs, ObjectStores, Vended, path_of, table_bucket};
 use crate::hiveserver2::{LegacyServer, no_server};
 use crate::iceberg::catalog::{self, Catalog};
-use crate::iceberg::names::BESIDE;
 use crate::iceberg::placed::FolderKind;
 use crate::iceberg::read;
 use crate::iceberg::{collect, folder, stage, tombstone};
@@ -328,7 +328,7 @@ fn folder_with_credentials(files: &Files, location: String) -> Result<String, Fa
 /// Runs a call to a catalog in a span of its own.
 async fn in_catalog<T: Send + 'static>(
     what: &'static str,
-    work: impl FnOnce(&batch::Cancel) -> Result<T, Failure> + Send + 'static,
+    work: impl FnOnce(&Cancel) -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
     let _span = tracing::info_span!("catalog", call = what);
     blocking(what, work).await
@@ -337,7 +337,7 @@ async fn in_catalog<T: Send + 'static>(
 /// Runs a call to a source. It shares its clients with targets, so only here is it known whose outage a failure is.
 async fn in_source<T: Send + 'static>(
     what: &'static str,
-    work: impl FnOnce(&batch::Cancel) -> Result<T, Failure> + Send + 'static,
+    work: impl FnOnce(&Cancel) -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
     blocking(what, work).await.map_err(|failure| failure.within(Service::Source))
 }

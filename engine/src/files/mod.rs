@@ -50,7 +50,7 @@ pub use opened::{Cursor, Opened};
 pub use stat::Stat;
 pub use throttle::Throttle;
 pub use unsynced::Unsynced;
-pub(crate) use vended::{Vended, Vendor, table_bucket};
+pub(crate) use vended::{BESIDE, Vended, Vendor, table_bucket};
 pub use writer::StagedWriter;
 
 /// Bytes that are read at once when a file is hashed: large enough that system calls do not count.

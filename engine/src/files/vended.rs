@@ -21,8 +21,9 @@ use skein_model::ids::TableName;
 use skein_model::secret::{Secret, Secrets};
 
 use super::objects::{client, generic, invalid};
-use crate::iceberg::names::BESIDE;
 
+/// Follows a table's name in the names of further folders beside its own, which the table's credentials may cover.
+pub(crate) const BESIDE: &str = "_skein_";
 /// Most tables whose clients are kept: each has connections of its own. More than the batches that a node runs at once.
 const MAX_KEPT: usize = 128;
 /// Folders whose credentials are kept, before those that have ended are let go.

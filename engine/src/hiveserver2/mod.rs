@@ -21,7 +21,7 @@ use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_model::witness::{Answer, Facts, Query, Scope, queries, strict_queries};
 
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::failure::internal;
 use crate::io_runtime::IoRuntime;
 pub(crate) use error::ServerError;

@@ -12,7 +12,7 @@ use skein_model::connection::{HiveServer2, LegacyEngine};
 use super::error::ServerError;
 use super::message::{self, Struct, Value, fields, text};
 use super::transport::Transport;
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::io_runtime::IoRuntime;
 
 /// The protocol's version that is spoken: the first whose results come by columns, which Hive 0.14 and every later one knows.

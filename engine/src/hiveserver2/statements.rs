@@ -7,7 +7,7 @@ use skein_model::connection::{HiveServer2, LegacyEngine};
 
 use super::error::ServerError;
 use super::session::{QueryDeadline, Rows, Session};
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 
 /// An open session with a HiveServer2 or Spark's Thrift server.
 pub struct SqlSession(Session);

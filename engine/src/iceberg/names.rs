@@ -13,10 +13,8 @@ use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, Stage
 use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
-use crate::files::{Files, path_of};
+use crate::files::{BESIDE, Files, path_of};
 
-/// What follows a table's name in the names of further folders beside its own.
-pub const BESIDE: &str = "_skein_";
 /// The folder of data files below a table's location.
 pub const DATA_FOLDER: &str = "data";
 /// The folder of metadata below a table's location.

@@ -11,7 +11,7 @@ use skein_model::data_plane::{Failure, SparkRequest, StagingId};
 use skein_model::plan::{Plan, PlannedSpark};
 use skein_model::problem::{Code, Problem};
 
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::failure::internal;
 use crate::files::Files;
 use crate::hiveserver2::{LegacyServer, QueryDeadline, ServerError};

@@ -16,7 +16,6 @@ use skein_model::plan::{Conversion, Masking, Origin, Plan, Rule, SqlCheck, Targe
 
 use crate::dictionaries;
 use crate::expression::HashKeys;
-use crate::settings::MaskingKeys;
 use crate::types::{arrow_type, source_schema};
 use computed::Computed;
 
@@ -29,6 +28,9 @@ mod tests;
 
 pub use error::TransformError;
 pub use filter::RowFilter;
+
+/// The keys of keyed hashes, by name.
+pub type MaskingKeys = std::collections::BTreeMap<String, skein_model::secret::Secret>;
 
 /// A plan's columns, filter and row checks, ready to be applied to batches. Cheap to use, dear to make: keep it for a batch of the
 /// plan.

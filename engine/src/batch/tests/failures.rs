@@ -9,7 +9,8 @@ use skein_model::problem::Code;
 use skein_protocol::judge;
 
 use crate::batch::fixture::{FIRST, Warehouse, request, rows_of, staged, table};
-use crate::batch::{Cancel, run_batch, write};
+use crate::batch::{run_batch, write};
+use crate::cancel::Cancel;
 use crate::iceberg::schema::writer_schema;
 
 fn rows() -> RecordBatch {

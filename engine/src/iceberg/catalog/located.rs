@@ -14,7 +14,7 @@ use super::{Catalog, Listed, TableCommit};
 use crate::failure::of_io;
 use crate::files::Files;
 use crate::iceberg::head;
-use crate::source::Places;
+use crate::places::Places;
 
 #[derive(Debug)]
 pub(super) struct LocatedTables {

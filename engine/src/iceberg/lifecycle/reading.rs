@@ -16,13 +16,13 @@ use skein_model::plan::PlanTarget;
 use skein_model::problem::Code;
 
 use super::{metadata_at, spelt};
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::checksum::{ChecksumError, EvolvedHasher};
 use crate::failure::{internal, of_io};
 use crate::files::{Files, side_by_side};
+use crate::fingerprint::Identity;
 use crate::iceberg::names::table_place;
 use crate::iceberg::read::Scan;
-use crate::source::Identity;
 
 /// An entry of a hash map that has just grown.
 const BYTES_PER_WANTED_ROW: u64 = 96;

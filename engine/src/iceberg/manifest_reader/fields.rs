@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use iceberg::spec::Datum;
 
-use crate::source::{AvroRecord, AvroValue};
+use crate::source::formats::avro::{AvroRecord, AvroValue};
 
 /// A record of a manifest or of a manifest list.
 #[derive(Debug, Clone, Copy)]

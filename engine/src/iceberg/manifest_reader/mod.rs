@@ -14,7 +14,7 @@ use iceberg::spec::{
     ManifestFile, ManifestStatus, Struct, TableMetadata,
 };
 
-use crate::source::AvroFile;
+use crate::source::formats::avro::AvroFile;
 use fields::Fields;
 pub(crate) use spec::ManifestSpec;
 

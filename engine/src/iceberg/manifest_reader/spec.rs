@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::fields::{Fields, FromAvro};
 use crate::iceberg::schema::avro_name;
-use crate::source::{AvroFile, AvroValue};
+use crate::source::formats::avro::{AvroFile, AvroValue};
 
 /// The spec that a manifest's files were written under.
 #[derive(Debug)]

@@ -13,7 +13,7 @@ use skein_model::problem::Problem;
 use super::links::is_absent;
 use super::table_formats::{self, ICEBERG_METADATA};
 use super::{ConnectionStorage, UsedPaths};
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::iceberg::lifecycle::Snapshots;
 use crate::source::description::known::classes;
 use crate::source::description::{TableDescription, projection};

@@ -8,7 +8,7 @@ use skein_model::ids::TableUuid;
 use skein_model::lifecycle::{ContentsRequest, LocationUse, SourceContents, SourceFolder, TableFootprint};
 
 use super::{ConnectionStorage, UsedPaths, links, outermost};
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::iceberg::catalog::Listed;
 use crate::iceberg::lifecycle::{Snapshots, metadata_at, visit_locations};
 use crate::source::{IcebergSource, location};

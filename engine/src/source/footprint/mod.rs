@@ -20,7 +20,7 @@ use skein_model::problem::Problem;
 
 use super::Source;
 use super::location::unreadable;
-use crate::batch::Cancel;
+use crate::cancel::Cancel;
 use crate::files::Files;
 
 /// A node's access to the storage of one connection.

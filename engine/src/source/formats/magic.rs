@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::kind::SelfDescribing;
 use crate::files::Opened;
-use crate::source::location::places::Places;
+use crate::places::Places;
 
 /// First bytes that are read of a file to know its format: enough to tell it from text that begins with the same letters.
 const MAGIC_BYTES: usize = 4 << 10;

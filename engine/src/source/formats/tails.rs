@@ -9,8 +9,8 @@ use super::kind::SelfDescribing;
 use super::tail::Tail;
 use super::{avro, orc, parquet};
 use crate::files::Opened;
+use crate::places::{self, Places};
 use crate::progress::ReadProgress;
-use crate::source::location::places::{self, Places};
 use crate::source::schema::decoding::{DecodeFailure, guarded};
 
 /// Threads that read tails of one table. Tables are inspected beside each other, too, so few are enough.

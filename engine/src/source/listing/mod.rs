@@ -155,10 +155,10 @@ pub(super) fn list(
     }
     let is_few = matches!(partitions, Partitions::Placed { placed, .. } if placed.len() <= LISTED_SINGLY);
     let tree = if is_few && *coverage.scope != PartitionScope::All {
-        roots.places().shallow_tree(&table.path)
+        Tree::list_shallow(roots.places(), &table.path)
     } else {
         // One more than may be there, so that too many are noticed.
-        roots.places().tree(&table.path, MAX_FILES + 1)
+        Tree::list(roots.places(), &table.path, MAX_FILES + 1)
     };
     let tree = match tree {
         Ok(tree) => tree,

@@ -104,7 +104,7 @@ fn one(walk: &mut Walk<'_>, partition: &PlacedPartition, seen: &mut Seen) {
     let tree = if walk.tree.covers(&located.path) {
         None
     } else {
-        match walk.roots.places().tree(&located.path, MAX_FILES + 1) {
+        match Tree::list(walk.roots.places(), &located.path, MAX_FILES + 1) {
             Ok(tree) => Some(tree),
             Err(error) => return walk.findings.add(unreadable(&located.path, &error)),
         }

@@ -58,7 +58,7 @@ impl Walk<'_> {
         }
         // A job may end at any moment of this search, so what cannot be read any more is no error.
         let places = self.roots.places();
-        let own = self.tree.is_folder(path).then(|| places.tree(path, MAX_FILES).ok()).flatten();
+        let own = self.tree.is_folder(path).then(|| Tree::list(places, path, MAX_FILES).ok()).flatten();
         let tree = own.as_ref().unwrap_or(&self.tree);
         let (mut open, mut staged) = (vec![(path.to_owned(), values.to_vec())], BTreeSet::from([values.to_vec()]));
         let mut newest = 0;

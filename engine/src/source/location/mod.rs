@@ -3,13 +3,15 @@
 //! In: locations as descriptions write them. Out: [`Located`]. Not here: what lies there (`listing`).
 
 pub(crate) mod beside;
-pub(crate) mod fingerprint;
 pub(crate) mod layout;
 pub(crate) mod names;
-pub(crate) mod places;
 pub(crate) mod tables;
 pub(crate) mod tree;
 pub(crate) mod unrelated;
+
+// BEGIN ALIASES
+pub(crate) use crate::{fingerprint, places};
+// END ALIASES
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -12,7 +12,7 @@ use std::{fs, io};
 use skein_model::problem::Problem;
 
 use super::fingerprint::Identity;
-use super::places::object;
+use super::places::{Places, complete, object};
 use super::{Roots, forbidden, unreadable};
 use crate::files::ListedFolder;
 use crate::files::Stat;
@@ -48,6 +48,19 @@ pub(crate) enum Kind {
 }
 
 impl Tree {
+    /// A table's folder, without what is below the folders in it.
+    pub(crate) fn list_shallow(places: &Places, folder: &Path) -> io::Result<Self> {
+        object(folder).map_or(Ok(Self::Disk), |location| Ok(Self::shallow(location, places.list_folder(location)?)))
+    }
+
+    /// A table's folder with everything below it, which must be fewer than `most` objects.
+    pub(crate) fn list(places: &Places, folder: &Path, most: usize) -> io::Result<Self> {
+        match object(folder) {
+            Some(location) => Ok(Self::of_objects(location, complete(places.list_below(location, most)?, most)?)),
+            None => Ok(Self::Disk),
+        }
+    }
+
     /// The entries of one folder in a store, without what is below its folders.
     pub(crate) fn shallow(root: &str, listed: ListedFolder) -> Self {
         let unknown = Identity { bytes: 0, modified_nanos: 0, version: String::new() };
@@ -190,7 +203,7 @@ mod tests {
         assert_eq!(names(&tree, "s3://b/t"), ["f", "n=1", "n=1!", "n=10"]);
         assert_eq!(names(&tree, "s3://b/t/n=1"), ["a", "b"]);
         assert!(tree.is_folder(Path::new("s3://b/t/n=10")) && !tree.is_folder(Path::new("s3://b/t/f")));
-        let roots = Roots::under(&["s3://b".to_owned()], &crate::source::location::places::Places::local());
+        let roots = Roots::under(&["s3://b".to_owned()], &Places::local());
         let look = |place: &str| tree.look(Path::new(place), &roots);
         assert!(matches!(look("s3://b/t/f"), Ok(Kind::File(_))));
         assert!(matches!(look("s3://b/t/n=1"), Ok(Kind::Other)), "an object with bytes stands at a folder's name");

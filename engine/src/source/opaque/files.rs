@@ -19,7 +19,7 @@ use crate::source::description::{TableDescription, own_format};
 use crate::source::findings::Findings;
 use crate::source::inspection::seen_files::source_file;
 use crate::source::listing::{self, Coverage, Found, Listing, MAX_FILES, SINK_LOG, Subfolders, described_partitions};
-use crate::source::location::tree::Kind;
+use crate::source::location::tree::{Kind, Tree};
 use crate::source::location::{self, places, unreadable};
 use crate::source::poll::missing_folder;
 use crate::source::schema::partitions;
@@ -97,7 +97,7 @@ impl OpaqueTable<'_> {
         if !self.located.exists {
             return Err(missing_folder(root));
         }
-        let tree = self.roots.places().tree(root, MAX_FILES + 1).map_err(|error| unreadable(root, &error))?;
+        let tree = Tree::list(self.roots.places(), root, MAX_FILES + 1).map_err(|error| unreadable(root, &error))?;
         let mut files = Vec::new();
         let mut open = vec![root.clone()];
         while files.len() <= MAX_FILES

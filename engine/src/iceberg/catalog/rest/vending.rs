@@ -20,8 +20,8 @@ use skein_model::secret::Secret;
 use super::client::{Answer, Client};
 use super::endpoints::Endpoint;
 use super::namespace::make_namespace;
-use crate::files::{Vended, Vendor};
-use crate::iceberg::names::{BESIDE, METADATA_FOLDER, TOMBSTONE};
+use crate::files::{BESIDE, Vended, Vendor};
+use crate::iceberg::names::{METADATA_FOLDER, TOMBSTONE};
 use crate::iceberg::placed::DATA_PATH;
 use crate::io_runtime::IoRuntime;
 

@@ -12,9 +12,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use skein_model::connection::{in_store, is_hdfs, is_object};
 
-use super::fingerprint::Identity;
-use super::tree::Tree;
 use crate::files::{Files, ListedFolder, Opened, Stat};
+use crate::fingerprint::Identity;
 
 /// The ways to look at places: of a machine and of the stores that its connections name.
 #[derive(Debug, Clone)]
@@ -66,7 +65,6 @@ pub(crate) fn is_below_its_table(file: &str) -> bool {
 
 impl Places {
     /// The places of this machine alone.
-    #[cfg(test)]
     pub(crate) fn local() -> Self {
         Files::new(Arc::default()).into()
     }
@@ -77,7 +75,7 @@ impl Places {
     }
 
     /// As [`Files::list_below`].
-    fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
+    pub(crate) fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
         let Some(listed) = &self.listed else { return self.files.list_below(location, most) };
         let mut listed = listed.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, found)) = listed.as_ref().filter(|(folder, _)| folder == location) {
@@ -195,17 +193,9 @@ impl Places {
         Ok(found.into_iter().map(|(path, stat)| (folder.join(path), stat.into())).collect())
     }
 
-    /// A table's folder, without what is below the folders in it.
-    pub(crate) fn shallow_tree(&self, folder: &Path) -> io::Result<Tree> {
-        object(folder).map_or(Ok(Tree::Disk), |location| Ok(Tree::shallow(location, self.files.list_folder(location)?)))
-    }
-
-    /// A table's folder with everything below it, which must be fewer than `most` objects.
-    pub(crate) fn tree(&self, folder: &Path, most: usize) -> io::Result<Tree> {
-        match object(folder) {
-            Some(location) => Ok(Tree::of_objects(location, complete(self.list_below(location, most)?, most)?)),
-            None => Ok(Tree::Disk),
-        }
+    /// As [`Files::list_folder`].
+    pub(crate) fn list_folder(&self, location: &str) -> io::Result<ListedFolder> {
+        self.files.list_folder(location)
     }
 }
 
