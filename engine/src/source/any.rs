@@ -10,7 +10,8 @@ use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::plan::Plan;
 
 use super::description::metastore::MetastoreTables;
-use super::{HiveSource, IcebergSource, Origin};
+use super::hive::{HiveSource, Origin};
+use super::iceberg::IcebergSource;
 use crate::progress::ReadProgress;
 
 /// A connection that is read.

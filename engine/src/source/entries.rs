@@ -6,8 +6,9 @@ use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{EntryFacts, SourceViews};
 
+use super::any::Source;
 use super::description::views;
-use super::{Origin, Source, description_file};
+use super::hive::{Origin, description_file};
 
 impl Source {
     /// The entry of each table.

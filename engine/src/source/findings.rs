@@ -25,6 +25,12 @@ pub(super) fn whole(mut problems: Vec<Problem>) -> Result<Vec<Problem>, Failure>
     }
 }
 
+/// The failure of a plan whose table has changed since.
+pub(super) fn changed(dataset: &TableName, why: &str) -> Failure {
+    let what = "The table is not what was planned";
+    Failure::permanent(Problem::new(Code::SourceChanged, what, why, "Plan again, and approve the new plan").of(dataset))
+}
+
 /// Problems and notes of one dataset.
 #[derive(Debug)]
 pub(crate) struct Findings {

@@ -1,22 +1,22 @@
 //! Lists a Hive table that may be changing, without a plan and without opening a file.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::inspection::DescribedBy;
 use skein_model::lifecycle::{ListRequest, SourceListing};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_model::transactional::AcidSnapshot;
 
 use super::delta::DeltaTable;
 use super::description::{TableDescription, own_format};
 use super::findings::Findings;
-use super::inspection::{columns, seen_files};
+use super::hive::HiveSource;
 use super::listing::{self, Coverage, Partitions, described_partitions};
+use super::location::{self, missing_folder};
 use super::opaque::OpaqueTable;
-use super::{HiveSource, location};
+use super::{columns, seen_files};
 
 impl HiveSource {
     /// Lists the partitions in the request's scope.
@@ -85,12 +85,6 @@ impl HiveSource {
             writers: found.writers,
         })
     }
-}
-
-pub(super) fn missing_folder(folder: &Path) -> Problem {
-    let what = format!("{} does not exist", folder.display());
-    let next = "Check the location, and whether its disk is mounted; the published rows stay";
-    Problem::new(Code::SourceUnreadable, what, "the table had files there", next)
 }
 
 /// The parts of a description that decide how every file is read. Other properties may change with each write.

@@ -8,9 +8,10 @@ use skein_model::ids::TableName;
 use skein_model::lifecycle::PartitionScope;
 use skein_model::problem::{Code, Problem};
 
+use super::any::Source;
 use super::description::TableDescription;
+use super::hive::{HiveSource, Origin};
 use super::location::{Roots, path_of};
-use super::{HiveSource, Origin, Source};
 use crate::files::Files;
 
 impl Source {

@@ -30,7 +30,7 @@ pub use error::TransformError;
 pub use filter::RowFilter;
 
 /// The keys of keyed hashes, by name.
-pub type MaskingKeys = std::collections::BTreeMap<String, skein_model::secret::Secret>;
+pub type MaskingKeys = BTreeMap<String, skein_model::secret::Secret>;
 
 /// A plan's columns, filter and row checks, ready to be applied to batches. Cheap to use, dear to make: keep it for a batch of the
 /// plan.

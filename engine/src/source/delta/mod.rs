@@ -24,24 +24,25 @@ use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 
 use super::description::TableDescription;
-use super::findings::Findings;
+use super::findings::{Findings, changed};
 use super::formats::kind::SelfDescribing;
 use super::formats::parquet::by_id;
-use super::inspection::Seen;
-use super::inspection::seen_files::{Tails, source_file};
+use super::hive::HiveSource;
 use super::listing::{Found, Listing, MAX_FILES};
+use super::location::names::LOG_FOLDER;
 use super::location::{self, Roots, unreadable};
 use super::read::deleted::subtract_deleted;
 use super::read::transactional::TableFiles;
 use super::schema::decoding::DecodeFailure;
-use super::{HiveSource, changed, unlisted};
+use super::seen::Seen;
+use super::seen_files::{Tails, source_file};
+use super::unlisted;
 use crate::progress::ReadProgress;
 use actions::LogDetail;
 use definition::DeltaDefinition;
 use footprint::LoggedFiles;
 use log::{DeltaLog, LiveFile, allowed, damaged};
 
-pub(super) const LOG_FOLDER: &str = "_delta_log";
 const OWN_FOLDERS: [&str; 3] = [LOG_FOLDER, "_change_data", "_symlink_format_manifest"];
 
 pub(super) struct DeltaTable<'a> {

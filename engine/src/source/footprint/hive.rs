@@ -17,9 +17,9 @@ use crate::cancel::Cancel;
 use crate::iceberg::lifecycle::Snapshots;
 use crate::source::description::known::classes;
 use crate::source::description::{TableDescription, projection};
+use crate::source::hive::{HiveSource, Origin, description_file};
 use crate::source::listing::manifest_text;
 use crate::source::location::{self, Roots, unreadable};
-use crate::source::{HiveSource, Origin, description_file};
 
 /// The property of an Iceberg table's entry that names its metadata file.
 pub(super) const METADATA_LOCATION: &str = "metadata_location";

@@ -12,9 +12,9 @@ use skein_model::problem::Problem;
 use super::{ConnectionStorage, UsedPaths};
 use crate::iceberg::folder::{is_metadata, version_of};
 use crate::iceberg::lifecycle::Snapshots;
-use crate::source::delta::LOG_FOLDER;
 use crate::source::delta::footprint::used_files;
 use crate::source::listing::MAX_FILES;
+use crate::source::location::names::LOG_FOLDER;
 use crate::source::location::places::{Entry, Places};
 use crate::source::location::{Roots, unreadable};
 

@@ -19,13 +19,13 @@ use crate::source::findings::Findings;
 use crate::source::formats::kind::SelfDescribing;
 use crate::source::formats::parquet::by_id;
 use crate::source::formats::tail::Tail;
-use crate::source::inspection::seen_files::Tails;
 use crate::source::listing::Found;
 use crate::source::location::Roots;
 use crate::source::schema::adapted::Adapted;
 use crate::source::schema::decoding::DecodeFailure;
 use crate::source::schema::file_schema::FileSchema;
 use crate::source::schema::reading::Reading;
+use crate::source::seen_files::Tails;
 
 /// Columns that files lack, by what stands there.
 #[derive(Default)]

@@ -23,12 +23,12 @@ use crate::source::findings::Findings;
 use crate::source::formats::parquet::by_id;
 use crate::source::formats::tail::Tail;
 use crate::source::formats::tails::beside_each_other_numbered;
-use crate::source::inspection::seen_files::source_file;
 use crate::source::location::places::Places;
 use crate::source::read::failures::decode_failure;
 use crate::source::read::{DEFAULT_BATCH_ROWS, decoder};
 use crate::source::schema::decoding::DecodeFailure;
 use crate::source::schema::partitions::constant;
+use crate::source::seen_files::source_file;
 
 /// By default, writers truncate the bounds of strings to this many characters.
 const TRUNCATED_BOUND_LENGTH: usize = 16;

@@ -19,12 +19,12 @@ use super::table::{Table, damaged, locate, read_file};
 use super::{copies, counts};
 use crate::iceberg::manifest_reader::{ManifestSpec, read_list, read_manifest};
 use crate::source::findings::Findings;
-use crate::source::inspection::seen_files::source_file;
 use crate::source::listing::{Found, Listing, MAX_FILES};
 use crate::source::location::fingerprint::Identity;
 use crate::source::location::places::object;
 use crate::source::location::{Roots, unreadable};
 use crate::source::schema::decoding::{DecodeFailure, guarded};
+use crate::source::seen_files::source_file;
 
 /// Data files and what manifests say of them, position by position.
 #[derive(Debug)]

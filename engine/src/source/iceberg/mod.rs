@@ -32,12 +32,11 @@ use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
-use super::findings::{Findings, whole};
-use super::inspection::columns;
+use super::findings::{Findings, changed, whole};
 use super::location::places::Places;
 use super::location::{self, Roots};
 use super::read::transactional::TableFiles;
-use super::{changed, unlisted};
+use super::{columns, unlisted};
 use crate::files::{Files, table_bucket};
 use crate::iceberg::catalog::{Catalog, Listed};
 use crate::progress::ReadProgress;

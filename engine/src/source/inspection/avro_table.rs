@@ -12,13 +12,13 @@ use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::{DataType, StructField};
 
-use super::columns::{NOT_SHOWN, other_decimals};
-use super::seen_files::Tails;
+use crate::source::columns::{NOT_SHOWN, other_decimals};
 use crate::source::description::TableDescription;
 use crate::source::findings::Findings;
 use crate::source::formats::avro::{TableSchema, Type};
 use crate::source::location::{Roots, unreadable};
 use crate::source::schema::file_schema::{FileSchema, NOT_FOUND};
+use crate::source::seen_files::Tails;
 use crate::types::arrow_type;
 
 /// Longest schema, bytes; one of 10,000 columns takes a tenth of this.

@@ -3,8 +3,8 @@
 use skein_model::inspection::{InspectionPurpose, KnownColumns, SourceColumn, SourceFile};
 use skein_model::types::DataType;
 
-use super::columns::parquet_types;
 use super::text_table::Columns;
+use crate::source::columns::parquet_types;
 use crate::source::findings::Findings;
 use crate::source::formats::tail::Tail;
 use crate::source::schema::partitions::is_valid;

@@ -9,9 +9,9 @@ use skein_model::inspection::{OtherFormat, SourceColumn, SourceFile, SourceForma
 use skein_model::shown;
 use skein_model::types::DataType;
 
-use super::columns::{Unreadable, conflict};
 use super::{Inspector, Seen};
 use crate::dictionaries::TextForm;
+use crate::source::columns::{Unreadable, conflict};
 use crate::source::findings::Findings;
 use crate::source::listing::Listing;
 use crate::source::location::places::place_of;

@@ -5,7 +5,6 @@
 
 pub(crate) mod avro_table;
 mod column_order;
-pub(crate) mod columns;
 mod folder_values;
 mod known_columns;
 mod misfits;
@@ -13,25 +12,23 @@ mod other_formats;
 mod plain_names;
 mod plain_table;
 mod record_table;
-pub(crate) mod seen_files;
+mod table;
 mod text_table;
 pub(crate) mod transactional;
 
 use arrow::datatypes::DataType as ArrowType;
-use std::collections::BTreeMap;
 
 use skein_model::connection::{FolderKind, HiveVersion};
 use skein_model::ids::TableName;
 use skein_model::inspection::{
-    AvroFormat, DescribedBy, Documentation, OrcFormat, OtherFormat, ParquetFormat, ReadOptions, SourceColumn,
-    SourceFile, SourceFormat,
+    AvroFormat, DescribedBy, OrcFormat, ParquetFormat, ReadOptions, SourceColumn, SourceFormat,
 };
 use skein_model::problem::{Code, Problem};
 use skein_model::time::zone::Zone;
 use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
 
-use super::HiveSource;
+use super::columns;
 use super::delta::DeltaTable;
 use super::description::known::keepers::{COPY_TO_PLAIN, ManagedFormat};
 use super::description::known::properties;
@@ -42,41 +39,13 @@ use super::formats::avro::TableSchema;
 use super::formats::kind::{Format, RecordSerde, Records, SelfDescribing};
 use super::formats::magic::Magic;
 use super::formats::text::plain::PlainSettings;
+use super::hive::HiveSource;
 use super::listing::{self, Listing, Partitions, described_partitions};
 use super::location::{Located, Roots, unrelated};
 use super::schema::reading::{Reading, Typing};
-use seen_files::{Tails, first_magic};
+use super::seen::Seen;
+use super::seen_files::{Tails, first_magic};
 use text_table::Lines;
-
-/// What an inspection saw, apart from problems and notes.
-pub(super) struct Seen {
-    pub(super) location: String,
-    pub(super) described_by: DescribedBy,
-    pub(super) format: Option<SourceFormat>,
-    pub(super) columns: Vec<SourceColumn>,
-    pub(super) files: Vec<SourceFile>,
-    pub(super) other_formats: Vec<OtherFormat>,
-    pub(super) documentation: Documentation,
-    pub(super) absent_columns: BTreeMap<String, Vec<u32>>,
-    pub(super) misread: BTreeMap<String, Vec<skein_model::lifecycle::Partition>>,
-}
-
-impl Seen {
-    /// Nothing yet.
-    pub(super) fn nothing(described_by: DescribedBy) -> Self {
-        Self {
-            location: String::new(),
-            described_by,
-            format: None,
-            columns: Vec::new(),
-            files: Vec::new(),
-            other_formats: Vec::new(),
-            documentation: Documentation::default(),
-            absent_columns: BTreeMap::new(),
-            misread: BTreeMap::new(),
-        }
-    }
-}
 
 /// One look at one table.
 pub(super) struct Inspector<'a> {

@@ -10,9 +10,9 @@ use skein_model::inspection::{ExtendedFormat, OtherFormat, SourceColumn, SourceF
 use skein_model::problem::Code;
 use skein_model::types::DataType;
 
-use super::columns::typed;
 use super::text_table::Columns;
 use super::{Inspector, Seen, avro_table};
+use crate::source::columns::typed;
 use crate::source::description::own_format::OwnFormat;
 use crate::source::description::{TableDescription, declared_format};
 use crate::source::findings::Findings;

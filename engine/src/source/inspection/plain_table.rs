@@ -11,7 +11,6 @@ use skein_model::problem::{Code, Problem};
 use skein_model::types::StructField;
 
 use super::plain_names::{ColumnNames, DESCRIBE, EarlierFiles, MAX_NOTED, SPLIT, check_described, listed};
-use super::seen_files::source_file;
 use super::text_table::Columns;
 use super::{Inspector, Seen, known_columns};
 use crate::source::findings::Findings;
@@ -20,6 +19,7 @@ use crate::source::formats::text::TextError;
 use crate::source::formats::text::plain::{self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError};
 use crate::source::listing::{Found, Listing};
 use crate::source::read::failures::decode_failure;
+use crate::source::seen_files::source_file;
 
 /// Rows of each CSV file that are read where the description leaves nothing to infer.
 const SAMPLED_ROWS: u64 = 100;

@@ -9,7 +9,6 @@ use skein_model::inspection::{BinaryFormat, RecordFormat, SourceFormat};
 use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
 
-use super::seen_files::source_file;
 use super::text_table::{Columns, Lines, as_strings, note_version, report_unclear};
 use super::{Inspector, Seen};
 use crate::source::description::{TableDescription, properties};
@@ -21,6 +20,7 @@ use crate::source::listing::Listing;
 use crate::source::location::unreadable;
 use crate::source::read::failures::decode_failure;
 use crate::source::schema::decoding::DecodeFailure;
+use crate::source::seen_files::source_file;
 
 const COPY: &str = "Copy the table to Parquet in Hive first";
 

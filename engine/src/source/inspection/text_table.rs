@@ -12,7 +12,6 @@ use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
 
 use super::column_order::{self, Cut, Sample};
-use super::seen_files::source_file;
 use super::{Inspector, Seen};
 use crate::source::description::{TableDescription, properties};
 use crate::source::findings::Findings;
@@ -22,6 +21,7 @@ use crate::source::formats::text::{LinePattern, unclear_type};
 use crate::source::listing::{Found, Listing};
 use crate::source::location::places::Places;
 use crate::source::location::unreadable;
+use crate::source::seen_files::source_file;
 
 /// Columns by their names.
 pub(super) type Columns = Vec<(String, DataType)>;

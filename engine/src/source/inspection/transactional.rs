@@ -12,13 +12,13 @@ use skein_model::problem::Problem;
 use skein_model::shown;
 use skein_model::transactional::{AcidSnapshot, AcidState, Deletions, RowId};
 
-use super::seen_files::source_file;
 use crate::source::description::known::keepers::COPY_TO_PLAIN;
 use crate::source::findings::Findings;
 use crate::source::formats::orc::RowFilter;
 use crate::source::listing::transactional::{AcidFiles, Role, refusal};
 use crate::source::location::places::Places;
 use crate::source::read::transactional::TableFiles;
+use crate::source::seen_files::source_file;
 
 /// The files of one bucket of one partition. Hive applies deletes within it alone.
 #[derive(Default)]

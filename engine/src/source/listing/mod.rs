@@ -5,6 +5,7 @@
 //! Names that begin with `_` or `.` are not data, whatever they are (`_SUCCESS`, `.part-0.crc`, `_temporary`). Some of them tell that
 //! another format knows which files count (`marks`, `databricks`). Those that may hold rows are listed as omissions (`unread`).
 
+pub(crate) mod beside;
 mod databricks;
 pub(crate) mod described_partitions;
 mod free_layout;

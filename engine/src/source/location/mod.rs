@@ -2,7 +2,6 @@
 //!
 //! In: locations as descriptions write them. Out: [`Located`]. Not here: what lies there (`listing`).
 
-pub(crate) mod beside;
 pub(crate) mod layout;
 pub(crate) mod names;
 pub(crate) mod tables;
@@ -191,6 +190,18 @@ pub(super) fn forbidden(path: &Path) -> Problem {
         "with links resolved it lies outside the connection's allowed roots",
         "Add its folder to allowedRoots of the connection if the data there may be migrated",
     )
+}
+
+pub(super) fn missing_folder(folder: &Path) -> Problem {
+    let what = format!("{} does not exist", folder.display());
+    let next = "Check the location, and whether its disk is mounted; the published rows stay";
+    Problem::new(Code::SourceUnreadable, what, "the table had files there", next)
+}
+
+/// The absolute location of a file of a plan's source.
+#[must_use]
+pub fn location_of(source: &skein_model::plan::PlanSource, file: &skein_model::inspection::SourceFile) -> String {
+    places::place_of(&source.location, &file.path).to_string_lossy().into_owned()
 }
 
 #[cfg(test)]

@@ -1,5 +1,8 @@
 //! The meaning of the names of files and folders that no Hive has laid out.
 
+/// The folder in which a Delta table keeps its log.
+pub(crate) const LOG_FOLDER: &str = "_delta_log";
+
 const COMPRESSIONS: [&str; 8] = ["gz", "gzip", "bz2", "zst", "zstd", "snappy", "lz4", "deflate"];
 const FORMATS: [&str; 10] = ["parquet", "parq", "pq", "orc", "avro", "csv", "tsv", "json", "jsonl", "ndjson"];
 const DOCUMENTS: [&str; 12] = ["md", "rst", "pdf", "html", "png", "jpg", "yaml", "yml", "sql", "py", "ipynb", "sh"];

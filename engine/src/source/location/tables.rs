@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 
 use skein_model::ids::TableName;
 
+use super::names::LOG_FOLDER;
 use super::places::Places;
-use crate::source::delta::LOG_FOLDER;
 
 pub(super) const DEFAULT_DATABASE: &str = "default";
 pub(super) const DATABASE_ENDING: &str = ".db";

@@ -17,12 +17,11 @@ use crate::source::delta::footprint::LoggedFiles;
 use crate::source::description::known::keepers::ManagedFormat;
 use crate::source::description::{TableDescription, own_format};
 use crate::source::findings::Findings;
-use crate::source::inspection::seen_files::source_file;
 use crate::source::listing::{self, Coverage, Found, Listing, MAX_FILES, SINK_LOG, Subfolders, described_partitions};
 use crate::source::location::tree::{Kind, Tree};
-use crate::source::location::{self, places, unreadable};
-use crate::source::poll::missing_folder;
+use crate::source::location::{self, missing_folder, places, unreadable};
 use crate::source::schema::partitions;
+use crate::source::seen_files::source_file;
 
 /// The path of a pseudo file in the table's own folder.
 const TABLE_FOLDER: &str = ".";

@@ -23,10 +23,10 @@ use skein_model::types::DataType;
 
 use super::description::known::keepers::ManagedFormat;
 use super::description::{TableDescription, spark_source};
-use super::findings::{self, Findings};
-use super::inspection::columns;
+use super::findings::{self, Findings, changed};
+use super::hive::{HiveSource, Origin};
 use super::location::{self, Located, Roots};
-use super::{HiveSource, Origin, changed, delta};
+use super::{columns, delta};
 
 /// Beginnings of the properties that would make the target look like a table of the source's format.
 const OF_LOGGED_FORMATS: [&str; 5] = ["delta.", "hoodie.", "last_commit_", "table_type", "storage_handler"];
@@ -183,7 +183,7 @@ impl<'a> OpaqueTable<'a> {
     /// Lists a table that may be changing.
     pub(super) fn list(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
         if !self.located.exists && !request.may_be_missing && self.table.placed.is_none() {
-            return Err(location::failure(super::poll::missing_folder(&self.located.path).of(self.dataset)));
+            return Err(location::failure(location::missing_folder(&self.located.path).of(self.dataset)));
         }
         let definition = Hash256::of_document(&(&self.columns, self.format()));
         Ok(SourceListing {

@@ -21,13 +21,13 @@ use crate::source::formats::parquet::{ParquetReader, by_id, tail};
 use crate::source::formats::vector;
 use crate::source::iceberg::data_files::{DataFiles, relative};
 use crate::source::iceberg::table::{Table, locate};
-use crate::source::inspection::seen_files::source_file;
 use crate::source::listing::Found;
 use crate::source::location::{Roots, unreadable};
 use crate::source::read::DEFAULT_BATCH_ROWS;
 use crate::source::read::deleted::subtract_deleted;
 use crate::source::read::transactional::TableFiles;
 use crate::source::schema::decoding::DecodeFailure;
+use crate::source::seen_files::source_file;
 use crate::types::source_schema;
 
 /// The field ids that Iceberg reserves for the columns of position deletes.

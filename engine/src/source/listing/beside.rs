@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use skein_model::ids::TableName;
 use skein_model::omission::{Omission, OmissionKind, Omissions};
 
-use super::places::Places;
-use super::tree::FOLDER_MARK;
-use crate::source::listing::kind_of_hidden_file;
+use super::kind_of_hidden_file;
+use crate::places::Places;
+use crate::source::location::tree::FOLDER_MARK;
 
 const ADVICE: &str =
     "to migrate a data file, move it into a folder of its own, or read its folder with --layout database";

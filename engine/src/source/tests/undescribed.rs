@@ -10,7 +10,7 @@ use skein_model::inspection::{Inspection, InspectionPurpose, KnownColumns, ReadO
 use skein_model::lifecycle::PartitionScope;
 use skein_model::omission::OmissionKind;
 
-use super::tests::Warehouse;
+use super::Warehouse;
 
 /// The notes and the advice for a table of these files.
 fn said_of(files: &[(&str, &str)]) -> String {

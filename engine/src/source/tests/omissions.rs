@@ -8,9 +8,9 @@ use skein_model::omission::OmissionKind;
 use skein_model::problem::Code;
 use skein_model::random::Random;
 
-use super::HiveSource;
-use super::read::tests::disk;
-use super::tests::Warehouse;
+use super::Warehouse;
+use crate::source::HiveSource;
+use crate::source::read::tests::disk;
 
 fn read(inspection: &Inspection) -> Vec<&str> {
     assert_eq!(inspection.problems, []);

@@ -16,8 +16,8 @@ use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::{BatchInput, Plan, PlanSource};
 use skein_model::problem::Code;
 
-use super::read::tests::{disk, plan_of};
-use super::{HiveSource, read_input};
+use crate::source::read::tests::{disk, plan_of};
+use crate::source::{HiveSource, read_input};
 
 const DATABASE: &str = "radio";
 /// Changes of one file that are tried.
@@ -211,7 +211,7 @@ fn changed_bytes_fail_with_a_code_or_are_read_and_never_panic() {
             let mut plan = plan.clone();
             std::fs::write(folder.path().join("f"), &bytes).unwrap();
             plan.source.location = folder.path().display().to_string();
-            let identity = super::location::fingerprint::Identity::at(&folder.path().join("f")).unwrap();
+            let identity = crate::source::location::fingerprint::Identity::at(&folder.path().join("f")).unwrap();
             let file = &mut plan.source.files[0];
             file.path = "f".to_owned();
             (file.bytes, file.modified_nanos, file.version) =

@@ -16,9 +16,9 @@ use skein_model::ids::{Generation, MigrationId};
 use skein_model::plan::{Plan, Planned};
 use skein_protocol::{planner, policy};
 
-use super::read::tests::disk;
-use super::read_input;
-use super::tests::Warehouse;
+use super::Warehouse;
+use crate::source::read::tests::disk;
+use crate::source::read_input;
 
 const TEXT: &str = "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe";
 const OPENX: &str = "org.openx.data.jsonserde.JsonSerDe";

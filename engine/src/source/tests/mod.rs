@@ -1,15 +1,25 @@
 //! Tests of whole tables: a small warehouse is written, selected, inspected and listed.
 
+mod aged;
+mod legacy;
+mod omissions;
+mod undescribed;
+
 use std::fs::{self, File};
+use std::path::PathBuf;
+use std::sync::Arc;
 
 use ::parquet::arrow::ArrowWriter;
 use arrow::array::{ArrayRef, Int32Array, RecordBatch, StringArray};
-use skein_model::connection::HiveVersion;
+use skein_model::connection::{HiveFiles, HiveVersion};
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::{DescribedBy, Inspection, SourceFile, SourceFormat, TargetState};
 use skein_model::plan::PlanSource;
+use skein_model::problem::Code;
 use tempfile::TempDir;
 
-use super::read::tests::disk;
-use super::*;
+use crate::source::{HiveSource, read, read_input};
+use crate::source::read::tests::disk;
 
 pub(super) struct Warehouse {
     folder: TempDir,

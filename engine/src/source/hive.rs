@@ -1,0 +1,349 @@
+//! A connection to Hive's tables, in folders, a metastore or Glue: which tables it has, what describes them, and where they are
+//! stored. Inspecting and listing a table build on this, in `inspection`, `relisting` and `poll`.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use skein_model::connection::{GlueSource, HiveFiles, HiveMetastore, HiveVersion};
+use skein_model::data_plane::Failure;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::{DescribedBy, ReadOptions};
+use skein_model::lifecycle::{PartitionScope, original_name};
+use skein_model::omission::Omission;
+use skein_model::problem::{Code, Problem};
+use skein_model::time::zone::Zone;
+
+use super::description::metastore::{self, GlueTables, MetastoreTables};
+use super::description::{self, Description, TableDescription, table_reading};
+use super::listing::Subfolders;
+use super::listing::beside::BesideTables;
+use super::location::layout::FolderLayout;
+use super::location::{self, Located, Roots, unreadable};
+use crate::files::Files;
+use crate::fingerprint::Identity;
+use crate::io_runtime::IoRuntime;
+use crate::places::Places;
+use crate::progress::ReadProgress;
+
+/// The locations that a metastore has for the tables that `include` selects.
+///
+/// # Errors
+/// When the metastore cannot be asked.
+pub fn table_locations(
+    config: HiveMetastore,
+    include: &[skein_model::glob::Glob],
+) -> Result<BTreeSet<String>, Failure> {
+    MetastoreTables { config, glue: None }.locations(|name| include.iter().any(|pattern| pattern.matches(name)))
+}
+
+/// A connection of kind `hive-files`, `hive-metastore` or `glue`.
+#[derive(Debug)]
+pub struct HiveSource {
+    pub(super) connection: ConnectionName,
+    pub(super) origin: Origin,
+    pub(super) places: Places,
+    pub(super) progress: ReadProgress,
+    /// Detected once: it takes listings, and every table needs it.
+    layout: OnceLock<FolderLayout>,
+    /// Found once after each selection, because that takes a listing of each database.
+    beside: Mutex<Option<BesideTables>>,
+}
+
+/// Who knows of the tables.
+#[derive(Debug)]
+pub(super) enum Origin {
+    /// Folders, and a description file perhaps. Its contents are kept while the file does not change, because a selection of
+    /// thousands of tables asks for it thousands of times.
+    Files { config: HiveFiles, cached: Mutex<Option<(Identity, Arc<Description>)>> },
+    /// A metastore, which is asked each time.
+    Metastore(MetastoreTables),
+}
+
+impl HiveSource {
+    /// The connection `connection` to folders, configured by `config` and read through `files`. Nothing is opened yet.
+    #[must_use]
+    pub fn new(connection: ConnectionName, config: HiveFiles, files: Files) -> Self {
+        let origin = Origin::Files { config, cached: Mutex::new(None) };
+        Self {
+            connection,
+            origin,
+            places: files.into(),
+            progress: ReadProgress::default(),
+            layout: OnceLock::new(),
+            beside: Mutex::default(),
+        }
+    }
+
+    /// From now on, inspections tell which files they read.
+    pub(crate) fn tell(&mut self, progress: ReadProgress) {
+        self.progress = progress;
+    }
+
+    /// The connection `connection` to a metastore. Nothing is opened yet.
+    #[must_use]
+    pub fn of_metastore(connection: ConnectionName, config: HiveMetastore, files: Files) -> Self {
+        Self::of_tables(connection, MetastoreTables { config, glue: None }, files)
+    }
+
+    /// The connection `connection` to Glue. Nothing is opened yet.
+    pub(crate) fn of_glue(
+        connection: ConnectionName,
+        config: GlueSource,
+        files: Files,
+        runtime: Arc<IoRuntime>,
+    ) -> Self {
+        let glue = GlueTables::new(&config, runtime);
+        Self::of_tables(connection, MetastoreTables { config: config.reading(), glue: Some(Box::new(glue)) }, files)
+    }
+
+    fn of_tables(connection: ConnectionName, tables: MetastoreTables, files: Files) -> Self {
+        let origin = Origin::Metastore(tables);
+        Self {
+            connection,
+            origin,
+            places: files.into(),
+            progress: ReadProgress::default(),
+            layout: OnceLock::new(),
+            beside: Mutex::default(),
+        }
+    }
+
+    /// All tables: described ones, and those that have a folder; or those of the metastore. Sorted.
+    ///
+    /// # Errors
+    /// `SOURCE_UNREADABLE` or `DESCRIPTION_INVALID`; `CATALOG_UNAVAILABLE` (transient).
+    pub fn select(&self) -> Result<Vec<TableName>, Failure> {
+        let (config, cached) = match &self.origin {
+            Origin::Files { config, cached } => (config, cached),
+            Origin::Metastore(metastore) => return Ok(metastore.names()?.into_iter().collect()),
+        };
+        let mut names: BTreeSet<TableName> = match description_file(&self.places, config, cached)? {
+            Some(description) => description.tables.keys().cloned().collect(),
+            None => BTreeSet::new(),
+        };
+        *self.beside.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        let warehouse = Path::new(&config.warehouse);
+        let failed = |error| location::failure(unreadable(warehouse, &error));
+        let layout = self.layout(config).map_err(failed)?;
+        if !matches!(layout, FolderLayout::Hive | FolderLayout::Warehouse) {
+            // A description may be of a whole warehouse, of which this folder is a part.
+            names.clear();
+        }
+        names.extend(layout.tables(&self.places, warehouse, &config.table_paths).map_err(failed)?);
+        Ok(names.into_iter().collect())
+    }
+
+    /// A table that nothing describes has no owner and no properties.
+    pub(super) fn documentation(
+        &self,
+        tables: &[TableName],
+    ) -> Result<Vec<skein_model::inspection::Documentation>, Failure> {
+        let description = match &self.origin {
+            Origin::Files { config, cached } => description_file(&self.places, config, cached)?.unwrap_or_default(),
+            Origin::Metastore(metastore) => Arc::new(metastore.without_partitions(tables)?),
+        };
+        let of = |table| description.tables.get(table).map(|table| table.documentation.clone()).unwrap_or_default();
+        Ok(tables.iter().map(of).collect())
+    }
+
+    /// What is told of a table, and by whom.
+    pub(super) fn told(
+        &self,
+        dataset: &TableName,
+        with_attachments: bool,
+        scope: &PartitionScope,
+    ) -> Result<(Option<Arc<Description>>, DescribedBy), Failure> {
+        match &self.origin {
+            Origin::Files { config, cached } => {
+                let description = description_file(&self.places, config, cached)?;
+                let has = description.as_ref().is_some_and(|description| description.tables.contains_key(dataset));
+                Ok((description, if has { DescribedBy::Description } else { DescribedBy::Footers }))
+            }
+            Origin::Metastore(metastore) => {
+                let said = metastore.describe(dataset, with_attachments, scope)?.ok_or_else(|| {
+                    let next = "Check its name. If it was dropped, apply the policy again; `skein unfollow` keeps a table that is published already";
+                    let why = "the metastore does not have it";
+                    Failure::permanent(Problem::new(Code::NotFound, skein_model::inspection::NO_SUCH_TABLE, why, next).of(dataset))
+                })?;
+                let tables = [(dataset.clone(), said.table)].into();
+                Ok((Some(Arc::new(Description { tables })), DescribedBy::Metastore { said: said.hash }))
+            }
+        }
+    }
+
+    /// The zone of the writers of a table's files, where these do not name it.
+    pub(super) fn writer_zone(&self, dataset: &TableName) -> Option<&Zone> {
+        let dataset = &original_name(dataset);
+        match &self.origin {
+            Origin::Files { config, .. } => config.writer_zones().of(dataset),
+            Origin::Metastore(metastore) => metastore.config.writer_zones().of(dataset),
+        }
+    }
+
+    /// Which folders of a table hold data although they are no partitions.
+    pub(super) fn subfolders(
+        &self,
+        dataset: &TableName,
+        described: Option<&TableDescription>,
+        reading: &ReadOptions,
+    ) -> Subfolders {
+        let patterns = match &self.origin {
+            Origin::Files { config, .. } => &config.subfolders,
+            Origin::Metastore(metastore) => &metastore.config.subfolders,
+        };
+        let is_told = described.is_some_and(|table| table.is_skewed || table_reading::is_recursive(&table.properties));
+        Subfolders {
+            folder_columns: self.free_layout().map(|config| config.folder_columns.clone()),
+            all: is_told
+                || reading.subfolders
+                || patterns.iter().any(|pattern| pattern.matches(&original_name(dataset))),
+            columns: described
+                .iter()
+                .flat_map(|table| &table.columns.columns)
+                .map(|column| column.name.clone())
+                .collect(),
+        }
+    }
+
+    /// The configuration of a connection whose folders need not follow Hive's conventions.
+    pub(super) fn free_layout(&self) -> Option<&HiveFiles> {
+        match &self.origin {
+            Origin::Files { config, .. } if config.has_free_layout() => Some(config),
+            _ => None,
+        }
+    }
+
+    pub(super) fn csv_header(&self) -> Option<bool> {
+        match &self.origin {
+            Origin::Files { config, .. } => config.csv_header,
+            Origin::Metastore(_) => None,
+        }
+    }
+
+    pub(super) fn layout(&self, config: &HiveFiles) -> std::io::Result<&FolderLayout> {
+        if !config.has_free_layout() {
+            return Ok(&FolderLayout::Hive);
+        }
+        if let Some(known) = self.layout.get() {
+            return Ok(known);
+        }
+        // Every caller has read the description before, and has reported its faults.
+        let is_described = |table: &TableName| {
+            config.csv_header == Some(false)
+                || matches!(self.told(table, false, &PartitionScope::All), Ok((_, DescribedBy::Description)))
+        };
+        let found = FolderLayout::detect(&self.places, Path::new(&config.warehouse), config.layout, is_described)?;
+        Ok(self.layout.get_or_init(|| found))
+    }
+
+    /// The files around a table that belong to no table. In a folder that Hive has laid out, no such file is taken for data.
+    pub(super) fn beside_tables(&self, dataset: &TableName) -> Result<Vec<Omission>, Problem> {
+        let Some(config) = self.free_layout() else { return Ok(Vec::new()) };
+        let root = Path::new(&config.warehouse);
+        let failed = |error: std::io::Error| unreadable(root, &error);
+        let layout = self.layout(config).map_err(failed)?;
+        if matches!(layout, FolderLayout::Table(_)) {
+            return Ok(Vec::new());
+        }
+        let mut known = self.beside.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.is_none() {
+            let tables = layout.table_paths(&self.places, root, &config.table_paths).map_err(failed)?;
+            let description = config.description.as_deref().map(Path::new);
+            *known = Some(BesideTables::find(&self.places, root, tables, description).map_err(failed)?);
+        }
+        Ok(known.as_ref().map(|beside| beside.of(dataset)).unwrap_or_default())
+    }
+
+    /// The roots for one call: they remember what a store has answered.
+    pub(super) fn roots(&self) -> Roots {
+        let places = self.places.for_one_inspection();
+        match &self.origin {
+            Origin::Files { config, .. } => Roots::of(config, &places),
+            Origin::Metastore(metastore) => Roots::of_metastore(&metastore.config, &places),
+        }
+    }
+
+    /// By whose rules text and ORC are read.
+    pub(super) fn hive_version(&self) -> HiveVersion {
+        match &self.origin {
+            Origin::Files { config, .. } => config.hive_version,
+            Origin::Metastore(metastore) => metastore.config.hive_version,
+        }
+    }
+
+    /// The folder that relative locations of the description start from.
+    pub(super) fn description_folder(&self) -> PathBuf {
+        let Origin::Files { config, .. } = &self.origin else { return metastore::root().to_owned() };
+        let description = config.description.as_deref().unwrap_or(&config.warehouse);
+        Path::new(description).parent().map(Path::to_owned).unwrap_or_default()
+    }
+
+    /// Where a table lies: as described, else its folder in the warehouse.
+    pub(super) fn locate(
+        &self,
+        dataset: &TableName,
+        described: Option<&TableDescription>,
+        roots: &Roots,
+    ) -> Result<Located, Problem> {
+        if let Some(location) = described.and_then(|table| table.location.as_deref()) {
+            return roots.resolve(&roots.path_of(location, &self.description_folder())?);
+        }
+        let Origin::Files { config, .. } = &self.origin else {
+            let next = "Set the table's location in the metastore";
+            return Err(Problem::new(
+                Code::SourceUnreadable,
+                "The table cannot be located",
+                "it has no location",
+                next,
+            ));
+        };
+        let warehouse = Path::new(&config.warehouse);
+        let folder = self
+            .layout(config)
+            .and_then(|layout| layout.folder_of(roots.places(), warehouse, &config.table_paths, dataset));
+        match folder.map_err(|error| unreadable(warehouse, &error))? {
+            Some(folder) => {
+                let mut located = roots.resolve(&folder)?;
+                located.exists = located.exists || roots.places().single_file(&located.path).is_some();
+                Ok(located)
+            }
+            None if described.is_some() => {
+                roots.resolve(&warehouse.join(format!("{}.db", dataset.database)).join(&dataset.table))
+            }
+            None => Err(Problem::new(
+                Code::SourceUnreadable,
+                skein_model::inspection::NO_SUCH_TABLE,
+                format!("neither the table description nor {} has it", warehouse.display()),
+                "Check the name, and the description file of the connection",
+            )),
+        }
+    }
+}
+
+/// The description, if one is configured.
+pub(super) fn description_file(
+    places: &Places,
+    config: &HiveFiles,
+    cached: &Mutex<Option<(Identity, Arc<Description>)>>,
+) -> Result<Option<Arc<Description>>, Failure> {
+    let Some(path) = &config.description else { return Ok(None) };
+    let path = Path::new(path);
+    let failed = |error: &std::io::Error| location::failure(unreadable(path, error));
+    let identity = places.identity(path).map_err(|error| failed(&error))?;
+    // Held while the file is read, so that others wait for the result instead of reading it, too.
+    let mut cached = cached.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((known, description)) = cached.as_ref()
+        && *known == identity
+    {
+        return Ok(Some(Arc::clone(description)));
+    }
+    if identity.bytes > description::MAX_DESCRIPTION_BYTES {
+        let why = format!("it has {} bytes; the limit is {}", identity.bytes, description::MAX_DESCRIPTION_BYTES);
+        return Err(Failure::permanent(description::invalid("The table description", &why)));
+    }
+    let bytes = places.read(path).map_err(|error| failed(&error))?;
+    let description = Arc::new(description::parse(&bytes).map_err(Failure::permanent)?);
+    *cached = Some((identity, Arc::clone(&description)));
+    Ok(Some(description))
+}

@@ -1,0 +1,100 @@
+//! Inspects one table of a Hive connection, and assembles the [`Inspection`] from what was seen and found.
+
+use std::sync::Arc;
+
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::inspection::{Inspection, ReadOptions, SourceFormat, TargetState};
+use skein_model::lifecycle::PartitionScope;
+
+use super::Inspector;
+use crate::source::description::{self, Description};
+use crate::source::findings::{self, Findings};
+use crate::source::hive::HiveSource;
+use crate::source::listing::Coverage;
+
+impl HiveSource {
+    /// Looks at one table. What prevents a migration is among the inspection's problems; `target` is passed on.
+    ///
+    /// # Errors
+    /// When it cannot even be looked at: the description file is missing or damaged, the metastore or a store does not answer.
+    pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
+        self.inspect_part(dataset, target, (&PartitionScope::All, &ReadOptions::default()))
+    }
+
+    /// Inspects the partitions in `scope`.
+    pub(crate) fn inspect_part(
+        &self,
+        dataset: &TableName,
+        target: TargetState,
+        (scope, reading): (&PartitionScope, &ReadOptions),
+    ) -> Result<Inspection, Failure> {
+        let (mut description, described_by) = self.told(dataset, true, scope)?;
+        if let Some(encoding) = &reading.encoding
+            && let Some(mut table) = description.as_ref().and_then(|all| all.tables.get(dataset)).cloned()
+        {
+            table.properties.insert("serialization.encoding".to_owned(), encoding.clone());
+            description = Some(Arc::new(Description { tables: [(dataset.clone(), table)].into() }));
+        }
+        let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
+        let look = Inspector {
+            source: self,
+            dataset,
+            description: description.as_deref(),
+            described_by,
+            roots: self.roots(),
+            coverage: Coverage { scope, finds_signs: false },
+            reading,
+        };
+        let seen = look.at_table(&mut findings);
+        let described = look.description.and_then(|description| description.tables.get(dataset));
+        if let Err(problem) = self.require_roots(dataset, described, &look.roots) {
+            findings.add(problem);
+        }
+        let location = described.and_then(|table| table.location.as_deref());
+        if let Some(note) = location.and_then(|location| look.roots.note_on_move(location)) {
+            findings.note(note);
+        }
+        match self.beside_tables(dataset) {
+            Ok(omissions) => omissions.into_iter().for_each(|omission| findings.omit(omission)),
+            Err(problem) => findings.add(problem),
+        }
+        let omissions = findings.omissions().clone();
+        let (problems, notes) = findings.finish();
+        let problems = findings::whole(problems)?;
+        let partitioning = match &seen.format {
+            Some(SourceFormat::Delta(format)) => format.partitioning(),
+            _ => Vec::new(),
+        };
+        let inspection = Inspection {
+            dataset: dataset.clone(),
+            connection: self.connection.clone(),
+            location: seen.location,
+            described_by: seen.described_by,
+            format: seen.format,
+            columns: seen.columns,
+            files: seen.files,
+            other_formats: seen.other_formats,
+            partitioning,
+            partitioned_columns: Default::default(),
+            documentation: seen.documentation,
+            absent_columns: seen.absent_columns,
+            adoption: skein_model::inspection::Adoptability {
+                owns_files: described.is_some_and(|table| table.owns_files()),
+                misread: seen.misread,
+            },
+            view: described.filter(|table| table.is_view()).map(|view| description::views::definition(dataset, view)),
+            problems,
+            notes,
+            omissions,
+            target,
+            inputs: Default::default(),
+        };
+        let Some(table) = described else { return Ok(inspection) };
+        let mut inspection = self.with_spark(inspection, table, scope, reading)?;
+        if inspection.format.as_ref().is_some_and(SourceFormat::is_opaque) {
+            inspection.described_by = look.described_by;
+        }
+        Ok(inspection)
+    }
+}

@@ -1,0 +1,35 @@
+//! The facts that an inspection collects about a table, whichever kind of table it is.
+
+use std::collections::BTreeMap;
+
+use skein_model::inspection::{DescribedBy, Documentation, OtherFormat, SourceColumn, SourceFile, SourceFormat};
+
+/// What an inspection saw, apart from problems and notes.
+pub(super) struct Seen {
+    pub(super) location: String,
+    pub(super) described_by: DescribedBy,
+    pub(super) format: Option<SourceFormat>,
+    pub(super) columns: Vec<SourceColumn>,
+    pub(super) files: Vec<SourceFile>,
+    pub(super) other_formats: Vec<OtherFormat>,
+    pub(super) documentation: Documentation,
+    pub(super) absent_columns: BTreeMap<String, Vec<u32>>,
+    pub(super) misread: BTreeMap<String, Vec<skein_model::lifecycle::Partition>>,
+}
+
+impl Seen {
+    /// Nothing yet.
+    pub(super) fn nothing(described_by: DescribedBy) -> Self {
+        Self {
+            location: String::new(),
+            described_by,
+            format: None,
+            columns: Vec::new(),
+            files: Vec::new(),
+            other_formats: Vec::new(),
+            documentation: Documentation::default(),
+            absent_columns: BTreeMap::new(),
+            misread: BTreeMap::new(),
+        }
+    }
+}
