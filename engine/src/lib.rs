@@ -16,14 +16,12 @@ mod extremes;
 pub mod failure;
 pub mod files;
 mod fingerprint;
-#[cfg(any(test, feature = "fuzzing"))]
-pub mod fuzzing;
 mod glue;
 mod hiveserver2;
 pub mod iceberg;
 mod io_runtime;
 mod kerberos;
-mod metastore;
+pub mod metastore;
 pub mod metrics;
 mod outgoing;
 mod places;

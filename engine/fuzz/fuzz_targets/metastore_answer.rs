@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_engine::fuzzing::run("metastore_answer", bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_engine::metastore::fuzzing::answer(bytes));

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use arrow::array::{ArrayRef, RecordBatch};
+use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
 use parquet::arrow::ArrowWriter;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::file::properties::WriterProperties;
 use skein_model::connection::HiveFiles;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, StagedFile};
-use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
+use skein_model::ids::{BatchId, BatchNo, Generation, MigrationId, StageNo, TableName};
 use skein_model::inspection::TargetState;
 use skein_model::plan::{Batch, BatchInput, Plan, Planned, Stage, StageKind};
 use skein_protocol::{judge, packing, planner, policy};
@@ -24,8 +24,7 @@ use crate::files::Files;
 use crate::progress::ReadProgress;
 use crate::source::HiveSource;
 
-/// Working memory of batches.
-pub(crate) const MEMORY: u64 = 64 << 20;
+pub(crate) use skein_engine_testing::{FIRST, MEMORY, request, table};
 
 /// A warehouse in a folder of its own.
 pub(crate) struct Warehouse {
@@ -184,14 +183,6 @@ impl Warehouse {
     }
 }
 
-pub(crate) fn request(plan: &Arc<Plan>, batch: BatchId, prior: &Arc<Vec<StagedFile>>) -> BatchRequest {
-    let (plan, prior) = (Arc::clone(plan), Arc::clone(prior));
-    BatchRequest { plan, run: Run(1), epoch: Epoch(1), batch, attempt: Attempt(1), prior, memory_bytes: MEMORY }
-}
-
-/// The first batch of the first stage.
-pub(crate) const FIRST: BatchId = BatchId { stage: StageNo(0), batch: BatchNo(0) };
-
 /// The same plan with its rows resolved in `ranges` ranges before the writing, in batches of one row group each.
 pub(crate) fn staged(mut plan: Plan, ranges: u32) -> Plan {
     let batch = |inputs, range| Batch { inputs, range, ..Batch::default() };
@@ -229,9 +220,4 @@ pub(crate) fn hashes(rows: &RecordBatch) -> Vec<u128> {
     RowHasher::new(&rows.schema(), &all).unwrap().hash(rows, &mut hashes).unwrap();
     hashes.sort_unstable();
     hashes
-}
-
-/// A batch of nullable columns.
-pub(crate) fn table(columns: Vec<(&str, ArrayRef)>) -> RecordBatch {
-    RecordBatch::try_from_iter_with_nullable(columns.into_iter().map(|(name, column)| (name, column, true))).unwrap()
 }

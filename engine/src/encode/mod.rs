@@ -29,8 +29,7 @@ use arrow::datatypes::SchemaRef;
 pub(crate) use codec::Codec;
 pub(crate) use file::{FileEncoder, FileFormat};
 pub(crate) use joined::{JoinedFile, footer_to_copy};
-#[cfg(test)]
-pub(crate) use nans::nan_entry;
+pub use nans::nan_entry;
 pub(crate) use nans::nan_value_counts;
 
 /// Bytes of a data page before compression at which it is closed: enough for zstd to find repetitions, little enough for

@@ -131,13 +131,12 @@ pub(crate) fn nan_value_counts(file: &FileMetaData) -> BTreeMap<i32, u64> {
     json.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default()
 }
 
-/// The entry of a file that holds `batch` alone, for files that tests write by other means.
-#[cfg(test)]
-pub(crate) fn nan_entry(batch: &RecordBatch) -> Option<KeyValue> {
-    let schema = parquet::arrow::ArrowSchemaConverter::new().convert(&batch.schema()).unwrap();
+/// The footer's entry for a file that holds `batch` alone and is written by another encoder, as in tests.
+pub fn nan_entry(batch: &RecordBatch) -> parquet::errors::Result<Option<KeyValue>> {
+    let schema = parquet::arrow::ArrowSchemaConverter::new().convert(&batch.schema())?;
     let mut counts = NanCounts::new(&schema);
     counts.add(batch);
-    counts.entry(&schema)
+    Ok(counts.entry(&schema))
 }
 
 #[cfg(test)]
@@ -194,9 +193,12 @@ mod tests {
             Arc::new(Int64Array::from(vec![1, 2, 3, 4])),
         ];
         let batch = RecordBatch::try_new(Arc::new(schema), columns).unwrap();
-        let entry = nan_entry(&batch).unwrap();
+        let entry = nan_entry(&batch).unwrap().unwrap();
         assert_eq!(entry.value.as_deref(), Some(r#"{"1":2,"4":3,"6":2,"9":3}"#));
         // Rows in the middle of an array.
-        assert_eq!(nan_entry(&batch.slice(1, 2)).unwrap().value.as_deref(), Some(r#"{"1":0,"4":1,"6":0,"9":1}"#));
+        assert_eq!(
+            nan_entry(&batch.slice(1, 2)).unwrap().unwrap().value.as_deref(),
+            Some(r#"{"1":0,"4":1,"6":0,"9":1}"#)
+        );
     }
 }

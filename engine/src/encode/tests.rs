@@ -11,11 +11,11 @@ use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::basic::Encoding;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::file::statistics::Statistics;
+use skein_engine_testing::table;
 use skein_model::random::Random;
 
 use super::dictionary::{are_mostly_distinct, expected_distinct};
 use super::{Codec, FileEncoder, FileFormat, hybrid};
-use crate::batch::fixture::table;
 
 fn encode(batches: &[RecordBatch], expected: u64) -> Bytes {
     let mut codec = Codec::new(3).unwrap();

@@ -1,7 +1,10 @@
 use std::collections::BTreeMap;
+use std::fs::{self, File};
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, Int64Array, StringArray};
+use parquet::arrow::ArrowWriter;
+use skein_engine_testing::{FIRST, MEMORY, table};
 use skein_model::connection::{Connection, HiveFiles, IcebergTarget};
 use skein_model::data_plane::{
     BatchRequest, BatchRunner, CollectRequest, InspectRequest, Outcome, ReadRequest, RegisterRequest, Registered,
@@ -11,26 +14,32 @@ use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, Run, TableName, 
 use skein_model::plan::{Plan, Planned};
 use skein_model::problem::Code;
 use skein_protocol::{planner, policy};
+use tempfile::TempDir;
 
 use super::{Engine, unclear};
-use crate::batch::fixture::{FIRST, MEMORY, Warehouse, table};
 use crate::blocking::blocking;
 use crate::settings::EngineSettings;
 
-fn engine(warehouse: &Warehouse) -> Engine {
-    let text = |name: &str| warehouse.folder.path().join(name).display().to_string();
+fn engine(warehouse: &TempDir) -> Engine {
+    let text = |name: &str| warehouse.path().join(name).display().to_string();
     let legacy = HiveFiles::at(text("legacy"));
     let lake = IcebergTarget::sqlite(text("catalog.db"), text("lake"));
     let connections = [("legacy".into(), Connection::HiveFiles(legacy)), ("lake".into(), Connection::Iceberg(lake))];
     Engine::new(connections.into(), EngineSettings::default())
 }
 
-fn filled() -> Warehouse {
-    let warehouse = Warehouse::new();
+fn filled() -> TempDir {
+    let warehouse = tempfile::tempdir().unwrap();
     for day in ["2024-01-01", "2024-01-02"] {
         let n: ArrayRef = Arc::new(Int64Array::from_iter_values(0..100));
         let text: ArrayRef = Arc::new(StringArray::from_iter_values((0..100).map(|n| format!("{n} of {day}"))));
-        warehouse.add(&format!("dt={day}/part-0"), &table(vec![("n", n), ("text", text)]));
+        let rows = table(vec![("n", n), ("text", text)]);
+        let partition = warehouse.path().join(format!("legacy/db.db/t/dt={day}"));
+        fs::create_dir_all(&partition).unwrap();
+        let file = File::create(partition.join("part-0")).unwrap();
+        let mut writer = ArrowWriter::try_new(file, rows.schema(), None).unwrap();
+        writer.write(&rows).unwrap();
+        writer.close().unwrap();
     }
     warehouse
 }
@@ -74,7 +83,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
     assert_eq!(engine.select(SelectRequest::readable("legacy".into())).await.unwrap(), vec![name.clone()]);
     let rules = "  validate: { checks: [{ sql: \"count(*) = 200\" }, { name: wrong, sql: \"max(n) < 99\" }] }";
     let plan = Arc::new(plan(&engine, rules).await);
-    assert_eq!(plan.target.location, warehouse.folder.path().join("lake/db/t").display().to_string());
+    assert_eq!(plan.target.location, warehouse.path().join("lake/db/t").display().to_string());
     assert_eq!(engine.list_source(Arc::clone(&plan)).await.unwrap().len(), 2);
     let (run, epoch, attempt) = (Run(1), Epoch(1), Attempt(1));
     let request = BatchRequest {

@@ -1,6 +1,5 @@
-//! Plans and staged files for tests: small targets of any shape, filled with values that differ from row to row.
+//! Staged files for tests, filled with values that differ from row to row.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use arrow::array::{
@@ -13,18 +12,9 @@ use arrow::datatypes::{DataType as ArrowType, Field};
 use parquet::arrow::ArrowWriter;
 use parquet::basic::{Compression, ZstdLevel};
 use parquet::file::properties::WriterProperties;
-use skein_model::data_plane::{StageRequest, StagedFile, StagedKind};
-use skein_model::hash::Hash256;
-use skein_model::ids::{
-    Attempt, BatchId, BatchNo, ConnectionName, Epoch, Generation, MigrationId, PolicyName, Run, StageNo, TableName,
-    TableUuid,
-};
-use skein_model::inspection::{DescribedBy, SourceFormat};
-use skein_model::partitioning::PartitionField;
-use skein_model::plan::{
-    Conversion, Dialect, OrderBy, Origin, Plan, PlanSource, PlanTarget, PlannedChecks, Strategy, StrategyKind,
-    TargetColumn,
-};
+use skein_model::data_plane::{StagedFile, StagedKind};
+use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Run, StageNo};
+use skein_model::plan::Plan;
 
 use super::names::{Handout, staged_path};
 use super::partition::Partitioner;
@@ -32,119 +22,7 @@ use super::schema::writer_schema;
 use crate::encode::nan_entry;
 use crate::files::Files;
 
-/// A target at `/nowhere` with these columns.
-pub(crate) fn target(columns: &[(&str, &str)]) -> PlanTarget {
-    let columns = columns.iter().map(|(name, kind)| TargetColumn {
-        name: (*name).to_owned(),
-        data_type: kind.parse().unwrap(),
-        doc: None,
-        origin: Origin::Source { column: (*name).to_owned() },
-        conversion: Conversion::Same,
-    });
-    PlanTarget {
-        connection: ConnectionName::from("lake"),
-        name: TableName::new("db", "t"),
-        location: "/nowhere/db/t".to_owned(),
-        format_version: 2,
-        columns: columns.collect(),
-        partitioning: Vec::new(),
-        sort: Vec::new(),
-        zstd_level: 3,
-        distinct_counts: false,
-        file_bytes: 1 << 27,
-        properties: Default::default(),
-        evolved_ids: Vec::new(),
-        existing: Default::default(),
-    }
-}
-
-/// A term of a sort order.
-pub(crate) fn order(column: &str, descending: bool, nulls_first: bool) -> OrderBy {
-    OrderBy { column: column.to_owned(), descending, nulls_first }
-}
-
-/// A partition field.
-pub(crate) fn field(column: &str, transform: &str, name: &str) -> PartitionField {
-    PartitionField { column: column.to_owned(), transform: transform.parse().unwrap(), name: name.to_owned() }
-}
-
-/// A target with a column of every type.
-pub(crate) fn all_types() -> PlanTarget {
-    target(&[
-        ("b", "boolean"),
-        ("i", "int"),
-        ("l", "bigint"),
-        ("f", "float"),
-        ("d", "double"),
-        ("d9", "decimal(9,2)"),
-        ("d18", "decimal(18,4)"),
-        ("d38", "decimal(38,10)"),
-        ("s", "string"),
-        ("bin", "binary"),
-        ("day", "date"),
-        ("ts", "timestamp"),
-        ("tz", "timestamptz"),
-        ("tags", "array<string>"),
-        ("counts", "map<string,bigint>"),
-        ("nested", "struct<x:int,y:array<struct<z:decimal(10,2)>>>"),
-    ])
-}
-
-/// A plan for `target`, which is moved below `warehouse`.
-pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
-    target.location = warehouse.join(&target.name.database).join(&target.name.table).display().to_string();
-    let (policy, generation, dataset) = (PolicyName::from("p"), Generation(1), TableName::new("old", "t"));
-    Plan {
-        format: 1,
-        migration: MigrationId::derive(&policy, generation, &dataset),
-        policy,
-        generation,
-        source: PlanSource {
-            connection: ConnectionName::from("legacy"),
-            dataset,
-            location: "/nowhere/old".to_owned(),
-            format: SourceFormat::Parquet(Default::default()),
-            described_by: DescribedBy::Footers,
-            columns: Vec::new(),
-            files: Vec::new(),
-            other_formats: Vec::new(),
-            reading: Default::default(),
-        },
-        target,
-        strategy: Strategy::new(StrategyKind::Copy, ""),
-        rules: Vec::new(),
-        stages: Vec::new(),
-        checks: PlannedChecks {
-            invalid_utf8_percent: None,
-            batch_count: true,
-            batch_checksum: true,
-            final_count: true,
-            final_checksum: true,
-            nulls: true,
-            min_max: true,
-            spark64: false,
-            sql: Vec::new(),
-            removed_rows_percent: None,
-            filtered_rows_percent: None,
-            witness: None,
-            only_nulls: Vec::new(),
-            rows: Default::default(),
-        },
-        dialect: Dialect::default(),
-        notes: Vec::new(),
-        omissions: Default::default(),
-        script: String::new(),
-        undo: String::new(),
-        follow: None,
-        change: Default::default(),
-        masking: Default::default(),
-        merged: Default::default(),
-        rejects: None,
-        anomalies: Default::default(),
-        comparison: None,
-        grants: Default::default(),
-    }
-}
+pub(crate) use skein_engine_testing::{all_types, field, order, plan, stage_request, target};
 
 /// `rows` rows for the plan's target, from the `seed`-th on; every fifth value is null.
 pub(crate) fn rows(plan: &Plan, seed: i64, rows: i64) -> RecordBatch {
@@ -241,7 +119,7 @@ pub(crate) fn write(files: &Files, plan: &Plan, batch_no: u32, batch: &RecordBat
         let properties = properties.set_max_row_group_row_count(Some(64)).build();
         let mut writer = ArrowWriter::try_new(writer, rows.schema(), Some(properties)).unwrap();
         writer.write(&rows).unwrap();
-        if let Some(counts) = nan_entry(&rows) {
+        if let Some(counts) = nan_entry(&rows).unwrap() {
             writer.append_key_value_metadata(counts);
         }
         let (bytes, content) = writer.into_inner().unwrap().finish().unwrap();
@@ -258,19 +136,4 @@ pub(crate) fn write(files: &Files, plan: &Plan, batch_no: u32, batch: &RecordBat
         }
     });
     written.collect()
-}
-
-/// A request to stage these files.
-pub(crate) fn stage_request(plan: &Arc<Plan>, files: Vec<StagedFile>) -> StageRequest {
-    StageRequest {
-        plan: plan.clone(),
-        run: Run(1),
-        epoch: Epoch(1),
-        attempt: Attempt(1),
-        files: Arc::new(files),
-        uuid: TableUuid::derive(plan.migration, Run(1), &Hash256::of(b"plan")),
-        at_millis: 1_700_000_000_000,
-        summary: [("skein.migration".to_owned(), plan.migration.to_string())].into(),
-        is_draft: false,
-    }
 }

@@ -1,6 +1,6 @@
 //! What must hold of the reader of a metastore's answers, whatever bytes it gets.
 //!
-//! In: bytes. Out: nothing, or a panic. Not here: the list of targets (`crate::fuzzing`).
+//! The targets of `engine/fuzz` call the public functions here, which panic when a reader does what it must not.
 
 use std::io::Cursor;
 
@@ -9,7 +9,7 @@ use thrift::protocol::{TBinaryInputProtocol, TInputProtocol, TType};
 use super::{call, objects, wire};
 
 /// The result of a call: which one, the first byte says. It ends, and makes no more than the bytes hold.
-pub(crate) fn answer(bytes: &[u8]) {
+pub fn answer(bytes: &[u8]) {
     let (first, rest) = bytes.split_first().map_or((0, bytes), |(first, rest)| (*first, rest));
     let mut input = TBinaryInputProtocol::with_config(Cursor::new(rest), true, wire::limits());
     let input: &mut dyn TInputProtocol = &mut input;
@@ -32,4 +32,15 @@ pub(crate) fn answer(bytes: &[u8]) {
     };
     // Each takes a byte at least.
     assert!(elements.unwrap_or(0) <= rest.len());
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_engine_testing::{has_fuzz_target, run_corpus};
+
+    #[test]
+    fn the_corpus_of_answers_and_changes_of_it_go_through_the_reader() {
+        assert!(has_fuzz_target("metastore_answer"));
+        run_corpus("metastore_answer", super::answer);
+    }
 }

@@ -235,7 +235,8 @@ impl Session {
 
 #[cfg(test)]
 mod tests {
-    use super::super::stand_in::{self, Reaction, config, exception, reply};
+    use skein_engine_testing::metastore::{self as stand_in, Reaction, config, exception, reply};
+
     use super::*;
 
     #[test]

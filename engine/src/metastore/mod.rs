@@ -13,12 +13,10 @@ mod channel;
 mod entries;
 mod error;
 #[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzzing;
+pub mod fuzzing;
 mod locks;
 mod objects;
 mod request;
-#[cfg(test)]
-mod stand_in;
 #[cfg(test)]
 mod tests;
 mod transactions;

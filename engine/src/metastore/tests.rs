@@ -3,20 +3,20 @@
 use std::net::TcpListener;
 use std::sync::mpsc;
 
+use skein_engine_testing::metastore::{
+    self as stand_in, Output, Reaction, config, exception, field, message, reply, structure, text_field, texts,
+};
 use skein_model::connection::HiveMetastore;
 use skein_model::data_plane::Class;
 use skein_model::ids::{TableName, TableUuid};
-use skein_model::lifecycle::{EntryChange, EntryRequest, ListRequest};
+use skein_model::lifecycle::{EntryChange, EntryRequest};
 use skein_model::problem::Code;
 use thrift::protocol::{
     TBinaryInputProtocol, TInputProtocol, TListIdentifier, TMapIdentifier, TMessageType, TOutputProtocol, TType,
 };
 
-use super::stand_in::{self, Output, Reaction, config, exception, field, message, reply, structure, text_field, texts};
 use super::wire::{fields, limits};
 use super::{Column, MetastoreError, Session, objects};
-use crate::files::Files;
-use crate::source::HiveSource;
 
 fn databases(mut answer: impl FnMut(&str, i32) -> Vec<u8> + Send + 'static) -> Result<Vec<String>, MetastoreError> {
     let answer = move |call: &str, sequence| Reaction::Send(answer(call, sequence));
@@ -287,22 +287,6 @@ fn a_transactional_table_is_refused_at_once_where_the_metastore_only_knows_the_n
 }
 
 #[test]
-fn an_unreadable_answer_stops_a_table_only_if_a_new_connection_gives_one_too() {
-    use skein_model::problem::Code;
-    for (unreadable, code) in [(1, Code::NotFound), (2, Code::FrameInvalid)] {
-        let mut calls = 0;
-        let address = stand_in::start(move |call, sequence| {
-            calls += 1;
-            Reaction::Send(if calls <= unreadable { vec![0; 8] } else { exception(call, sequence, 2, "no such table") })
-        });
-        let files = crate::files::Files::new(Default::default());
-        let source = crate::source::HiveSource::of_metastore("legacy".into(), config(&[address]), files);
-        let target = skein_model::inspection::TargetState { location: "/none".to_owned(), occupied_by: None };
-        assert_eq!(source.inspect(&skein_model::ids::TableName::new("db", "t"), target).unwrap_err().code(), code);
-    }
-}
-
-#[test]
 fn another_service_at_the_metastores_port_is_named() {
     let error = databases(|_, _| b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec()).unwrap_err().to_string();
     assert!(error.contains("invalid thrift version") && error.contains("speaks HTTP"), "{error}");
@@ -348,36 +332,4 @@ fn an_entry_of_another_catalog_is_read_and_dropped_there_and_never_renamed() {
     change(EntryChange::Drop(String::new())).unwrap();
     let asked: Vec<String> = asked.try_iter().collect();
     assert!(matches!(&asked[..], [read, drop] if read.contains("spark") && drop.contains("@spark#music")), "{asked:?}");
-}
-
-#[test]
-fn a_table_that_is_renamed_while_it_is_listed_is_missing_and_not_empty() {
-    let partition_columns = |output: &mut Output<'_>| {
-        output.write_list_begin(&TListIdentifier::new(TType::Struct, 1)).unwrap();
-        structure(output, |output| {
-            text_field(output, 1, "dt");
-            text_field(output, 2, "string");
-        });
-    };
-    let table =
-        move |output: &mut Output<'_>| structure(output, |output| field(output, 8, TType::List, partition_columns));
-    let found = move |output: &mut Output<'_>| structure(output, |output| field(output, 1, TType::Struct, table));
-    for names in [&[][..], &["dt=1"][..]] {
-        let mut is_renamed = false;
-        let address = stand_in::start(move |call, sequence| {
-            Reaction::Send(match call {
-                "get_table_req" if !std::mem::replace(&mut is_renamed, true) => {
-                    reply(call, sequence, TType::Struct, found)
-                }
-                "get_partition_names" => reply(call, sequence, TType::List, |output| texts(output, names)),
-                "get_partitions_by_names" => reply(call, sequence, TType::List, |output| {
-                    output.write_list_begin(&TListIdentifier::new(TType::Struct, 0)).unwrap();
-                }),
-                _ => exception(call, sequence, super::NO_SUCH_TABLE, "no such table"),
-            })
-        });
-        let source = HiveSource::of_metastore("legacy".into(), config(&[address]), Files::new(Default::default()));
-        let request = ListRequest::all("legacy".into(), TableName::new("music", "plays"), Default::default());
-        assert_eq!(source.list_partitions(&request).unwrap_err().code(), Code::NotFound);
-    }
 }

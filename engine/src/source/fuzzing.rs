@@ -1,6 +1,6 @@
-//! What must hold of the readers of sources, whatever bytes they get.
+//! What must hold of the readers of file formats, whatever bytes they get.
 //!
-//! In: bytes. Out: nothing, or a panic. Not here: the list of targets (`crate::fuzzing`).
+//! The targets of `engine/fuzz` call the public functions here, which panic when a reader does what it must not.
 
 use std::fs::File;
 use std::io::{self, Cursor, Read, Write};
@@ -90,7 +90,7 @@ const NESTED: [&str; 4] =
     ["array<int>", "map<string,array<double>>", "struct<a:int,b:array<struct<c:date,d:string>>>", "bigint"];
 
 /// LazySimpleSerDe.
-pub(crate) fn text(bytes: &[u8]) {
+pub fn text(bytes: &[u8]) {
     let (first, rest) = choice(bytes);
     let mut format = TextFormat::default();
     if first & 1 > 0 {
@@ -105,7 +105,7 @@ pub(crate) fn text(bytes: &[u8]) {
 }
 
 /// OpenCSVSerde.
-pub(crate) fn opencsv(bytes: &[u8]) {
+pub fn opencsv(bytes: &[u8]) {
     let (first, rest) = choice(bytes);
     let mut format = OpenCsvFormat::default();
     if first & 1 > 0 {
@@ -116,7 +116,7 @@ pub(crate) fn opencsv(bytes: &[u8]) {
 }
 
 /// JsonSerDe; what another reader of JSON takes for objects is taken here.
-pub(crate) fn json_lines(bytes: &[u8]) {
+pub fn json_lines(bytes: &[u8]) {
     let (first, rest) = choice(bytes);
     let types = if first & 1 > 0 { NESTED.as_slice() } else { PLAIN.as_slice() };
     let hive_version = VERSIONS[usize::from(first >> 4) % VERSIONS.len()];
@@ -140,7 +140,7 @@ fn file_of(bytes: &[u8]) -> Opened {
 }
 
 /// Packed text: unpacked, and the same when it is asked for in small pieces.
-pub(crate) fn packed_text(bytes: &[u8]) {
+pub fn packed_text(bytes: &[u8]) {
     let (first, rest) = choice(bytes);
     let names = ["f", "f.gz", "f.bz2", "f.zst", "f.deflate", "f.snappy", "f.lz4"];
     let name = names[usize::from(first) % names.len()];
@@ -156,22 +156,56 @@ pub(crate) fn packed_text(bytes: &[u8]) {
 }
 
 /// Avro's header and blocks, as the decoder is given them: the rows are those that were counted.
-pub(crate) fn avro_blocks(bytes: &[u8]) {
+pub fn avro_blocks(bytes: &[u8]) {
     if let Ok((counted, given)) = avro::counted_and_given(file_of(bytes)) {
         assert_eq!(counted, given);
     }
 }
 
 /// What ORC's tail is looked at for before the decoder sees it.
-pub(crate) fn orc_tail(bytes: &[u8]) {
+pub fn orc_tail(bytes: &[u8]) {
     // Whatever it says; it must end.
     drop(orc::look_at(file_of(bytes)));
 }
 
 /// Types of columns: what is shown of one is read as the same.
-pub(crate) fn hive_type(bytes: &[u8]) {
+pub fn hive_type(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     if let Ok(data_type) = text.parse::<DataType>() {
         assert_eq!(data_type.to_string().parse::<DataType>(), Ok(data_type), "{text:?}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_engine_testing::{has_fuzz_target, run_corpus};
+
+    use super::*;
+
+    /// The name of a fuzz target and of its corpus, and the function that it calls.
+    type Target = (&'static str, fn(&[u8]));
+
+    const TARGETS: [Target; 7] = [
+        ("text", text),
+        ("opencsv", opencsv),
+        ("json_lines", json_lines),
+        ("packed_text", packed_text),
+        ("avro_blocks", avro_blocks),
+        ("orc_tail", orc_tail),
+        ("hive_type", hive_type),
+    ];
+
+    #[test]
+    fn the_corpus_and_changes_of_it_go_through_every_reader() {
+        for (name, read) in TARGETS {
+            run_corpus(name, read);
+        }
+    }
+
+    #[test]
+    fn every_reader_has_a_fuzz_target_of_its_name() {
+        for (name, _) in TARGETS {
+            assert!(has_fuzz_target(name), "{name}");
+        }
     }
 }

@@ -14,7 +14,7 @@ mod findings;
 mod footprint;
 pub(crate) mod formats;
 #[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzzing;
+pub mod fuzzing;
 mod hive;
 mod iceberg;
 mod inspection;

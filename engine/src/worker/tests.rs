@@ -3,31 +3,31 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use skein_engine_testing::{self as fixture, FIRST};
 use skein_model::connection::Connections;
 use skein_model::data_plane::{BatchRequest, BatchResult, Class, Failure};
+use skein_model::ids::TableName;
 use skein_model::problem::Code;
 
 use super::message::{Answer, BatchOrder, Done, Order, Report};
 use super::pool::Workers;
 use super::process::WorkerProcess;
 use super::{WorkerProgram, frame};
-use crate::batch::fixture::{self, FIRST, Warehouse};
 use crate::metrics::EngineMetrics;
 use crate::settings::EngineSettings;
 
 /// A folder with frames for scripts, and a request to be done.
 struct Scripts {
-    warehouse: Warehouse,
+    folder: tempfile::TempDir,
     request: BatchRequest,
 }
 
 impl Scripts {
     fn new() -> Self {
-        let warehouse = Warehouse::new();
-        let n: arrow::array::ArrayRef = Arc::new(arrow::array::Int64Array::from_iter_values(0..3));
-        warehouse.add("part-0", &fixture::table(vec![("n", n)]));
-        let plan = Arc::new(warehouse.plan(""));
-        let scripts = Self { request: fixture::request(&plan, FIRST, &Arc::default()), warehouse };
+        let folder = tempfile::tempdir().unwrap();
+        let mut plan = fixture::plan(fixture::target(&[("n", "bigint")]), folder.path());
+        plan.source.dataset = TableName::new("db", "t");
+        let scripts = Self { request: fixture::request(&Arc::new(plan), FIRST, &Arc::default()), folder };
         let result = BatchResult::default();
         let moved = EngineMetrics { rows_read: 7, ..EngineMetrics::default() };
         let done = Done { outcome: Ok(Answer::Batch(Box::new(result))), moved, held_bytes: 1 };
@@ -37,7 +37,7 @@ impl Scripts {
     }
 
     fn folder(&self) -> &Path {
-        self.warehouse.folder.path()
+        self.folder.path()
     }
 
     fn put(&self, name: &str, report: &Report) {

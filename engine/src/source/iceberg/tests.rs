@@ -15,6 +15,7 @@ use iceberg::spec::{
 };
 use parquet::arrow::{ArrowWriter, PARQUET_FIELD_ID_META_KEY};
 use serde_json::{Value, json};
+use skein_engine_testing as fixture;
 use skein_model::connection::IcebergTarget;
 use skein_model::data_plane::{RegisterRequest, ReplaceRequest, StagedFile, StagedKind};
 use skein_model::ids::{Generation, MigrationId};
@@ -23,8 +24,12 @@ use skein_protocol::{planner, policy};
 
 use super::super::read_input;
 use super::*;
-use crate::iceberg::{catalog, fixture, stage};
+use crate::iceberg::{catalog, stage};
 use crate::io_runtime::IoRuntime;
+
+fn local_path(location: &str) -> PathBuf {
+    crate::files::path_of(location).unwrap()
+}
 
 /// A catalog with its folder, and one table `db.t` in it.
 struct Site {
@@ -46,7 +51,7 @@ impl Site {
         let folder = tempfile::tempdir().unwrap();
         let text = |name: &str| folder.path().join(name).display().to_string();
         let config = IcebergTarget::sqlite(text("catalog.db"), text("lake"));
-        let files = fixture::files();
+        let files = Files::new(Arc::default());
         let catalog = catalog::of(&config, &files, &Arc::new(IoRuntime::default())).unwrap();
         let source = IcebergSource::new("lake".into(), &config, Arc::clone(&catalog), files.clone(), 256 << 20);
         Self { folder, files, catalog, source }
@@ -99,7 +104,7 @@ impl Site {
 
     /// The table with other metadata.
     fn edit(&self, change: impl FnOnce(&mut Value)) {
-        let before = fixture::path(&self.catalog.load(&name()).unwrap().unwrap().metadata_location);
+        let before = local_path(&self.catalog.load(&name()).unwrap().unwrap().metadata_location);
         let mut metadata = serde_json::from_slice(&std::fs::read(&before).unwrap()).unwrap();
         change(&mut metadata);
         let number = std::fs::read_dir(before.parent().unwrap()).unwrap().count();
@@ -109,7 +114,7 @@ impl Site {
     }
 
     fn folder_of_table(&self) -> PathBuf {
-        let metadata = fixture::path(&self.catalog.load(&name()).unwrap().unwrap().metadata_location);
+        let metadata = local_path(&self.catalog.load(&name()).unwrap().unwrap().metadata_location);
         metadata.ancestors().nth(2).unwrap().to_owned()
     }
 
@@ -351,7 +356,7 @@ fn files_without_ids_are_read_by_the_tables_name_mapping_and_refused_without_one
 fn a_packed_metadata_file_is_read_and_a_damaged_one_is_refused() {
     let site = Site::new();
     simple(&site);
-    let plain = fixture::path(&site.catalog.load(&name()).unwrap().unwrap().metadata_location);
+    let plain = local_path(&site.catalog.load(&name()).unwrap().unwrap().metadata_location);
     let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
     std::io::Write::write_all(&mut packed, &std::fs::read(&plain).unwrap()).unwrap();
     let packed = packed.finish().unwrap();
@@ -436,7 +441,7 @@ fn add_manifest(site: &Site, file: &DataFileBuilder, sequence: i64) {
     let file = file.build().unwrap();
     let content = file.content_type();
     let number = std::fs::read_dir(site.folder_of_table().join("metadata")).unwrap().count();
-    let location = fixture::path(&site.catalog.load(&name()).unwrap().unwrap().metadata_location);
+    let location = local_path(&site.catalog.load(&name()).unwrap().unwrap().metadata_location);
     let metadata: iceberg::spec::TableMetadata = serde_json::from_slice(&std::fs::read(location).unwrap()).unwrap();
     let snapshot = metadata.current_snapshot().unwrap();
     let io = FileIO::new_with_fs();
@@ -450,7 +455,7 @@ fn add_manifest(site: &Site, file: &DataFileBuilder, sequence: i64) {
         if content == DataContentType::Data { builder.build_v2_data() } else { builder.build_v2_deletes() };
     writer.add_file(file, sequence).unwrap();
     let manifest = runtime.block_on(writer.write_manifest_file()).unwrap();
-    let old = std::fs::read(fixture::path(snapshot.manifest_list())).unwrap();
+    let old = std::fs::read(local_path(snapshot.manifest_list())).unwrap();
     let old = iceberg::spec::ManifestList::parse_with_version(&old, FormatVersion::V2).unwrap();
     let output = runtime.block_on(io.new_output(at("added-list.avro")).unwrap().writer()).unwrap();
     let mut list = ManifestListWriter::v2(output, snapshot.snapshot_id(), None, snapshot.sequence_number());

@@ -10,13 +10,13 @@ use parquet::arrow::ArrowWriter;
 use parquet::data_type::{Int96, Int96Type};
 use parquet::file::properties::WriterProperties;
 use parquet::file::writer::SerializedFileWriter;
+use skein_engine_testing as fixture;
 use skein_model::ids::ConnectionName;
 use skein_model::inspection::{AvroFormat, DescribedBy, JsonLinesFormat, OpenCsvFormat, TextFormat};
 use skein_model::plan::PlanSource;
 use tempfile::TempDir;
 
 use super::*;
-use crate::iceberg::fixture;
 use crate::source::location::fingerprint::Identity;
 
 /// Files of this machine.

@@ -2,6 +2,7 @@
 
 mod aged;
 mod legacy;
+mod metastore;
 mod omissions;
 mod undescribed;
 

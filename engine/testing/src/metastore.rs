@@ -1,4 +1,4 @@
-//! A server that answers as a test tells it to, down to the last byte.
+//! A stand-in for a Hive metastore, which answers as a test tells it to, down to the last byte.
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -11,10 +11,10 @@ use thrift::protocol::{
 };
 
 /// What a test writes into an answer.
-pub(super) type Output<'a> = TBinaryOutputProtocol<&'a mut Vec<u8>>;
+pub type Output<'a> = TBinaryOutputProtocol<&'a mut Vec<u8>>;
 
 /// What is done about a call.
-pub(super) enum Reaction {
+pub enum Reaction {
     /// These bytes are sent.
     Send(Vec<u8>),
     /// These bytes are sent, and the connection is closed.
@@ -24,17 +24,17 @@ pub(super) enum Reaction {
 }
 
 /// Starts a server; `answer` gets each call's name and number.
-pub(super) fn start(answer: impl FnMut(&str, i32) -> Reaction + Send + 'static) -> SocketAddr {
+pub fn start(answer: impl FnMut(&str, i32) -> Reaction + Send + 'static) -> SocketAddr {
     serve(false, answer)
 }
 
 /// The same, where requests come in frames.
-pub(super) fn serve(framed: bool, mut answer: impl FnMut(&str, i32) -> Reaction + Send + 'static) -> SocketAddr {
+pub fn serve(framed: bool, mut answer: impl FnMut(&str, i32) -> Reaction + Send + 'static) -> SocketAddr {
     serve_requests(framed, move |call, sequence, _| answer(call, sequence))
 }
 
 /// The same, where `answer` also gets the bytes of each request.
-pub(super) fn serve_requests(
+pub fn serve_requests(
     framed: bool,
     mut answer: impl FnMut(&str, i32, &[u8]) -> Reaction + Send + 'static,
 ) -> SocketAddr {
@@ -89,7 +89,7 @@ fn request(stream: &TcpStream, framed: bool) -> Option<(String, i32, Vec<u8>)> {
 }
 
 /// The configuration of a connection to `addresses`.
-pub(super) fn config(addresses: &[SocketAddr]) -> HiveMetastore {
+pub fn config(addresses: &[SocketAddr]) -> HiveMetastore {
     HiveMetastore {
         subfolders: Vec::new(),
         uris: addresses.iter().map(|address| format!("thrift://{address}")).collect(),
@@ -113,7 +113,7 @@ pub(super) fn config(addresses: &[SocketAddr]) -> HiveMetastore {
 }
 
 /// A message whose struct `content` writes.
-pub(super) fn message(kind: TMessageType, call: &str, sequence: i32, content: impl FnOnce(&mut Output<'_>)) -> Vec<u8> {
+pub fn message(kind: TMessageType, call: &str, sequence: i32, content: impl FnOnce(&mut Output<'_>)) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut output = TBinaryOutputProtocol::new(&mut bytes, true);
     output.write_message_begin(&TMessageIdentifier::new(call, kind, sequence)).unwrap();
@@ -122,19 +122,19 @@ pub(super) fn message(kind: TMessageType, call: &str, sequence: i32, content: im
 }
 
 /// The answer to a call: the result in field 0.
-pub(super) fn reply(call: &str, sequence: i32, kind: TType, result: impl FnOnce(&mut Output<'_>)) -> Vec<u8> {
+pub fn reply(call: &str, sequence: i32, kind: TType, result: impl FnOnce(&mut Output<'_>)) -> Vec<u8> {
     message(TMessageType::Reply, call, sequence, |output| field(output, 0, kind, result))
 }
 
 /// The answer to a call: an exception.
-pub(super) fn exception(call: &str, sequence: i32, number: i16, text: &str) -> Vec<u8> {
+pub fn exception(call: &str, sequence: i32, number: i16, text: &str) -> Vec<u8> {
     message(TMessageType::Reply, call, sequence, |output| {
         field(output, number, TType::Struct, |output| structure(output, |output| text_field(output, 1, text)));
     })
 }
 
 /// A struct.
-pub(super) fn structure(output: &mut Output<'_>, content: impl FnOnce(&mut Output<'_>)) {
+pub fn structure(output: &mut Output<'_>, content: impl FnOnce(&mut Output<'_>)) {
     output.write_struct_begin(&TStructIdentifier::new("")).unwrap();
     content(output);
     output.write_field_stop().unwrap();
@@ -142,19 +142,19 @@ pub(super) fn structure(output: &mut Output<'_>, content: impl FnOnce(&mut Outpu
 }
 
 /// A field.
-pub(super) fn field(output: &mut Output<'_>, number: i16, kind: TType, content: impl FnOnce(&mut Output<'_>)) {
+pub fn field(output: &mut Output<'_>, number: i16, kind: TType, content: impl FnOnce(&mut Output<'_>)) {
     output.write_field_begin(&TFieldIdentifier::new("", kind, number)).unwrap();
     content(output);
     output.write_field_end().unwrap();
 }
 
 /// A text in a field.
-pub(super) fn text_field(output: &mut Output<'_>, number: i16, text: &str) {
+pub fn text_field(output: &mut Output<'_>, number: i16, text: &str) {
     field(output, number, TType::String, |output| output.write_string(text).unwrap());
 }
 
 /// A list of texts.
-pub(super) fn texts(output: &mut Output<'_>, texts: &[&str]) {
+pub fn texts(output: &mut Output<'_>, texts: &[&str]) {
     output.write_list_begin(&TListIdentifier::new(TType::String, i32::try_from(texts.len()).unwrap())).unwrap();
     for text in texts {
         output.write_string(text).unwrap();

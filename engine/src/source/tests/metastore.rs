@@ -1,0 +1,67 @@
+//! A source whose metastore answers wrongly, or changes between two calls.
+
+use skein_engine_testing::metastore::{
+    self as stand_in, Output, Reaction, config, exception, field, reply, structure, text_field, texts,
+};
+use skein_model::ids::TableName;
+use skein_model::inspection::TargetState;
+use skein_model::lifecycle::ListRequest;
+use skein_model::problem::Code;
+use thrift::protocol::{TListIdentifier, TOutputProtocol, TType};
+
+use crate::files::Files;
+use crate::source::HiveSource;
+
+/// The field in which a metastore sends its exception for a missing table.
+const NO_SUCH_TABLE: i16 = 2;
+
+#[test]
+fn an_unreadable_answer_stops_a_table_only_if_a_new_connection_gives_one_too() {
+    for (unreadable, code) in [(1, Code::NotFound), (2, Code::FrameInvalid)] {
+        let mut calls = 0;
+        let address = stand_in::start(move |call, sequence| {
+            calls += 1;
+            Reaction::Send(if calls <= unreadable {
+                vec![0; 8]
+            } else {
+                exception(call, sequence, NO_SUCH_TABLE, "no such table")
+            })
+        });
+        let files = Files::new(Default::default());
+        let source = HiveSource::of_metastore("legacy".into(), config(&[address]), files);
+        let target = TargetState { location: "/none".to_owned(), occupied_by: None };
+        assert_eq!(source.inspect(&TableName::new("db", "t"), target).unwrap_err().code(), code);
+    }
+}
+
+#[test]
+fn a_table_that_is_renamed_while_it_is_listed_is_missing_and_not_empty() {
+    let partition_columns = |output: &mut Output<'_>| {
+        output.write_list_begin(&TListIdentifier::new(TType::Struct, 1)).unwrap();
+        structure(output, |output| {
+            text_field(output, 1, "dt");
+            text_field(output, 2, "string");
+        });
+    };
+    let table =
+        move |output: &mut Output<'_>| structure(output, |output| field(output, 8, TType::List, partition_columns));
+    let found = move |output: &mut Output<'_>| structure(output, |output| field(output, 1, TType::Struct, table));
+    for names in [&[][..], &["dt=1"][..]] {
+        let mut is_renamed = false;
+        let address = stand_in::start(move |call, sequence| {
+            Reaction::Send(match call {
+                "get_table_req" if !std::mem::replace(&mut is_renamed, true) => {
+                    reply(call, sequence, TType::Struct, found)
+                }
+                "get_partition_names" => reply(call, sequence, TType::List, |output| texts(output, names)),
+                "get_partitions_by_names" => reply(call, sequence, TType::List, |output| {
+                    output.write_list_begin(&TListIdentifier::new(TType::Struct, 0)).unwrap();
+                }),
+                _ => exception(call, sequence, NO_SUCH_TABLE, "no such table"),
+            })
+        });
+        let source = HiveSource::of_metastore("legacy".into(), config(&[address]), Files::new(Default::default()));
+        let request = ListRequest::all("legacy".into(), TableName::new("music", "plays"), Default::default());
+        assert_eq!(source.list_partitions(&request).unwrap_err().code(), Code::NotFound);
+    }
+}
