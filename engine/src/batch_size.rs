@@ -7,7 +7,7 @@ use parquet::file::metadata::ParquetMetaData;
 const BATCH_BYTES: u64 = 16 << 20;
 
 /// The rows of a record batch of this file: `most`, or fewer if they are large.
-pub(crate) fn rows_at_once(file: &ParquetMetaData, most: usize) -> usize {
+pub fn rows_at_once(file: &ParquetMetaData, most: usize) -> usize {
     let fitting = file.row_groups().iter().filter_map(|group| {
         // A dictionary hides the size of values that repeat.
         let bytes = group.columns().iter().map(|chunk| {
@@ -21,7 +21,7 @@ pub(crate) fn rows_at_once(file: &ParquetMetaData, most: usize) -> usize {
 }
 
 /// The bytes of a batch's values, without the rest of the buffers that it shares.
-pub(crate) fn value_bytes(rows: &RecordBatch) -> usize {
+pub fn value_bytes(rows: &RecordBatch) -> usize {
     let of_column =
         |column: &ArrayRef| column.to_data().get_slice_memory_size().unwrap_or_else(|_| column.get_array_memory_size());
     rows.columns().iter().map(of_column).sum()

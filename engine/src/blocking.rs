@@ -9,7 +9,7 @@ use crate::cancel::Cancel;
 use crate::failure::internal;
 
 /// Runs `work` on a thread that may block. It is told to stop when the returned future is dropped.
-pub(crate) async fn blocking<T: Send + 'static>(
+pub async fn blocking<T: Send + 'static>(
     what: &'static str,
     work: impl FnOnce(&Cancel) -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {

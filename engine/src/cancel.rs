@@ -28,6 +28,7 @@ impl Cancel {
     ///
     /// # Errors
     /// The caller does not wait any more.
+    #[inline]
     pub fn check(&self) -> Result<(), Failure> {
         if !self.0.load(Ordering::Relaxed) {
             return Ok(());

@@ -16,7 +16,7 @@ use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData};
 
 /// The form in which a reader gives text columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum TextForm {
+pub enum TextForm {
     /// Always `Utf8`.
     Plain,
     /// With a dictionary where the file has one for all rows.
@@ -28,14 +28,14 @@ fn dictionary_type() -> DataType {
 }
 
 /// The keys and the texts of `array`, if it has a dictionary without nulls. The key of a null may be any number.
-pub(crate) fn parts(array: &dyn Array) -> Option<(&Int32Array, &StringArray)> {
+pub fn parts(array: &dyn Array) -> Option<(&Int32Array, &StringArray)> {
     let dictionary = array.as_dictionary_opt::<Int32Type>()?;
     let texts = dictionary.values().as_string_opt::<i32>()?;
     (texts.null_count() == 0).then_some((dictionary.keys(), texts))
 }
 
 /// `rows` rows of the first text of `one`; nothing if `one` is of another type or null.
-pub(crate) fn repeated(one: &ArrayRef, rows: usize) -> Option<ArrayRef> {
+pub fn repeated(one: &ArrayRef, rows: usize) -> Option<ArrayRef> {
     if *one.data_type() != DataType::Utf8 || one.null_count() > 0 {
         return None;
     }
@@ -43,7 +43,7 @@ pub(crate) fn repeated(one: &ArrayRef, rows: usize) -> Option<ArrayRef> {
 }
 
 /// `array` without a dictionary.
-pub(crate) fn unpack(array: &ArrayRef) -> Result<ArrayRef, ArrowError> {
+pub fn unpack(array: &ArrayRef) -> Result<ArrayRef, ArrowError> {
     match array.as_dictionary_opt::<Int32Type>() {
         Some(dictionary) => take(dictionary.values(), dictionary.keys(), None),
         None => Ok(Arc::clone(array)),
@@ -51,13 +51,13 @@ pub(crate) fn unpack(array: &ArrayRef) -> Result<ArrayRef, ArrowError> {
 }
 
 /// `rows` without dictionaries.
-pub(crate) fn unpack_batch(rows: &RecordBatch) -> Result<RecordBatch, ArrowError> {
+pub fn unpack_batch(rows: &RecordBatch) -> Result<RecordBatch, ArrowError> {
     let columns = rows.columns().iter().map(unpack).collect::<Result<_, _>>()?;
     batch(rows.schema_ref(), columns, rows.num_rows())
 }
 
 /// A batch of `schema`, whose text columns may come with or without a dictionary.
-pub(crate) fn batch(schema: &SchemaRef, columns: Vec<ArrayRef>, rows: usize) -> Result<RecordBatch, ArrowError> {
+pub fn batch(schema: &SchemaRef, columns: Vec<ArrayRef>, rows: usize) -> Result<RecordBatch, ArrowError> {
     let dictionary = dictionary_type();
     let is_text = |kind: &DataType| *kind == DataType::Utf8 || *kind == dictionary;
     let mut fields: Vec<FieldRef> = schema.fields().to_vec();
@@ -71,7 +71,7 @@ pub(crate) fn batch(schema: &SchemaRef, columns: Vec<ArrayRef>, rows: usize) -> 
 }
 
 /// The `fields` of a Parquet file, with a dictionary for each text column that is `wanted` and has one for all rows of `groups`.
-pub(crate) fn parquet_fields(
+pub fn parquet_fields(
     fields: &Fields,
     metadata: &ParquetMetaData,
     groups: &[usize],
@@ -111,7 +111,7 @@ pub(crate) fn is_same(one: &StringArray, other: &StringArray) -> bool {
 }
 
 /// Bytes that `rows` holds beyond the dictionaries that it shares with `before`.
-pub(crate) fn added_bytes(rows: &RecordBatch, before: Option<&RecordBatch>) -> usize {
+pub fn added_bytes(rows: &RecordBatch, before: Option<&RecordBatch>) -> usize {
     let bytes = rows.columns().iter().enumerate().map(|(position, column)| {
         let before = before.and_then(|before| parts(before.columns().get(position)?));
         match parts(column).zip(before) {

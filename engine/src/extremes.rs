@@ -22,10 +22,11 @@ const MAX_SHOWN: usize = 256;
 
 /// The least and the greatest value of one column so far, as an array of two rows.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Extremes(Option<ArrayRef>);
+pub struct Extremes(Option<ArrayRef>);
 
 impl Extremes {
-    pub(crate) fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
+    /// Widens the range to cover the values of `array`.
+    pub fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
         let new = match dictionaries::parts(array) {
             Some((keys, texts)) => bounds_by_keys(keys, texts),
             None => bounds(&dictionaries::unpack(array)?),
@@ -38,16 +39,18 @@ impl Extremes {
         Ok(())
     }
 
-    pub(crate) fn least(&self) -> Option<ArrayRef> {
+    /// An array of one value; none until a value that is not null was added.
+    pub fn least(&self) -> Option<ArrayRef> {
         self.0.as_ref().map(|both| both.slice(0, 1))
     }
 
-    pub(crate) fn greatest(&self) -> Option<ArrayRef> {
+    /// The upper end of the range, in the same form as [`Self::least`].
+    pub fn greatest(&self) -> Option<ArrayRef> {
         self.0.as_ref().map(|both| both.slice(1, 1))
     }
 
     /// Both as strings, which are equal for equal values.
-    pub(crate) fn texts(&self) -> Result<(Option<String>, Option<String>), ArrowError> {
+    pub fn texts(&self) -> Result<(Option<String>, Option<String>), ArrowError> {
         Ok((self.least().map(text).transpose()?, self.greatest().map(text).transpose()?))
     }
 }
@@ -124,15 +127,18 @@ fn bounds(array: &ArrayRef) -> Option<ArrayRef> {
 
 /// Counts and extremes of some values of one column.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ValueSummary {
-    pub(crate) nulls: u64,
-    pub(crate) nans: u64,
+pub struct ValueSummary {
+    /// The number of null values, also of those behind a dictionary.
+    pub nulls: u64,
+    /// The number of NaN values; zero unless the column holds floats.
+    pub nans: u64,
     /// Of the values that are not NaN.
-    pub(crate) extremes: Extremes,
+    pub extremes: Extremes,
 }
 
 impl ValueSummary {
-    pub(crate) fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
+    /// Counts the nulls and NaNs of `array`, and widens the extremes by its other values.
+    pub fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
         self.nulls += array.logical_null_count() as u64;
         let is_nan = match array.data_type() {
             ArrowType::Float32 => BooleanArray::from_unary(array.as_primitive::<Float32Type>(), f32::is_nan),
@@ -143,7 +149,8 @@ impl ValueSummary {
         self.extremes.add(&compute::nullif(array, &is_nan)?)
     }
 
-    pub(crate) fn merge(&mut self, other: &Self) -> Result<(), ArrowError> {
+    /// Adds the summary of further values of the same column.
+    pub fn merge(&mut self, other: &Self) -> Result<(), ArrowError> {
         self.nulls += other.nulls;
         self.nans += other.nans;
         other.extremes.0.as_ref().map_or(Ok(()), |both| self.extremes.add(both))
@@ -152,19 +159,21 @@ impl ValueSummary {
 
 /// Extremes and null counts of all columns of a table.
 #[derive(Debug, Clone)]
-pub(crate) struct Columns {
-    pub(crate) nulls: Vec<u64>,
+pub struct Columns {
+    /// The number of nulls, by the column's position.
+    pub nulls: Vec<u64>,
     /// Empty if nobody asks.
-    pub(crate) extremes: Vec<Extremes>,
+    pub extremes: Vec<Extremes>,
 }
 
 impl Columns {
-    pub(crate) fn new(columns: usize, extremes: bool) -> Self {
+    /// An empty summary, which only counts nulls unless `extremes` is set.
+    pub fn new(columns: usize, extremes: bool) -> Self {
         Self { nulls: vec![0; columns], extremes: vec![Extremes::default(); if extremes { columns } else { 0 }] }
     }
 
     /// Takes the values of all `columns` in.
-    pub(crate) fn add(&mut self, columns: &[ArrayRef]) -> Result<(), ArrowError> {
+    pub fn add(&mut self, columns: &[ArrayRef]) -> Result<(), ArrowError> {
         for (nulls, column) in self.nulls.iter_mut().zip(columns) {
             *nulls += column.null_count() as u64;
         }

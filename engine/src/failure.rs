@@ -36,7 +36,7 @@ pub fn of_io(doing: &str, place: &str, error: &io::Error) -> Failure {
 }
 
 /// The failure of using a temporary file of this node.
-pub(crate) fn of_temporary_file(doing: &str, error: &io::Error) -> Failure {
+pub fn of_temporary_file(doing: &str, error: &io::Error) -> Failure {
     let mut failure = of_io(doing, &std::env::temp_dir().display().to_string(), error).within(Service::NodeDisk);
     "Check the node's folder for temporary files (TMPDIR); Skein retries automatically"
         .clone_into(&mut failure.problem.next);
@@ -45,7 +45,7 @@ pub(crate) fn of_temporary_file(doing: &str, error: &io::Error) -> Failure {
 
 /// Whether an error shows by its kind that a store is down, full or read-only. A timeout, a denied access or a server's error may
 /// be about one file, so those do not.
-pub(crate) fn is_outage(error: &io::Error) -> bool {
+pub fn is_outage(error: &io::Error) -> bool {
     use io::ErrorKind as Kind;
     matches!(
         io_error_in(error).unwrap_or(error).kind(),
@@ -125,7 +125,7 @@ fn io_code(error: &io::Error) -> Code {
 }
 
 /// The messages of `error` and its causes, without those that only repeat the one before.
-pub(crate) fn sentence(error: &(dyn Error + 'static)) -> String {
+pub fn sentence(error: &(dyn Error + 'static)) -> String {
     let mut text = error.to_string();
     let mut current = error.source();
     for _ in 0..MAX_CHAIN {

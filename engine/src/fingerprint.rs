@@ -13,13 +13,13 @@ use crate::files::Stat;
 
 /// Length, time of modification and what else identifies a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub struct Identity {
     /// Length in bytes.
-    pub(crate) bytes: u64,
+    pub bytes: u64,
     /// Time of last modification, nanoseconds since 1970; 0 for earlier times.
-    pub(crate) modified_nanos: u64,
+    pub modified_nanos: u64,
     /// Inode and time of last change: these differ for a replaced file of equal length and time. An object's entity tag.
-    pub(crate) version: String,
+    pub version: String,
 }
 
 impl From<Stat> for Identity {
@@ -30,26 +30,26 @@ impl From<Stat> for Identity {
 
 impl Identity {
     /// The identity of the file at `path`, links followed.
-    pub(crate) fn at(path: &Path) -> io::Result<Self> {
+    pub fn at(path: &Path) -> io::Result<Self> {
         Ok(Self::of(&path.metadata()?))
     }
 
     /// The identity that `metadata` tells.
-    pub(crate) fn of(metadata: &Metadata) -> Self {
+    pub fn of(metadata: &Metadata) -> Self {
         let since = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         let modified_nanos = since.and_then(|since| u64::try_from(since.as_nanos()).ok()).unwrap_or(0);
         Self { bytes: metadata.len(), modified_nanos, version: version(metadata) }
     }
 
     /// Whether `file` was planned with this identity.
-    pub(crate) fn is_of(&self, file: &SourceFile) -> bool {
+    pub fn is_of(&self, file: &SourceFile) -> bool {
         // Azure quotes an entity tag in headers, and not in listings. Plans keep it as it came.
         let is_same_version = self.version.trim_matches('"') == file.version.trim_matches('"');
         self.bytes == file.bytes && self.modified_nanos == file.modified_nanos && is_same_version
     }
 
     /// What differs from `file`, in words.
-    pub(crate) fn difference(&self, file: &SourceFile) -> String {
+    pub fn difference(&self, file: &SourceFile) -> String {
         if self.bytes != file.bytes {
             format!("it has {} bytes, {} were planned", self.bytes, file.bytes)
         } else if self.modified_nanos != file.modified_nanos {

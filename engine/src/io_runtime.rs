@@ -16,7 +16,7 @@ const IO_THREADS: usize = 2;
 
 /// The runtime, which starts with its first use.
 #[derive(Debug, Default)]
-pub(crate) struct IoRuntime(OnceLock<Held>);
+pub struct IoRuntime(OnceLock<Held>);
 
 /// A runtime that may be dropped anywhere.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ impl IoRuntime {
     ///
     /// # Errors
     /// When the system gives no threads.
-    pub(crate) fn wait<T>(&self, work: impl Future<Output = T>) -> io::Result<T> {
+    pub fn wait<T>(&self, work: impl Future<Output = T>) -> io::Result<T> {
         let held = match self.0.get() {
             Some(held) => held,
             None => {

@@ -29,7 +29,7 @@ pub struct EngineMetrics {
 
 impl EngineMetrics {
     /// What was done since `before`, which is an earlier state of the same engine.
-    pub(crate) fn since(self, before: Self) -> Self {
+    pub fn since(self, before: Self) -> Self {
         Self {
             rows_read: self.rows_read - before.rows_read,
             bytes_read: self.bytes_read - before.bytes_read,
@@ -45,7 +45,7 @@ impl EngineMetrics {
     }
 
     /// Reports where one batch's time went, as spans below the current one.
-    pub(crate) fn trace(self) {
+    pub fn trace(self) {
         let rest = self.batch_micros.saturating_sub(self.read_micros + self.write_micros + self.verify_micros);
         tracing::info_span!("read", micros = self.read_micros, rows = self.rows_read, bytes = self.bytes_read);
         tracing::info_span!("transform", micros = rest);

@@ -14,15 +14,15 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The response's body may take longer, and fails only when it stalls for this time.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Most bytes of a response, such as a table's metadata with its schema and references.
-pub(crate) const MAX_ANSWER_BYTES: usize = 64 * 1024 * 1024;
+pub const MAX_ANSWER_BYTES: usize = 64 * 1024 * 1024;
 
 /// A client that follows no redirects, because its credentials are for one service.
-pub(crate) fn client(authorities: &Authorities) -> reqwest::ClientBuilder {
+pub fn client(authorities: &Authorities) -> reqwest::ClientBuilder {
     client_without_timeout(authorities).read_timeout(REQUEST_TIMEOUT)
 }
 
 /// The same for a caller that gives each request its own deadline.
-pub(crate) fn client_without_timeout(authorities: &Authorities) -> reqwest::ClientBuilder {
+pub fn client_without_timeout(authorities: &Authorities) -> reqwest::ClientBuilder {
     reqwest::Client::builder()
         .use_preconfigured_tls(authorities.tls())
         .connect_timeout(CONNECT_TIMEOUT)
@@ -32,7 +32,7 @@ pub(crate) fn client_without_timeout(authorities: &Authorities) -> reqwest::Clie
 }
 
 /// The body of a response; none if it is too long.
-pub(crate) async fn body_of(mut response: reqwest::Response) -> reqwest::Result<Option<Vec<u8>>> {
+pub async fn body_of(mut response: reqwest::Response) -> reqwest::Result<Option<Vec<u8>>> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await? {
         if body.len() + chunk.len() > MAX_ANSWER_BYTES {

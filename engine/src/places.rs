@@ -17,7 +17,7 @@ use crate::fingerprint::Identity;
 
 /// The ways to look at places: of a machine and of the stores that its connections name.
 #[derive(Debug, Clone)]
-pub(crate) struct Places {
+pub struct Places {
     files: Files,
     /// Present within one inspection: the last folder that was listed to its end.
     listed: Option<Arc<Mutex<Option<ListedObjects>>>>,
@@ -33,13 +33,15 @@ const INSPECTED_BYTES: u64 = 4 << 20;
 
 /// Something in a folder.
 #[derive(Debug)]
-pub(crate) struct Entry {
-    pub(crate) name: OsString,
-    pub(crate) path: PathBuf,
+pub struct Entry {
+    /// The last part of `path`.
+    pub name: OsString,
+    /// The folder's place, joined with `name`.
+    pub path: PathBuf,
     /// Whether it is a folder, or a link to one.
-    pub(crate) folder: bool,
+    pub folder: bool,
     /// Whether it is a link.
-    pub(crate) link: bool,
+    pub link: bool,
 }
 
 impl From<Files> for Places {
@@ -49,33 +51,33 @@ impl From<Files> for Places {
 }
 
 /// The location, if the place is one in a store.
-pub(crate) fn object(place: &Path) -> Option<&str> {
+pub fn object(place: &Path) -> Option<&str> {
     place.to_str().filter(|text| is_object(text))
 }
 
 /// The place of a planned file: below its table's, or by itself.
-pub(crate) fn place_of(location: &str, file: &str) -> PathBuf {
+pub fn place_of(location: &str, file: &str) -> PathBuf {
     if is_object(file) { PathBuf::from(file) } else { Path::new(location).join(file) }
 }
 
 /// Whether a planned file lies below its table's place.
-pub(crate) fn is_below_its_table(file: &str) -> bool {
+pub fn is_below_its_table(file: &str) -> bool {
     !is_object(file) && Path::new(file).is_relative()
 }
 
 impl Places {
     /// The places of this machine alone.
-    pub(crate) fn local() -> Self {
+    pub fn local() -> Self {
         Files::new(Arc::default()).into()
     }
 
     /// The same places for one inspection, which asks a store only once about a small table.
-    pub(crate) fn for_one_inspection(&self) -> Self {
+    pub fn for_one_inspection(&self) -> Self {
         Self { files: self.files.remembering(INSPECTED_BYTES), listed: Some(Arc::default()) }
     }
 
     /// As [`Files::list_below`].
-    pub(crate) fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
+    pub fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
         let Some(listed) = &self.listed else { return self.files.list_below(location, most) };
         let mut listed = listed.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, found)) = listed.as_ref().filter(|(folder, _)| folder == location) {
@@ -88,7 +90,7 @@ impl Places {
     }
 
     /// Opens a file, links followed.
-    pub(crate) fn open(&self, place: &Path) -> io::Result<Opened> {
+    pub fn open(&self, place: &Path) -> io::Result<Opened> {
         match object(place) {
             Some(location) => self.files.open(location),
             None => self.files.open_local(place),
@@ -96,7 +98,7 @@ impl Places {
     }
 
     /// All bytes of a file.
-    pub(crate) fn read(&self, place: &Path) -> io::Result<Vec<u8>> {
+    pub fn read(&self, place: &Path) -> io::Result<Vec<u8>> {
         match object(place) {
             Some(location) => self.files.read(location),
             None => fs::read(place),
@@ -104,7 +106,7 @@ impl Places {
     }
 
     /// What identifies a file, links followed.
-    pub(crate) fn identity(&self, place: &Path) -> io::Result<Identity> {
+    pub fn identity(&self, place: &Path) -> io::Result<Identity> {
         match object(place) {
             Some(location) => self.files.stat_object(location).map(Into::into),
             None => Identity::at(place),
@@ -112,7 +114,7 @@ impl Places {
     }
 
     /// Whether anything is there.
-    pub(crate) fn exists(&self, place: &Path) -> io::Result<bool> {
+    pub fn exists(&self, place: &Path) -> io::Result<bool> {
         match object(place) {
             Some(location) if is_hdfs(location) => self.files.has_folder(location),
             Some(location) => Ok(!self.list_below(location, 1)?.is_empty()),
@@ -121,12 +123,12 @@ impl Places {
     }
 
     /// Whether it is a folder, or a link to one. What cannot be looked at is none.
-    pub(crate) fn is_folder(&self, place: &Path) -> bool {
+    pub fn is_folder(&self, place: &Path) -> bool {
         if object(place).is_some() { self.exists(place).unwrap_or(false) } else { place.is_dir() }
     }
 
     /// The identity of the file at `place`, unless that is a folder or cannot be read.
-    pub(crate) fn single_file(&self, place: &Path) -> Option<Identity> {
+    pub fn single_file(&self, place: &Path) -> Option<Identity> {
         if self.is_folder(place) {
             return None;
         }
@@ -135,7 +137,7 @@ impl Places {
     }
 
     /// Whether `folder` has the folder `name`. A store is not asked again if all of `folder` was just listed.
-    pub(crate) fn has_subfolder(&self, folder: &Path, name: &str) -> io::Result<bool> {
+    pub fn has_subfolder(&self, folder: &Path, name: &str) -> io::Result<bool> {
         let Some(location) = object(folder) else { return Ok(folder.join(name).is_dir()) };
         if let Some(listed) = &self.listed
             && let Some((known, found)) = &*listed.lock().unwrap_or_else(PoisonError::into_inner)
@@ -150,14 +152,14 @@ impl Places {
     ///
     /// # Errors
     /// `NotFound` if nothing is there; `InvalidInput` for a location that goes up.
-    pub(crate) fn canonical(&self, place: &Path) -> io::Result<PathBuf> {
+    pub fn canonical(&self, place: &Path) -> io::Result<PathBuf> {
         let Some(location) = object(place) else { return place.canonicalize() };
         let plain = plain(location)?;
         if self.exists(&plain)? { Ok(plain) } else { Err(io::ErrorKind::NotFound.into()) }
     }
 
     /// What is in a folder, sorted by name.
-    pub(crate) fn entries(&self, folder: &Path) -> io::Result<Vec<Entry>> {
+    pub fn entries(&self, folder: &Path) -> io::Result<Vec<Entry>> {
         let mut entries = Vec::new();
         if let Some(location) = object(folder) {
             let ListedFolder { objects, folders } = self.files.list_folder(location)?;
@@ -180,7 +182,7 @@ impl Places {
     }
 
     /// The objects below a folder in a store, `most` at most; none of a folder on a disk.
-    pub(crate) fn objects_below(&self, folder: &Path, most: usize) -> io::Result<Vec<(PathBuf, Identity)>> {
+    pub fn objects_below(&self, folder: &Path, most: usize) -> io::Result<Vec<(PathBuf, Identity)>> {
         let Some(location) = object(folder) else { return Ok(Vec::new()) };
         let found = self.files.list_below(location, most)?;
         let files = found.into_iter().filter(|(path, _)| !path.ends_with('/'));
@@ -188,19 +190,19 @@ impl Places {
     }
 
     /// All objects below a folder in a store, which must be fewer than `most`. Marks of folders are among them.
-    pub(crate) fn all_objects_below(&self, folder: &Path, most: usize) -> io::Result<Vec<(PathBuf, Identity)>> {
+    pub fn all_objects_below(&self, folder: &Path, most: usize) -> io::Result<Vec<(PathBuf, Identity)>> {
         let found = complete(self.list_below(&folder.to_string_lossy(), most)?, most)?;
         Ok(found.into_iter().map(|(path, stat)| (folder.join(path), stat.into())).collect())
     }
 
     /// As [`Files::list_folder`].
-    pub(crate) fn list_folder(&self, location: &str) -> io::Result<ListedFolder> {
+    pub fn list_folder(&self, location: &str) -> io::Result<ListedFolder> {
         self.files.list_folder(location)
     }
 }
 
 /// Refuses a listing that was cut at `most` entries. Hidden files count as entries, so a limit on data files would not notice it.
-pub(crate) fn complete<T>(found: Vec<T>, most: usize) -> io::Result<Vec<T>> {
+pub fn complete<T>(found: Vec<T>, most: usize) -> io::Result<Vec<T>> {
     if found.len() < most {
         return Ok(found);
     }
@@ -212,7 +214,7 @@ pub(crate) fn complete<T>(found: Vec<T>, most: usize) -> io::Result<Vec<T>> {
 }
 
 /// A location in a store, spelt in one way.
-pub(crate) fn plain(location: &str) -> io::Result<PathBuf> {
+pub fn plain(location: &str) -> io::Result<PathBuf> {
     let invalid = |why: &str| io::Error::new(io::ErrorKind::InvalidInput, format!("{location}: {why}"));
     let (root, key) = in_store(location).ok_or_else(|| invalid("it is not a location in a store"))?;
     let goes_up = Path::new(key).components().any(|part| !matches!(part, Component::Normal(_)));

@@ -14,12 +14,12 @@ pub struct ReadProgress(Option<Arc<Listener>>);
 
 impl ReadProgress {
     /// Tells `listener`.
-    pub(crate) fn to(listener: impl Fn(usize, &str) + Send + Sync + 'static) -> Self {
+    pub fn to(listener: impl Fn(usize, &str) + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(listener)))
     }
 
     /// The reader of this number turns to the file at `path`. Readers beside each other have different numbers.
-    pub(crate) fn reading(&self, reader: usize, path: &str) {
+    pub fn reading(&self, reader: usize, path: &str) {
         if let Some(listener) = &self.0 {
             listener(reader, path);
         }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use crate::outgoing::meant;
 
 /// Connects to the first address of `host` that answers.
-pub(crate) fn connect(host: &str, port: u16, until: Instant) -> io::Result<TcpStream> {
+pub fn connect(host: &str, port: u16, until: Instant) -> io::Result<TcpStream> {
     let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     for socket in meant(host, (host, port).to_socket_addrs()?)? {
         let Ok(left) = time_left(until) else { break };

@@ -13,7 +13,7 @@ use skein_model::inspection::SourceColumn;
 use skein_model::types::{DataType, StructField};
 
 /// Whether two names differ at most in case. A wide table compares each pair of its names, so ASCII ones are not copied.
-pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
+pub fn is_same_name(one: &str, other: &str) -> bool {
     if one.is_ascii() && other.is_ascii() {
         one.eq_ignore_ascii_case(other)
     } else {

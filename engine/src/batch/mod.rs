@@ -28,7 +28,7 @@ use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::plan::StageKind;
 
 use dedup::{identify, matching, resolve};
-pub(crate) use trial::try_plan;
+pub use trial::try_plan;
 pub use work::{Counters, Work};
 
 /// Rows of a record batch, where nothing else is asked for: its columns stay in a processor's cache from decoding to

@@ -33,7 +33,8 @@ const SAMPLE_FILES_OF_MERGE: usize = 12;
 const MAX_BROKEN: u64 = 5_000;
 const MAX_FILES: usize = 200;
 
-pub(crate) fn try_plan(work: &Work<'_>, trial: &Trial) -> Result<TrialResult, Failure> {
+/// Tries a plan on rows of its source, before any batch runs.
+pub fn try_plan(work: &Work<'_>, trial: &Trial) -> Result<TrialResult, Failure> {
     let mut transform = work.transform()?;
     match trial {
         Trial::Sample { shown } => sample(work, &mut transform, &Scan { shown: *shown, ..Scan::default() }),

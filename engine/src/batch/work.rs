@@ -35,7 +35,8 @@ pub struct Counters {
 }
 
 impl Counters {
-    pub(crate) fn add(counter: &AtomicU64, number: u64) {
+    /// Adds to one of the counters, from any thread.
+    pub fn add(counter: &AtomicU64, number: u64) {
         counter.fetch_add(number, Ordering::Relaxed);
     }
 
@@ -47,7 +48,7 @@ impl Counters {
     }
 
     /// Adds what a batch or a worker has counted.
-    pub(crate) fn merge(&self, other: EngineMetrics) {
+    pub fn merge(&self, other: EngineMetrics) {
         Self::add(&self.rows_read, other.rows_read);
         Self::add(&self.bytes_read, other.bytes_read);
         Self::add(&self.rows_written, other.rows_written);
@@ -60,7 +61,7 @@ impl Counters {
     }
 
     /// The counts so far, without syncs.
-    pub(crate) fn metrics(&self) -> EngineMetrics {
+    pub fn metrics(&self) -> EngineMetrics {
         let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         EngineMetrics {
             rows_read: of(&self.rows_read),

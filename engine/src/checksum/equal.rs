@@ -51,6 +51,7 @@ impl RowComparer {
 }
 
 /// The injective encoding of one value.
+#[inline]
 fn encode<'a>(values: &Values, row: usize, buffer: &'a mut Vec<u8>) -> &'a [u8] {
     let room = values.bound(row, row + 1) + row_bytes::SHORT;
     if buffer.len() < room {

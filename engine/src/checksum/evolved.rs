@@ -11,14 +11,15 @@ use super::{ChecksumError, RowHasher};
 
 /// Sums record batches over all columns of a target.
 #[derive(Debug)]
-pub(crate) struct EvolvedHasher {
+pub struct EvolvedHasher {
     base: RowHasher,
     /// The added columns in the order of their field ids, each with its position.
     added: Vec<(i32, usize, RowHasher)>,
 }
 
 impl EvolvedHasher {
-    pub(crate) fn new(schema: &Schema, ids: &[FieldIds]) -> Result<Self, ChecksumError> {
+    /// A hasher over all columns of `schema`; `ids` says for each whether it was added to the table later.
+    pub fn new(schema: &Schema, ids: &[FieldIds]) -> Result<Self, ChecksumError> {
         let (mut added, base): (Vec<usize>, Vec<usize>) = (0..ids.len()).partition(|column| ids[*column].is_added);
         added.sort_by_key(|column| ids[*column].id);
         let added = added.into_iter().map(|column| Ok((ids[column].id, column, RowHasher::new(schema, &[column])?)));
@@ -26,11 +27,12 @@ impl EvolvedHasher {
     }
 
     /// Whether its sums differ from those of `row128` over all columns.
-    pub(crate) fn has_added(&self) -> bool {
+    pub fn has_added(&self) -> bool {
         !self.added.is_empty()
     }
 
-    pub(crate) fn add(&mut self, batch: &RecordBatch, sum: &mut RowSum) -> Result<(), ChecksumError> {
+    /// Adds the hash of each row of `batch` to `sum`.
+    pub fn add(&mut self, batch: &RecordBatch, sum: &mut RowSum) -> Result<(), ChecksumError> {
         if self.added.is_empty() {
             return self.base.add(batch, sum);
         }
@@ -39,7 +41,7 @@ impl EvolvedHasher {
     }
 
     /// The hash of each row.
-    pub(crate) fn hash(&mut self, batch: &RecordBatch) -> Result<Vec<u128>, ChecksumError> {
+    pub fn hash(&mut self, batch: &RecordBatch) -> Result<Vec<u128>, ChecksumError> {
         let (mut rows, mut values) = (Vec::new(), Vec::new());
         self.base.hash(batch, &mut rows)?;
         for (id, column, hasher) in &mut self.added {

@@ -22,7 +22,7 @@ const MD5_BITS: u32 = 60;
 
 /// The facts of one column so far.
 #[derive(Debug, Clone)]
-pub(crate) struct ColumnWitness {
+pub struct ColumnWitness {
     name: String,
     kind: DataType,
     nulls: u64,
@@ -35,7 +35,7 @@ pub(crate) struct ColumnWitness {
 
 impl ColumnWitness {
     /// Of no rows. `engine` is the one that will be asked; without one, the checksums of all are computed.
-    pub(crate) fn new(name: &str, kind: &DataType, engine: Option<LegacyEngine>) -> Self {
+    pub fn new(name: &str, kind: &DataType, engine: Option<LegacyEngine>) -> Self {
         let asked = |one| engine.is_none_or(|engine| engine == one);
         Self {
             name: name.to_owned(),
@@ -50,7 +50,7 @@ impl ColumnWitness {
     }
 
     /// Takes the values of `array` in, which has the column's own type.
-    pub(crate) fn add(&mut self, array: &ArrayRef) -> Result<(), ChecksumError> {
+    pub fn add(&mut self, array: &ArrayRef) -> Result<(), ChecksumError> {
         let values = Values::new(&self.name, array)?;
         let rows = array.len();
         self.nulls += (0..rows).filter(|row| values.is_null(*row)).count() as u64;
@@ -123,7 +123,7 @@ impl ColumnWitness {
     }
 
     /// What was found.
-    pub(crate) fn facts(&self) -> ColumnFacts {
+    pub fn facts(&self) -> ColumnFacts {
         let (least, greatest) =
             self.bounds.as_ref().map(|(least, greatest)| (least.to_string(), greatest.to_string())).unzip();
         ColumnFacts {

@@ -27,8 +27,8 @@ mod tests;
 
 pub use equal::RowComparer;
 pub use error::ChecksumError;
-pub(crate) use evolved::EvolvedHasher;
-pub(crate) use facts::ColumnWitness;
+pub use evolved::EvolvedHasher;
+pub use facts::ColumnWitness;
 pub use row128::RowHasher;
 pub use skein_model::witness::spark_query;
 pub use spark64::SparkHasher;

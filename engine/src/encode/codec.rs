@@ -18,7 +18,7 @@ const NEAR_MATCHES: [CParameter; 4] = [
 ];
 
 /// Compresses pages.
-pub(crate) struct Codec {
+pub struct Codec {
     level: ZstdLevel,
     zstd: Compressor<'static>,
     /// With [`NEAR_MATCHES`]; none at higher levels.
@@ -30,7 +30,7 @@ impl Codec {
     ///
     /// # Errors
     /// The level does not exist, or there is no memory for the context.
-    pub(crate) fn new(level: u8) -> Result<Self> {
+    pub fn new(level: u8) -> Result<Self> {
         let checked = ZstdLevel::try_new(i32::from(level))?;
         let compressor = |parameters: &[CParameter]| {
             let mut compressor = Compressor::new(i32::from(level))?;

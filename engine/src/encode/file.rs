@@ -37,7 +37,7 @@ const GROUP_BYTES: usize = 32 * 1024 * 1024;
 
 /// What all files of a batch have in common.
 #[derive(Debug)]
-pub(crate) struct FileFormat {
+pub struct FileFormat {
     arrow: SchemaRef,
     root: TypePtr,
     schema: SchemaDescPtr,
@@ -55,7 +55,7 @@ impl FileFormat {
     ///
     /// # Errors
     /// A type has no form in Parquet.
-    pub(crate) fn new(schema: &SchemaRef, codec: &Codec, expected_rows: u64) -> Result<Self> {
+    pub fn new(schema: &SchemaRef, codec: &Codec, expected_rows: u64) -> Result<Self> {
         let converted = ArrowSchemaConverter::new().schema_root("table").convert(schema)?;
         let converted = SchemaDescriptor::new(with_uuids(&converted.root_schema_ptr())?);
         let properties = WriterProperties::builder()
@@ -78,7 +78,7 @@ impl FileFormat {
     }
 
     /// The same as the table's sort order and properties want it.
-    pub(crate) fn of_table(mut self, target: &PlanTarget) -> Self {
+    pub fn of_table(mut self, target: &PlanTarget) -> Self {
         let wanted = WriteProperties(&target.properties);
         if let Some(bytes) = wanted.row_group_bytes() {
             (self.group_rows, self.group_bytes) = (usize::MAX, bytes);
@@ -141,7 +141,7 @@ enum Column {
 }
 
 /// Encodes one file.
-pub(crate) struct FileEncoder<W: Write + Send> {
+pub struct FileEncoder<W: Write + Send> {
     file: SerializedFileWriter<W>,
     others: ArrowRowGroupWriterFactory,
     group: Vec<Column>,
@@ -156,7 +156,7 @@ impl<W: Write + Send> FileEncoder<W> {
     ///
     /// # Errors
     /// The sink refuses.
-    pub(crate) fn new(sink: W, format: &FileFormat) -> Result<Self> {
+    pub fn new(sink: W, format: &FileFormat) -> Result<Self> {
         let file = format.begin(sink)?;
         let others = ArrowRowGroupWriterFactory::new(&file, Arc::clone(&format.arrow));
         Ok(Self {
@@ -171,17 +171,17 @@ impl<W: Write + Send> FileEncoder<W> {
     }
 
     /// Rows so far.
-    pub(crate) fn rows(&self) -> u64 {
+    pub fn rows(&self) -> u64 {
         self.rows
     }
 
     /// Bytes that the file would have if it ended here, about.
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.file.bytes_written() + self.waiting_bytes()
     }
 
     /// Bytes of memory that hold what is encoded but not written, about.
-    pub(crate) fn waiting_bytes(&self) -> usize {
+    pub fn waiting_bytes(&self) -> usize {
         let of = |column: &Column| match column {
             Column::Here(chunk) => chunk.bytes(),
             Column::There(leaves) => leaves.iter().map(ArrowColumnWriter::memory_size).sum(),
@@ -193,7 +193,7 @@ impl<W: Write + Send> FileEncoder<W> {
     ///
     /// # Errors
     /// The batch has another shape than the format, or the sink refuses.
-    pub(crate) fn write(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+    pub fn write(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
         // A row group ends between two pieces, so a table that wants small groups needs small pieces.
         let pieces = if format.group_bytes < GROUP_BYTES {
             value_bytes(batch).div_ceil(format.group_bytes.div_ceil(4))
@@ -237,7 +237,7 @@ impl<W: Write + Send> FileEncoder<W> {
     ///
     /// # Errors
     /// The sink refuses.
-    pub(crate) fn flush(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+    pub fn flush(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
         self.end_group(format, codec)
     }
 
@@ -245,7 +245,7 @@ impl<W: Write + Send> FileEncoder<W> {
     ///
     /// # Errors
     /// The sink refuses.
-    pub(crate) fn finish(mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<W> {
+    pub fn finish(mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<W> {
         self.end_group(format, codec)?;
         if let Some(counts) = self.nans.entry(&format.schema) {
             self.file.append_key_value_metadata(counts);

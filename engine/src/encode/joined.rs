@@ -16,13 +16,13 @@ use super::nans::{entry_of, nan_value_counts};
 ///
 /// # Errors
 /// It cannot be read.
-pub(crate) fn footer_to_copy(file: &impl ChunkReader) -> Result<ParquetMetaData> {
+pub fn footer_to_copy(file: &impl ChunkReader) -> Result<ParquetMetaData> {
     let options = ParquetMetaDataOptions::new().with_encoding_stats_as_mask(false);
     ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file)
 }
 
 /// Copies row groups as they are encoded.
-pub(crate) struct JoinedFile<W: Write + Send> {
+pub struct JoinedFile<W: Write + Send> {
     file: SerializedFileWriter<W>,
     nans: BTreeMap<i32, u64>,
 }
@@ -32,7 +32,7 @@ impl<W: Write + Send> JoinedFile<W> {
     ///
     /// # Errors
     /// The sink refuses.
-    pub(crate) fn new(sink: W, format: &FileFormat) -> Result<Self> {
+    pub fn new(sink: W, format: &FileFormat) -> Result<Self> {
         Ok(Self { file: format.begin(sink)?, nans: BTreeMap::new() })
     }
 
@@ -40,7 +40,7 @@ impl<W: Write + Send> JoinedFile<W> {
     ///
     /// # Errors
     /// It has other columns or cannot be read, or the sink refuses.
-    pub(crate) fn append(&mut self, piece: &impl ChunkReader, footer: &ParquetMetaData) -> Result<()> {
+    pub fn append(&mut self, piece: &impl ChunkReader, footer: &ParquetMetaData) -> Result<()> {
         let unsigned =
             |number: i64| u64::try_from(number).map_err(|_| ParquetError::General("a count is negative".to_owned()));
         for group in footer.row_groups() {
@@ -68,7 +68,7 @@ impl<W: Write + Send> JoinedFile<W> {
     ///
     /// # Errors
     /// The sink refuses.
-    pub(crate) fn finish(mut self) -> Result<W> {
+    pub fn finish(mut self) -> Result<W> {
         if let Some(counts) = entry_of(&self.nans) {
             self.file.append_key_value_metadata(counts);
         }

@@ -26,11 +26,11 @@ mod values;
 use arrow::array::RecordBatch;
 use arrow::datatypes::SchemaRef;
 
-pub(crate) use codec::Codec;
-pub(crate) use file::{FileEncoder, FileFormat};
-pub(crate) use joined::{JoinedFile, footer_to_copy};
+pub use codec::Codec;
+pub use file::{FileEncoder, FileFormat};
+pub use joined::{JoinedFile, footer_to_copy};
 pub use nans::nan_entry;
-pub(crate) use nans::nan_value_counts;
+pub use nans::nan_value_counts;
 
 /// Bytes of a data page before compression at which it is closed: enough for zstd to find repetitions, little enough for
 /// readers that decode whole pages.

@@ -125,7 +125,7 @@ fn count<T: Copy>(values: &[T], is_nan: impl Fn(T) -> bool, nulls: impl FnOnce()
 
 /// The counts in a file's footer, by field ids. A file without them does not tell whether it has any such value.
 #[must_use]
-pub(crate) fn nan_value_counts(file: &FileMetaData) -> BTreeMap<i32, u64> {
+pub fn nan_value_counts(file: &FileMetaData) -> BTreeMap<i32, u64> {
     let entries = file.key_value_metadata().into_iter().flatten();
     let json = entries.filter(|entry| entry.key == KEY).find_map(|entry| entry.value.as_deref());
     json.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default()

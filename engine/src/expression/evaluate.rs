@@ -21,7 +21,7 @@ const KEPT_PATTERNS: usize = 256;
 
 /// An expression that is ready for batches.
 #[derive(Debug)]
-pub(crate) struct Evaluator {
+pub struct Evaluator {
     term: Term,
     patterns: Patterns,
     keys: HashKeys,
@@ -48,7 +48,7 @@ impl Patterns {
 
 impl Evaluator {
     /// Prepares `term`.
-    pub(crate) fn new(term: Term) -> Self {
+    pub fn new(term: Term) -> Self {
         Self { term, patterns: Patterns::default(), keys: HashKeys::new() }
     }
 
@@ -71,7 +71,7 @@ impl Evaluator {
     }
 
     /// The type of the values.
-    pub(crate) fn data_type(&self) -> &DataType {
+    pub fn data_type(&self) -> &DataType {
         &self.term.data_type
     }
 
@@ -79,7 +79,7 @@ impl Evaluator {
     ///
     /// # Errors
     /// A value means different things to versions of Hive and Spark.
-    pub(crate) fn evaluate(&self, columns: &[ArrayRef], rows: usize) -> Result<ArrayRef, Why> {
+    pub fn evaluate(&self, columns: &[ArrayRef], rows: usize) -> Result<ArrayRef, Why> {
         let run = Run { columns, rows, patterns: &self.patterns, keys: &self.keys };
         let value = run.value(&self.term)?;
         value.into_arrow(rows, &self.term.data_type)

@@ -21,5 +21,5 @@ mod values;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use evaluate::Evaluator;
+pub use evaluate::Evaluator;
 pub(crate) use hashes::HashKeys;

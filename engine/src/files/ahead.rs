@@ -55,7 +55,7 @@ impl Files {
 }
 
 /// The results of `work` for each item, in order. If `location` is in a store, several are under way at once.
-pub(crate) fn side_by_side<T: Sync, R: Send>(location: &str, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+pub fn side_by_side<T: Sync, R: Send>(location: &str, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     if !is_object(location) || items.len() < 2 {
         return items.iter().map(work).collect();
     }

@@ -37,7 +37,7 @@ fn require_contents(folders: &[PathBuf]) -> Result<(), Failure> {
 
 impl Files {
     /// Whether a folder is missing or empty, as a mount point is without its disk. Other errors are left to the calls that use it.
-    pub(crate) fn is_vacant(folder: &Path) -> bool {
+    pub fn is_vacant(folder: &Path) -> bool {
         match fs::read_dir(folder) {
             Ok(mut entries) => entries.next().is_none(),
             Err(error) => error.kind() == io::ErrorKind::NotFound,
@@ -45,17 +45,17 @@ impl Files {
     }
 
     /// Fails if a folder [in use](Files::set_in_use) by a connection is vacant.
-    pub(crate) fn require_in_use(&self, connection: &ConnectionName) -> Result<(), Failure> {
+    pub fn require_in_use(&self, connection: &ConnectionName) -> Result<(), Failure> {
         require_contents(&self.in_use(connection))
     }
 
     /// Sets the folders of a connection in which nothing is created while they are vacant.
-    pub(crate) fn set_in_use(&self, connection: ConnectionName, folders: Vec<PathBuf>) {
+    pub fn set_in_use(&self, connection: ConnectionName, folders: Vec<PathBuf>) {
         self.folders.in_use().insert(connection, folders);
     }
 
     /// The folders that were [set](Files::set_in_use) for a connection.
-    pub(crate) fn in_use(&self, connection: &ConnectionName) -> Vec<PathBuf> {
+    pub fn in_use(&self, connection: &ConnectionName) -> Vec<PathBuf> {
         self.folders.in_use().get(connection).cloned().unwrap_or_default()
     }
 }

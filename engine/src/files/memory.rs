@@ -46,18 +46,18 @@ impl RecentObjects {
 impl Files {
     /// The same files for a caller that reads small objects several times. Up to `most_bytes` of them are fetched only once.
     #[must_use]
-    pub(crate) fn remembering(&self, most_bytes: u64) -> Self {
+    pub fn remembering(&self, most_bytes: u64) -> Self {
         Self { recent: Some(Arc::new(RecentObjects { most_bytes, objects: Mutex::default() })), ..self.clone() }
     }
 
     /// The same, where a small object that is written is read from memory too. A later step must prove what the store has.
     #[must_use]
-    pub(crate) fn remembering_uploads(&self, most_bytes: u64) -> Self {
+    pub fn remembering_uploads(&self, most_bytes: u64) -> Self {
         Self { remembers_uploads: true, ..self.remembering(most_bytes) }
     }
 
     /// Makes the next read of `location` ask the store.
-    pub(crate) fn forget(&self, location: &str) {
+    pub fn forget(&self, location: &str) {
         self.recent.iter().for_each(|recent| recent.fresh().retain(|(known, ..)| known != location));
     }
 

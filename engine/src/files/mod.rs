@@ -39,18 +39,18 @@ mod unsynced;
 mod vended;
 mod writer;
 
-pub(crate) use ahead::side_by_side;
-pub(crate) use aws::AwsSigner;
+pub use ahead::side_by_side;
+pub use aws::AwsSigner;
 pub use environment::{CredentialsFault, check_credentials};
-pub(crate) use environment::{glue_identity, identity};
-pub(crate) use hdfs::{Hdfs, unfinished_name};
+pub use environment::{glue_identity, identity};
+pub use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;
-pub(crate) use objects::{ARCHIVED, google_tokens};
+pub use objects::{ARCHIVED, google_tokens};
 pub use opened::{Cursor, Opened};
 pub use stat::Stat;
 pub use throttle::Throttle;
 pub use unsynced::Unsynced;
-pub(crate) use vended::{BESIDE, Vended, Vendor, table_bucket};
+pub use vended::{BESIDE, Vended, Vendor, table_bucket};
 pub use writer::StagedWriter;
 
 /// Bytes that are read at once when a file is hashed: large enough that system calls do not count.
@@ -124,30 +124,30 @@ impl Files {
 
     /// The same with HDFS.
     #[must_use]
-    pub(crate) fn with_hdfs(self, hdfs: Hdfs) -> Self {
+    pub fn with_hdfs(self, hdfs: Hdfs) -> Self {
         Self { hdfs: Arc::new(hdfs), ..self }
     }
 
     /// The same files, of which those that are opened are read at this rate.
     #[must_use]
-    pub(crate) fn throttled(self, throttle: Option<Arc<Throttle>>) -> Self {
+    pub fn throttled(self, throttle: Option<Arc<Throttle>>) -> Self {
         Self { throttle, ..self }
     }
 
     /// The same files, except that those of [`Files::create_new`] exist only in memory, as long as the result does.
     #[must_use]
-    pub(crate) fn writing_to_memory(&self) -> Self {
+    pub fn writing_to_memory(&self) -> Self {
         Self { memory: Some(Arc::default()), ..self.clone() }
     }
 
     /// The same files, which note each location of [`Files::create_new`].
     #[must_use]
-    pub(crate) fn noting_created(self) -> Self {
+    pub fn noting_created(self) -> Self {
         Self { created: Some(Arc::default()), ..self }
     }
 
     /// Removes the files that were [noted](Files::noting_created).
-    pub(crate) fn remove_created(&self) -> io::Result<()> {
+    pub fn remove_created(&self) -> io::Result<()> {
         let Some(created) = &self.created else { return Ok(()) };
         let created = std::mem::take(&mut *created.lock().unwrap_or_else(PoisonError::into_inner));
         created.iter().try_for_each(|location| self.remove(location))
@@ -164,7 +164,7 @@ impl Files {
     ///
     /// # Errors
     /// When the catalog gives none.
-    pub(crate) fn credentials(&self, location: &str) -> io::Result<Option<Vended>> {
+    pub fn credentials(&self, location: &str) -> io::Result<Option<Vended>> {
         self.objects.credentials(location)
     }
 
@@ -172,12 +172,12 @@ impl Files {
     ///
     /// # Errors
     /// When no catalog gives out credentials for that place.
-    pub(crate) fn take_credentials(&self, location: &str, vended: Vended) -> io::Result<()> {
+    pub fn take_credentials(&self, location: &str, vended: Vended) -> io::Result<()> {
         self.objects.take_credentials(location, vended)
     }
 
     /// Notes that a catalog keeps files of the table `name` in `folder`. A bucket of S3 Tables is reached only with `storage`.
-    pub(crate) fn note_table(&self, name: &TableName, folder: &str, storage: Option<&StorageOptions>) {
+    pub fn note_table(&self, name: &TableName, folder: &str, storage: Option<&StorageOptions>) {
         self.objects.note_table(name, folder, storage);
     }
 
@@ -354,7 +354,7 @@ impl Files {
     }
 
     /// Removes a file or an object; one that is gone already is as good.
-    pub(crate) fn remove(&self, location: &str) -> io::Result<()> {
+    pub fn remove(&self, location: &str) -> io::Result<()> {
         if is_object(location) {
             return self.remove_object(location);
         }
@@ -363,7 +363,7 @@ impl Files {
     }
 
     /// Removes a folder with everything in it, without following links; one that is gone already is as good.
-    pub(crate) fn remove_folder(&self, location: &str) -> io::Result<()> {
+    pub fn remove_folder(&self, location: &str) -> io::Result<()> {
         if is_hdfs(location) {
             return self.hdfs.remove_folder(location);
         }
@@ -443,7 +443,7 @@ impl Files {
     }
 
     /// Notes that another process has made the file at `location` durable, and so the folders above it.
-    pub(crate) fn note_durable(&self, location: &str) {
+    pub fn note_durable(&self, location: &str) {
         if let Ok(path) = path_of(location) {
             self.folders.remember(path.ancestors().skip(1).take(2));
         }

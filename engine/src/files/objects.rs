@@ -36,7 +36,7 @@ const RETRY_FOR: Duration = Duration::from_secs(45);
 /// Tries within that time.
 const RETRIES: usize = 8;
 /// The error of reading an object in an archive storage class.
-pub(crate) const ARCHIVED: &str = "it is archived, and must be restored before it can be read";
+pub const ARCHIVED: &str = "it is archived, and must be restored before it can be read";
 
 /// The object stores of a node's connections.
 #[derive(Debug, Default)]
@@ -76,7 +76,7 @@ impl Object {
 impl ObjectStores {
     /// The stores of `connections`. Nothing is opened yet.
     #[must_use]
-    pub(crate) fn new<'a>(runtime: Arc<IoRuntime>, connections: impl IntoIterator<Item = &'a Connection>) -> Self {
+    pub fn new<'a>(runtime: Arc<IoRuntime>, connections: impl IntoIterator<Item = &'a Connection>) -> Self {
         let mut options = BTreeMap::new();
         for connection in connections {
             let (roots, storage) = connection.stores();
@@ -90,7 +90,7 @@ impl ObjectStores {
     }
 
     /// From now on, what lies in the warehouse `location` is reached with the credentials that `vendor` gives out.
-    pub(crate) fn vend(&mut self, location: &str, options: &StorageOptions, vendor: Arc<dyn Vendor>) {
+    pub fn vend(&mut self, location: &str, options: &StorageOptions, vendor: Arc<dyn Vendor>) {
         self.vended.extend(VendedStores::new(location, options.clone(), vendor));
     }
 
@@ -355,7 +355,7 @@ fn google_store(root: &str, options: &StorageOptions, purpose: Purpose) -> objec
 }
 
 /// The access tokens of the Google identity that `options` and the environment give.
-pub(crate) fn google_tokens(options: &StorageOptions) -> object_store::Result<GcpCredentialProvider> {
+pub fn google_tokens(options: &StorageOptions) -> object_store::Result<GcpCredentialProvider> {
     Ok(Arc::clone(google_store("gs://identity", options, Purpose::Catalog)?.credentials()))
 }
 

@@ -114,7 +114,7 @@ impl Opened {
     }
 
     /// These bytes without a copy, if they are in memory.
-    pub(crate) fn in_memory(&self, start: u64, length: usize) -> Option<Bytes> {
+    pub fn in_memory(&self, start: u64, length: usize) -> Option<Bytes> {
         let (held, from) = match &self.kind {
             Kind::Local(..) => return None,
             Kind::Loaded(bytes) => (bytes, start),
@@ -219,7 +219,7 @@ impl Opened {
     ///
     /// # Errors
     /// As [`Opened::read_exact_at`].
-    pub(crate) fn range(&self, bytes: std::ops::Range<u64>) -> io::Result<Bytes> {
+    pub fn range(&self, bytes: std::ops::Range<u64>) -> io::Result<Bytes> {
         let length = usize::try_from(bytes.end - bytes.start).ok().filter(|_| bytes.end <= self.length);
         let length = length.ok_or(io::ErrorKind::UnexpectedEof)?;
         match (self.in_memory(bytes.start, length), &self.kind) {

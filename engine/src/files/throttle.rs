@@ -15,7 +15,8 @@ pub struct Throttle {
 }
 
 impl Throttle {
-    pub(crate) fn new(bytes_per_second: u64) -> Self {
+    /// A limit that starts now. A rate of zero counts as one byte a second.
+    pub fn new(bytes_per_second: u64) -> Self {
         Self { bytes_per_second: bytes_per_second.max(1), paid_at: Mutex::new(Instant::now()) }
     }
 

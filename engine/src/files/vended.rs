@@ -23,7 +23,7 @@ use skein_model::secret::{Secret, Secrets};
 use super::objects::{client, generic, invalid};
 
 /// Follows a table's name in the names of further folders beside its own, which the table's credentials may cover.
-pub(crate) const BESIDE: &str = "_skein_";
+pub const BESIDE: &str = "_skein_";
 /// Most tables whose clients are kept: each has connections of its own. More than the batches that a node runs at once.
 const MAX_KEPT: usize = 128;
 /// Folders whose credentials are kept, before those that have ended are let go.
@@ -37,12 +37,12 @@ const DEFAULT_LIFE: Duration = Duration::from_secs(900);
 
 /// The root of the bucket if `location` is in S3 Tables, where each table has a bucket with a suffix that AWS reserves. The service
 /// removes unreferenced files itself, and Skein neither lists nor collects there.
-pub(crate) fn table_bucket(location: &str) -> Option<String> {
+pub fn table_bucket(location: &str) -> Option<String> {
     in_store(location).map(|(root, _)| root).filter(|root| root.starts_with("s3://") && root.ends_with("--table-s3"))
 }
 
 /// Who gives out credentials. Calls block.
-pub(crate) trait Vendor: Debug + Send + Sync {
+pub trait Vendor: Debug + Send + Sync {
     /// Credentials for the folder `location`, in which the files of `table` lie or will lie.
     ///
     /// # Errors
@@ -52,17 +52,17 @@ pub(crate) trait Vendor: Debug + Send + Sync {
 
 /// What was given out.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Vended {
+pub struct Vended {
     /// The access key's id.
-    pub(crate) key_id: String,
+    pub key_id: String,
     /// The secret access key.
-    pub(crate) secret_key: Secret,
+    pub secret_key: Secret,
     /// The session's token.
-    pub(crate) session_token: Option<Secret>,
+    pub session_token: Option<Secret>,
     /// When they end; none if it was not told.
-    pub(crate) expires_at: Option<SystemTime>,
+    pub expires_at: Option<SystemTime>,
     /// Where the store is, in the names of `object_store`'s options; what the connection says goes before it.
-    pub(crate) options: StorageOptions,
+    pub options: StorageOptions,
 }
 
 /// The stores of one warehouse.

@@ -32,7 +32,7 @@ pub(crate) const CONCURRENT: &str = "ConcurrentModificationException";
 
 /// One catalog.
 #[derive(Debug)]
-pub(crate) struct Glue {
+pub struct Glue {
     config: GlueCatalog,
     storage: StorageOptions,
     runtime: Arc<IoRuntime>,
@@ -41,7 +41,7 @@ pub(crate) struct Glue {
 
 /// Why a call failed.
 #[derive(Debug)]
-pub(crate) struct GlueError {
+pub struct GlueError {
     operation: &'static str,
     cause: GlueCause,
     why: String,
@@ -62,7 +62,7 @@ enum GlueCause {
 
 impl GlueError {
     /// Whether Glue refused the call with this exception.
-    pub(crate) fn is(&self, exception: &str) -> bool {
+    pub fn is(&self, exception: &str) -> bool {
         matches!(&self.cause, GlueCause::Refused(name) if name == exception)
     }
 }
@@ -100,12 +100,12 @@ fn is_read(operation: &str) -> bool {
 
 impl Glue {
     /// Nothing is called yet.
-    pub(crate) fn new(config: GlueCatalog, storage: StorageOptions, runtime: Arc<IoRuntime>) -> Self {
+    pub fn new(config: GlueCatalog, storage: StorageOptions, runtime: Arc<IoRuntime>) -> Self {
         Self { config, storage, runtime, link: OnceLock::new() }
     }
 
     /// Calls an operation. A throttled call is repeated, and so is a read without a clear response.
-    pub(crate) fn call<T: DeserializeOwned>(&self, operation: &'static str, mut body: Value) -> Result<T, GlueError> {
+    pub fn call<T: DeserializeOwned>(&self, operation: &'static str, mut body: Value) -> Result<T, GlueError> {
         if let Some(id) = &self.config.catalog_id {
             body["CatalogId"] = id.as_str().into();
         }

@@ -12,13 +12,17 @@ type Parameters = Option<BTreeMap<String, String>>;
 /// A table or view.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-pub(crate) struct GlueTable {
-    pub(crate) name: String,
-    pub(crate) owner: Option<String>,
-    pub(crate) description: Option<String>,
+pub struct GlueTable {
+    /// The name without its database.
+    pub name: String,
+    /// Free text; Glue does not check it against any identity.
+    pub owner: Option<String>,
+    /// The table's comment.
+    pub description: Option<String>,
     pub(crate) parameters: Parameters,
     pub(crate) version_id: Option<String>,
-    pub(crate) is_registered_with_lake_formation: Option<bool>,
+    /// Whether Lake Formation governs access to the table's location.
+    pub is_registered_with_lake_formation: Option<bool>,
     table_type: Option<String>,
     storage_descriptor: Option<StorageDescriptor>,
     partition_keys: Option<Vec<GlueColumn>>,
@@ -53,17 +57,20 @@ struct SerdeInfo {
     parameters: Parameters,
 }
 
+/// A column as Glue describes it.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-pub(crate) struct GlueColumn {
+pub struct GlueColumn {
     name: String,
     r#type: Option<String>,
-    pub(crate) comment: Option<String>,
+    /// The column's documentation.
+    pub comment: Option<String>,
     pub(crate) parameters: Parameters,
 }
 
 impl GlueTable {
-    pub(crate) fn column(&self, name: &str) -> Option<&GlueColumn> {
+    /// The data column of this name, in any case. Partition columns are not searched.
+    pub fn column(&self, name: &str) -> Option<&GlueColumn> {
         let columns = self.storage_descriptor.as_ref()?.columns.as_ref()?;
         columns.iter().find(|column| column.name.eq_ignore_ascii_case(name))
     }

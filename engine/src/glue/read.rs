@@ -59,11 +59,7 @@ impl Glue {
     }
 
     /// Passes on the tables and views of the databases in `scope`.
-    pub(crate) fn tables(
-        &self,
-        scope: &DatabaseScope,
-        mut each: impl FnMut(TableName, GlueTable),
-    ) -> Result<(), Failure> {
+    pub fn tables(&self, scope: &DatabaseScope, mut each: impl FnMut(TableName, GlueTable)) -> Result<(), Failure> {
         let mut databases = Vec::new();
         self.pages("GetDatabases", json!({}), |page: Vec<Database>| {
             databases.extend(page.into_iter().map(|database| database.name).filter(|name| scope.includes(name)));
@@ -90,11 +86,7 @@ impl Glue {
     }
 
     /// Passes on the tables and views of one database. One that was dropped meanwhile has none.
-    pub(crate) fn tables_of(
-        &self,
-        database: &str,
-        mut each: impl FnMut(TableName, GlueTable),
-    ) -> Result<(), GlueError> {
+    pub fn tables_of(&self, database: &str, mut each: impl FnMut(TableName, GlueTable)) -> Result<(), GlueError> {
         let listed = self.pages("GetTables", json!({ "DatabaseName": database }), |page: Vec<GlueTable>| {
             page.into_iter().for_each(|table| each(TableName::new(database, &table.name), table));
             true
@@ -103,7 +95,7 @@ impl Glue {
     }
 
     /// One table or view, if it exists.
-    pub(crate) fn table(&self, name: &TableName) -> Result<Option<GlueTable>, GlueError> {
+    pub fn table(&self, name: &TableName) -> Result<Option<GlueTable>, GlueError> {
         match self.call::<Found>("GetTable", json!({ "DatabaseName": name.database, "Name": name.table })) {
             Ok(found) => Ok(Some(found.table)),
             Err(error) if error.is(NOT_FOUND) => Ok(None),
@@ -112,7 +104,7 @@ impl Glue {
     }
 
     /// Passes on each partition of a table, in no order.
-    pub(crate) fn partitions(&self, name: &TableName, mut each: impl FnMut(Partition)) -> Result<(), GlueError> {
+    pub fn partitions(&self, name: &TableName, mut each: impl FnMut(Partition)) -> Result<(), GlueError> {
         let request =
             json!({ "DatabaseName": name.database, "TableName": name.table, "MaxResults": PARTITIONS_PER_PAGE });
         // Most tables fit into one page, and segments would multiply their calls.

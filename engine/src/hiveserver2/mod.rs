@@ -37,7 +37,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
 /// A connection to a legacy engine.
 #[derive(Debug)]
-pub(crate) struct LegacyServer {
+pub struct LegacyServer {
     config: HiveServer2,
     runtime: Arc<IoRuntime>,
     turns: Turns,
@@ -55,13 +55,14 @@ struct Silence {
 }
 
 impl LegacyServer {
-    pub(crate) fn new(config: HiveServer2, runtime: Arc<IoRuntime>) -> Self {
+    /// Nothing is opened until the first statement.
+    pub fn new(config: HiveServer2, runtime: Arc<IoRuntime>) -> Self {
         Self { config, runtime, turns: Turns::default(), silence: Mutex::default(), engine: Mutex::default() }
     }
 
     /// Asks the engine about a table, when it is its turn. Whoever cannot reach it tries again until nobody could for as long as the
     /// policy gives.
-    pub(crate) async fn ask(self: Arc<Self>, request: WitnessRequest) -> Result<Answer, Failure> {
+    pub async fn ask(self: Arc<Self>, request: WitnessRequest) -> Result<Answer, Failure> {
         let limit = Duration::from_secs(request.seconds);
         let mut pause = FIRST_PAUSE;
         loop {
@@ -92,7 +93,8 @@ impl LegacyServer {
         }
     }
 
-    pub(crate) fn config(&self) -> &HiveServer2 {
+    /// The connection's settings, as they were configured.
+    pub fn config(&self) -> &HiveServer2 {
         &self.config
     }
 
@@ -110,7 +112,7 @@ impl LegacyServer {
     }
 
     /// Which engine it is, as far as that can be found out quickly.
-    pub(crate) fn engine(&self) -> Option<LegacyEngine> {
+    pub fn engine(&self) -> Option<LegacyEngine> {
         /// So long is believed what was found out, and that nothing could be.
         const BELIEVED: Duration = Duration::from_secs(600);
         if self.config.engine.is_some() {
@@ -129,7 +131,7 @@ impl LegacyServer {
     }
 
     /// Opens a session, and asks for the engine's name and version.
-    pub(crate) fn version(&self) -> Result<String, Problem> {
+    pub fn version(&self) -> Result<String, Problem> {
         let asked = Session::open(&self.config, &self.runtime).and_then(|mut session| session.engine());
         let next = "Compare the connection's transport, authentication and tls with the server's hive-site.xml";
         let failed = |error: ServerError| {
@@ -193,7 +195,7 @@ impl LegacyServer {
 }
 
 /// The failure of a plan whose witness is no connection to a legacy engine.
-pub(crate) fn no_server(name: &skein_model::ids::ConnectionName) -> Failure {
+pub fn no_server(name: &skein_model::ids::ConnectionName) -> Failure {
     internal(
         "asking the legacy engine",
         format!("the connection {name} is of another kind, or not configured on this node"),

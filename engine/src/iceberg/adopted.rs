@@ -60,15 +60,17 @@ pub(super) fn extended_mapping(metadata: &TableMetadata, schema: &Schema) -> Opt
 }
 
 /// A primitive field of a table, at any depth.
-pub(crate) struct Leaf {
-    pub(crate) id: i32,
+pub struct Leaf {
+    /// Iceberg's field id.
+    pub id: i32,
     /// Its path in Parquet. Writers name the levels of lists and maps differently, so these are absent.
     path: Vec<Option<String>>,
     kind: PrimitiveType,
 }
 
 impl Leaf {
-    pub(crate) fn all_of(target: &PlanTarget) -> Result<Vec<Self>, Failure> {
+    /// All primitive fields of the target, in the order of its schema.
+    pub fn all_of(target: &PlanTarget) -> Result<Vec<Self>, Failure> {
         let mut all = Vec::new();
         for field in TableShape::of(target)?.schema.as_struct().fields() {
             Self::gather(field, vec![Some(field.name.clone())], &mut all);
@@ -93,12 +95,12 @@ impl Leaf {
     }
 
     /// Its name, if it is a column of the table.
-    pub(crate) fn column(&self) -> Option<&str> {
+    pub fn column(&self) -> Option<&str> {
         if let [name] = self.path.as_slice() { name.as_deref() } else { None }
     }
 
     /// Its entry among those of a file.
-    pub(crate) fn find<'a, T>(&self, stored: &'a BTreeMap<Vec<String>, T>) -> Option<&'a T> {
+    pub fn find<'a, T>(&self, stored: &'a BTreeMap<Vec<String>, T>) -> Option<&'a T> {
         let start: Vec<String> = self.path.iter().map_while(Clone::clone).collect();
         let mut below = stored.range(start.clone()..).take_while(|(path, _)| path.starts_with(&start));
         let is_own = |path: &[String]| {
@@ -109,7 +111,7 @@ impl Leaf {
     }
 
     /// What a manifest says of these values. Those within lists and maps say nothing about a row.
-    pub(crate) fn facts(&self, values: &ValueSummary) -> Option<AdoptedColumn> {
+    pub fn facts(&self, values: &ValueSummary) -> Option<AdoptedColumn> {
         if self.path.contains(&None) {
             return None;
         }

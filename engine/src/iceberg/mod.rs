@@ -7,16 +7,16 @@
 //! `manifest_reader`. It is byte for byte the same for the same request, which iceberg-rust's writers cannot promise (their
 //! Avro files carry a random marker and maps in random order), and it is durable before it has a name.
 
-pub(crate) mod adopted;
+pub mod adopted;
 pub mod catalog;
 pub mod collect;
-pub(crate) mod folder;
+pub mod folder;
 pub mod lifecycle;
-pub(crate) mod manifest_reader;
-pub(crate) mod metadata;
+pub mod manifest_reader;
+pub mod metadata;
 pub mod names;
 pub mod partition;
-pub(crate) mod placed;
+pub mod placed;
 pub mod read;
 pub mod schema;
 pub mod stage;

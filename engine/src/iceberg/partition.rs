@@ -98,7 +98,7 @@ impl Partitioner {
     }
 
     /// The value of each partition field in each row.
-    pub(crate) fn values(&self, batch: &RecordBatch) -> Result<Vec<ArrayRef>, Failure> {
+    pub fn values(&self, batch: &RecordBatch) -> Result<Vec<ArrayRef>, Failure> {
         let columns = self.fields.iter().map(|field| {
             let column = batch.columns().get(field.column);
             let column = column

@@ -145,7 +145,7 @@ fn entry<'a>(table: &'a Value, list: &str, id: &str, chosen: &str) -> &'a Value 
 }
 
 /// The failure of a run whose reservation somebody has dropped or changed.
-pub(crate) fn lost(table: &dyn std::fmt::Display, why: impl Into<String>) -> Failure {
+pub fn lost(table: &dyn std::fmt::Display, why: impl Into<String>) -> Failure {
     let what = format!("the table that the catalog created for {table} cannot take the rows");
     let next = "Find out who dropped or changed it; then cancel the migration and retry it";
     Failure::permanent(Problem::new(Code::TargetModified, what, why, next))
@@ -153,13 +153,15 @@ pub(crate) fn lost(table: &dyn std::fmt::Display, why: impl Into<String>) -> Fai
 
 /// The kinds of files that a catalog may want in different folders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FolderKind {
+pub enum FolderKind {
+    /// Parquet files with rows.
     Data,
+    /// Manifests, manifest lists and metadata files.
     Metadata,
 }
 
 /// The folder that stands for a table's location when files of this kind are written; `None` if the name is free.
-pub(crate) fn folder(
+pub fn folder(
     files: &Files,
     catalog: &dyn Catalog,
     warehouse: &str,

@@ -131,7 +131,7 @@ pub fn writer_schema(target: &PlanTarget) -> ArrowSchemaRef {
 }
 
 /// The [`writer_schema`] of one of a plan's tables, with the names that its data files give the columns.
-pub(crate) fn stored_schema(plan: &Plan, target: &PlanTarget) -> ArrowSchemaRef {
+pub fn stored_schema(plan: &Plan, target: &PlanTarget) -> ArrowSchemaRef {
     let schema = writer_schema(target);
     if !plan.escapes_dots() {
         return schema;
@@ -254,7 +254,7 @@ fn iceberg_primitive(data_type: &DataType) -> Result<PrimitiveType, String> {
 }
 
 /// Iceberg's type in the terms of plans; none if there is no type for one of its parts.
-pub(crate) fn plan_type(kind: &Type) -> Option<DataType> {
+pub fn plan_type(kind: &Type) -> Option<DataType> {
     Some(match kind {
         Type::Variant(_) => return None,
         Type::Primitive(primitive) => match primitive {

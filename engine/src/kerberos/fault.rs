@@ -106,7 +106,7 @@ const ABSENT: [&str; 6] = [
 /// A failed login, or a ticket that a service refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("Kerberos: {}: {why}. {}", fault.what, fault.next)]
-pub(crate) struct KerberosError {
+pub struct KerberosError {
     fault: Fault,
     why: String,
 }
@@ -154,12 +154,12 @@ impl KerberosError {
     }
 
     /// The Kerberos failure that `error` carries, if any.
-    pub(crate) fn inside(error: &io::Error) -> Option<&Self> {
+    pub fn inside(error: &io::Error) -> Option<&Self> {
         error.get_ref()?.downcast_ref()
     }
 
     /// The problem that people get; `code` says what could not be reached.
-    pub(crate) fn problem(&self, code: Code) -> Problem {
+    pub fn problem(&self, code: Code) -> Problem {
         Problem::new(code, format!("Kerberos: {}", self.fault.what), self.why.clone(), self.fault.next)
     }
 }

@@ -89,7 +89,7 @@ fn grant(input: &mut dyn TInputProtocol) -> thrift::Result<Grant> {
 impl Session {
     /// A table's constraints and the principals other than `owner` with grants on it, in words, and those grants. Kinds that this metastore does
     /// not know are left out.
-    pub(crate) fn attachments(
+    pub fn attachments(
         &mut self,
         catalog: Option<&str>,
         table: &TableName,

@@ -8,13 +8,13 @@ use super::request::TableRequest;
 use super::{MetastoreError, NO_SUCH_TABLE, Session, Table, objects, wire};
 
 /// A database's name for the calls that list tables and partitions.
-pub(crate) fn in_catalog(catalog: Option<&str>, database: &str) -> String {
+pub fn in_catalog(catalog: Option<&str>, database: &str) -> String {
     catalog.map_or_else(|| database.to_owned(), |catalog| format!("@{catalog}#{database}"))
 }
 
 impl Session {
     /// Names of all catalogs; none before Hive 3.
-    pub(crate) fn catalogs(&mut self) -> Result<Vec<String>, MetastoreError> {
+    pub fn catalogs(&mut self) -> Result<Vec<String>, MetastoreError> {
         let answer = self.call("get_catalogs", &[], None, TType::Struct, |input| {
             wire::one_field(input, (1, TType::List), wire::texts)
         });
@@ -25,7 +25,7 @@ impl Session {
     }
 
     /// Names of all databases of a catalog, or of the default one.
-    pub(crate) fn databases_of(&mut self, catalog: Option<&str>) -> Result<Vec<String>, MetastoreError> {
+    pub fn databases_of(&mut self, catalog: Option<&str>) -> Result<Vec<String>, MetastoreError> {
         if catalog.is_none() {
             return self.databases();
         }
@@ -33,11 +33,7 @@ impl Session {
     }
 
     /// One table or view of a catalog, or of the default one; none if there is none.
-    pub(crate) fn table_of(
-        &mut self,
-        catalog: Option<&str>,
-        name: &TableName,
-    ) -> Result<Option<Table>, MetastoreError> {
+    pub fn table_of(&mut self, catalog: Option<&str>, name: &TableName) -> Result<Option<Table>, MetastoreError> {
         if catalog.is_none() {
             return self.table(name);
         }

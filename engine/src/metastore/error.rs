@@ -9,7 +9,7 @@ use crate::kerberos::KerberosError;
 
 /// An error of a session.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum MetastoreError {
+pub enum MetastoreError {
     /// No address could be connected to.
     #[error("no metastore can be reached: {why}")]
     Unreachable {
@@ -79,7 +79,7 @@ pub(crate) enum MetastoreError {
 
 impl MetastoreError {
     /// The failure of a look at the metastore.
-    pub(crate) fn into_failure(self) -> Failure {
+    pub fn into_failure(self) -> Failure {
         let why = self.to_string();
         let problem = |code, what: &str, next: &str| Problem::new(code, what, why.clone(), next);
         let failure = match &self {

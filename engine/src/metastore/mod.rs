@@ -30,11 +30,11 @@ use skein_model::connection::{MetastoreAddress, MetastoreService, Qop};
 use skein_model::ids::TableName;
 use thrift::protocol::TType;
 
-pub(crate) use catalogs::in_catalog;
-pub(crate) use entries::change_entry;
-pub(crate) use error::MetastoreError;
+pub use catalogs::in_catalog;
+pub use entries::change_entry;
+pub use error::MetastoreError;
 pub(crate) use locks::WithoutLocks;
-pub(crate) use objects::{Column, Partition, Storage, Table};
+pub use objects::{Column, Partition, Storage, Table};
 
 pub(crate) use write::NewTable;
 
@@ -50,7 +50,7 @@ const NO_SUCH_TABLE: i16 = 2;
 
 /// A connection to a metastore. After an error it is of no more use: what comes next on it is not known.
 #[derive(Debug)]
-pub(crate) struct Session {
+pub struct Session {
     link: Link,
     address: MetastoreAddress,
     framed: bool,
@@ -71,7 +71,7 @@ fn connect(config: MetastoreService<'_>, address: &MetastoreAddress) -> io::Resu
 
 impl Session {
     /// Connects to the first address that answers.
-    pub(crate) fn open(config: MetastoreService<'_>) -> Result<Self, MetastoreError> {
+    pub fn open(config: MetastoreService<'_>) -> Result<Self, MetastoreError> {
         let (mut said, mut kerberos) = (Vec::new(), None);
         for address in config.addresses() {
             match connect(config, &address) {
@@ -89,22 +89,22 @@ impl Session {
     }
 
     /// The protection that Kerberos gives its messages.
-    pub(crate) fn qop(&self) -> Option<Qop> {
+    pub fn qop(&self) -> Option<Qop> {
         self.link.qop()
     }
 
     /// Names of all databases.
-    pub(crate) fn databases(&mut self) -> Result<Vec<String>, MetastoreError> {
+    pub fn databases(&mut self) -> Result<Vec<String>, MetastoreError> {
         self.call("get_all_databases", &[], None, TType::List, wire::texts)
     }
 
     /// Names of all tables and views of a database.
-    pub(crate) fn tables(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
+    pub fn tables(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
         self.call("get_all_tables", &[Argument::Text(1, database)], None, TType::List, wire::texts)
     }
 
     /// Names of a database's views. Metastores before Hive 2.3 name its tables too.
-    pub(crate) fn possible_views(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
+    pub fn possible_views(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
         let mut names = Vec::new();
         for kind in ["VIRTUAL_VIEW", "MATERIALIZED_VIEW"] {
             let arguments = [Argument::Text(1, database), Argument::Text(2, "*"), Argument::Text(3, kind)];
@@ -117,7 +117,7 @@ impl Session {
     }
 
     /// One table or view; none if there is none.
-    pub(crate) fn table(&mut self, name: &TableName) -> Result<Option<Table>, MetastoreError> {
+    pub fn table(&mut self, name: &TableName) -> Result<Option<Table>, MetastoreError> {
         let request = [Argument::Struct(1, &TableRequest(name, None))];
         let mut answer = self.call("get_table_req", &request, Some(NO_SUCH_TABLE), TType::Struct, objects::found_table);
         // Metastores before Hive 2.3 know the older call alone, those since Hive 4.0.1 the newer one.
@@ -140,7 +140,7 @@ impl Session {
     }
 
     /// Shows `each` partition of a table. Their objects come in pages, and none is kept here.
-    pub(crate) fn partitions(
+    pub fn partitions(
         &mut self,
         name: &TableName,
         is_wanted: impl FnMut(&String) -> bool,

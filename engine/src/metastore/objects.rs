@@ -12,62 +12,62 @@ use super::wire::{fields, list, text_map, texts};
 
 /// A column.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Column {
+pub struct Column {
     /// Its name.
-    pub(crate) name: String,
+    pub name: String,
     /// Its type as text.
-    pub(crate) type_text: String,
+    pub type_text: String,
     /// What it is.
-    pub(crate) comment: Option<String>,
+    pub comment: Option<String>,
 }
 
 /// Where and how the rows of a table or partition are stored.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Storage {
+pub struct Storage {
     /// Columns in the files.
-    pub(crate) columns: Vec<Column>,
+    pub columns: Vec<Column>,
     /// Location, a URI mostly.
-    pub(crate) location: Option<String>,
+    pub location: Option<String>,
     /// The input format's class.
-    pub(crate) input_format: Option<String>,
+    pub input_format: Option<String>,
     /// Number of buckets; zero or less for none.
-    pub(crate) buckets: i32,
+    pub buckets: i32,
     /// The SerDe's class.
-    pub(crate) serde: Option<String>,
+    pub serde: Option<String>,
     /// The SerDe's properties.
-    pub(crate) serde_properties: BTreeMap<String, String>,
+    pub serde_properties: BTreeMap<String, String>,
     /// Whether it is `SKEWED BY … STORED AS DIRECTORIES`.
-    pub(crate) is_skewed: bool,
+    pub is_skewed: bool,
 }
 
 /// A table or view.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Table {
+pub struct Table {
     /// To whom it belongs.
-    pub(crate) owner: Option<String>,
+    pub owner: Option<String>,
     /// Its storage.
-    pub(crate) storage: Storage,
+    pub storage: Storage,
     /// Its partition columns.
-    pub(crate) partition_columns: Vec<Column>,
+    pub partition_columns: Vec<Column>,
     /// Its properties.
-    pub(crate) properties: BTreeMap<String, String>,
+    pub properties: BTreeMap<String, String>,
     /// A view's query as it was written.
-    pub(crate) view_text: Option<String>,
+    pub view_text: Option<String>,
     /// `MANAGED_TABLE`, `EXTERNAL_TABLE`, `VIRTUAL_VIEW`, `MATERIALIZED_VIEW`, `INDEX_TABLE`.
-    pub(crate) kind: String,
+    pub kind: String,
     /// When it was created, seconds since 1970.
-    pub(crate) created_at: Option<i32>,
+    pub created_at: Option<i32>,
 }
 
 /// A partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Partition {
+pub struct Partition {
     /// Values of the partition columns, not escaped.
-    pub(crate) values: Vec<String>,
+    pub values: Vec<String>,
     /// Its storage.
-    pub(crate) storage: Storage,
+    pub storage: Storage,
     /// Its properties.
-    pub(crate) properties: BTreeMap<String, String>,
+    pub properties: BTreeMap<String, String>,
 }
 
 /// An empty text says as much as none.

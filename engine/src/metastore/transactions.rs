@@ -42,11 +42,7 @@ impl Written for WriteIdsRequest<'_> {
 
 impl Session {
     /// What is committed of a table now; none before Hive 3, which brought write ids.
-    pub(crate) fn acid_state(
-        &mut self,
-        name: &TableName,
-        insert_only: bool,
-    ) -> Result<Option<AcidState>, MetastoreError> {
+    pub fn acid_state(&mut self, name: &TableName, insert_only: bool) -> Result<Option<AcidState>, MetastoreError> {
         // Asked first, and about no table: Hive 2 knows the next call, but answers it in another form.
         match self.write_ids(&[], &ValidIds::default()) {
             Err(MetastoreError::UnknownCall { .. }) => return Ok(None),

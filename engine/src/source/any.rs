@@ -26,7 +26,7 @@ pub enum Source {
 
 impl Source {
     /// From now on, inspections tell which files they read.
-    pub(crate) fn tell(&mut self, progress: ReadProgress) {
+    pub fn tell(&mut self, progress: ReadProgress) {
         match self {
             Self::Hive(source) => source.tell(progress),
             Self::Iceberg(source) => source.tell(progress),
@@ -42,7 +42,7 @@ impl Source {
     }
 
     /// At least the tables of these databases, sorted.
-    pub(crate) fn select_in(&self, databases: &DatabaseScope) -> Result<Vec<TableName>, Failure> {
+    pub fn select_in(&self, databases: &DatabaseScope) -> Result<Vec<TableName>, Failure> {
         match self {
             Self::Hive(source) => match &source.origin {
                 Origin::Metastore(MetastoreTables { glue: Some(glue), .. }) => {

@@ -12,7 +12,7 @@ use super::hive::{Origin, description_file};
 
 impl Source {
     /// The entry of each table.
-    pub(crate) fn entries(&self, tables: &[TableName]) -> Result<Vec<EntryFacts>, Failure> {
+    pub fn entries(&self, tables: &[TableName]) -> Result<Vec<EntryFacts>, Failure> {
         let Self::Hive(source) = self else { return Ok(vec![EntryFacts::default(); tables.len()]) };
         match &source.origin {
             Origin::Files { .. } => Ok(vec![EntryFacts { is_external: None, has_grants: Some(false) }; tables.len()]),
@@ -21,7 +21,7 @@ impl Source {
     }
 
     /// All views. Those of an Iceberg catalog are not read.
-    pub(crate) fn views(&self) -> Result<SourceViews, Failure> {
+    pub fn views(&self) -> Result<SourceViews, Failure> {
         let Self::Hive(source) = self else { return Ok(SourceViews::new()) };
         let description = match &source.origin {
             Origin::Files { config, cached } => description_file(&source.places, config, cached)?.unwrap_or_default(),

@@ -76,7 +76,7 @@ impl HiveSource {
     }
 
     /// From now on, inspections tell which files they read.
-    pub(crate) fn tell(&mut self, progress: ReadProgress) {
+    pub fn tell(&mut self, progress: ReadProgress) {
         self.progress = progress;
     }
 
@@ -87,12 +87,7 @@ impl HiveSource {
     }
 
     /// The connection `connection` to Glue. Nothing is opened yet.
-    pub(crate) fn of_glue(
-        connection: ConnectionName,
-        config: GlueSource,
-        files: Files,
-        runtime: Arc<IoRuntime>,
-    ) -> Self {
+    pub fn of_glue(connection: ConnectionName, config: GlueSource, files: Files, runtime: Arc<IoRuntime>) -> Self {
         let glue = GlueTables::new(&config, runtime);
         Self::of_tables(connection, MetastoreTables { config: config.reading(), glue: Some(Box::new(glue)) }, files)
     }

@@ -14,7 +14,7 @@ const READ_BYTES: usize = 4 << 10;
 
 impl HiveSource {
     /// A table's folder, and a file with bytes in it if one is found quickly.
-    pub(crate) fn find_a_file(&self, dataset: &TableName) -> Result<(PathBuf, Option<PathBuf>), Problem> {
+    pub fn find_a_file(&self, dataset: &TableName) -> Result<(PathBuf, Option<PathBuf>), Problem> {
         let (description, _) = self
             .told(dataset, false, &skein_model::lifecycle::PartitionScope::All)
             .map_err(|failure| failure.problem)?;
@@ -42,7 +42,7 @@ impl HiveSource {
     }
 
     /// Reads the beginning of a file; how many bytes came.
-    pub(crate) fn read_beginning(&self, file: &Path) -> Result<usize, Problem> {
+    pub fn read_beginning(&self, file: &Path) -> Result<usize, Problem> {
         let read = self.places.open(file).and_then(|opened| opened.read_at(&mut [0; READ_BYTES], 0));
         read.map_err(|error| unreadable(file, &error))
     }

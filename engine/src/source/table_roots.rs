@@ -16,7 +16,7 @@ use crate::files::Files;
 
 impl Source {
     /// Those of `roots` that hold one of these tables or folders. If that cannot be told, all of them may.
-    pub(crate) fn roots_in_use(&self, mut roots: Vec<String>, tables: &[TableName], folders: &[String]) -> Vec<String> {
+    pub fn roots_in_use(&self, mut roots: Vec<String>, tables: &[TableName], folders: &[String]) -> Vec<String> {
         let mut locations: Vec<PathBuf> = folders.iter().filter_map(|folder| plain(folder)).collect();
         for table in tables {
             let Ok(found) = self.locations(table) else { return roots };
@@ -88,12 +88,12 @@ impl HiveSource {
 }
 
 /// Whether a root is a local folder that is missing or empty.
-pub(crate) fn is_vacant_root(root: &str) -> bool {
+pub fn is_vacant_root(root: &str) -> bool {
     !is_object(root) && Files::is_vacant(Path::new(root))
 }
 
 /// The problem of a table whose root [is vacant](is_vacant_root).
-pub(crate) fn vacant_root(code: Code, root: &str) -> Problem {
+pub fn vacant_root(code: Code, root: &str) -> Problem {
     let why = format!("{root} is missing or empty, although the table is stored in it");
     let next = "Mount its disk again. If it is empty on purpose, put a file named _KEEP into it, or drop the table's partitions \
                 there from the metastore";

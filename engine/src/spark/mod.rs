@@ -16,10 +16,10 @@ use crate::failure::internal;
 use crate::files::Files;
 use crate::hiveserver2::{LegacyServer, QueryDeadline, ServerError};
 pub(crate) use export::ExportRecord;
-pub(crate) use staging::{StagingFolder, staged_migrations};
+pub use staging::{StagingFolder, staged_migrations};
 
 /// Runs the request's statements in one session.
-pub(crate) fn run(
+pub fn run(
     server: Option<&LegacyServer>,
     files: &Files,
     request: &SparkRequest,

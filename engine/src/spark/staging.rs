@@ -13,7 +13,7 @@ use crate::iceberg::metadata::staging::document;
 use crate::iceberg::read::{Contents, ListedFile};
 
 /// The staging tables of one migration.
-pub(crate) struct StagingFolder<'a> {
+pub struct StagingFolder<'a> {
     pub(super) files: &'a Files,
     location: String,
 }
@@ -28,7 +28,8 @@ pub(super) fn for_hadoop(files: &Files, location: &str) -> String {
 }
 
 impl<'a> StagingFolder<'a> {
-    pub(crate) fn new(files: &'a Files, root: &str, migration: MigrationId) -> Self {
+    /// The folder of `migration` below the staging location `root`. Nothing is created yet.
+    pub fn new(files: &'a Files, root: &str, migration: MigrationId) -> Self {
         Self { files, location: format!("{}/{}", root.trim_end_matches('/'), StagingId::namespace(migration)) }
     }
 
@@ -62,7 +63,7 @@ impl<'a> StagingFolder<'a> {
     }
 
     /// Removes the tables that the scope covers.
-    pub(crate) fn remove(&self, scope: StagingScope) -> Result<(), Failure> {
+    pub fn remove(&self, scope: StagingScope) -> Result<(), Failure> {
         let failed = |error| of_io("removing staging tables", &self.location, &error);
         let names = match names_in(self.files, &self.location) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -83,7 +84,7 @@ impl<'a> StagingFolder<'a> {
 }
 
 /// The migrations that have a folder in one of the staging folders.
-pub(crate) fn staged_migrations(files: &Files, roots: &[String]) -> Result<Vec<MigrationId>, Failure> {
+pub fn staged_migrations(files: &Files, roots: &[String]) -> Result<Vec<MigrationId>, Failure> {
     let mut migrations = Vec::new();
     for root in roots {
         match names_in(files, root.trim_end_matches('/')) {

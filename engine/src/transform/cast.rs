@@ -27,7 +27,7 @@ pub(super) fn widen(field: &Field, values: &ArrayRef) -> Result<ArrayRef, Transf
 }
 
 /// `values` in the field's type, with no more loss than plans announce.
-pub(crate) fn cast(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError> {
+pub fn cast(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError> {
     let cast = widen(field, values)?;
     let Some(texts) = values.as_string_opt::<i32>() else { return Ok(cast) };
     match lost(texts, field.data_type(), &cast) {
@@ -43,7 +43,7 @@ pub(crate) fn cast(field: &Field, values: &ArrayRef) -> Result<ArrayRef, Transfo
 }
 
 /// `values` without spaces at their ends.
-pub(crate) fn trim(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError> {
+pub fn trim(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError> {
     let Some(texts) = values.as_string_opt::<i32>() else {
         return Err(TransformError::Plan { why: format!("column {} has no padding to trim", field.name()) });
     };

@@ -103,7 +103,7 @@ impl TransformError {
     }
 
     /// The same error with only the form of its value. The reason goes too: Arrow and functions quote values in theirs.
-    pub(crate) fn with_form(self) -> Self {
+    pub fn with_form(self) -> Self {
         match self {
             Self::Cast { column, value, to, row, .. } if value != MASKED => {
                 let value =
@@ -118,7 +118,7 @@ impl TransformError {
     }
 
     /// Its message, without a value that `plan` may withhold.
-    pub(crate) fn message(&self, plan: &Plan) -> String {
+    pub fn message(&self, plan: &Plan) -> String {
         if plan.withholds_values() { self.clone().with_form().to_string() } else { self.to_string() }
     }
 

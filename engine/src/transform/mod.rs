@@ -19,7 +19,7 @@ use crate::expression::HashKeys;
 use crate::types::{arrow_type, source_schema};
 use computed::Computed;
 
-pub(crate) mod cast;
+pub mod cast;
 mod computed;
 mod error;
 mod filter;
@@ -224,7 +224,7 @@ fn find_broken<T>(
 }
 
 /// For each of `rows` rows, whether it is not among the broken ones.
-pub(crate) fn unbroken(rows: usize, found: &BrokenRows) -> BooleanArray {
+pub fn unbroken(rows: usize, found: &BrokenRows) -> BooleanArray {
     let mut mask = BooleanBufferBuilder::new(rows);
     mask.append_n(rows, true);
     found.keys().for_each(|row| mask.set_bit(*row, false));
@@ -319,7 +319,7 @@ fn broken(error: ArrowError) -> TransformError {
 }
 
 /// The value as an array of one row.
-pub(crate) fn constant(field: &Field, value: Option<&str>) -> Result<ArrayRef, TransformError> {
+pub fn constant(field: &Field, value: Option<&str>) -> Result<ArrayRef, TransformError> {
     let text: ArrayRef = Arc::new(StringArray::from(vec![value]));
     Ok(match field.data_type() {
         ArrowType::Utf8 => text,

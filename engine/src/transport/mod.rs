@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 use skein_gssapi::Context;
 use skein_model::connection::{KerberosService, Qop};
 
-pub(crate) use stream::Stream;
+pub use stream::Stream;
 
 /// Longest signed or encrypted frame, which is held whole. Java's servers put each answer into one.
 const MAX_WRAPPED_BYTES: u64 = 256 << 20;
 
 /// A connection that is ready for calls.
 #[derive(Debug)]
-pub(crate) struct Link {
+pub struct Link {
     stream: Stream,
     layer: Layer,
 }
@@ -32,17 +32,19 @@ enum Layer {
 }
 
 impl Link {
-    pub(crate) fn bare(stream: Stream) -> Self {
+    /// A link without authentication, whose bytes are sent as they are.
+    pub fn bare(stream: Stream) -> Self {
         Self { stream, layer: Layer::Bare }
     }
 
-    pub(crate) fn with_password(mut stream: Stream, user: &str, password: &str) -> io::Result<Self> {
+    /// Logs in with SASL PLAIN. All later messages are framed.
+    pub fn with_password(mut stream: Stream, user: &str, password: &str) -> io::Result<Self> {
         sasl::plain(&mut stream, user, password)?;
         Ok(Self { stream, layer: Layer::Frames { left: 0 } })
     }
 
     /// The service has `time` to answer, counted from when the KDC has issued the ticket.
-    pub(crate) fn with_kerberos(
+    pub fn with_kerberos(
         mut stream: Stream,
         service: KerberosService<'_>,
         host: &str,
@@ -56,7 +58,7 @@ impl Link {
     }
 
     /// The protection that SASL agreed on; none without SASL.
-    pub(crate) fn qop(&self) -> Option<Qop> {
+    pub fn qop(&self) -> Option<Qop> {
         match self.layer {
             Layer::Bare => None,
             Layer::Frames { .. } => Some(Qop::Auth),
@@ -65,7 +67,7 @@ impl Link {
     }
 
     /// Sends a request, whose answer must be read by `until`.
-    pub(crate) fn send(&mut self, request: &[u8], until: Instant) -> io::Result<()> {
+    pub fn send(&mut self, request: &[u8], until: Instant) -> io::Result<()> {
         self.stream.until(until);
         match &mut self.layer {
             Layer::Bare => self.stream.write_all(request)?,
@@ -103,11 +105,12 @@ impl Read for Link {
 }
 
 /// The bytes with their length before them.
-pub(crate) fn frame(bytes: &[u8]) -> io::Result<Vec<u8>> {
+pub fn frame(bytes: &[u8]) -> io::Result<Vec<u8>> {
     Ok([&u32::try_from(bytes.len()).map_err(io::Error::other)?.to_be_bytes()[..], bytes].concat())
 }
 
-pub(crate) fn frame_length(from: &mut impl Read) -> io::Result<u64> {
+/// Reads the four big-endian bytes that precede a frame.
+pub fn frame_length(from: &mut impl Read) -> io::Result<u64> {
     let mut length = [0; 4];
     from.read_exact(&mut length)?;
     Ok(u32::from_be_bytes(length).into())

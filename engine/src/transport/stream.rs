@@ -13,7 +13,7 @@ use crate::sockets;
 
 /// A connection whose reads and writes end at a time.
 #[derive(Debug)]
-pub(crate) struct Timed {
+pub struct Timed {
     stream: TcpStream,
     until: Instant,
 }
@@ -36,19 +36,16 @@ impl Write for Timed {
 
 /// A connection, encrypted or not.
 #[derive(Debug)]
-pub(crate) enum Stream {
+pub enum Stream {
+    /// Plain TCP.
     Open(Timed),
+    /// TLS over TCP.
     Encrypted(Box<StreamOwned<ClientConnection, Timed>>),
 }
 
 impl Stream {
     /// Connects by `until`. With TLS, the authorities in `ca_file` are trusted besides the system's.
-    pub(crate) fn open(
-        (host, port): (&str, u16),
-        tls: bool,
-        ca_file: Option<&str>,
-        until: Instant,
-    ) -> io::Result<Self> {
+    pub fn open((host, port): (&str, u16), tls: bool, ca_file: Option<&str>, until: Instant) -> io::Result<Self> {
         let mut timed = Timed { stream: sockets::connect(host, port, until)?, until };
         if !tls {
             return Ok(Self::Open(timed));
@@ -61,7 +58,8 @@ impl Stream {
         Ok(Self::Encrypted(Box::new(StreamOwned::new(connection, timed))))
     }
 
-    pub(crate) fn until(&mut self, until: Instant) {
+    /// Sets the deadline of all further reads and writes.
+    pub fn until(&mut self, until: Instant) {
         match self {
             Self::Open(stream) => stream.until = until,
             Self::Encrypted(stream) => stream.sock.until = until,

@@ -20,16 +20,18 @@ mod temporary;
 
 /// Signs requests to a service of AWS.
 #[derive(Debug, Clone)]
-pub(crate) struct AwsSigner {
+pub struct AwsSigner {
     credentials: AwsCredentialProvider,
     service: String,
-    pub(crate) region: String,
-    pub(crate) authorities: Authorities,
+    /// The region in which the signatures are valid.
+    pub region: String,
+    /// The certificate authorities that calls to the service trust.
+    pub authorities: Authorities,
 }
 
 impl AwsSigner {
     /// A signer with the identity that `storage` and the environment give. Nothing is called yet.
-    pub(crate) fn new(service: &str, region: Option<&str>, storage: &StorageOptions) -> Result<Self, String> {
+    pub fn new(service: &str, region: Option<&str>, storage: &StorageOptions) -> Result<Self, String> {
         let settings = StoreSettings::here(Cloud::Aws, storage, Purpose::Catalog).map_err(|error| error.to_string())?;
         let authorities = settings.authorities().map_err(|error| error.to_string())?;
         let builder = s3_builder("s3://identity", &settings, None).map_err(|error| error.to_string())?;
@@ -41,13 +43,13 @@ impl AwsSigner {
     }
 
     /// The service's URL in its region.
-    pub(crate) fn endpoint(&self) -> String {
+    pub fn endpoint(&self) -> String {
         let country = if self.region.starts_with("cn-") { ".cn" } else { "" };
         format!("https://{}.{}.amazonaws.com{country}/", self.service, self.region)
     }
 
     /// Adds the headers of Signature Version 4. Returns the secrets that a refusal may quote.
-    pub(crate) async fn sign(&self, request: &mut reqwest::Request) -> Result<Secrets, String> {
+    pub async fn sign(&self, request: &mut reqwest::Request) -> Result<Secrets, String> {
         let credential = self.credentials.get_credential().await;
         let credential = credential.map_err(|error| format!("AWS gave no credentials: {}", sentence(&error)))?;
         check_fits_headers(&credential)?;

@@ -146,12 +146,12 @@ pub(super) struct StoreSettings {
 }
 
 /// Says whom Glue is called as.
-pub(crate) fn glue_identity(own: &StorageOptions) -> Result<String, String> {
+pub fn glue_identity(own: &StorageOptions) -> Result<String, String> {
     Ok(StoreSettings::resolve(Cloud::Aws, own, Purpose::Catalog, &ProcessEnvironment::here())?.describe_identity())
 }
 
 /// Says whom the store at `root` is called as.
-pub(crate) fn identity(root: &str, own: &StorageOptions) -> Result<String, String> {
+pub fn identity(root: &str, own: &StorageOptions) -> Result<String, String> {
     let cloud = Cloud::of_root(root);
     Ok(StoreSettings::resolve(cloud, own, Purpose::Store, &ProcessEnvironment::here())?.describe_identity())
 }

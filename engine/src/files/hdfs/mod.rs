@@ -23,11 +23,11 @@ use crate::io_runtime::IoRuntime;
 pub(super) use read::HdfsReader;
 use service::NameService;
 pub(super) use write::HdfsWriter;
-pub(crate) use write::unfinished_name;
+pub use write::unfinished_name;
 
 /// The file systems of a node's connections.
 #[derive(Debug, Default)]
-pub(crate) struct Hdfs {
+pub struct Hdfs {
     /// By root: `hdfs://cluster`.
     settings: BTreeMap<String, Hadoop>,
     /// By root and name service: a mount table leads to several.
@@ -51,7 +51,7 @@ enum Resolved {
 
 impl Hdfs {
     /// The file systems of `connections`. Processes with the same `shared_folder` share their limits on calls.
-    pub(crate) fn new<'a>(
+    pub fn new<'a>(
         runtime: Arc<IoRuntime>,
         connections: impl IntoIterator<Item = &'a Connection>,
         shared_folder: Option<PathBuf>,

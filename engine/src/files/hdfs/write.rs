@@ -33,7 +33,7 @@ pub(in crate::files) struct HdfsWriter {
 }
 
 /// The name that an unfinished upload was going to get, if `name` is that of one.
-pub(crate) fn unfinished_name(name: &str) -> Option<&str> {
+pub fn unfinished_name(name: &str) -> Option<&str> {
     Some(name.strip_prefix('.')?.strip_suffix(".part")?.rsplit_once('.')?.0)
 }
 

@@ -35,7 +35,7 @@ mod located;
 mod postgres;
 mod rest;
 mod sqlite;
-pub(crate) mod trial;
+pub mod trial;
 
 /// The value of `iceberg_type` for tables in SQL catalogs.
 const TABLE_TYPE: &str = "TABLE";
@@ -240,7 +240,7 @@ impl Known {
 ///
 /// # Errors
 /// When the connection names none or several, which no checked configuration does.
-pub(crate) fn of(target: &IcebergTarget, files: &Files, runtime: &Arc<IoRuntime>) -> Result<Arc<dyn Catalog>, Failure> {
+pub fn of(target: &IcebergTarget, files: &Files, runtime: &Arc<IoRuntime>) -> Result<Arc<dyn Catalog>, Failure> {
     Ok(match target.catalog() {
         Some(IcebergCatalog::Sqlite(file)) => {
             Arc::new(SqliteCatalog::new(files.clone(), PathBuf::from(file), &target.catalog_name))
@@ -264,7 +264,7 @@ pub(crate) fn of(target: &IcebergTarget, files: &Files, runtime: &Arc<IoRuntime>
 }
 
 /// Who gives out credentials for the warehouse of `target`; none if the connection has its own.
-pub(crate) fn vendor_of(target: &IcebergTarget, runtime: &Arc<IoRuntime>) -> Option<Arc<dyn Vendor>> {
+pub fn vendor_of(target: &IcebergTarget, runtime: &Arc<IoRuntime>) -> Option<Arc<dyn Vendor>> {
     let config = target.rest.as_ref().filter(|config| config.vended_credentials)?;
     Some(Arc::new(Vending::new(config.clone(), &target.storage, Arc::clone(runtime))))
 }

@@ -25,8 +25,9 @@ pub(super) fn scratch_schema() -> Value {
 }
 
 /// A table without rows, under a random name.
-pub(crate) struct ScratchTable<'a> {
-    pub(crate) name: TableName,
+pub struct ScratchTable<'a> {
+    /// Chosen at random, so that trials at the same time do not collide.
+    pub name: TableName,
     files: &'a Files,
     catalog: &'a dyn Catalog,
     warehouse: String,
@@ -35,13 +36,15 @@ pub(crate) struct ScratchTable<'a> {
 }
 
 impl<'a> ScratchTable<'a> {
-    pub(crate) fn new(files: &'a Files, catalog: &'a dyn Catalog, warehouse: &str, database: &str) -> Self {
+    /// Chooses a name in `database`. Nothing is created yet.
+    pub fn new(files: &'a Files, catalog: &'a dyn Catalog, warehouse: &str, database: &str) -> Self {
         let name = TableName::new(database, format!("{SCRATCH}_{}", Uuid::new_v4().simple()));
         let folder = files.published(&format!("{warehouse}/{database}/{}", name.table));
         Self { name, files, catalog, warehouse: warehouse.to_owned(), folder, metadata_files: BTreeSet::new() }
     }
 
-    pub(crate) fn create(&mut self, format: u8) -> Result<(), Failure> {
+    /// Creates the table in the catalog, with this format version.
+    pub fn create(&mut self, format: u8) -> Result<(), Failure> {
         self.catalog.fit_for(&self.name)?;
         self.catalog.prepare(&self.name)?;
         if self.catalog.create_scratch(&self.name, format)? {
@@ -83,12 +86,14 @@ impl<'a> ScratchTable<'a> {
         self.catalog.register(&request).map(drop)
     }
 
-    pub(crate) fn commit(&mut self) -> Result<(), Failure> {
+    /// Commits a property, and checks that the table then shows it.
+    pub fn commit(&mut self) -> Result<(), Failure> {
         let table = self.update(&[json!({"action": "set-properties", "updates": {SCRATCH: "true"}})])?;
         self.expect(table.properties().contains_key(SCRATCH), "does not show the property")
     }
 
-    pub(crate) fn tag(&mut self) -> Result<(), Failure> {
+    /// Tries whether the catalog accepts a snapshot with a tag.
+    pub fn tag(&mut self) -> Result<(), Failure> {
         let (_, table) = self.load()?;
         // Nobody reads the snapshot, so its manifest list is not written.
         let snapshot = json!({
@@ -106,7 +111,7 @@ impl<'a> ScratchTable<'a> {
     }
 
     /// Drops the table if it exists, and removes its files. Those in a folder that the catalog chose are left to the catalog.
-    pub(crate) fn remove(mut self) -> Result<(), Failure> {
+    pub fn remove(mut self) -> Result<(), Failure> {
         if let Some(table) = self.catalog.load(&self.name)? {
             let expected = table.metadata_location;
             self.metadata_files.insert(expected.clone());

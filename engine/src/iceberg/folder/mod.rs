@@ -55,7 +55,7 @@ pub(super) fn read(files: &Files, location: &str) -> io::Result<Vec<u8>> {
 ///
 /// # Errors
 /// When the store refuses. The catalog must not be told then.
-pub(crate) fn reveal(files: &Files, location: &str) -> Result<(), Failure> {
+pub fn reveal(files: &Files, location: &str) -> Result<(), Failure> {
     let Some(draft) = draft_of(location) else { return Ok(()) };
     let failed = |error: io::Error| of_io("publishing a table's metadata file", location, &error);
     match files.length(location) {
@@ -84,7 +84,7 @@ pub(crate) fn reveal(files: &Files, location: &str) -> Result<(), Failure> {
 ///
 /// # Errors
 /// When the store refuses.
-pub(crate) fn cover(files: &Files, request: &TombstoneRequest) -> Result<(), Failure> {
+pub fn cover(files: &Files, request: &TombstoneRequest) -> Result<(), Failure> {
     let (plan, run) = (&request.plan, request.run);
     let names = MetadataNames::of(files, &plan.target.location, "cover", plan.migration, run, Epoch(0), Attempt(0))?;
     match next_version(files, &names)? {
@@ -139,12 +139,12 @@ fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
 }
 
 /// Whether a file of this name is a table's metadata file.
-pub(crate) fn is_metadata(name: &str) -> bool {
+pub fn is_metadata(name: &str) -> bool {
     !name.starts_with('.') && name.trim_end_matches(".gz").ends_with(PUBLISHED)
 }
 
 /// The number in `v3.metadata.json` or `00003-UUID.metadata.json`. A Hadoop catalog's unfinished commit is `UUID.metadata.json`.
-pub(crate) fn version_of(name: &str) -> Option<u64> {
+pub fn version_of(name: &str) -> Option<u64> {
     let stem = name.split('.').next().filter(|stem| Uuid::try_parse(stem).is_err())?;
     stem.trim_start_matches('v').split('-').next()?.parse().ok()
 }

@@ -27,7 +27,7 @@ const CHECKED_SINGLY: usize = 32;
 const LISTED_PER_FILE: usize = 10;
 
 /// The table that has the name `name` now, and was published as `target`; `None` if the name is free.
-pub(crate) fn live_table(
+pub fn live_table(
     files: &Files,
     catalog: &dyn Catalog,
     name: &TableName,
@@ -125,7 +125,7 @@ fn not_listed(files: &Files, metadata: &TableMetadata, mut live: Vec<TargetFile>
 
 /// The snapshots whose files count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Snapshots {
+pub enum Snapshots {
     /// The current one, and those of tags and branches.
     Named,
     /// All that have not expired.
@@ -134,7 +134,7 @@ pub(crate) enum Snapshots {
 
 /// Calls `each` with the folder and the files of the table at `location`, and returns its uuid. Metadata that is missing,
 /// or is in a store that no connection has, names no file that this node could know of.
-pub(crate) fn visit_locations(
+pub fn visit_locations(
     files: &Files,
     location: &str,
     snapshots: Snapshots,

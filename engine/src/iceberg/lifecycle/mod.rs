@@ -28,8 +28,8 @@ use uuid::Uuid;
 
 pub(super) use commit::send_updates;
 pub use commit::{TableCommit, commit, tag};
-pub(crate) use live::{Snapshots, live_table, visit_locations};
-pub(crate) use reading::DataFileReader;
+pub use live::{Snapshots, live_table, visit_locations};
+pub use reading::DataFileReader;
 pub use reading::{find_rows, read_files};
 pub use stage::stage_round;
 pub use survey::survey;
@@ -124,7 +124,8 @@ fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failure {
     ))
 }
 
-pub(crate) fn metadata_at(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
+/// Reads and parses the metadata file at `location`.
+pub fn metadata_at(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
     parse(location, &read(files, location)?)
 }
 
@@ -184,7 +185,7 @@ pub(super) fn partition_of(entry: &ManifestEntry) -> Vec<Option<PrimitiveLiteral
 }
 
 /// A file's location in one spelling, whoever wrote it down.
-pub(crate) fn spelt(files: &Files, location: &str) -> String {
+pub fn spelt(files: &Files, location: &str) -> String {
     table_place(location).map_or_else(|_| location.to_owned(), |place| files.published(&place))
 }
 
@@ -210,7 +211,7 @@ pub(super) fn has_columns(table: &Schema, planned: &Schema, may_have_more: bool)
 }
 
 /// The metadata after `updates`, as a REST catalog would make it.
-pub(crate) fn updated(
+pub fn updated(
     metadata: &TableMetadata,
     location: &str,
     updates: &[Value],

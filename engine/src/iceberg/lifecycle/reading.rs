@@ -73,16 +73,20 @@ pub(super) fn stamp_of(files: &Files, file: &TargetFile) -> Result<OrDamage<Stri
 }
 
 /// Reads data files of one table.
-pub(crate) struct DataFileReader<'a> {
-    pub(crate) files: &'a Files,
-    pub(crate) metadata: &'a TableMetadata,
-    pub(crate) target: &'a PlanTarget,
-    pub(crate) cancel: &'a Cancel,
+pub struct DataFileReader<'a> {
+    /// Access to the store that holds the data files.
+    pub files: &'a Files,
+    /// The state of the table whose files are read.
+    pub metadata: &'a TableMetadata,
+    /// The columns that the rows are hashed over.
+    pub target: &'a PlanTarget,
+    /// Stops the reading when the caller no longer waits.
+    pub cancel: &'a Cancel,
 }
 
 impl DataFileReader<'_> {
     /// Compares a file with its content hash, or sums its rows if it has none.
-    pub(crate) fn read(&self, file: &TargetFile) -> Result<FileReading, Failure> {
+    pub fn read(&self, file: &TargetFile) -> Result<FileReading, Failure> {
         self.cancel.check()?;
         let stamp = match stamp_of(self.files, file)? {
             Ok(stamp) => stamp,

@@ -14,25 +14,25 @@ use iceberg::spec::{
     ManifestFile, ManifestStatus, Struct, TableMetadata,
 };
 
-use crate::source::formats::avro::AvroFile;
 use fields::Fields;
-pub(crate) use spec::ManifestSpec;
+use crate::source::formats::avro::AvroFile;
+pub use spec::ManifestSpec;
 
 /// The contents of a manifest.
 #[derive(Debug)]
-pub(crate) struct Manifest {
+pub struct Manifest {
     /// The partition spec of its files.
-    pub(crate) spec: ManifestSpec,
+    pub spec: ManifestSpec,
     /// All entries, those of deleted files too. Inherited numbers are absent. Partition values are in the spec's order and
     /// have the table's current types. Bounds are the stored bytes, as binary values.
-    pub(crate) entries: Vec<ManifestEntry>,
+    pub entries: Vec<ManifestEntry>,
 }
 
 /// Reads a manifest list of any format version. A table that was upgraded keeps the lists of its earlier version.
 ///
 /// # Errors
 /// The reason why the bytes are no manifest list.
-pub(crate) fn read_list(bytes: &[u8]) -> Result<Vec<ManifestFile>, String> {
+pub fn read_list(bytes: &[u8]) -> Result<Vec<ManifestFile>, String> {
     AvroFile::open(bytes)?.records(|record| manifest_file(Fields(record)))
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn read_list(bytes: &[u8]) -> Result<Vec<ManifestFile>, String> {
 ///
 /// # Errors
 /// The reason why the bytes are no manifest of that table.
-pub(crate) fn read_manifest(bytes: &[u8], table: &TableMetadata, listed: &ManifestFile) -> Result<Manifest, String> {
+pub fn read_manifest(bytes: &[u8], table: &TableMetadata, listed: &ManifestFile) -> Result<Manifest, String> {
     let file = AvroFile::open(bytes)?;
     let spec = ManifestSpec::of(table, listed.partition_spec_id, &file)?;
     let entries = file.records(|record| entry(Fields(record), &spec))?;

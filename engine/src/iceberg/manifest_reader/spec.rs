@@ -14,17 +14,20 @@ use crate::source::formats::avro::{AvroFile, AvroValue};
 
 /// The spec that a manifest's files were written under.
 #[derive(Debug)]
-pub(crate) struct ManifestSpec {
-    pub(crate) id: i32,
-    pub(crate) fields: Vec<SpecField>,
+pub struct ManifestSpec {
+    /// The spec's id within its table.
+    pub id: i32,
+    /// In the order of the values of a file's partition.
+    pub fields: Vec<SpecField>,
 }
 
 /// A partition field with the type of its values.
 #[derive(Debug)]
-pub(crate) struct SpecField {
-    pub(crate) field: PartitionField,
+pub struct SpecField {
+    /// The source column, transform and name, as the spec has them.
+    pub field: PartitionField,
     /// `None` if the transform or the source column is unknown. Values then keep their stored type.
-    pub(crate) kind: Option<PrimitiveType>,
+    pub kind: Option<PrimitiveType>,
     /// Whether manifests may leave the field out, because no reader needs its values.
     is_obsolete: bool,
 }
@@ -49,7 +52,7 @@ impl ManifestSpec {
     }
 
     /// Whether all files are in one partition. An equality delete then applies to the whole table.
-    pub(crate) fn is_unpartitioned(&self) -> bool {
+    pub fn is_unpartitioned(&self) -> bool {
         self.fields.iter().all(|one| one.field.transform == Transform::Void)
     }
 

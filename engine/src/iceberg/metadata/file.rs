@@ -7,12 +7,12 @@ use flate2::read::MultiGzDecoder;
 use serde::de::DeserializeOwned;
 
 /// Longest metadata file: those of tables with tens of thousands of snapshots have tens of megabytes.
-pub(crate) const MAX_METADATA_BYTES: u64 = 1 << 30;
+pub const MAX_METADATA_BYTES: u64 = 1 << 30;
 /// First bytes of a compressed file. Its name need not tell.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
 /// The JSON of a metadata file.
-pub(crate) fn json(bytes: &[u8]) -> io::Result<Cow<'_, [u8]>> {
+pub fn json(bytes: &[u8]) -> io::Result<Cow<'_, [u8]>> {
     if !bytes.starts_with(&GZIP) {
         return Ok(Cow::Borrowed(bytes));
     }

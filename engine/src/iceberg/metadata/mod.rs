@@ -3,9 +3,9 @@
 //! In: a target's shape, its snapshot. Out: the document as bytes. Holds: the properties that every table gets.
 //! Not here: names and the disk (`stage`, `tombstone`), the catalog.
 
-pub(crate) mod file;
-pub(crate) mod specs;
-pub(crate) mod staging;
+pub mod file;
+pub mod specs;
+pub mod staging;
 
 use std::collections::BTreeMap;
 

@@ -7,7 +7,7 @@ use crate::iceberg::schema::FIRST_PARTITION_FIELD_ID;
 
 /// Parses the JSON of a table that is only read. The result must never be written back, because a spec may differ from the
 /// file's in ways that no reader sees.
-pub(crate) fn parse_for_reading(json: &[u8]) -> serde_json::Result<TableMetadata> {
+pub fn parse_for_reading(json: &[u8]) -> serde_json::Result<TableMetadata> {
     serde_json::from_slice(json).or_else(|_| {
         let mut document: Value = serde_json::from_slice(json)?;
         let current = &document["current-schema-id"];

@@ -10,7 +10,8 @@ use uuid::Uuid;
 use crate::iceberg::manifest::schema_value;
 use crate::iceberg::schema::TableShape;
 
-pub(crate) fn document(target: &PlanTarget, location: &str) -> Result<Vec<u8>, Failure> {
+/// The metadata file of an empty table at `location`, with the target's columns, for Spark to fill.
+pub fn document(target: &PlanTarget, location: &str) -> Result<Vec<u8>, Failure> {
     let shape = TableShape::of(target)?;
     let schema = schema_value(&shape.schema);
     let document = json!({

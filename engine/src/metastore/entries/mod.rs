@@ -30,7 +30,7 @@ const OWNER_FIELDS: [i16; 2] = [3, 18];
 ///
 /// # Errors
 /// `CUTOVER_FAILED` if the entries do not allow it; when the metastore refuses or cannot be reached.
-pub(crate) fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -> Result<SourceEntry, Failure> {
+pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -> Result<SourceEntry, Failure> {
     let refused = |why: String| {
         let next =
             "Leave spec.cutover.rename out of the policy, and point readers and writers at the target's own name";
@@ -137,11 +137,7 @@ fn renames(
 
 impl Session {
     /// Nothing is known of a table that the metastore lacks.
-    pub(crate) fn entry_facts(
-        &mut self,
-        catalog: Option<&str>,
-        name: &TableName,
-    ) -> Result<EntryFacts, MetastoreError> {
+    pub fn entry_facts(&mut self, catalog: Option<&str>, name: &TableName) -> Result<EntryFacts, MetastoreError> {
         let Some(table) = self.table_of(catalog, name)? else { return Ok(EntryFacts::default()) };
         let has_grants = match self.grants_to_others(catalog, name, table.owner.as_deref()) {
             Err(MetastoreError::Told { .. } | MetastoreError::UnknownCall { .. }) => None,

@@ -25,9 +25,11 @@ use crate::files::Files;
 
 /// A node's access to the storage of one connection.
 #[derive(Debug, Clone)]
-pub(crate) struct ConnectionStorage {
-    pub(crate) files: Files,
-    pub(crate) hadoop: Hadoop,
+pub struct ConnectionStorage {
+    /// Opens files with the connection's credentials.
+    pub files: Files,
+    /// The connection's settings for HDFS.
+    pub hadoop: Hadoop,
 }
 
 impl ConnectionStorage {
@@ -45,11 +47,7 @@ impl ConnectionStorage {
 
 impl Source {
     /// The footprints of all tables.
-    pub(crate) fn footprints(
-        &self,
-        storage: &ConnectionStorage,
-        cancel: &Cancel,
-    ) -> Result<Vec<TableFootprint>, Failure> {
+    pub fn footprints(&self, storage: &ConnectionStorage, cancel: &Cancel) -> Result<Vec<TableFootprint>, Failure> {
         match self {
             Self::Hive(source) => hive::footprints(source, storage, cancel),
             Self::Iceberg(source) => iceberg::footprints(source, storage, cancel),
@@ -57,11 +55,7 @@ impl Source {
     }
 
     /// The folders and files of one table.
-    pub(crate) fn contents(
-        &self,
-        storage: &ConnectionStorage,
-        request: &ContentsRequest,
-    ) -> Result<SourceContents, Failure> {
+    pub fn contents(&self, storage: &ConnectionStorage, request: &ContentsRequest) -> Result<SourceContents, Failure> {
         match self {
             Self::Hive(source) => contents::of_hive_table(source, storage, request),
             Self::Iceberg(source) => iceberg::contents(source, storage, request),

@@ -2,7 +2,7 @@
 
 /// A format by the description.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Format {
+pub enum Format {
     /// Parquet, ORC or Avro.
     SelfDescribing(SelfDescribing),
     /// Delimited text, LazySimpleSerDe.
@@ -21,7 +21,7 @@ pub(crate) enum Format {
 
 impl Format {
     /// Whether its files store neither names nor types, so that the description's order and types decide what is read.
-    pub(crate) fn is_positional(&self) -> bool {
+    pub fn is_positional(&self) -> bool {
         matches!(self.line_serde(), Some(LineSerde::MultiDelimit | LineSerde::Regex))
             || matches!(
                 self,
@@ -30,17 +30,18 @@ impl Format {
     }
 
     /// Whether its rows are JSON objects.
-    pub(crate) fn is_json(&self) -> bool {
+    pub fn is_json(&self) -> bool {
         self.line_serde() == Some(LineSerde::OpenX)
             || matches!(self, Self::JsonLines | Self::Records(Records { serde: RecordSerde::Json, .. }))
     }
 
     /// Whether OpenCSVSerde reads it, so that all columns are strings.
-    pub(crate) fn is_open_csv(&self) -> bool {
+    pub fn is_open_csv(&self) -> bool {
         matches!(self, Self::OpenCsv | Self::Records(Records { serde: RecordSerde::OpenCsv, .. }))
     }
 
-    pub(crate) fn line_serde(&self) -> Option<LineSerde> {
+    /// The less common SerDe that reads the table's lines, in text files or inside a container.
+    pub fn line_serde(&self) -> Option<LineSerde> {
         match self {
             Self::Lines(serde) | Self::Records(Records { serde: RecordSerde::Lines(serde), .. }) => Some(*serde),
             _ => None,
@@ -50,9 +51,12 @@ impl Format {
 
 /// The less common readers of lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LineSerde {
+pub enum LineSerde {
+    /// Hive's `MultiDelimitSerDe`, whose separator can have several characters.
     MultiDelimit,
+    /// Hive's `RegexSerDe`, which takes each column from a group of a pattern.
     Regex,
+    /// The OpenX `JsonSerDe`.
     OpenX,
     /// Spark's own CSV or JSON reader.
     Spark,
@@ -60,7 +64,7 @@ pub(crate) enum LineSerde {
 
 /// A format whose files name their columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SelfDescribing {
+pub enum SelfDescribing {
     /// Parquet.
     Parquet,
     /// ORC.
@@ -71,7 +75,7 @@ pub(crate) enum SelfDescribing {
 
 impl SelfDescribing {
     /// Its name.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Parquet => "Parquet",
             Self::Orc => "ORC",
@@ -82,14 +86,16 @@ impl SelfDescribing {
 
 /// A container with the SerDe of its rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Records {
-    pub(crate) container: Container,
-    pub(crate) serde: RecordSerde,
+pub struct Records {
+    /// The file format that holds the rows.
+    pub container: Container,
+    /// The encoding of each row within the container.
+    pub serde: RecordSerde,
 }
 
 /// A format that frames and compresses rows, and leaves their encoding to a SerDe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Container {
+pub enum Container {
     /// Hadoop's SequenceFile.
     SequenceFile,
     /// Hive's RCFile.
@@ -98,7 +104,7 @@ pub(crate) enum Container {
 
 impl Container {
     /// Its name.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::SequenceFile => "SequenceFile",
             Self::RcFile => "RCFile",
@@ -108,7 +114,7 @@ impl Container {
 
 /// How the rows in a container are encoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum RecordSerde {
+pub enum RecordSerde {
     /// LazySimpleSerDe or ColumnarSerDe.
     Delimited,
     /// LazyBinarySerDe or LazyBinaryColumnarSerDe.

@@ -12,11 +12,11 @@ use crate::places::Places;
 const MAGIC_BYTES: usize = 4 << 10;
 
 /// What spreadsheets save as "Unicode text".
-pub(crate) const UTF_16: &str = "UTF-16";
+pub const UTF_16: &str = "UTF-16";
 
 /// What a file's first bytes say.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Magic {
+pub enum Magic {
     /// Parquet, ORC or Avro.
     SelfDescribing(SelfDescribing),
     /// A codec that text may be packed with.
@@ -29,7 +29,7 @@ pub(crate) enum Magic {
 
 /// How a text file is packed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Packing {
+pub enum Packing {
     /// gzip, of any number of members.
     Gzip,
     /// bzip2, of any number of streams.
@@ -45,18 +45,14 @@ pub(crate) enum Packing {
 }
 
 /// The first bytes' meaning of the file at `path`.
-pub(crate) fn magic_of(places: &Places, path: &Path) -> io::Result<Magic> {
+pub fn magic_of(places: &Places, path: &Path) -> io::Result<Magic> {
     let first = first_bytes(&places.open(path)?)?;
     let lines = first.contains(&b'\n') && is_text(&first);
     Ok(if lines { Magic::Unknown } else { magic(&first) })
 }
 
 /// How the text file at `path`, called `name`, is packed.
-pub(crate) fn packing_of(
-    places: &Places,
-    path: &Path,
-    name: &str,
-) -> io::Result<Result<Option<Packing>, &'static str>> {
+pub fn packing_of(places: &Places, path: &Path, name: &str) -> io::Result<Result<Option<Packing>, &'static str>> {
     Ok(packing(name, &first_bytes(&places.open(path)?)?))
 }
 

@@ -18,32 +18,32 @@ pub(super) const MISSING_EVENTS: &str = "it has plain rows where the events of a
 
 /// What one file tells.
 #[derive(Debug, Clone)]
-pub(crate) struct Tail {
+pub struct Tail {
     /// Rows of the file.
-    pub(crate) rows: u64,
+    pub rows: u64,
     /// Rows of each part that can be read by itself; empty where the format has none.
-    pub(crate) row_groups: Vec<u64>,
+    pub row_groups: Vec<u64>,
     /// Columns.
-    pub(crate) schema: Arc<FileSchema>,
+    pub schema: Arc<FileSchema>,
     /// The writer's calendar and zone.
-    pub(crate) calendar: WriterCalendar,
+    pub calendar: WriterCalendar,
     /// The schema of an Avro file.
-    pub(crate) avro: Option<Arc<avro_schema::Type>>,
+    pub avro: Option<Arc<avro_schema::Type>>,
     /// Whether it holds the events of a transactional table; the columns are those of their rows then.
-    pub(crate) events: bool,
+    pub events: bool,
     /// Why no Iceberg table can have this Parquet file, whatever its columns are.
-    pub(crate) unadoptable: Option<&'static str>,
+    pub unadoptable: Option<&'static str>,
     /// The columns with integers that Arrow's writer meant as durations, and their units.
-    pub(crate) durations: Vec<(String, TimeUnit)>,
+    pub durations: Vec<(String, TimeUnit)>,
     /// The columns with times of day that are negative, or 24:00:00 or later.
-    pub(crate) long_times: Vec<String>,
+    pub long_times: Vec<String>,
     /// The other columns and types that the file declares and that reading does not keep.
-    pub(crate) omissions: Vec<Omission>,
+    pub omissions: Vec<Omission>,
 }
 
 impl Tail {
     /// A file of these parts.
-    pub(crate) fn of_groups(row_groups: Vec<u64>, schema: Arc<FileSchema>, calendar: WriterCalendar) -> Self {
+    pub fn of_groups(row_groups: Vec<u64>, schema: Arc<FileSchema>, calendar: WriterCalendar) -> Self {
         let rows = row_groups.iter().fold(0_u64, |sum, rows| sum.saturating_add(*rows));
         Self {
             rows,
@@ -60,7 +60,7 @@ impl Tail {
     }
 
     /// The same, if the file holds `events` exactly where they are expected. Hive writes empty buckets as plain files.
-    pub(crate) fn expecting(self, events: bool) -> Result<Self, DecodeFailure> {
+    pub fn expecting(self, events: bool) -> Result<Self, DecodeFailure> {
         match (self.events, events) {
             (true, false) => Err(DecodeFailure::Unsupported(UNEXPECTED_EVENTS.to_owned())),
             (false, true) if self.rows > 0 => Err(DecodeFailure::Unsupported(MISSING_EVENTS.to_owned())),

@@ -21,7 +21,7 @@ const STORE_THREADS: usize = 24;
 const FILES_A_THREAD: usize = 16;
 
 /// The tails of all files at `paths`, in their order.
-pub(crate) fn tails(
+pub fn tails(
     places: &Places,
     format: SelfDescribing,
     paths: &[&Path],
@@ -35,7 +35,7 @@ pub(crate) fn tails(
 }
 
 /// What `read` makes of each file at `paths`, in their order. Each thread keeps an `S` between its files.
-pub(crate) fn beside_each_other<S: Default, T: Send>(
+pub fn beside_each_other<S: Default, T: Send>(
     places: &Places,
     paths: &[&Path],
     progress: &ReadProgress,
@@ -45,7 +45,7 @@ pub(crate) fn beside_each_other<S: Default, T: Send>(
 }
 
 /// The same for a `read` that needs the file's position in `paths`.
-pub(crate) fn beside_each_other_numbered<S: Default, T: Send>(
+pub fn beside_each_other_numbered<S: Default, T: Send>(
     places: &Places,
     paths: &[&Path],
     progress: &ReadProgress,

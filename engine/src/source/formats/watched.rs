@@ -10,38 +10,39 @@ use crate::files::Opened;
 
 /// The file, and the error that it met.
 #[derive(Clone)]
-pub(crate) struct Watched {
+pub struct Watched {
     file: Opened,
     failure: Arc<Mutex<Option<io::Error>>>,
 }
 
 impl Watched {
-    pub(crate) fn new(file: Opened) -> Self {
+    /// Starts to watch `file`, with no failure recorded.
+    pub fn new(file: Opened) -> Self {
         Self { file, failure: Arc::default() }
     }
 
     /// The file itself.
-    pub(crate) fn file(&self) -> &Opened {
+    pub fn file(&self) -> &Opened {
         &self.file
     }
 
     /// The system's error, if one was met since the last call.
-    pub(crate) fn take_failure(&self) -> Option<io::Error> {
+    pub fn take_failure(&self) -> Option<io::Error> {
         self.failure.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
     /// Its length when it was opened.
-    pub(crate) fn length(&self) -> u64 {
+    pub fn length(&self) -> u64 {
         self.file.length()
     }
 
     /// Reads on from `start`.
-    pub(crate) fn from(&self, start: u64) -> From {
+    pub fn from(&self, start: u64) -> From {
         From { watched: self.clone(), at: start }
     }
 
     /// `length` bytes from `start`.
-    pub(crate) fn bytes(&self, start: u64, length: u64) -> io::Result<Bytes> {
+    pub fn bytes(&self, start: u64, length: u64) -> io::Result<Bytes> {
         let end = start.saturating_add(length);
         let ends = |at: u64| {
             io::Error::new(
@@ -84,7 +85,7 @@ impl Watched {
 }
 
 /// Reads on from a position.
-pub(crate) struct From {
+pub struct From {
     watched: Watched,
     at: u64,
 }

@@ -87,7 +87,7 @@ impl IcebergSource {
     }
 
     /// From now on, inspections tell which files they read.
-    pub(crate) fn tell(&mut self, progress: ReadProgress) {
+    pub fn tell(&mut self, progress: ReadProgress) {
         self.progress = progress;
     }
 

@@ -2,7 +2,7 @@
 //!
 //! In: failures of the system and of decoders. Out: [`Failure`]s, transient where another try may help.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::Path;
 
 use skein_model::data_plane::{Failure, Service};
@@ -13,7 +13,6 @@ use skein_model::problem::{Code, Problem};
 use crate::failure::is_outage;
 use crate::files::{ARCHIVED, Opened};
 use crate::kerberos::KerberosError;
-use crate::source::formats::text::TextError;
 use crate::source::location::RESTORE;
 use crate::source::location::fingerprint::Identity;
 use crate::source::location::places::{self, Places};
@@ -128,21 +127,6 @@ pub(crate) fn decode_failure(
         }
     };
     decoder_failure(code, why, next, places, path, file, dataset)
-}
-
-impl From<TextError> for DecodeFailure {
-    fn from(error: TextError) -> Self {
-        let why = error.to_string();
-        match error {
-            TextError::Io(error) => match error.kind() {
-                ErrorKind::InvalidInput | ErrorKind::InvalidData | ErrorKind::UnexpectedEof => Self::Damaged(why),
-                _ => Self::Io(error),
-            },
-            TextError::LineTooLong { .. } => Self::Damaged(format!("{why}; check whether it is a text file")),
-            TextError::Unsupported(_) => Self::Unsupported(why),
-            TextError::Invalid { .. } => Self::Misfit(why),
-        }
-    }
 }
 
 /// The failure of a batch whose file has a value in its path that is none.

@@ -237,7 +237,7 @@ pub fn read_input(files: &Files, plan: &Plan, input: &BatchInput, batch_rows: us
 }
 
 /// As [`read_input`], with text columns in the form `texts`.
-pub(crate) fn read_input_as(
+pub fn read_input_as(
     files: &Files,
     source: &PlanSource,
     input: &BatchInput,
@@ -309,13 +309,13 @@ impl InputReader {
     }
 
     /// Begins to check whether the file can be adopted. No batch may have been read.
-    pub(crate) fn begin_audit(&mut self) -> Result<(), Failure> {
+    pub fn begin_audit(&mut self) -> Result<(), Failure> {
         guarded(|| self.decoder.as_parquet().map_or(Ok(()), ParquetReader::begin_audit))
             .map_err(|why| self.failure(why))
     }
 
     /// The result of that check, after the last batch. Only Parquet has one.
-    pub(crate) fn end_audit(&mut self) -> Result<Option<Audited>, Failure> {
+    pub fn end_audit(&mut self) -> Result<Option<Audited>, Failure> {
         guarded(|| self.decoder.as_parquet().map_or(Ok(None), ParquetReader::end_audit))
             .map_err(|why| self.failure(why))
     }

@@ -32,7 +32,7 @@ struct Column {
 }
 
 /// Makes the described columns of a file's.
-pub(crate) struct Adapted {
+pub struct Adapted {
     schema: SchemaRef,
     columns: Vec<Column>,
     /// Values that are not shown as the file has them, column by column.
@@ -44,7 +44,7 @@ pub(crate) struct Adapted {
 
 impl Adapted {
     /// Finds `columns` in `file`, which has them under their names; also tells the positions in the file that must be read, ascending.
-    pub(crate) fn find(
+    pub fn find(
         columns: &[SourceColumn],
         file: &FileSchema,
         calendar: &WriterCalendar,
@@ -108,12 +108,12 @@ impl Adapted {
     }
 
     /// The columns that the file lacks.
-    pub(crate) fn missing(&self) -> Vec<String> {
+    pub fn missing(&self) -> Vec<String> {
         self.columns.iter().filter(|column| column.found.is_none()).map(|column| column.name.clone()).collect()
     }
 
     /// Values so far that are not shown as the file has them, column by column.
-    pub(crate) fn unparsable(&self) -> &[ColumnReading] {
+    pub fn unparsable(&self) -> &[ColumnReading] {
         &self.unparsable
     }
 
@@ -130,7 +130,7 @@ impl Adapted {
     }
 
     /// The described columns of `batch`, which has the file's columns at the positions that were asked for.
-    pub(crate) fn apply(&mut self, batch: &RecordBatch) -> Result<RecordBatch, DecodeFailure> {
+    pub fn apply(&mut self, batch: &RecordBatch) -> Result<RecordBatch, DecodeFailure> {
         let rows = batch.num_rows();
         let mut arrays: Vec<ArrayRef> = Vec::with_capacity(self.columns.len());
         for (index, column) in self.columns.iter().enumerate() {
@@ -162,7 +162,7 @@ fn is_same(stored: &ArrayRef, shown: &ArrayRef) -> bool {
 }
 
 /// How many values there are; of nested ones, how many parts.
-pub(crate) fn values(array: &ArrayRef) -> u64 {
+pub fn values(array: &ArrayRef) -> u64 {
     match array.data_type() {
         DataType::Struct(_) => array.as_struct().columns().iter().map(values).sum(),
         DataType::List(_) => values(array.as_list::<i32>().values()),
@@ -172,7 +172,7 @@ pub(crate) fn values(array: &ArrayRef) -> u64 {
 }
 
 /// An Arrow error's text without its kind.
-pub(crate) fn plain(error: ArrowError) -> String {
+pub fn plain(error: ArrowError) -> String {
     match error {
         ArrowError::CastError(why)
         | ArrowError::ComputeError(why)

@@ -15,7 +15,7 @@ const MAX_TYPES: usize = 100_000;
 
 /// A type.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Type {
+pub struct Type {
     pub(crate) kind: Kind,
     /// What its plain values stand for.
     pub(crate) logical: Option<Logical>,
@@ -75,7 +75,7 @@ pub(crate) struct Logical {
 
 /// Why a schema is not used.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SchemaError {
+pub enum SchemaError {
     /// It is none.
     #[error("{0}")]
     Damaged(String),

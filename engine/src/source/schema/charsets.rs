@@ -62,7 +62,7 @@ fn differences(name: &str) -> &'static [(char, char)] {
 }
 
 /// The encoding that Java calls `name`, if it is supported.
-pub(crate) fn named(name: &str) -> Option<TextEncoding> {
+pub fn named(name: &str) -> Option<TextEncoding> {
     let plain = name.trim().to_ascii_lowercase().replace(['-', '_'], "");
     if plain == "utf8" {
         return Some(TextEncoding::Utf8);

@@ -7,7 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Why a file cannot be read on.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum DecodeFailure {
+pub enum DecodeFailure {
     /// The system fails to read.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -29,7 +29,7 @@ pub(crate) enum DecodeFailure {
 }
 
 /// Runs a decoder; a damaged file that makes it panic is damaged, not our end.
-pub(crate) fn guarded<T, E: Into<DecodeFailure>>(decode: impl FnOnce() -> Result<T, E>) -> Result<T, DecodeFailure> {
+pub fn guarded<T, E: Into<DecodeFailure>>(decode: impl FnOnce() -> Result<T, E>) -> Result<T, DecodeFailure> {
     match catch_unwind(AssertUnwindSafe(decode)) {
         Ok(result) => result.map_err(Into::into),
         Err(panic) => {

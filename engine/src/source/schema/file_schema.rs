@@ -11,15 +11,15 @@ use skein_model::types::{DataType, StructField};
 use super::reading::Reading;
 
 /// Before the names of columns that a table does not find. No column's name begins so.
-pub(crate) const NOT_FOUND: char = '\0';
+pub const NOT_FOUND: char = '\0';
 
 /// The key in a field's metadata that marks a UUID, which Arrow has as 16 plain bytes.
-pub(crate) const UUID_MARK: &str = "skein.uuid";
+pub const UUID_MARK: &str = "skein.uuid";
 /// The key that marks an INT96 timestamp.
-pub(crate) const INT96_MARK: &str = "skein.int96";
+pub const INT96_MARK: &str = "skein.int96";
 
 /// The same field with each of its primitive fields replaced, in the order of Parquet's columns.
-pub(crate) fn map_leaves(field: &FieldRef, replace: &mut dyn FnMut(Field) -> Field) -> FieldRef {
+pub fn map_leaves(field: &FieldRef, replace: &mut dyn FnMut(Field) -> Field) -> FieldRef {
     let data_type = match field.data_type() {
         ArrowType::List(element) => ArrowType::List(map_leaves(element, replace)),
         ArrowType::Map(entries, sorted) => ArrowType::Map(map_leaves(entries, replace), *sorted),
@@ -30,7 +30,7 @@ pub(crate) fn map_leaves(field: &FieldRef, replace: &mut dyn FnMut(Field) -> Fie
 }
 
 /// The primitive fields within a field, at any depth.
-pub(crate) fn leaves(field: &Field) -> Vec<&Field> {
+pub fn leaves(field: &Field) -> Vec<&Field> {
     use ArrowType as A;
     match field.data_type() {
         A::List(part) | A::LargeList(part) | A::FixedSizeList(part, _) | A::Map(part, _) => leaves(part),
@@ -40,20 +40,20 @@ pub(crate) fn leaves(field: &Field) -> Vec<&Field> {
 }
 
 /// The name of a column in its file.
-pub(crate) fn plain_name(name: &str) -> &str {
+pub fn plain_name(name: &str) -> &str {
     name.trim_start_matches(NOT_FOUND)
 }
 
 /// A file's columns as its reader gives them.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct FileSchema {
+pub struct FileSchema {
     /// Arrow fields by position; timestamps of unlimited range in microseconds.
-    pub(crate) fields: Fields,
+    pub fields: Fields,
     /// Whether the column's timestamps were turned to UTC from the writer's zone, by top-level column: INT96 values of
     /// Parquet, and all of Avro.
-    pub(crate) has_int96: Vec<bool>,
+    pub has_int96: Vec<bool>,
     /// The types of decimals that a Parquet file stores as `int32` or `int64`, at any depth.
-    pub(crate) integer_decimals: Vec<ArrowType>,
+    pub integer_decimals: Vec<ArrowType>,
 }
 
 impl FileSchema {
@@ -63,12 +63,12 @@ impl FileSchema {
     }
 
     /// The columns of a file whose writer turned all timestamps to UTC from its own zone.
-    pub(crate) fn in_writer_zone(fields: Fields) -> Self {
+    pub fn in_writer_zone(fields: Fields) -> Self {
         Self { has_int96: vec![true; fields.len()], ..Self::new(fields) }
     }
 
     /// Whether the file's writer did not know the columns' names: they are `_col0`, `_col1` and so on.
-    pub(crate) fn is_nameless(&self) -> bool {
+    pub fn is_nameless(&self) -> bool {
         let placeholder = |field: &FieldRef| {
             let number = field.name().strip_prefix("_col");
             number.is_some_and(|number| !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit()))
@@ -77,14 +77,14 @@ impl FileSchema {
     }
 
     /// Whether a column is called otherwise than the table's in the same place.
-    pub(crate) fn is_ordered_otherwise(&self, columns: &[(String, DataType)]) -> bool {
+    pub fn is_ordered_otherwise(&self, columns: &[(String, DataType)]) -> bool {
         let mut pairs = self.fields.iter().zip(columns);
         pairs.any(|(field, (name, _))| field.name() != name)
     }
 
     /// The same columns under the `names` that a table has for them. What it does not find is called what no column is called
     /// ([`plain_name`]).
-    pub(crate) fn as_found(&self, names: &[&str], reading: Reading<'_>) -> Self {
+    pub fn as_found(&self, names: &[&str], reading: Reading<'_>) -> Self {
         let by_position = reading.positional_levels > 0;
         if !by_position && !reading.case_sensitive {
             return self.clone();
@@ -99,14 +99,14 @@ impl FileSchema {
     }
 
     /// Positions of the columns called `name` when case does not count.
-    pub(crate) fn positions(&self, name: &str) -> Vec<usize> {
+    pub fn positions(&self, name: &str) -> Vec<usize> {
         let equal = |field: &FieldRef| crate::types::is_same_name(field.name(), name);
         (0..self.fields.len()).filter(|position| equal(&self.fields[*position])).collect()
     }
 }
 
 /// The type that a file's column has when nothing describes it; an error says what has no counterpart.
-pub(crate) fn type_in_file(arrow: &ArrowType) -> Result<DataType, String> {
+pub fn type_in_file(arrow: &ArrowType) -> Result<DataType, String> {
     Ok(match arrow {
         ArrowType::Boolean => DataType::Boolean,
         ArrowType::Int8 => DataType::TinyInt,

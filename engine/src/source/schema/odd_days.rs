@@ -18,7 +18,7 @@ const REFORM: i64 = REFORM_DAY as i64;
 
 /// The days that are refused, as days since 1970.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct OddDays {
+pub struct OddDays {
     dates: &'static [Range<i64>],
     timestamps: &'static [Range<i64>],
 }

@@ -19,15 +19,15 @@ use crate::types::{UTC, arrow_type};
 
 /// One level of a partition's path.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct KeyValue {
+pub struct KeyValue {
     /// The key, decoded.
-    pub(crate) key: String,
+    pub key: String,
     /// The value, decoded; none for Hive's null folder.
-    pub(crate) value: Option<String>,
+    pub value: Option<String>,
 }
 
 /// Reads a folder's name; `None` if it is not of the form `key=value`, an error if its escapes make no text.
-pub(crate) fn key_value(name: &str) -> Option<Result<KeyValue, String>> {
+pub fn key_value(name: &str) -> Option<Result<KeyValue, String>> {
     let (key, value) = name.split_once('=')?;
     if key.is_empty() {
         return None;
@@ -37,14 +37,14 @@ pub(crate) fn key_value(name: &str) -> Option<Result<KeyValue, String>> {
 }
 
 /// All levels of a partition as the metastore writes it: `country=01/n=0`.
-pub(crate) fn specification(text: &str) -> Result<Vec<KeyValue>, String> {
+pub fn specification(text: &str) -> Result<Vec<KeyValue>, String> {
     text.split('/')
         .map(|level| key_value(level).unwrap_or_else(|| Err(format!("{level:?} is not of the form key=value"))))
         .collect()
 }
 
 /// Decodes `%XX` exactly once. A percent sign without two hexadecimal digits stands for itself, as in Hive.
-pub(crate) fn decode(text: &str) -> Result<String, String> {
+pub fn decode(text: &str) -> Result<String, String> {
     if !text.contains('%') {
         return Ok(text.to_owned());
     }
@@ -65,7 +65,7 @@ fn hexadecimal(digits: &[u8]) -> Option<u8> {
 }
 
 /// `rows` rows that hold a partition's value as `data_type`; `None` if the text is no such value.
-pub(crate) fn constant(value: Option<&str>, data_type: &DataType, rows: usize) -> Option<ArrayRef> {
+pub fn constant(value: Option<&str>, data_type: &DataType, rows: usize) -> Option<ArrayRef> {
     let Some(text) = value else {
         return Some(new_null_array(&arrow_type(data_type), rows));
     };
@@ -75,7 +75,7 @@ pub(crate) fn constant(value: Option<&str>, data_type: &DataType, rows: usize) -
 }
 
 /// Whether `value` is a value of `data_type`.
-pub(crate) fn is_valid(value: Option<&str>, data_type: &DataType) -> bool {
+pub fn is_valid(value: Option<&str>, data_type: &DataType) -> bool {
     value.is_none_or(|text| single(text, data_type).is_some())
 }
 

@@ -16,34 +16,34 @@ use super::odd_days::OddDays;
 
 /// What a plan says beside a file's own words.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Reading<'a> {
+pub struct Reading<'a> {
     /// Levels of types whose parts are found by their order, whatever they are called: the first are the columns.
-    pub(crate) positional_levels: u32,
+    pub positional_levels: u32,
     /// Whether names that differ in case are different names.
-    pub(crate) case_sensitive: bool,
+    pub case_sensitive: bool,
     /// The zone of writers that do not name theirs.
-    pub(crate) writer_zone: Option<&'a Zone>,
+    pub writer_zone: Option<&'a Zone>,
     /// Whether stored instants are read in UTC, whatever their writer's zone.
-    pub(crate) keeps_instants: bool,
+    pub keeps_instants: bool,
     /// Where an inspection takes the types of columns from.
-    pub(crate) typing: Typing,
+    pub typing: Typing,
     /// Whether the files are a Delta table's, whose types widen further, and whose instants may be in Spark's old calendar.
-    pub(crate) is_delta: bool,
+    pub is_delta: bool,
     /// Who converts values whose type has changed.
-    pub(crate) rules: Rules,
+    pub rules: Rules,
     /// The types that the files' partition has for columns, where they are not the table's.
-    pub(crate) partition_types: Option<&'a BTreeMap<String, DataType>>,
+    pub partition_types: Option<&'a BTreeMap<String, DataType>>,
     /// The characters that a text which fills its `char` column keeps behind that, if a blank is the last.
-    pub(crate) surplus: &'static [char],
+    pub surplus: &'static [char],
     /// In which calendar old days are counted.
-    pub(crate) calendar: Calendar,
+    pub calendar: Calendar,
     /// Which old days are refused.
-    pub(crate) odd_days: OddDays,
+    pub odd_days: OddDays,
 }
 
 /// The origin of a table's types.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Typing {
+pub enum Typing {
     /// A description, or a format that has only Hive's types.
     #[default]
     Hive,
@@ -55,7 +55,7 @@ pub(crate) enum Typing {
 
 impl<'a> Reading<'a> {
     /// For files of a planned format.
-    pub(crate) fn of(format: &'a SourceFormat) -> Self {
+    pub fn of(format: &'a SourceFormat) -> Self {
         match format.base() {
             SourceFormat::Parquet(format) => Self::of_parquet(format),
             SourceFormat::Orc(format) => Self::of_orc(format),
@@ -65,7 +65,7 @@ impl<'a> Reading<'a> {
     }
 
     /// For Parquet, which Hive reads by position at every level, or at none.
-    pub(crate) fn of_parquet(format: &'a ParquetFormat) -> Self {
+    pub fn of_parquet(format: &'a ParquetFormat) -> Self {
         let positional_levels = if format.by_position { u32::MAX } else { 0 };
         let writer_zone = format.writer_time_zone.as_ref();
         let surplus: &[char] = match format.hive_version {
@@ -104,7 +104,7 @@ impl<'a> Reading<'a> {
     }
 
     /// For Avro, whose columns have been found when this matters.
-    pub(crate) fn of_avro(format: &'a AvroFormat) -> Self {
+    pub fn of_avro(format: &'a AvroFormat) -> Self {
         Self {
             writer_zone: format.writer_time_zone.as_ref(),
             keeps_instants: format.keeps_instants,
@@ -124,17 +124,17 @@ impl<'a> Reading<'a> {
     }
 
     /// The same for a file: by position where its writer did not know the columns' names.
-    pub(crate) fn of_file(self, file: &FileSchema) -> Self {
+    pub fn of_file(self, file: &FileSchema) -> Self {
         Self { positional_levels: self.positional_levels.max(file.is_nameless().into()), ..self }
     }
 
     /// The same for the parts of a type.
-    pub(crate) fn within(self) -> Self {
+    pub fn within(self) -> Self {
         Self { positional_levels: self.positional_levels.saturating_sub(1), ..self }
     }
 
     /// Whether a file's field is the one that is called `name`.
-    pub(crate) fn is_called(self, field: &str, name: &str) -> bool {
+    pub fn is_called(self, field: &str, name: &str) -> bool {
         let any_case = || crate::types::is_same_name(field, name);
         field == name || (!self.case_sensitive && any_case())
     }

@@ -63,7 +63,7 @@ pub(crate) fn with_strings(
 }
 
 /// Decodes a column that has bytes where `wanted` has strings, and counts its values.
-pub(crate) fn decoded_column(
+pub fn decoded_column(
     column: &ArrayRef,
     wanted: &ArrowType,
     reading: &mut ColumnReading,

@@ -19,8 +19,8 @@ use skein_model::plan::PlanSource;
 use skein_model::problem::Code;
 use tempfile::TempDir;
 
-use crate::source::{HiveSource, read, read_input};
 use crate::source::read::tests::disk;
+use crate::source::{HiveSource, read, read_input};
 
 pub(super) struct Warehouse {
     folder: TempDir,

@@ -20,9 +20,10 @@ mod tests;
 mod types;
 mod values;
 
-pub(crate) use crate::source::schema::avro_schema::Type;
+pub use crate::source::schema::avro_schema::Type;
+pub use reader::AvroReader;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use reader::counted_and_given;
-pub(crate) use reader::{AvroReader, tail};
-pub(crate) use table::TableSchema;
-pub(crate) use values::{AvroFile, AvroRecord, AvroValue};
+pub(crate) use reader::tail;
+pub use table::TableSchema;
+pub use values::{AvroFile, AvroRecord, AvroValue};

@@ -90,7 +90,7 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
 }
 
 /// Reads batches of an Avro file.
-pub(crate) struct AvroReader {
+pub struct AvroReader {
     blocks: Blocks,
     watched: Watched,
     rows: u64,
@@ -111,7 +111,7 @@ pub(crate) struct AvroReader {
 
 impl AvroReader {
     /// A reader of `columns` of `file`.
-    pub(crate) fn open(
+    pub fn open(
         file: files::Opened,
         columns: &[SourceColumn],
         format: &AvroFormat,
@@ -168,12 +168,12 @@ impl AvroReader {
     }
 
     /// Rows that the file's blocks promise.
-    pub(crate) fn rows(&self) -> u64 {
+    pub fn rows(&self) -> u64 {
         self.rows
     }
 
     /// Values so far that are not shown as the file has them, column by column.
-    pub(crate) fn unparsable(&self) -> Vec<ColumnReading> {
+    pub fn unparsable(&self) -> Vec<ColumnReading> {
         let mut all = self.adapted.unparsable().to_vec();
         if let Sink::Struct(_, _, parts) = &self.row {
             for (column, part) in self.made.iter().zip(parts) {
@@ -184,7 +184,7 @@ impl AvroReader {
     }
 
     /// The next batch; `None` at the end.
-    pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+    pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
         let batch = self.read_on();
         batch.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
     }

@@ -14,19 +14,19 @@ use crate::source::schema::avro_schema::{Field, Kind, Record, Type};
 
 /// A file's rows as a table's, and differences that do no harm. Fields within columns are named by their paths.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Resolved {
+pub struct Resolved {
     /// Reads a row: a part for each column that is made.
     pub(super) step: DecodeOp,
     /// Columns that are not made, by their number in the table's schema.
     pub(super) missing: Vec<usize>,
     /// Fields that the file lacks, with their defaults.
-    pub(crate) absent: BTreeMap<String, Value>,
+    pub absent: BTreeMap<String, Value>,
     /// Fields that only the file has.
-    pub(crate) extra: Vec<String>,
+    pub extra: Vec<String>,
     /// Decimals that have another precision or scale in the table.
-    pub(crate) other_decimals: Vec<String>,
+    pub other_decimals: Vec<String>,
     /// Times whose unit Hive does not know.
-    pub(crate) other_units: Vec<String>,
+    pub other_units: Vec<String>,
 }
 
 /// How a table finds its fields in files.

@@ -17,19 +17,19 @@ use crate::types::arrow_type;
 
 /// What files are resolved against.
 #[derive(Debug, Clone)]
-pub(crate) struct TableSchema {
+pub struct TableSchema {
     of: Arc<Type>,
     rules: Rules,
 }
 
 impl TableSchema {
     /// A table's own schema.
-    pub(crate) fn parse(text: &str) -> Result<Self, SchemaError> {
+    pub fn parse(text: &str) -> Result<Self, SchemaError> {
         Ok(Self { of: Type::parse(text.as_bytes())?, rules: Rules { case_sensitive: true, partial: false } })
     }
 
     /// The schema that Hive makes of a table's columns.
-    pub(crate) fn of_columns<'a>(columns: impl Iterator<Item = (&'a str, &'a DataType)>, case_sensitive: bool) -> Self {
+    pub fn of_columns<'a>(columns: impl Iterator<Item = (&'a str, &'a DataType)>, case_sensitive: bool) -> Self {
         Self { of: Arc::new(Type::of_columns(columns)), rules: Rules { case_sensitive, partial: true } }
     }
 
@@ -45,7 +45,7 @@ impl TableSchema {
     }
 
     /// The columns as Hive shows them, each with its type or the name of one that has no counterpart.
-    pub(crate) fn columns(&self) -> Vec<(String, Result<DataType, String>)> {
+    pub fn columns(&self) -> Vec<(String, Result<DataType, String>)> {
         let column = |field: &crate::source::schema::avro_schema::Field| {
             (field.name.to_lowercase(), field.of.described(Meaning::Hive))
         };
@@ -53,7 +53,7 @@ impl TableSchema {
     }
 
     /// How the rows of a file become the table's; an error says why they cannot.
-    pub(crate) fn resolve(&self, file: &Type) -> Result<Resolved, String> {
+    pub fn resolve(&self, file: &Type) -> Result<Resolved, String> {
         resolve(file, &self.of, self.rules)
     }
 }

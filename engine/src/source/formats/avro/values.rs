@@ -11,12 +11,16 @@ const MAX_VALUES: usize = 1 << 22;
 
 /// A value as it is stored. Logical types are not applied, and a union is the value of its branch.
 #[derive(Debug)]
-pub(crate) enum AvroValue<'a> {
+pub enum AvroValue<'a> {
+    /// Avro's `null`.
     Null,
+    /// A `boolean`.
     Boolean(bool),
     /// An `int`, a `long` or the index of an enum's symbol.
     Integer(i64),
+    /// A `float`.
     Float(f32),
+    /// A `double`.
     Double(f64),
     /// A `bytes` or a `fixed`.
     Bytes(&'a [u8]),
@@ -24,19 +28,20 @@ pub(crate) enum AvroValue<'a> {
     String(&'a [u8]),
     /// The items of an array, or the values of a map.
     Array(Vec<AvroValue<'a>>),
+    /// A nested record, whose fields are found by name.
     Record(AvroRecord<'a>),
 }
 
 /// The values of a record, with the fields that the file declares for them.
 #[derive(Debug)]
-pub(crate) struct AvroRecord<'a> {
+pub struct AvroRecord<'a> {
     fields: &'a [Field],
     values: Vec<AvroValue<'a>>,
 }
 
 impl<'a> AvroRecord<'a> {
     /// The value of the field with Iceberg's `field-id`. Only a field without an id is found by its `name`.
-    pub(crate) fn get(&self, id: i32, name: &str) -> Option<&AvroValue<'a>> {
+    pub fn get(&self, id: i32, name: &str) -> Option<&AvroValue<'a>> {
         let by_id = self.fields.iter().position(|field| field.id == Some(id));
         let by_name = || self.fields.iter().position(|field| field.id.is_none() && field.name == name);
         self.values.get(by_id.or_else(by_name)?)
@@ -44,26 +49,24 @@ impl<'a> AvroRecord<'a> {
 }
 
 /// An Avro file whose header has been read.
-pub(crate) struct AvroFile<'a> {
+pub struct AvroFile<'a> {
     bytes: &'a [u8],
     header: Header,
 }
 
 impl<'a> AvroFile<'a> {
-    pub(crate) fn open(bytes: &'a [u8]) -> Result<Self, String> {
+    /// Reads the header of the file in `bytes`. No record is decoded yet.
+    pub fn open(bytes: &'a [u8]) -> Result<Self, String> {
         Ok(Self { bytes, header: Header::read(bytes).map_err(|failure| failure.to_string())? })
     }
 
     /// A property that the writer has set in the header.
-    pub(crate) fn property(&self, key: &str) -> Option<&str> {
+    pub fn property(&self, key: &str) -> Option<&str> {
         self.header.properties.iter().find(|(name, _)| name == key).map(|(_, value)| value.as_str())
     }
 
     /// Converts every record of the file.
-    pub(crate) fn records<T>(
-        &self,
-        mut convert: impl FnMut(&AvroRecord<'_>) -> Result<T, String>,
-    ) -> Result<Vec<T>, String> {
+    pub fn records<T>(&self, mut convert: impl FnMut(&AvroRecord<'_>) -> Result<T, String>) -> Result<Vec<T>, String> {
         let schema = Type::parse(&self.header.schema).map_err(|error| format!("its Avro schema: {error}"))?;
         let mut blocks = Blocks::in_memory(self.bytes, &self.header);
         let mut converted = Vec::new();

@@ -19,23 +19,17 @@ use crate::source::schema::adapted::plain;
 use crate::source::schema::decoding::{DecodeFailure, guarded};
 
 /// Most delete events that are held at once, 32 bytes each.
-pub(crate) const MAX_DELETES: usize = 8 << 20;
+pub const MAX_DELETES: usize = 8 << 20;
 const INSERT: i32 = 0;
 const DELETE: i32 = 2;
 
 /// The ids of deleted rows, each with the number of the file that names it.
 #[derive(Debug, Default)]
-pub(crate) struct Deletes(Vec<(RowId, u32)>);
+pub struct Deletes(Vec<(RowId, u32)>);
 
 impl Deletes {
     /// Adds the committed events of `file`, whose number is `number`. False if there would be more than `most` in all.
-    pub(crate) fn add(
-        &mut self,
-        file: Opened,
-        number: u32,
-        write_ids: &ValidIds,
-        most: usize,
-    ) -> Result<bool, DecodeFailure> {
+    pub fn add(&mut self, file: Opened, number: u32, write_ids: &ValidIds, most: usize) -> Result<bool, DecodeFailure> {
         for batch in without_rows(file)? {
             for (id, _) in events(&batch?, DELETE)?.into_iter().filter(|(_, write)| write_ids.has(*write)) {
                 if self.0.len() >= most {
@@ -48,14 +42,14 @@ impl Deletes {
     }
 
     /// The number of a file that names a row of another bucket than `bucket`.
-    pub(crate) fn outside_of(&self, bucket: u32) -> Option<u32> {
+    pub fn outside_of(&self, bucket: u32) -> Option<u32> {
         self.0.iter().find(|(id, _)| id.bucket_number() != bucket).map(|(_, file)| *file)
     }
 }
 
 /// Tells the rows that Hive shows from deleted and uncommitted ones.
 #[derive(Debug)]
-pub(crate) struct RowFilter {
+pub struct RowFilter {
     write_ids: ValidIds,
     /// Sorted, each id once.
     deletes: Vec<(RowId, u32)>,
@@ -66,19 +60,20 @@ pub(crate) struct RowFilter {
 }
 
 impl RowFilter {
-    pub(crate) fn new(write_ids: ValidIds, Deletes(mut deletes): Deletes) -> Self {
+    /// A filter that shows the rows of these writes, except the deleted ones.
+    pub fn new(write_ids: ValidIds, Deletes(mut deletes): Deletes) -> Self {
         deletes.sort_unstable();
         deletes.dedup_by_key(|(id, _)| *id);
         Self { write_ids, deletes, cursor: 0, used: BTreeSet::new() }
     }
 
     /// Whether a row in a folder of these writes may be hidden.
-    pub(crate) fn may_hide(&self, writes: &std::ops::RangeInclusive<u64>) -> bool {
+    pub fn may_hide(&self, writes: &std::ops::RangeInclusive<u64>) -> bool {
         !self.deletes.is_empty() || !self.write_ids.has_all(writes)
     }
 
     /// The delete files that have named a row since this was last asked.
-    pub(crate) fn take_used(&mut self) -> BTreeSet<u32> {
+    pub fn take_used(&mut self) -> BTreeSet<u32> {
         std::mem::take(&mut self.used)
     }
 
@@ -104,7 +99,7 @@ impl RowFilter {
     }
 
     /// The shown rows in each of the `stripes` of a plain file. The file need not be read for that.
-    pub(crate) fn count_plain(&mut self, mut first: RowId, stripes: &[u64]) -> Vec<u64> {
+    pub fn count_plain(&mut self, mut first: RowId, stripes: &[u64]) -> Vec<u64> {
         let mut shown = Vec::new();
         for rows in stripes {
             let position = |id: RowId| self.deletes.partition_point(|(deleted, _)| *deleted < id);
@@ -117,7 +112,7 @@ impl RowFilter {
     }
 
     /// The shown rows in each of the `stripes` of a file of events.
-    pub(crate) fn count_events(&mut self, file: Opened, stripes: &[u64]) -> Result<Vec<u64>, DecodeFailure> {
+    pub fn count_events(&mut self, file: Opened, stripes: &[u64]) -> Result<Vec<u64>, DecodeFailure> {
         let mut batches = without_rows(file)?;
         let mut counts = Vec::new();
         for rows in stripes {

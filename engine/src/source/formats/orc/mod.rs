@@ -20,9 +20,9 @@ mod stripe;
 mod tail;
 mod timestamps;
 
-pub(crate) use events::{Deletes, MAX_DELETES, RowFilter};
-pub(crate) use reader::OrcReader;
-pub(crate) use shown::ShownRows;
+pub use events::{Deletes, MAX_DELETES, RowFilter};
+pub use reader::OrcReader;
+pub use shown::ShownRows;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use tail::look_at_file as look_at;
 pub(crate) use tail::tail;

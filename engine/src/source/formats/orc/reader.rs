@@ -30,7 +30,7 @@ use crate::source::schema::decoding::{DecodeFailure, guarded};
 use crate::source::schema::reading::Reading;
 
 /// Reads batches of an ORC file.
-pub(crate) struct OrcReader {
+pub struct OrcReader {
     batches: ArrowReader<Chunks>,
     chunks: Chunks,
     /// The high bits of strings, once one was not UTF-8; `batches` has the low bits from then on.
@@ -75,7 +75,7 @@ impl OrcSelection {
 
 impl OrcReader {
     /// A reader of `columns` in `stripes` (first and number; all by default) of `file`, and of all rows unless `shown` says which.
-    pub(crate) fn open(
+    pub fn open(
         file: Opened,
         columns: &[SourceColumn],
         format: &OrcFormat,
@@ -145,17 +145,17 @@ impl OrcReader {
     }
 
     /// Rows that the footer promises in the stripes that are read, less those that the plan has counted as hidden.
-    pub(crate) fn rows(&self) -> u64 {
+    pub fn rows(&self) -> u64 {
         self.rows
     }
 
     /// Values so far that are not shown as the file has them, column by column.
-    pub(crate) fn unparsable(&self) -> Vec<ColumnReading> {
+    pub fn unparsable(&self) -> Vec<ColumnReading> {
         self.adapted.unparsable().to_vec()
     }
 
     /// The next batch; `None` at the end.
-    pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+    pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
         let batch = match self.decode() {
             Err(failure) if failure.is_of_stray_bytes() && self.high_bits.is_none() => {
                 self.turn_to_bits()?;

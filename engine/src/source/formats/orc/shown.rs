@@ -12,12 +12,13 @@ use crate::source::schema::adapted::plain;
 use crate::source::schema::decoding::DecodeFailure;
 
 /// The rows of one file that are still to come.
-pub(crate) struct ShownRows {
-    pub(crate) filter: RowFilter,
+pub struct ShownRows {
+    /// Decides which of the file's rows the snapshot shows.
+    pub filter: RowFilter,
     /// The id of the next row of a plain file that has deleted ones.
-    pub(crate) next_row: Option<RowId>,
+    pub next_row: Option<RowId>,
     /// How many are shown, as the plan has counted them.
-    pub(crate) left: u64,
+    pub left: u64,
 }
 
 impl ShownRows {

@@ -33,7 +33,7 @@ impl From<ParquetError> for DecodeFailure {
 
 /// Schemas that were met, with what they became: most files of a table have the same.
 #[derive(Default)]
-pub(crate) struct Shapes(Vec<(SchemaDescPtr, Arc<FileSchema>)>);
+pub struct Shapes(Vec<(SchemaDescPtr, Arc<FileSchema>)>);
 
 impl Shapes {
     fn shared(&mut self, schema: SchemaDescPtr) -> Result<Arc<FileSchema>, DecodeFailure> {
@@ -50,7 +50,7 @@ impl Shapes {
 }
 
 /// What a file's footer tells.
-pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
+pub fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
     let metadata = guarded(|| load(&file))?;
     joined::refuse(&file, &metadata)?;
     let groups = metadata.row_groups().iter().map(|group| u64::try_from(group.num_rows()));

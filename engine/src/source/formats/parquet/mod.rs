@@ -3,8 +3,8 @@
 //! In: files, described columns. Out: tails, record batches. Not here: partition columns and checks for changed
 //! files (`read`), what is made of differences between files (`columns`).
 
-pub(crate) mod audit;
-pub(crate) mod by_id;
+pub mod audit;
+pub mod by_id;
 mod chunks;
 mod declared;
 mod footer;
@@ -16,5 +16,5 @@ mod portable;
 mod reader;
 mod schema;
 
-pub(crate) use footer::tail;
-pub(crate) use reader::ParquetReader;
+pub use footer::tail;
+pub use reader::ParquetReader;

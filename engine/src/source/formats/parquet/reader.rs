@@ -32,7 +32,7 @@ use crate::source::schema::reading::Reading;
 use crate::source::schema::stray_bytes::{strings, with_strings};
 
 /// Reads batches of a Parquet file.
-pub(crate) struct ParquetReader {
+pub struct ParquetReader {
     batches: ParquetRecordBatchReader,
     watched: Watched,
     adapted: Adapted,
@@ -80,7 +80,7 @@ impl Selection {
 
 impl ParquetReader {
     /// A reader of `columns` in `row_groups` (first and number; all by default) of `file`.
-    pub(crate) fn open(
+    pub fn open(
         file: Opened,
         columns: &[SourceColumn],
         format: &ParquetFormat,
@@ -100,7 +100,7 @@ impl ParquetReader {
     }
 
     /// The same for the file called `path` of an Iceberg table: its columns are found by their ids.
-    pub(crate) fn open_by_id(
+    pub fn open_by_id(
         file: Opened,
         path: &str,
         columns: &[SourceColumn],
@@ -121,7 +121,7 @@ impl ParquetReader {
     }
 
     /// The same for the file called `path` of a Delta table.
-    pub(crate) fn open_delta(
+    pub fn open_delta(
         file: Opened,
         path: &str,
         columns: &[SourceColumn],
@@ -164,7 +164,7 @@ impl ParquetReader {
     }
 
     /// Leaves out the rows at these positions of the whole file. No batch may have been read.
-    pub(crate) fn drop_rows(&mut self, mut deleted: RoaringTreemap) {
+    pub fn drop_rows(&mut self, mut deleted: RoaringTreemap) {
         let first_group = self.selection.groups.first().copied().unwrap_or(0);
         let before = &self.selection.metadata.row_groups()[..first_group];
         let first_row: u64 = before.iter().map(|group| u64::try_from(group.num_rows()).unwrap_or(0)).sum();
@@ -175,24 +175,24 @@ impl ParquetReader {
     }
 
     /// Rows that the footer promises in the row groups that are read, less the deleted ones.
-    pub(crate) fn rows(&self) -> u64 {
+    pub fn rows(&self) -> u64 {
         self.rows
     }
 
     /// Values so far that are not shown as the file has them, column by column.
-    pub(crate) fn unparsable(&self) -> Vec<ColumnReading> {
+    pub fn unparsable(&self) -> Vec<ColumnReading> {
         self.adapted.unparsable().to_vec()
     }
 
     /// Begins to compare the values that it gives with those that are stored, and these with the file's statistics.
-    pub(crate) fn begin_audit(&mut self) -> Result<(), DecodeFailure> {
+    pub fn begin_audit(&mut self) -> Result<(), DecodeFailure> {
         self.adapted.is_as_stored = Some(true);
         self.audit = Some(Audit::begin(&self.watched, Arc::clone(&self.selection.metadata)));
         self.watched.take_failure().map_or(Ok(()), |error| Err(error.into()))
     }
 
     /// The result of the audit, after the last batch.
-    pub(crate) fn end_audit(&mut self) -> Result<Option<Audited>, DecodeFailure> {
+    pub fn end_audit(&mut self) -> Result<Option<Audited>, DecodeFailure> {
         let Some(audit) = self.audit.take() else { return Ok(None) };
         if self.adapted.is_as_stored != Some(true) || self.repaired.is_some() {
             return Ok(Some(Err("Hive shows other values than it stores".to_owned())));
@@ -202,7 +202,7 @@ impl ParquetReader {
     }
 
     /// The next batch; `None` at the end.
-    pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+    pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
         let batch = match self.decode() {
             Err(failure) if failure.is_of_stray_bytes() && self.repaired.is_none() => {
                 self.turn_to_bytes()?;

@@ -16,7 +16,7 @@ use crate::source::schema::file_schema::{FileSchema, INT96_MARK, UUID_MARK, map_
 
 impl FileSchema {
     /// The columns of `descriptor`. What an Arrow writer left in the footer is ignored: Hive does not know it.
-    pub(crate) fn of(descriptor: &SchemaDescriptor) -> Result<Self, ParquetError> {
+    pub fn of(descriptor: &SchemaDescriptor) -> Result<Self, ParquetError> {
         let plain = parquet_to_arrow_schema(descriptor, None)?;
         let mut leaf = 0;
         let mut has_int96 = Vec::with_capacity(plain.fields().len());
@@ -31,7 +31,7 @@ impl FileSchema {
     }
 
     /// The same with its UUIDs and INT96 timestamps marked. That is for inspections: a reader takes no metadata that the file lacks.
-    pub(crate) fn with_marks(self, descriptor: &SchemaDescriptor) -> Self {
+    pub fn with_marks(self, descriptor: &SchemaDescriptor) -> Self {
         let mut columns = descriptor.columns().iter();
         let mut mark = |mut field: Field| {
             let key = match columns.next() {

@@ -38,7 +38,7 @@ enum Rows {
 }
 
 /// Reads batches of a SequenceFile or RCFile.
-pub(crate) struct RecordReader {
+pub struct RecordReader {
     rows: Rows,
     batch: BatchBuilder,
     /// The number of the current row, from 1.
@@ -47,12 +47,7 @@ pub(crate) struct RecordReader {
 
 impl RecordReader {
     /// Reads the header of `file`, whose rows have `columns` in this order.
-    pub(crate) fn open(
-        file: &Opened,
-        container: Container,
-        columns: &[SourceColumn],
-        format: &RecordFormat,
-    ) -> Result<Self> {
+    pub fn open(file: &Opened, container: Container, columns: &[SourceColumn], format: &RecordFormat) -> Result<Self> {
         let mut input = Input::new(file);
         let header = Header::read(&mut input, container)?;
         let rows = match container {
@@ -80,12 +75,12 @@ impl RecordReader {
     }
 
     /// How the values were read so far, column by column.
-    pub(crate) fn unparsable(&self) -> Vec<ColumnReading> {
+    pub fn unparsable(&self) -> Vec<ColumnReading> {
         self.batch.tallies()
     }
 
     /// The next batch of at most `most` rows; `None` at the end.
-    pub(crate) fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>> {
+    pub fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>> {
         let (mut rows, mut bytes) = (0, 0);
         while rows < most && bytes < MAX_BATCH_BYTES {
             self.row += 1;

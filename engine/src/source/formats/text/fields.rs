@@ -6,7 +6,7 @@ use skein_model::connection::HiveVersion;
 
 /// Where the fields of `text` start and end, at most `most` of them: the rest is dropped, or belongs to the last
 /// field if `last_takes_rest`. An escape character makes the byte behind it plain.
-pub(crate) fn split(
+pub fn split(
     text: &[u8],
     separator: u8,
     escape: Option<u8>,
@@ -130,7 +130,7 @@ pub(crate) fn next(text: &[u8], from: usize, separator: u8, escape: Option<u8>) 
 
 /// The text without escape characters; `\r` and `\n` behind one become the characters that they name.
 #[inline]
-pub(crate) fn unescape(text: &[u8], escape: Option<u8>) -> Cow<'_, [u8]> {
+pub fn unescape(text: &[u8], escape: Option<u8>) -> Cow<'_, [u8]> {
     let Some(escape) = escape.filter(|escape| memchr::memchr(*escape, text).is_some()) else {
         return Cow::Borrowed(text);
     };

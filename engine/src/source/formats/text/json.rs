@@ -57,7 +57,7 @@ fn values_of<'a, 'b>(
 }
 
 /// The type within `data_type` that JSON has no agreed form for, if there is one. Hive 3 and 4 each have their own for bytes.
-pub(crate) fn unclear_type(data_type: &DataType, version: HiveVersion) -> Option<&DataType> {
+pub fn unclear_type(data_type: &DataType, version: HiveVersion) -> Option<&DataType> {
     match data_type {
         DataType::Binary if matches!(version, HiveVersion::V3 | HiveVersion::V4) => None,
         DataType::Binary | DataType::TimestampTz => Some(data_type),

@@ -17,7 +17,7 @@ const READ_BYTES: usize = 1 << 18;
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// Cuts a stream into lines.
-pub(crate) struct Lines<R> {
+pub struct Lines<R> {
     stream: R,
     buffer: Vec<u8>,
     /// Where the unread bytes start.
@@ -32,17 +32,17 @@ pub(crate) struct Lines<R> {
 
 impl<R: Read> Lines<R> {
     /// Lines of `stream`.
-    pub(crate) fn new(stream: R) -> Self {
+    pub fn new(stream: R) -> Self {
         Self { stream, buffer: vec![0; READ_BYTES], start: 0, filled: 0, at_end: false, after_return: false, number: 0 }
     }
 
     /// Number of lines read so far.
-    pub(crate) fn number(&self) -> u64 {
+    pub fn number(&self) -> u64 {
         self.number
     }
 
     /// The next line; `None` at the end.
-    pub(crate) fn next_line(&mut self) -> Result<Option<&[u8]>, TextError> {
+    pub fn next_line(&mut self) -> Result<Option<&[u8]>, TextError> {
         if self.number == 0 && self.start == 0 {
             self.skip_mark()?;
         }

@@ -14,11 +14,11 @@ pub(super) mod keys;
 mod lines;
 mod opencsv;
 mod packed;
-pub(crate) mod plain;
+pub mod plain;
 mod rows;
 mod serdes;
 
-use std::io::{self, Read};
+use std::io::{self, ErrorKind, Read};
 
 use arrow::array::RecordBatch;
 use skein_model::connection::HiveVersion;
@@ -27,19 +27,20 @@ use skein_model::inspection::{JsonLinesFormat, LinesFormat, OpenCsvFormat, Sourc
 
 pub(super) use batch::BatchBuilder;
 use columns::Unfit;
-pub(crate) use fields::{split, unescape};
+pub use fields::{split, unescape};
 use json::JsonRules;
-pub(crate) use json::unclear_type;
+pub use json::unclear_type;
 use json_keys::ColumnKeys;
-pub(crate) use lines::Lines;
-pub(crate) use opencsv::CsvFields;
-pub(crate) use packed::open;
+pub use lines::Lines;
+pub use opencsv::CsvFields;
+pub use packed::open;
 pub(super) use packed::unpacking;
 use rows::Rows;
-pub(crate) use serdes::LinePattern;
+pub use serdes::LinePattern;
 use serdes::SerdeParser;
 
 use crate::source::schema::charsets::Charset;
+use crate::source::schema::decoding::DecodeFailure;
 
 /// A batch is closed when it was made of this many bytes of text, whatever its rows: it bounds memory, and
 /// keeps offsets within 32 bits.
@@ -50,7 +51,7 @@ const BLANK_JSON_LINE: &str =
 
 /// Why a text file cannot be read on.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum TextError {
+pub enum TextError {
     /// The system failed to read.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -73,6 +74,21 @@ pub(crate) enum TextError {
     },
 }
 
+impl From<TextError> for DecodeFailure {
+    fn from(error: TextError) -> Self {
+        let why = error.to_string();
+        match error {
+            TextError::Io(error) => match error.kind() {
+                ErrorKind::InvalidInput | ErrorKind::InvalidData | ErrorKind::UnexpectedEof => Self::Damaged(why),
+                _ => Self::Io(error),
+            },
+            TextError::LineTooLong { .. } => Self::Damaged(format!("{why}; check whether it is a text file")),
+            TextError::Unsupported(_) => Self::Unsupported(why),
+            TextError::Invalid { .. } => Self::Misfit(why),
+        }
+    }
+}
+
 impl TextError {
     /// A value of `column` in `line` that the new table cannot hold.
     pub(crate) fn of(unfit: Unfit, line: u64, column: &str) -> Self {
@@ -81,7 +97,7 @@ impl TextError {
 }
 
 /// How lines become fields.
-pub(crate) enum Record {
+pub enum Record {
     /// LazySimpleSerDe.
     Delimited(TextFormat),
     /// OpenCSVSerde.
@@ -105,7 +121,7 @@ impl Record {
 }
 
 /// Reads batches of a text file's columns.
-pub(crate) struct TextReader {
+pub struct TextReader {
     rows: Rows<Box<dyn Read + Send>>,
     parser: LineParser,
     batch: BatchBuilder,
@@ -113,7 +129,7 @@ pub(crate) struct TextReader {
 
 impl TextReader {
     /// A reader of `text`, whose fields are `columns`, in their order where the fields have no names.
-    pub(crate) fn new(text: Box<dyn Read + Send>, columns: &[SourceColumn], record: Record) -> Result<Self, TextError> {
+    pub fn new(text: Box<dyn Read + Send>, columns: &[SourceColumn], record: Record) -> Result<Self, TextError> {
         let (header, footer, _) = record.lines();
         Ok(Self {
             rows: Rows::new(text, header, footer),
@@ -123,12 +139,12 @@ impl TextReader {
     }
 
     /// How the values were read so far, column by column.
-    pub(crate) fn unparsable(&self) -> Vec<ColumnReading> {
+    pub fn unparsable(&self) -> Vec<ColumnReading> {
         self.batch.tallies()
     }
 
     /// The next batch of at most `most` rows; `None` at the end.
-    pub(crate) fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
+    pub fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
         let (mut rows, mut bytes) = (0, 0);
         while rows < most && (rows == 0 || bytes < MAX_BATCH_BYTES) {
             let Some((number, row)) = self.rows.next_row()? else { break };

@@ -18,7 +18,7 @@ const NEVER_UTF8: u8 = 0xff;
 
 /// Fields of the line that was cut last.
 #[derive(Debug, Default)]
-pub(crate) struct CsvFields {
+pub struct CsvFields {
     text: Vec<u8>,
     /// Where each field begins and ends in `text`.
     spans: Vec<(usize, usize)>,
@@ -28,12 +28,17 @@ pub(crate) struct CsvFields {
 
 impl CsvFields {
     /// Number of fields.
-    pub(crate) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.spans.len()
     }
 
+    /// Whether there are no fields, as before the first line is cut.
+    pub fn is_empty(&self) -> bool {
+        self.spans.is_empty()
+    }
+
     /// The field at `index`.
-    pub(crate) fn get(&self, index: usize) -> Option<&[u8]> {
+    pub fn get(&self, index: usize) -> Option<&[u8]> {
         self.spans.get(index).map(|(start, end)| &self.text[*start..*end])
     }
 
@@ -44,7 +49,7 @@ impl CsvFields {
     }
 
     /// The position of the field whose quote is not closed on its line, if there is one: Hive does not show it.
-    pub(crate) fn left_open(&self) -> Option<usize> {
+    pub fn left_open(&self) -> Option<usize> {
         self.open.then_some(self.spans.len())
     }
 
@@ -53,7 +58,7 @@ impl CsvFields {
     }
 
     /// Cuts `line`. An empty line has no fields. Hive ignores fields without a column, so those beyond [`MAX_FIELDS`] are dropped.
-    pub(crate) fn cut(&mut self, line: &[u8], format: &OpenCsvFormat) {
+    pub fn cut(&mut self, line: &[u8], format: &OpenCsvFormat) {
         self.text.clear();
         self.spans.clear();
         self.open = false;

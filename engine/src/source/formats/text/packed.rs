@@ -18,7 +18,7 @@ const PACKED_BYTES: usize = 1 << 18;
 const MAX_BLOCK_BYTES: usize = 64 << 20;
 
 /// Opens the text of the file called `path`.
-pub(crate) fn open(file: &Opened, path: &str) -> io::Result<Box<dyn Read + Send>> {
+pub fn open(file: &Opened, path: &str) -> io::Result<Box<dyn Read + Send>> {
     let first = first_bytes(file)?;
     let packing = packing(path, &first)
         .map_err(|name| io::Error::new(ErrorKind::InvalidData, format!("it holds {name} and no text")))?;

@@ -1,13 +1,12 @@
 //! How a file's column becomes the described one: its parts are found, times get their calendar and zone, and changed types are
 //! converted by the table in `conversion`. Columns that need no change are passed on as they are.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, AsArray, Date32Array, Decimal128Array, ListArray, MapArray, PrimitiveArray, StringBuilder,
-    StructArray, TimestampMicrosecondArray, new_null_array,
+    Array, ArrayRef, AsArray, Date32Array, Decimal128Array, ListArray, MapArray, PrimitiveArray, StructArray,
+    TimestampMicrosecondArray, new_null_array,
 };
 use arrow::compute::{CastOptions, cast_with_options, min};
 use arrow::datatypes::{
@@ -24,7 +23,6 @@ use super::adapted::values;
 use super::calendar::{
     Calendar, REFORM_DAY, REFORM_MICROS, WriterCalendar, day_from_julian, instant_of, micros_from_julian,
 };
-use super::char_length::{limit, pad};
 use super::conversion::{Conversion, Converter, PartitionSerde, Rules};
 use super::file_schema::type_in_file;
 use super::map_keys::without_repeats;
@@ -32,10 +30,11 @@ use super::reading::Reading;
 use super::scalars::DAY_MICROS;
 use super::stray_bytes::strings;
 use crate::types::{UTC, arrow_type};
+use lengths::{Blanks, lengths};
 
 /// How values of a file become values of the described type.
 #[derive(Debug)]
-pub(crate) enum Adapter {
+pub enum Adapter {
     /// They are the same.
     Same,
     /// Arrow's cast to a type that holds every value.
@@ -51,11 +50,23 @@ pub(crate) enum Adapter {
     /// One after the other.
     Chain(Box<[Adapter; 2]>),
     /// Strings with a length.
-    Length { length: u32, blanks: Blanks },
+    Length {
+        /// The most characters that a value may have.
+        length: u32,
+        /// The meaning of blanks at its end.
+        blanks: Blanks,
+    },
     /// Dates of the Julian calendar.
     JulianDate,
     /// Timestamps in another unit, zone or calendar.
-    Timestamp { unit: TimeUnit, julian: bool, clock: Option<(Zone, Classes)> },
+    Timestamp {
+        /// The unit in which the file stores them.
+        unit: TimeUnit,
+        /// Whether the file counts days in the Julian calendar.
+        julian: bool,
+        /// The zone whose wall clock is wanted, and the Java classes whose rules apply to it.
+        clock: Option<(Zone, Classes)>,
+    },
     /// Instants in another unit, or with another spelling of UTC.
     Instant(TimeUnit),
     /// Instants that Spark wrote in the Julian calendar, by the clock of its zone.
@@ -72,31 +83,22 @@ pub(crate) enum Adapter {
     Map(ArrowType, Box<[Adapter; 2]>),
 }
 
-/// What becomes of the blanks at the end of a string with a length.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Blanks {
-    /// They are characters like all others: `varchar`.
-    Count,
-    /// They fill the string up to its length: `char`. One that has its length without the `surplus` at its end stays as it is.
-    Fill { surplus: &'static [char] },
-}
-
 /// What the adapters of one file need to know of its writer, and of the column.
 #[derive(Debug, Clone)]
-pub(crate) struct RowsContext<'a> {
+pub struct RowsContext<'a> {
     /// The writer's calendar.
-    pub(crate) calendar: &'a WriterCalendar,
+    pub calendar: &'a WriterCalendar,
     /// Whether the column's timestamps are INT96.
-    pub(crate) int96: bool,
+    pub int96: bool,
     /// What the plan says.
-    pub(crate) reading: Reading<'a>,
+    pub reading: Reading<'a>,
     /// The type that the file's partition has here, if it has its own.
-    pub(crate) partition: Option<&'a DataType>,
+    pub partition: Option<&'a DataType>,
 }
 
 impl<'a> RowsContext<'a> {
     /// The context of the column `name`, whose timestamps are INT96 or not.
-    pub(crate) fn of_column(name: &str, int96: bool, calendar: &'a WriterCalendar, reading: Reading<'a>) -> Self {
+    pub fn of_column(name: &str, int96: bool, calendar: &'a WriterCalendar, reading: Reading<'a>) -> Self {
         Self { calendar, int96, reading, partition: reading.partition_types.and_then(|types| types.get(name)) }
     }
 
@@ -130,7 +132,7 @@ const STRICT: CastOptions<'static> =
 
 impl Adapter {
     /// The adapter from a file's type to a described one; an error says why there is none.
-    pub(crate) fn plan(from: &ArrowType, to: &DataType, context: &RowsContext<'_>) -> Result<Self, String> {
+    pub fn plan(from: &ArrowType, to: &DataType, context: &RowsContext<'_>) -> Result<Self, String> {
         let rules = context.reading.rules;
         let planned = match context.partition.filter(|partition| *partition != to && is_read_as(from, partition)) {
             Some(partition) => {
@@ -146,7 +148,7 @@ impl Adapter {
     }
 
     /// The adapter from a partition's type to its table's. Fields of structs are taken by position.
-    pub(crate) fn between(from: &DataType, to: &DataType, rules: Rules) -> Result<Self, String> {
+    pub fn between(from: &DataType, to: &DataType, rules: Rules) -> Result<Self, String> {
         let part = |from, to| Self::between(from, to, rules);
         Ok(match (from, to, arrow_type(to)) {
             _ if from == to => Self::Same,
@@ -275,7 +277,7 @@ impl Adapter {
     }
 
     /// The adapters of single values within it.
-    pub(crate) fn leaves(&self) -> Vec<&Self> {
+    pub fn leaves(&self) -> Vec<&Self> {
         match self {
             Self::List(_, child) => child.leaves(),
             Self::Map(_, children) | Self::Chain(children) => children.iter().flat_map(Self::leaves).collect(),
@@ -285,7 +287,7 @@ impl Adapter {
     }
 
     /// The note of a plan on the changed types in `column`, if there are any; `place` says where they are.
-    pub(crate) fn note(&self, column: &str, place: &str) -> Option<String> {
+    pub fn note(&self, column: &str, place: &str) -> Option<String> {
         let described =
             |leaf: &Self| if let Self::Convert(conversion) = leaf { Some(conversion.described()) } else { None };
         let changes: Vec<String> = self.leaves().into_iter().filter_map(described).collect();
@@ -312,7 +314,7 @@ impl Adapter {
     }
 
     /// Converts `array`, which has the file's type. `lost` counts values that are not shown as the file has them.
-    pub(crate) fn apply(&self, array: &ArrayRef, lost: &mut ColumnReading) -> Result<ArrayRef, ArrowError> {
+    pub fn apply(&self, array: &ArrayRef, lost: &mut ColumnReading) -> Result<ArrayRef, ArrowError> {
         Ok(match self {
             Self::Same => {
                 count_fields(array, lost);
@@ -415,7 +417,7 @@ fn count_fields(array: &ArrayRef, reading: &mut ColumnReading) {
 }
 
 /// Positions of the field called `name`, or of the one that has its place.
-pub(crate) fn found(fields: &Fields, name: &str, number: usize, reading: Reading<'_>) -> Vec<usize> {
+pub fn found(fields: &Fields, name: &str, number: usize, reading: Reading<'_>) -> Vec<usize> {
     if reading.positional_levels > 0 {
         return (number < fields.len()).then_some(number).into_iter().collect();
     }
@@ -506,33 +508,6 @@ fn shown(arrow: &ArrowType) -> String {
     type_in_file(arrow).map_or_else(|name| name, |data_type| data_type.to_string())
 }
 
-fn lengths(array: ArrayRef, length: u32, blanks: Blanks, shortened: &mut u64) -> ArrayRef {
-    let padded = blanks != Blanks::Count;
-    let strings = array.as_string::<i32>();
-    let fits = |text: &str| {
-        let characters = text.chars().count();
-        if padded { characters == length as usize } else { characters <= length as usize }
-    };
-    if strings.iter().flatten().all(fits) {
-        return array;
-    }
-    let mut builder = StringBuilder::with_capacity(strings.len(), strings.value_data().len());
-    for text in strings {
-        builder.append_option(text.map(|text| {
-            if let Blanks::Fill { surplus } = blanks
-                && text.ends_with(' ')
-                && text.trim_end_matches(surplus).chars().count() == length as usize
-            {
-                return Cow::Borrowed(text);
-            }
-            let significant = if padded { text.trim_end_matches(' ') } else { text };
-            *shortened += u64::from(limit(significant, length).len() < significant.len());
-            if padded { pad(text, length) } else { Cow::Borrowed(limit(text, length)) }
-        }));
-    }
-    Arc::new(builder.finish())
-}
-
 fn micros(
     array: &ArrayRef,
     unit: TimeUnit,
@@ -587,5 +562,6 @@ fn wall_clock(micros: i64, zone: &Zone, classes: Classes) -> i64 {
     micros.saturating_add(zone.ahead(micros.div_euclid(MICROS), classes) * MICROS)
 }
 
+mod lengths;
 #[cfg(test)]
 mod tests;

@@ -27,36 +27,38 @@ const SPARK_PROLEPTIC_INT96: (u32, u32) = (3, 1);
 
 /// In which calendar and zone a file's writer put dates and timestamps.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct WriterCalendar {
+pub struct WriterCalendar {
     /// `date` before the reform is Julian.
-    pub(crate) julian_dates: bool,
+    pub julian_dates: bool,
     /// 64-bit timestamps before the reform are Julian.
-    pub(crate) julian_timestamps: bool,
+    pub julian_timestamps: bool,
     /// INT96 timestamps before the reform are Julian.
-    pub(crate) julian_int96: bool,
+    pub julian_int96: bool,
     /// Whether the file says so itself; otherwise it is known of its writer.
     pub(crate) is_named: bool,
     /// Whether Spark's own writer made the file.
-    pub(crate) is_spark: bool,
+    pub is_spark: bool,
     /// The zone whose wall clock was turned to UTC.
-    pub(crate) zone: WriterZone,
+    pub zone: WriterZone,
 }
 
 /// In which calendar a table's old days are counted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Calendar {
+pub enum Calendar {
     /// In that of each file's writer.
     #[default]
     Writers,
     /// In the one that a file names, else in the Julian.
     NamedOrJulian,
+    /// Always in the Julian calendar.
     Julian,
+    /// Always in the proleptic Gregorian calendar.
     Gregorian,
 }
 
 impl Calendar {
     /// Whether days of a file are Julian, of which its `writer` `counted_julian` or not.
-    pub(crate) fn is_julian(self, writer: &WriterCalendar, counted_julian: bool) -> bool {
+    pub fn is_julian(self, writer: &WriterCalendar, counted_julian: bool) -> bool {
         match self {
             Self::Writers => counted_julian,
             Self::NamedOrJulian => counted_julian || !writer.is_named,
@@ -68,7 +70,7 @@ impl Calendar {
 
 /// What a file tells of its writer's zone.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum WriterZone {
+pub enum WriterZone {
     /// Nothing, though its writer turned times to UTC: Hive 1 and 2, and Spark.
     Unsaid,
     /// Its writer kept wall clocks: Hive takes the INT96 times of all but Java's own library as they are.
@@ -98,7 +100,7 @@ impl WriterCalendar {
     ///
     /// Spark says its version, and whether it kept the old calendar. Hive says `writer.date.proleptic`, where it says
     /// anything; Hive without that word used the old calendar. Other writers never had it.
-    pub(crate) fn of(created_by: Option<&str>, keys: Option<&Vec<KeyValue>>) -> Self {
+    pub fn of(created_by: Option<&str>, keys: Option<&Vec<KeyValue>>) -> Self {
         let key = |name: &str| {
             keys.into_iter().flatten().find(|pair| pair.key == name).map(|pair| pair.value.as_deref().unwrap_or(""))
         };
@@ -152,12 +154,12 @@ impl WriterCalendar {
     }
 
     /// Whether a column's times were turned to UTC: INT96 ones by most writers, instants by all.
-    pub(crate) fn turned(&self, int96: bool, instants: bool) -> bool {
+    pub fn turned(&self, int96: bool, instants: bool) -> bool {
         instants || (int96 && self.zone != WriterZone::Kept)
     }
 
     /// The clock that times in UTC mean: the writer's own, else that of the plan. None for UTC; an error names a zone that is not known.
-    pub(crate) fn clock(&self, planned: Option<&Zone>) -> Result<Option<(Zone, Classes)>, String> {
+    pub fn clock(&self, planned: Option<&Zone>) -> Result<Option<(Zone, Classes)>, String> {
         let clock = match &self.zone {
             WriterZone::Said(name, classes) => {
                 let zone = name.parse().map_err(|_| format!("its writer's time zone {name:?} is not known"))?;
@@ -183,7 +185,7 @@ impl WriterZone {
 
 /// The instant at which clocks in `zone` show `clock`, both in microseconds. As in Java, the offset before a change of the
 /// clocks holds for a time that they show twice or never.
-pub(crate) fn instant_of(clock: i64, zone: &Zone) -> i64 {
+pub fn instant_of(clock: i64, zone: &Zone) -> i64 {
     const DAY: i64 = 86_400;
     let seconds = clock.div_euclid(1_000_000);
     let offsets = [seconds - DAY, seconds + DAY].map(|near| zone.ahead(near, Classes::New));
@@ -223,7 +225,8 @@ pub(crate) fn hybrid_day(year: i64, month: i64, day: i64, later: i64) -> i64 {
 }
 
 /// The proleptic Gregorian number of the day that the hybrid calendar gives the number `day`.
-pub(crate) fn day_from_julian(day: i32) -> i32 {
+#[inline]
+pub fn day_from_julian(day: i32) -> i32 {
     if day >= REFORM_DAY {
         return day;
     }
@@ -243,7 +246,8 @@ pub(crate) fn day_from_julian(day: i32) -> i32 {
 }
 
 /// The same for microseconds since 1970; the time of day stays.
-pub(crate) fn micros_from_julian(micros: i64) -> i64 {
+#[inline]
+pub fn micros_from_julian(micros: i64) -> i64 {
     const DAY: i64 = 86_400_000_000;
     if micros >= REFORM_MICROS {
         return micros;

@@ -12,12 +12,12 @@ use skein_model::evidence::ColumnReading;
 use skein_model::types::DataType;
 
 use table::Behaviour;
-pub(crate) use table::{Converter, PartitionSerde, Rules};
+pub use table::{Converter, PartitionSerde, Rules};
 use values::Outcome;
 
 /// How the values of one primitive type become those of another.
 #[derive(Debug)]
-pub(crate) struct Conversion {
+pub struct Conversion {
     from: DataType,
     to: DataType,
     behaviour: Behaviour,
@@ -46,7 +46,7 @@ impl Conversion {
     }
 
     /// Converts `array`. `lost` counts the values that are shortened or become null.
-    pub(crate) fn apply(&self, array: &ArrayRef, lost: &mut ColumnReading) -> Result<ArrayRef, ArrowError> {
+    pub fn apply(&self, array: &ArrayRef, lost: &mut ColumnReading) -> Result<ArrayRef, ArrowError> {
         let mut converted = Vec::with_capacity(array.len());
         for value in arrays::scalars(array, &self.from, self.behaviour.strips_nul) {
             let Some(value) = value else {

@@ -8,7 +8,7 @@ use skein_model::types::DataType;
 
 /// The part of Hive that converts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Converter {
+pub enum Converter {
     /// None: the format's own rules have resolved the types, and only decimals may still differ.
     #[default]
     None,
@@ -22,7 +22,7 @@ pub(crate) enum Converter {
 
 /// The kind of objects that a partition's SerDe hands to the converters, which parse and print by it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PartitionSerde {
+pub enum PartitionSerde {
     /// Hadoop's writables: delimited text and the binary SerDes.
     Writable,
     /// Java's own objects: CSV, JSON and regular expressions.
@@ -33,11 +33,13 @@ pub(crate) enum PartitionSerde {
 
 /// Who converts a table's values.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Rules {
-    pub(crate) converter: Converter,
-    pub(crate) version: HiveVersion,
+pub struct Rules {
+    /// The part of Hive whose conversions are reproduced.
+    pub converter: Converter,
+    /// Hive's releases convert some values differently.
+    pub version: HiveVersion,
     /// Whether Hive's machines are in another zone than UTC.
-    pub(crate) is_zoned: bool,
+    pub is_zoned: bool,
 }
 
 /// The points in which converters differ.

@@ -11,7 +11,7 @@ const EXPONENT_DIGITS: usize = 2;
 
 /// A decimal's digits as a whole number scaled by `scale`; rounds half away from zero as Hive does.
 /// `None` if it is no number or has more digits before the point than the type has room for.
-pub(crate) fn decimal(text: &[u8], precision: u8, scale: u8, version: HiveVersion) -> Option<Read<i128>> {
+pub fn decimal(text: &[u8], precision: u8, scale: u8, version: HiveVersion) -> Option<Read<i128>> {
     let (negative, mut number) = unscaled(text, version)?;
     number.round_to(i64::from(scale));
     if number.digits != 0 && number.whole_digits() > i64::from(precision) - i64::from(scale) {

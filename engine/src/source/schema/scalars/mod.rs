@@ -10,24 +10,26 @@ mod numbers;
 mod times;
 
 pub(crate) use binary::{binary, strict_base64};
-pub(crate) use decimals::{decimal, is_other_decimal};
+pub use decimals::decimal;
+pub(crate) use decimals::is_other_decimal;
 pub(crate) use java::{Scalar, integer_range, java_integer, java_value, trimmed_decimal};
-pub(crate) use numbers::{boolean, double, float, integer, plain_integer};
+pub(crate) use numbers::plain_integer;
+pub use numbers::{boolean, double, float, integer};
 pub(crate) use times::{
-    SHORTEST, date, is_other_date, is_other_timestamp, is_too_far, partition_date, partition_timestamp, plain_date,
-    timestamp,
+    SHORTEST, is_other_date, is_other_timestamp, is_too_far, partition_date, partition_timestamp, plain_date,
 };
+pub use times::{date, timestamp};
 
 /// Microseconds of a day.
 pub(crate) const DAY_MICROS: i64 = 86_400_000_000;
 
 /// A value, and whether the text said more than is kept of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Read<T> {
+pub struct Read<T> {
     /// The value.
-    pub(crate) value: T,
+    pub value: T,
     /// True when something of the text is lost: digits, a time behind a date, a day that its month does not have.
-    pub(crate) shortened: bool,
+    pub shortened: bool,
 }
 
 impl<T> Read<T> {

@@ -15,7 +15,7 @@ fn may_be_number(text: &[u8]) -> bool {
 
 /// An integer. As in Hive, a fraction is allowed and cut off.
 #[inline]
-pub(crate) fn integer(text: &[u8]) -> Option<Read<i64>> {
+pub fn integer(text: &[u8]) -> Option<Read<i64>> {
     match plain_integer(text) {
         Some(value) => Some(Read { value, shortened: false }),
         None => any_integer(text),
@@ -69,7 +69,7 @@ fn any_integer(text: &[u8]) -> Option<Read<i64>> {
 }
 
 /// A boolean: `true` or `false` in any case.
-pub(crate) fn boolean(text: &[u8]) -> Option<bool> {
+pub fn boolean(text: &[u8]) -> Option<bool> {
     if text.eq_ignore_ascii_case(b"true") {
         Some(true)
     } else if text.eq_ignore_ascii_case(b"false") {
@@ -80,7 +80,7 @@ pub(crate) fn boolean(text: &[u8]) -> Option<bool> {
 }
 
 /// A `double`.
-pub(crate) fn double(text: &[u8]) -> Option<f64> {
+pub fn double(text: &[u8]) -> Option<f64> {
     // Between two digits, this parser takes nothing that Java's does not.
     if let [b'0'..=b'9', .., b'0'..=b'9'] | [b'-', b'0'..=b'9', .., b'0'..=b'9'] = text
         && let Ok(value) = lexical_core::parse(text)
@@ -94,7 +94,7 @@ pub(crate) fn double(text: &[u8]) -> Option<f64> {
 }
 
 /// A `float`, rounded once from its text.
-pub(crate) fn float(text: &[u8]) -> Option<f32> {
+pub fn float(text: &[u8]) -> Option<f32> {
     #[expect(clippy::cast_possible_truncation, reason = "it has no more digits than a float")]
     let narrow = |wide: f64| wide as f32;
     match java_number(text)? {

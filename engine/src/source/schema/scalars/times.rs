@@ -17,7 +17,7 @@ const DAY_SECONDS: i64 = DAY_MICROS / SECOND;
 
 /// A date, days since 1970 in the proleptic Gregorian calendar.
 #[inline]
-pub(crate) fn date(text: &[u8], version: HiveVersion) -> Option<Read<i32>> {
+pub fn date(text: &[u8], version: HiveVersion) -> Option<Read<i32>> {
     match plain_date(text) {
         Some(value) => Some(Read { value, shortened: false }),
         None => any_date(text, version),
@@ -56,7 +56,7 @@ fn any_date(text: &[u8], version: HiveVersion) -> Option<Read<i32>> {
 }
 
 /// A timestamp, microseconds since 1970 without a zone.
-pub(crate) fn timestamp(text: &[u8], version: HiveVersion) -> Option<Read<i64>> {
+pub fn timestamp(text: &[u8], version: HiveVersion) -> Option<Read<i64>> {
     if text.len() < SHORTEST {
         return None;
     }

@@ -24,22 +24,24 @@ use bound::Bound;
 use claims::ChunkClaims;
 
 /// What a file holds, or why it cannot be adopted.
-pub(crate) type Audited = Result<AuditedFile, String>;
+pub type Audited = Result<AuditedFile, String>;
 
 /// A file whose statistics hold.
 #[derive(Debug, Default)]
-pub(crate) struct AuditedFile {
+pub struct AuditedFile {
     /// Its primitive columns, by their paths in Parquet.
-    pub(crate) leaves: BTreeMap<Vec<String>, AuditedLeaf>,
+    pub leaves: BTreeMap<Vec<String>, AuditedLeaf>,
     /// Where its row groups begin.
-    pub(crate) split_offsets: Vec<i64>,
+    pub split_offsets: Vec<i64>,
 }
 
 /// A primitive column over all row groups.
 #[derive(Debug, Default)]
-pub(crate) struct AuditedLeaf {
-    pub(crate) values: ValueSummary,
-    pub(crate) compressed_bytes: u64,
+pub struct AuditedLeaf {
+    /// The nulls, NaNs and extremes of the decoded values.
+    pub values: ValueSummary,
+    /// The size of the column's chunks in the file.
+    pub compressed_bytes: u64,
 }
 
 /// The audit of one file, which must get all its rows and columns in order.

@@ -20,18 +20,18 @@ use crate::source::schema::decoding::DecodeFailure;
 use crate::source::schema::file_schema::FileSchema;
 use crate::source::schema::reading::Reading;
 use crate::types::is_same_name;
-pub(crate) use unmatched::unmatched;
+pub use unmatched::unmatched;
 
 /// Begins the name of a file's field that the table lacks. No name of a column or field begins with it.
 const UNMATCHED: char = '\0';
 
 /// A file's columns by the table's names.
 #[derive(Debug)]
-pub(crate) struct Matched {
+pub struct Matched {
     /// The file's columns, position by position. Those that the table has no longer have names that nothing is called.
-    pub(crate) schema: FileSchema,
+    pub schema: FileSchema,
     /// Ids of the table's fields that the file lacks; parts of a field that is not there are not told.
-    pub(crate) missing: Vec<i32>,
+    pub missing: Vec<i32>,
 }
 
 /// How a file's fields are told apart.
@@ -46,7 +46,7 @@ enum By {
 }
 
 /// Dates and times of Iceberg's files are those of the proleptic calendar in UTC, whoever wrote them.
-pub(crate) fn calendar() -> WriterCalendar {
+pub fn calendar() -> WriterCalendar {
     WriterCalendar::all(false, true, WriterZone::Kept)
 }
 
@@ -65,22 +65,22 @@ pub(crate) fn values(format: &IcebergFormat, columns: &[SourceColumn], path: &st
 }
 
 /// Finds the table's columns in a file; an error says why they cannot be told.
-pub(crate) fn matched(columns: &[SourceColumn], fields: &[IcebergField], file: &FileSchema) -> Result<Matched, String> {
+pub fn matched(columns: &[SourceColumn], fields: &[IcebergField], file: &FileSchema) -> Result<Matched, String> {
     matched_except(columns, fields, file, &[])
 }
 
 /// Whether a file has no field ids, as after `add_files`, `snapshot` or `migrate`.
-pub(crate) fn is_imported(file: &FileSchema) -> bool {
+pub fn is_imported(file: &FileSchema) -> bool {
     !file.fields.iter().any(has_ids)
 }
 
 /// The columns of the file called `path` whose values its partition gives.
-pub(crate) fn partition_columns<'a>(format: &'a IcebergFormat, path: &str) -> Vec<&'a str> {
+pub fn partition_columns<'a>(format: &'a IcebergFormat, path: &str) -> Vec<&'a str> {
     format.partition_values.get(path).into_iter().flatten().map(|(name, _)| name.as_str()).collect()
 }
 
 /// As [`matched`], but the file's own copies of the `ignored` columns are never read, and are not reported as missing.
-pub(crate) fn matched_except(
+pub fn matched_except(
     columns: &[SourceColumn],
     fields: &[IcebergField],
     file: &FileSchema,
@@ -103,7 +103,7 @@ pub(crate) fn matched_except(
 }
 
 /// Finds the columns of a Delta table in a file. Partition columns are never found, because the log has their values.
-pub(crate) fn of_delta(
+pub fn of_delta(
     columns: &[SourceColumn],
     format: &DeltaFormat,
     file: &FileSchema,
@@ -117,7 +117,7 @@ pub(crate) fn of_delta(
 }
 
 /// The fields of a Delta table's file, position by position, with the table's names.
-pub(crate) fn delta_fields(
+pub fn delta_fields(
     columns: &[SourceColumn],
     format: &DeltaFormat,
     file: &FileSchema,

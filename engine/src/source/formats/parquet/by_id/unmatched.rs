@@ -14,7 +14,7 @@ const DELTA_COLUMNS: [&str; 4] = ["_row-id-col-", "_row-commit-version-col-", "_
 
 /// An entry for each of the `stored` fields that got no name of the table in `matched`. A file's copies of the `partitions` are
 /// not read on purpose, and get none.
-pub(crate) fn unmatched(stored: &Fields, matched: &Fields, partitions: &[&IcebergField]) -> Vec<Omission> {
+pub fn unmatched(stored: &Fields, matched: &Fields, partitions: &[&IcebergField]) -> Vec<Omission> {
     let mut paths = Vec::new();
     for (stored, matched) in stored.iter().zip(matched) {
         let mut partition_names = partitions.iter().flat_map(|field| &field.names);

@@ -18,19 +18,26 @@ const SAMPLED_ROWS: usize = 200;
 /// The settings under `csv` or `jsonl` in a description. Those that it leaves out are detected.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(crate) struct PlainSettings {
+pub struct PlainSettings {
+    /// Whether the files hold JSON lines. It follows from the key under which the settings are given.
     #[serde(skip)]
-    pub(crate) is_json: Option<bool>,
-    pub(crate) encoding: Option<String>,
-    pub(crate) skip_lines: Option<u32>,
-    pub(crate) separator: Option<char>,
-    pub(crate) header: Option<bool>,
-    pub(crate) decimal_comma: Option<bool>,
-    pub(crate) null_text: String,
+    pub is_json: Option<bool>,
+    /// The name of the character set.
+    pub encoding: Option<String>,
+    /// The number of lines to skip at the start of each file.
+    pub skip_lines: Option<u32>,
+    /// The character between the fields of a CSV row.
+    pub separator: Option<char>,
+    /// Whether the first row names the columns.
+    pub header: Option<bool>,
+    /// Whether numbers have a comma as their decimal mark.
+    pub decimal_comma: Option<bool>,
+    /// The text of a field that is read as null.
+    pub null_text: String,
 }
 
 /// The format of the file that begins with `head`.
-pub(crate) fn detect(head: &[u8], settings: &PlainSettings) -> Result<PlainFormat, SurveyError> {
+pub fn detect(head: &[u8], settings: &PlainSettings) -> Result<PlainFormat, SurveyError> {
     let encoding = match (Encoding::for_bom(head), &settings.encoding, head) {
         (.., [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..]) => {
             return Err(TextError::Unsupported("it is in UTF-32; save it as UTF-8".to_owned()).into());

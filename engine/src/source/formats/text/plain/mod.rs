@@ -20,13 +20,13 @@ use crate::files::Opened;
 use crate::source::formats::magic::{UTF_16, first_bytes, packing};
 use csv::CsvRows;
 use decoded::DecodedText;
-pub(crate) use detection::{PlainSettings, detect};
-pub(crate) use inference::{KnownTypes, SeenFields};
+pub use detection::{PlainSettings, detect};
+pub use inference::{KnownTypes, SeenFields};
 use json::KeyPositions;
-pub(crate) use survey::{FileSurvey, SurveyError, survey};
+pub use survey::{FileSurvey, SurveyError, survey};
 
 /// The uncompressed bytes of the file called `name`.
-pub(crate) fn open(file: &Opened, name: &str) -> std::io::Result<Box<dyn Read + Send>> {
+pub fn open(file: &Opened, name: &str) -> std::io::Result<Box<dyn Read + Send>> {
     match packing(name, &first_bytes(file)?) {
         Err(UTF_16) => Ok(Box::new(file.from(0))),
         _ => super::open(file, name),
@@ -34,7 +34,7 @@ pub(crate) fn open(file: &Opened, name: &str) -> std::io::Result<Box<dyn Read + 
 }
 
 /// Reads batches of one file.
-pub(crate) struct PlainReader {
+pub struct PlainReader {
     text: DecodedText,
     syntax: RowSyntax,
     columns: Vec<SourceColumn>,
@@ -48,7 +48,8 @@ enum RowSyntax {
 }
 
 impl PlainReader {
-    pub(crate) fn new(
+    /// A reader of `stream`, which is already decompressed, as rows of `columns`.
+    pub fn new(
         stream: Box<dyn Read + Send>,
         columns: &[SourceColumn],
         format: &PlainFormat,
@@ -73,12 +74,13 @@ impl PlainReader {
         Ok(Self { text, syntax, columns: columns.to_vec(), batch: BatchBuilder::new(columns) })
     }
 
-    pub(crate) fn tallies(&self) -> Vec<ColumnReading> {
+    /// For each column, the counts of the values so far that were not read as written.
+    pub fn tallies(&self) -> Vec<ColumnReading> {
         self.batch.tallies()
     }
 
     /// The next batch of at most `most` rows; `None` at the end.
-    pub(crate) fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
+    pub fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
         let end = self.text.offset() + MAX_BATCH_BYTES;
         let mut rows = 0;
         while rows < most && self.text.offset() < end && self.push_row()? {

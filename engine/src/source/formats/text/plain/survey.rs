@@ -16,28 +16,33 @@ const HEAD_BYTES: u64 = 64 << 10;
 
 /// Why a file cannot be planned.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SurveyError {
+pub enum SurveyError {
     /// Nothing in it surely names columns.
     #[error("{0}")]
     Nameless(String),
     /// Its first row may be a header, data or a title.
     #[error("{0}")]
     FirstRow(String),
+    /// The file could not be read or parsed.
     #[error(transparent)]
     Text(#[from] TextError),
 }
 
+/// The result of reading one file to its end, before its columns have types.
 #[derive(Debug)]
-pub(crate) struct FileSurvey {
-    pub(crate) format: PlainFormat,
-    pub(crate) fields: SeenFields,
-    pub(crate) rows: u64,
+pub struct FileSurvey {
+    /// The settings that the file was read with.
+    pub format: PlainFormat,
+    /// The values of each field, summarised for the inference of types.
+    pub fields: SeenFields,
+    /// The number of data rows, without a header.
+    pub rows: u64,
     /// Assumptions, as the ends of sentences about the file.
-    pub(crate) remarks: Vec<&'static str>,
+    pub remarks: Vec<&'static str>,
 }
 
 /// Reads up to `most_rows` of the file called `name`.
-pub(crate) fn survey(
+pub fn survey(
     open: &dyn Fn() -> io::Result<Box<dyn Read + Send>>,
     name: &str,
     settings: &PlainSettings,
@@ -219,7 +224,7 @@ impl FileSurvey {
     }
 
     /// Whether a name stands above numbers or times. An empty field there may be a null.
-    pub(crate) fn has_evident_header(&self) -> bool {
+    pub fn has_evident_header(&self) -> bool {
         let unnamed = column_names(&vec![String::new(); self.fields.values.len()]);
         (0..unnamed.len())
             .any(|index| self.fields.values[index].is_typed() && self.fields.names()[index] != unnamed[index])

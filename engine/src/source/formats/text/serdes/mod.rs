@@ -12,7 +12,7 @@ use skein_model::evidence::ColumnReading;
 use skein_model::inspection::{LineReader, LinesFormat, SourceColumn};
 use skein_model::time::zone::{Classes, Zone};
 
-pub(crate) use self::regex::LinePattern;
+pub use self::regex::LinePattern;
 use super::BatchBuilder;
 use super::columns::TextColumn;
 use crate::source::schema::scalars::{Read, Scalar};

@@ -14,7 +14,7 @@ use crate::source::schema::scalars::java_value;
 const MOST_BYTES: usize = 16 << 20;
 
 /// A compiled `input.regex`.
-pub(crate) struct LinePattern {
+pub struct LinePattern {
     whole: Regex,
     /// Leading negative lookaheads.
     excluded: Vec<Regex>,
@@ -23,7 +23,7 @@ pub(crate) struct LinePattern {
 
 impl LinePattern {
     /// Compiles the pattern of a table with so many columns; an error says why it cannot be used.
-    pub(crate) fn new(options: &RegexOptions, columns: usize) -> Result<Self, String> {
+    pub fn new(options: &RegexOptions, columns: usize) -> Result<Self, String> {
         let refused = |why: String| format!("input.regex={:?} cannot be used: {why}", options.pattern);
         let compile = |java: &str, end: &str| {
             let flags = if options.case_insensitive { "(?si)" } else { "(?s)" };

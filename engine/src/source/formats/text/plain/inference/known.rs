@@ -13,14 +13,16 @@ use super::{
 const BIGINT_DIGITS: usize = 18;
 
 /// Infers types, and keeps each known type that holds the values.
-pub(crate) struct KnownTypes<'a> {
-    pub(crate) purpose: InspectionPurpose,
-    pub(crate) notes: &'a mut Vec<String>,
+pub struct KnownTypes<'a> {
+    /// The reason for the inspection, which decides how values that do not fit a known type are treated.
+    pub purpose: InspectionPurpose,
+    /// Receives the notes on how the types were chosen.
+    pub notes: &'a mut Vec<String>,
 }
 
 impl KnownTypes<'_> {
     /// The `known` columns in their order, and then the columns that only the files have.
-    pub(crate) fn columns(&mut self, seen: &SeenFields, known: &[StructField]) -> Vec<StructField> {
+    pub fn columns(&mut self, seen: &SeenFields, known: &[StructField]) -> Vec<StructField> {
         self.fields(seen, known, "", 0)
     }
 
@@ -121,7 +123,7 @@ impl SeenFields {
     }
 
     /// The paths of the columns and nested fields that the `described` columns leave out.
-    pub(crate) fn left_out(&self, described: &[StructField]) -> Vec<String> {
+    pub fn left_out(&self, described: &[StructField]) -> Vec<String> {
         let mut paths: Vec<String> = self.without(described).map(|(name, _)| name.clone()).collect();
         for StructField { name, data_type } in described {
             let nested = self.values_of(name).map(|values| values.left_out(data_type)).unwrap_or_default();

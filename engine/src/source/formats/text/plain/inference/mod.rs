@@ -8,7 +8,7 @@ use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH, Struct
 
 use super::values::{self, Numeral};
 use crate::source::formats::text::json_tree::{Json, Members};
-pub(crate) use known::KnownTypes;
+pub use known::KnownTypes;
 
 /// An object with more keys has data in them, and is no struct.
 const MAX_FIELDS: usize = 500;
@@ -77,7 +77,7 @@ pub(super) struct RepeatedKey(pub(super) String);
 
 /// The same for the columns of a table or the fields of a struct, in the order of their first appearance.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct SeenFields {
+pub struct SeenFields {
     names: Vec<String>,
     by_lower_name: HashMap<String, usize>,
     pub(super) values: Vec<SeenValues>,
@@ -291,11 +291,13 @@ impl SeenValues {
 }
 
 impl SeenFields {
-    pub(crate) fn names(&self) -> &[String] {
+    /// The fields in the order in which they were first seen.
+    pub fn names(&self) -> &[String] {
         &self.names
     }
 
-    pub(crate) fn has(&self, name: &str) -> bool {
+    /// Whether a field of this name was seen, in any case.
+    pub fn has(&self, name: &str) -> bool {
         self.by_lower_name.contains_key(&name.to_lowercase())
     }
 
@@ -326,7 +328,8 @@ impl SeenFields {
         Ok(())
     }
 
-    pub(crate) fn merge(&mut self, other: Self) {
+    /// Adds the fields and values that were seen in another file.
+    pub fn merge(&mut self, other: Self) {
         for (name, seen) in other.names.iter().zip(other.values) {
             let position = self.position(name);
             self.values[position].merge(seen);
@@ -338,7 +341,7 @@ impl SeenFields {
     }
 
     /// The columns. Each that stays a string although it may be something else gets a note.
-    pub(crate) fn columns(&self, notes: &mut Vec<String>) -> Vec<(String, DataType)> {
+    pub fn columns(&self, notes: &mut Vec<String>) -> Vec<(String, DataType)> {
         self.names.iter().zip(&self.values).map(|(name, seen)| (name.clone(), seen.data_type(name, 0, notes))).collect()
     }
 }
