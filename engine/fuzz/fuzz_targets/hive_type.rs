@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_engine::source::fuzzing::hive_type(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_engine_formats::fuzzing::hive_type(bytes));

@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_engine::source::fuzzing::text(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_engine_formats::fuzzing::text(bytes));

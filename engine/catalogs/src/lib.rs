@@ -1,0 +1,12 @@
+//! Reads and changes the metadata of tables. [`metastore`] and [`glue`] are the clients of those two services. [`iceberg`] writes
+//! and reads Iceberg's metadata files and manifests, commits them to any supported catalog, and reads a table back through them.
+//! The control plane decides when a commit is sent.
+
+pub mod glue;
+pub mod iceberg;
+pub mod metastore;
+
+// BEGIN ALIASES
+use skein_engine_rows::{batch_size, checksum, encode, extremes, types};
+use skein_engine_storage::{cancel, failure, files, fingerprint, io_runtime, kerberos, outgoing, places, transport};
+// END ALIASES

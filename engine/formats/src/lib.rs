@@ -1,0 +1,25 @@
+//! Decodes the files of a source into Arrow record batches, with the values that Hive or Spark would read: Parquet, ORC, Avro,
+//! text, SequenceFile and RCFile. Each format has a module, and [`schema`] converts the values in a file to the types that its table
+//! declares. The decoders work on single files, and know nothing of catalogs or of how a table's files are found.
+
+pub mod avro;
+#[cfg(any(test, feature = "fuzzing"))]
+pub mod fuzzing;
+pub mod kind;
+pub mod magic;
+pub mod orc;
+pub mod parquet;
+pub mod records;
+pub mod schema;
+pub mod tail;
+pub mod tails;
+pub mod text;
+pub mod vector;
+pub mod watched;
+
+// BEGIN ALIASES
+use crate as formats;
+use crate as source;
+use skein_engine_rows::{batch_size, dictionaries, extremes, types};
+use skein_engine_storage::{files, places, progress};
+// END ALIASES

@@ -1,0 +1,113 @@
+//! The locations of Iceberg tables, from their manifests.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use skein_engine_catalogs::iceberg::catalog::Listed;
+use skein_engine_catalogs::iceberg::lifecycle::{Snapshots, metadata_at, visit_locations};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableUuid;
+use skein_model::lifecycle::{ContentsRequest, LocationUse, SourceContents, SourceFolder, TableFootprint};
+
+use super::{ConnectionStorage, UsedPaths, links, outermost};
+use crate::cancel::Cancel;
+use crate::source::{IcebergSource, location};
+
+/// Threads that read tables. They mostly wait for the store.
+const THREADS: usize = 8;
+
+pub(super) fn footprints(
+    source: &IcebergSource,
+    storage: &ConnectionStorage,
+    cancel: &Cancel,
+) -> Result<Vec<TableFootprint>, Failure> {
+    let footprint = |listed: &Listed| {
+        cancel.check()?;
+        let mut used = UsedPaths::default();
+        // The list may be minutes old by now, and the metadata file that it names expired.
+        match source.catalog.load(&listed.name) {
+            Ok(Some(table)) if !table.tombstone => {
+                used.uuid = used.add_iceberg_table(storage, &table.metadata_location, Snapshots::Named);
+            }
+            Ok(_) => {}
+            Err(failure) => used.fail(failure.problem),
+        }
+        Ok(used.into_footprint(listed.name.clone(), Some(source.connection.to_string()), storage))
+    };
+    let tables = source.catalog.tables()?;
+    std::thread::scope(|scope| {
+        let chunks = tables.chunks(tables.len().div_ceil(THREADS).max(1));
+        let threads: Vec<_> =
+            chunks.map(|chunk| scope.spawn(|| chunk.iter().map(footprint).collect::<Vec<_>>())).collect();
+        threads
+            .into_iter()
+            .flat_map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+            .collect()
+    })
+}
+
+/// The folders in which a purge of the table deletes files.
+pub(super) fn contents(
+    source: &IcebergSource,
+    storage: &ConnectionStorage,
+    request: &ContentsRequest,
+) -> Result<SourceContents, Failure> {
+    let Some(table) = source.catalog.load(&request.dataset)?.filter(|table| !table.tombstone) else {
+        return Ok(SourceContents::default());
+    };
+    let mut used = UsedPaths::default();
+    used.add_iceberg_table(storage, &table.metadata_location, Snapshots::All);
+    if let Some(problem) = used.problem {
+        return Err(location::failure(problem));
+    }
+    let own: BTreeSet<PathBuf> =
+        used.paths.iter().filter(|(how, _)| *how == LocationUse::Folder).map(|(_, path)| path.clone()).collect();
+    let paths = used.paths.into_iter().filter(|(how, _)| *how != LocationUse::Link).map(|(_, path)| path);
+    let mut contents = SourceContents { has_table: true, ..SourceContents::default() };
+    for path in outermost(paths.collect()) {
+        let location = path.display().to_string();
+        if !own.contains(&path) {
+            contents.outside_folders.push(location.clone());
+        }
+        contents.folders.push(SourceFolder::existing(location, storage.key(&path)));
+    }
+    // A table whose metadata file is missing has no location of its own, and no properties.
+    if !own.is_empty() {
+        let metadata = metadata_at(&storage.files, &table.metadata_location)?;
+        // Java reads every value but `true` as false.
+        let gc_enabled = metadata.properties().get("gc.enabled");
+        contents.is_gc_disabled = gc_enabled.is_some_and(|value| !value.eq_ignore_ascii_case("true"));
+    }
+    Ok(contents)
+}
+
+/// A location that cannot be read can still be compared.
+fn comparable_path(location: &str) -> PathBuf {
+    location::path_of(location, Path::new("/")).unwrap_or_else(|_| location.into())
+}
+
+impl UsedPaths {
+    /// Adds the locations that the metadata file at `metadata` leads to, and returns the table's uuid.
+    pub(super) fn add_iceberg_table(
+        &mut self,
+        storage: &ConnectionStorage,
+        metadata: &str,
+        snapshots: Snapshots,
+    ) -> Option<TableUuid> {
+        let file = comparable_path(metadata);
+        // If a link cannot be resolved, the visit below records the problem.
+        self.metadata_files.insert(links::resolve(&file).map_or(file, |resolved| resolved.path));
+        let visited = visit_locations(&storage.files, metadata, snapshots, &mut |how, named| {
+            let path = comparable_path(named);
+            if how == LocationUse::Folder {
+                self.add(how, &path);
+            } else {
+                self.add_file(how, &path);
+            }
+        });
+        visited.unwrap_or_else(|failure| {
+            self.fail(failure.problem);
+            None
+        })
+    }
+}

@@ -1,0 +1,141 @@
+//! Compares the copy of an identity partition column in a data file with the value of the file's partition.
+//!
+//! Java Iceberg always returns the partition's value. The two can differ in files that another program wrote and `add_files`
+//! imported, with or without field ids.
+
+use std::collections::HashMap;
+use std::path::Path;
+
+use arrow::array::Scalar;
+use arrow::compute::kernels::cmp::distinct;
+use iceberg::spec::{DataFile, Datum, PrimitiveLiteral, PrimitiveType};
+use skein_engine_catalogs::iceberg::value::to_bytes;
+use skein_model::ids::TableName;
+use skein_model::inspection::{IcebergFormat, SourceFile, SourceFormat};
+use skein_model::omission::{Omission, OmissionKind};
+
+use super::check::{is_stored_by_name, partition_text};
+use super::data_files::DataFiles;
+use super::table::Table;
+use crate::dictionaries::TextForm;
+use crate::files::Opened;
+use crate::source::findings::Findings;
+use crate::source::formats::parquet::by_id;
+use crate::source::formats::tail::Tail;
+use crate::source::formats::tails::beside_each_other_numbered;
+use crate::source::location::places::Places;
+use crate::source::read::failures::decode_failure;
+use crate::source::read::{DEFAULT_BATCH_ROWS, decoder};
+use crate::source::schema::decoding::DecodeFailure;
+use crate::source::schema::partitions::constant;
+use crate::source::seen_files::source_file;
+
+/// By default, writers truncate the bounds of strings to this many characters.
+const TRUNCATED_BOUND_LENGTH: usize = 16;
+
+/// A partition column that one file stores, and whose values may differ from the partition's.
+pub(super) struct StoredCopy<'a> {
+    path: &'a Path,
+    file: SourceFile,
+    /// The position of the column in the table.
+    column: usize,
+    partition_value: Option<String>,
+}
+
+/// Whether a file's statistics suggest that its column `id` has another value than its partition's `value`.
+pub(super) fn statistics_disagree(
+    file: &DataFile,
+    id: i32,
+    kind: Option<&PrimitiveType>,
+    value: Option<&PrimitiveLiteral>,
+) -> bool {
+    let bound = |bounds: &HashMap<i32, Datum>| match bounds.get(&id).map(Datum::literal) {
+        Some(PrimitiveLiteral::Binary(bytes)) => Some(bytes.clone()),
+        _ => None,
+    };
+    let lower = bound(file.lower_bounds());
+    let upper = bound(file.upper_bounds());
+    let Some(value) = value else { return lower.is_some() };
+    if file.null_value_counts().get(&id).is_some_and(|nulls| *nulls > 0) {
+        return true;
+    }
+    let expected = kind.and_then(|kind| to_bytes(kind, value).ok());
+    let (Some(lower), Some(upper), Some(expected)) = (lower, upper, expected) else { return false };
+    let is_truncated = (TRUNCATED_BOUND_LENGTH..expected.len()).contains(&lower.len()) && expected.starts_with(&lower);
+    !is_truncated && (lower != expected || upper != expected)
+}
+
+/// The copies that are worth reading: all in files without field ids, and otherwise those whose statistics disagree.
+pub(super) fn doubtful<'a>(table: &Table, files: &'a DataFiles, tails: &[Option<&Tail>]) -> Vec<StoredCopy<'a>> {
+    let mut copies = Vec::new();
+    for ((found, promised), tail) in files.listing.files.iter().zip(&files.promised).zip(tails) {
+        let Some(tail) = *tail else { continue };
+        for (id, value) in &promised.identity {
+            let Some(column) = table.fields.iter().position(|field| field.id == *id) else { continue };
+            let may_differ = if by_id::is_imported(&tail.schema) {
+                is_stored_by_name(&table.fields[column], &tail.schema)
+            } else {
+                promised.disagreeing.contains(id)
+            };
+            if may_differ && let Ok(partition_value) = partition_text(table, column, value.as_ref()) {
+                let file = source_file(found, Some(tail));
+                copies.push(StoredCopy { path: found.path.as_path(), file, column, partition_value });
+            }
+        }
+    }
+    copies
+}
+
+/// Reads the `copies`. Where one differs, `format` gets the partition's value, and the replaced values are counted.
+pub(super) fn replace_differing(
+    table: &Table,
+    copies: &[StoredCopy<'_>],
+    places: &Places,
+    dataset: &TableName,
+    format: &mut IcebergFormat,
+    findings: &mut Findings,
+) {
+    if copies.is_empty() || findings.prevented() {
+        return;
+    }
+    let paths: Vec<&Path> = copies.iter().map(|copy| copy.path).collect();
+    let counts = beside_each_other_numbered(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
+        differing(table, &copies[index], opened)
+    });
+    for (copy, count) in copies.iter().zip(counts) {
+        let count = match count {
+            Ok(count) => count,
+            Err(failure @ DecodeFailure::Io(_)) => {
+                findings.add(decode_failure(failure, places, copy.path, &copy.file, dataset).problem);
+                continue;
+            }
+            // No batch needs the copy. It may have another type than the column, and then none of its values is kept.
+            Err(_) => copy.file.rows.unwrap_or_default(),
+        };
+        if count > 0 {
+            let name = &table.columns[copy.column].name;
+            let values = format.partition_values.entry(copy.file.path.clone()).or_default();
+            values.insert(name.clone(), copy.partition_value.clone());
+            findings.omit(Omission { count, ..Omission::of_column(OmissionKind::OverriddenValues, name) });
+        }
+    }
+}
+
+/// The number of stored values that differ from the partition's.
+fn differing(table: &Table, copy: &StoredCopy<'_>, opened: Opened) -> Result<u64, DecodeFailure> {
+    let column = &table.columns[copy.column];
+    let expected = constant(copy.partition_value.as_deref(), &column.data_type, 1)
+        .ok_or_else(|| DecodeFailure::Conflict("the partition's value does not have the column's type".to_owned()))?;
+    let expected = Scalar::new(expected);
+    let fields = vec![table.fields[copy.column].clone()];
+    let format = SourceFormat::Iceberg(IcebergFormat { fields, ..IcebergFormat::default() });
+    let columns = std::slice::from_ref(column);
+    let mut rows = decoder(&format, opened, &copy.file, columns, None, DEFAULT_BATCH_ROWS, TextForm::Plain)?;
+    let mut count = 0;
+    while let Some(batch) = rows.next_batch(DEFAULT_BATCH_ROWS)? {
+        let differs =
+            distinct(batch.column(0), &expected).map_err(|error| DecodeFailure::Conflict(error.to_string()))?;
+        count += differs.true_count() as u64;
+    }
+    Ok(count)
+}

@@ -1,0 +1,301 @@
+//! The data files of a table's current snapshot, from its manifests, and where they lie.
+//!
+//! In: a table's metadata. Out: [`DataFiles`]; what prevents reading them as problems. Not here: what is in them (`check`).
+
+use std::collections::HashMap;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use iceberg::spec::{
+    DataContentType, DataFile, DataFileFormat, Literal, ManifestContentType, PrimitiveLiteral, Transform, Type,
+};
+use serde_json::Value;
+use skein_engine_catalogs::iceberg::manifest_reader::{ManifestSpec, read_list, read_manifest};
+use skein_model::inspection::{DeletedRows, SourceFile};
+use skein_model::lifecycle::{Partition, PartitionScope};
+use skein_model::problem::{Code, Problem};
+
+use super::deletes::{COMPACT, DeleteIndex, EntryFacts};
+use super::table::{Table, damaged, locate, read_file};
+use super::{copies, counts};
+use crate::source::findings::Findings;
+use crate::source::listing::{Found, Listing, MAX_FILES};
+use crate::source::location::fingerprint::Identity;
+use crate::source::location::places::object;
+use crate::source::location::{Roots, unreadable};
+use crate::source::schema::decoding::{DecodeFailure, guarded};
+use crate::source::seen_files::source_file;
+
+/// Data files and what manifests say of them, position by position.
+#[derive(Debug)]
+pub(super) struct DataFiles {
+    pub(super) listing: Listing,
+    pub(super) promised: Vec<Promised>,
+    pub(super) deletes: DeleteIndex,
+}
+
+/// What a manifest says of a file.
+#[derive(Debug)]
+pub(super) struct Promised {
+    pub(super) rows: u64,
+    pub(super) bytes: u64,
+    pub(super) facts: EntryFacts,
+    deleted: Option<Box<DeletedRows>>,
+    /// Values that its partition has for whole columns, by the columns' ids.
+    pub(super) identity: Vec<(i32, Option<PrimitiveLiteral>)>,
+    /// Those of these columns whose statistics suggest that the file stores other values.
+    pub(super) disagreeing: Vec<i32>,
+    /// Whether it was written under another spec than the default one.
+    other_spec: bool,
+}
+
+/// A file of which only the manifest is known.
+struct Named {
+    labels: Partition,
+    promised: Promised,
+}
+
+impl DataFiles {
+    /// All data files, or those that `scope` names. One that is missing is a problem.
+    pub(super) fn of(table: &Table, roots: &Roots, scope: &PartitionScope, findings: &mut Findings) -> Option<Self> {
+        Self::found(table, roots, scope, findings, true)
+    }
+
+    /// The data files that are there.
+    pub(super) fn present(table: &Table, roots: &Roots, findings: &mut Findings) -> Option<Self> {
+        Self::found(table, roots, &PartitionScope::All, findings, false)
+    }
+
+    /// The files as a listing has them: without rows.
+    pub(super) fn listed(&self) -> Vec<SourceFile> {
+        self.with_deletes(self.listing.files.iter().map(|found| source_file(found, None)).collect())
+    }
+
+    /// `files`, which are these in the same order, with the deletes that apply to them.
+    pub(super) fn with_deletes(&self, mut files: Vec<SourceFile>) -> Vec<SourceFile> {
+        for (file, promised) in files.iter_mut().zip(&self.promised) {
+            file.deleted.clone_from(&promised.deleted);
+        }
+        files
+    }
+
+    fn found(table: &Table, roots: &Roots, scope: &PartitionScope, findings: &mut Findings, all: bool) -> Option<Self> {
+        let mut deletes = DeleteIndex::default();
+        if *scope == PartitionScope::NoFiles {
+            return Some(Self { listing: Listing::default(), promised: Vec::new(), deletes });
+        }
+        let mut named = match named(table, roots, &mut deletes, findings) {
+            Ok(named) => named,
+            Err(problem) => {
+                findings.add(problem);
+                return None;
+            }
+        };
+        if findings.prevented() {
+            return None;
+        }
+        if let PartitionScope::Files(names) = scope {
+            // Only a target is read by file, and its files are compared and replaced as they were written.
+            if !deletes.is_empty() {
+                let what = "Rows of the table are deleted by delete files or deletion vectors";
+                findings.problem(Code::LayoutUnsupported, what, "Skein does not apply those of a target", COMPACT);
+                return None;
+            }
+            named.retain(|file| {
+                file.promised.facts.location.rsplit('/').next().is_some_and(|name| names.contains(name))
+            });
+        }
+        let known = match in_store(table, roots, named.len()) {
+            Ok(known) => known,
+            Err(problem) => {
+                findings.add(problem);
+                return None;
+            }
+        };
+        let mut files = Vec::with_capacity(named.len());
+        for Named { labels, mut promised } in named {
+            match deletes.of(table, roots, &promised.facts) {
+                Ok(deleted) => promised.deleted = deleted,
+                Err(problem) => findings.add(problem),
+            }
+            let path = match locate(roots, &promised.facts.location) {
+                Ok(path) => path,
+                Err(problem) => {
+                    findings.add(problem);
+                    continue;
+                }
+            };
+            let identity = match known.get(&path) {
+                Some(identity) => Ok(identity.clone()),
+                None => roots.places().identity(&path),
+            };
+            match identity {
+                Ok(identity) => {
+                    let relative = relative(&table.location, &path);
+                    files.push((Found { relative, path, identity, partition: labels, own: None }, promised));
+                }
+                Err(error) if error.kind() == ErrorKind::NotFound && !all => {}
+                Err(error) => findings.add(unreadable(&path, &error)),
+            }
+        }
+        files.sort_by(|(one, _), (other, _)| one.relative.cmp(&other.relative));
+        for pair in files.windows(2) {
+            if pair[0].0.relative == pair[1].0.relative {
+                findings.problem(
+                    Code::LayoutUnsupported,
+                    format!("{:?} is in the table twice", pair[0].0.relative),
+                    "readers do not agree whether its rows count twice",
+                    "Let the engine rewrite the table's files (rewrite_data_files)",
+                );
+            }
+        }
+        let (found, promised): (Vec<Found>, Vec<Promised>) = files.into_iter().unzip();
+        let other = promised.iter().filter(|promised| promised.other_spec).count();
+        if other > 0 {
+            findings.note(format!(
+                "{other} of {} files were written under an earlier partition spec; what is kept of the partitioning is the default spec alone.",
+                promised.len()
+            ));
+        }
+        Some(Self { listing: Listing { files: found, ..Listing::default() }, promised, deletes })
+    }
+}
+
+/// The path of a file below its table's place, else the whole one.
+pub(super) fn relative(table: &Path, file: &Path) -> String {
+    file.strip_prefix(table).unwrap_or(file).display().to_string()
+}
+
+/// What a table's folder in a store holds: a list tells of a thousand objects at once. Nothing of folders on disks.
+fn in_store(table: &Table, roots: &Roots, wanted: usize) -> Result<HashMap<PathBuf, Identity>, Problem> {
+    let Some(location) = object(&table.location).filter(|_| wanted > 1) else { return Ok(HashMap::new()) };
+    let found = roots.places().objects_below(&table.location, MAX_FILES);
+    let found = found.map_err(|error| unreadable(Path::new(location), &error))?;
+    Ok(found.into_iter().collect())
+}
+
+/// The data files that the current snapshot's manifests name. Its deletes go to `deletes`.
+fn named(
+    table: &Table,
+    roots: &Roots,
+    deletes: &mut DeleteIndex,
+    findings: &mut Findings,
+) -> Result<Vec<Named>, Problem> {
+    let metadata = &table.metadata;
+    let Some(snapshot) = metadata.current_snapshot() else { return Ok(Vec::new()) };
+    let location = snapshot.manifest_list();
+    let bytes = read_file(roots, location)?;
+    findings.progress().reading(0, location);
+    let list = parsed(location, || read_list(&bytes))?;
+    let mut named = Vec::new();
+    for listed in list {
+        let location = &listed.manifest_path;
+        let bytes = read_file(roots, location)?;
+        if listed.key_metadata.is_some() {
+            findings.add(encrypted(location));
+            continue;
+        }
+        findings.progress().reading(0, location);
+        let manifest = parsed(location, || read_manifest(&bytes, metadata, &listed))?;
+        counts::check_manifest(&listed, &manifest.entries, findings);
+        let alive = manifest.entries.iter().filter(|entry| entry.is_alive());
+        if listed.content == ManifestContentType::Deletes {
+            for entry in alive {
+                deletes.add(&listed, &manifest.spec, entry)?;
+            }
+            continue;
+        }
+        let other_spec = listed.partition_spec_id != metadata.default_partition_spec_id();
+        for entry in alive {
+            let file = entry.data_file();
+            if named.len() == MAX_FILES {
+                let next = "Let the engine merge small files (rewrite_data_files)";
+                let what = format!("The table has more than {MAX_FILES} data files");
+                return Err(Problem::new(Code::LayoutUnsupported, what, "a plan would not fit into memory", next));
+            }
+            if let Some(problem) = refused(file) {
+                findings.add(problem);
+                continue;
+            }
+            let promised = promised(&manifest.spec, file, EntryFacts::of(&listed, entry)?, other_spec);
+            named.push(Named { labels: parsed(location, || Ok(labels(&manifest.spec, file)))?, promised });
+        }
+    }
+    if !findings.prevented() {
+        let rows = named.iter().map(|file| file.promised.rows).fold(0, u64::saturating_add);
+        counts::check_snapshot(snapshot, rows, findings);
+    }
+    deletes.finish();
+    Ok(named)
+}
+
+/// Why a file cannot be read, by what the manifest says of it.
+fn refused(file: &DataFile) -> Option<Problem> {
+    let location = file.file_path();
+    if file.content_type() != DataContentType::Data {
+        return Some(damaged(location, "a manifest of data files lists it, and it holds deletions"));
+    }
+    if file.key_metadata().is_some() {
+        return Some(encrypted(location));
+    }
+    (file.file_format() != DataFileFormat::Parquet).then(|| {
+        Problem::new(
+            Code::FormatUnsupported,
+            format!("{location} is a file of {}", file.file_format()),
+            "only Parquet data files of Iceberg tables are supported",
+            "Let the engine write the table's files again as Parquet (rewrite_data_files)",
+        )
+    })
+}
+
+pub(super) fn encrypted(location: &str) -> Problem {
+    Problem::new(
+        Code::LayoutUnsupported,
+        format!("{location} is encrypted"),
+        "Skein has no keys",
+        "Copy the table to one without encryption in its engine first",
+    )
+}
+
+/// A file's partition under its own spec, so that it keeps its labels for life.
+fn labels(spec: &ManifestSpec, file: &DataFile) -> Partition {
+    let mut labels = Vec::with_capacity(spec.fields.len());
+    for (one, value) in spec.fields.iter().zip(file.partition().iter()) {
+        let json = value.zip(one.kind.clone()).map(|(value, kind)| value.clone().try_into_json(&Type::Primitive(kind)));
+        let shown = match json {
+            _ if value.is_none() => Value::Null.to_string(),
+            Some(Ok(Value::String(text))) => text,
+            Some(Ok(other)) => other.to_string(),
+            Some(Err(_)) | None => format!("{value:?}"),
+        };
+        labels.push(Some(format!("{}={shown}", one.field.name)));
+    }
+    labels
+}
+
+fn promised(spec: &ManifestSpec, file: &DataFile, facts: EntryFacts, other_spec: bool) -> Promised {
+    let values = spec.fields.iter().zip(file.partition().iter());
+    let mut identity = Vec::new();
+    let mut disagreeing = Vec::new();
+    for (one, value) in values.filter(|(one, _)| one.field.transform == Transform::Identity) {
+        let value = value.and_then(Literal::as_primitive_literal);
+        if copies::statistics_disagree(file, one.field.source_id, one.kind.as_ref(), value.as_ref()) {
+            disagreeing.push(one.field.source_id);
+        }
+        identity.push((one.field.source_id, value));
+    }
+    Promised {
+        rows: file.record_count(),
+        bytes: file.file_size_in_bytes(),
+        facts,
+        deleted: None,
+        identity,
+        disagreeing,
+        other_spec,
+    }
+}
+
+/// Parses metadata behind a wall: a damaged file that makes the parser panic is damaged, not our end.
+fn parsed<T>(location: &str, parse: impl FnOnce() -> Result<T, String>) -> Result<T, Problem> {
+    guarded(|| parse().map_err(DecodeFailure::Damaged)).map_err(|failure| damaged(location, &failure.to_string()))
+}

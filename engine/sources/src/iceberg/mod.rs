@@ -1,0 +1,325 @@
+//! Tables of Iceberg catalogs as sources: what there is, what is known of each, and their files.
+//!
+//! In: a catalog, metadata files, manifests. Out: names, inspections, listings. Holds: [`IcebergSource`]. Not here: catalogs themselves
+//! (`skein_engine_catalogs::iceberg::catalog`), reading rows (`read`, which finds columns by `by_id`).
+//!
+//! What is read is the current snapshot of the main branch. Nothing is ever written.
+
+mod check;
+mod copies;
+mod counts;
+mod data_files;
+mod deletes;
+mod raw;
+mod specs;
+mod table;
+#[cfg(test)]
+mod tests;
+mod text;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use skein_engine_catalogs::iceberg::catalog::{Catalog, Listed};
+use skein_model::connection::{IcebergTarget, is_object, published};
+use skein_model::data_plane::Failure;
+use skein_model::glob::DatabaseScope;
+use skein_model::hash::Hash256;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::{DescribedBy, IcebergFormat, Inspection, SourceFile, SourceFormat, TargetState};
+use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
+use skein_model::plan::Plan;
+use skein_model::plan::source_changes;
+use skein_model::problem::{Code, Problem};
+use skein_model::shown;
+
+use super::findings::{Findings, changed, whole};
+use super::location::places::Places;
+use super::location::{self, Roots};
+use super::read::transactional::TableFiles;
+use super::{columns, unlisted};
+use crate::files::{Files, table_bucket};
+use crate::progress::ReadProgress;
+use data_files::DataFiles;
+use deletes::DeleteMatcher;
+use table::Table;
+
+/// Threads that look whether listed tables are tombstones: they do little but wait.
+const LOOKING_THREADS: usize = 16;
+/// The beginning of the names of first metadata files: a tombstone never has a second.
+const FIRST_METADATA: &str = "00000-";
+
+/// A connection of kind `iceberg` that is read.
+#[derive(Debug)]
+pub struct IcebergSource {
+    pub(super) connection: ConnectionName,
+    pub(super) catalog: Arc<dyn Catalog>,
+    /// Folders under which all files must lie.
+    roots: Vec<String>,
+    places: Places,
+    progress: ReadProgress,
+    /// Limit for the keys of equality deletes.
+    memory_bytes: u64,
+}
+
+impl IcebergSource {
+    /// The connection `connection`, configured by `config`, through its catalog. Nothing is asked yet.
+    #[must_use]
+    pub fn new(
+        connection: ConnectionName,
+        config: &IcebergTarget,
+        catalog: Arc<dyn Catalog>,
+        files: Files,
+        memory_bytes: u64,
+    ) -> Self {
+        let warehouse = std::slice::from_ref(&config.warehouse);
+        let roots = if config.allowed_roots.is_empty() { warehouse } else { &config.allowed_roots };
+        // Metadata names places in stores as readers know them.
+        let told = roots.iter().filter(|root| is_object(root)).map(|root| published(root, &config.storage));
+        let roots = roots.iter().cloned().chain(told).collect();
+        Self { connection, catalog, roots, places: files.into(), progress: ReadProgress::default(), memory_bytes }
+    }
+
+    /// The places that a table with this metadata file may name. In S3 Tables its own bucket is one of them.
+    fn roots_of(&self, metadata: &str) -> Roots {
+        let roots: Vec<String> = self.roots.iter().cloned().chain(table_bucket(metadata)).collect();
+        Roots::under(&roots, &self.places)
+    }
+
+    /// From now on, inspections tell which files they read.
+    pub fn tell(&mut self, progress: ReadProgress) {
+        self.progress = progress;
+    }
+
+    /// At least the tables of these namespaces of one level, without tombstones, sorted.
+    ///
+    /// # Errors
+    /// When the catalog or a metadata file cannot be read.
+    pub fn select(&self, databases: &DatabaseScope) -> Result<Vec<TableName>, Failure> {
+        let mut listed = self.catalog.tables_in(databases)?;
+        listed.retain(|table| !table.name.database.contains('.'));
+        let next = AtomicUsize::new(0);
+        let look = || {
+            let mut names = Vec::new();
+            loop {
+                let Some(listed) = listed.get(next.fetch_add(1, Ordering::Relaxed)) else { return Ok(names) };
+                if !self.is_tombstone(listed)? {
+                    names.push(listed.name.clone());
+                }
+            }
+        };
+        let mut names = Vec::with_capacity(listed.len());
+        std::thread::scope(|scope| {
+            let look = &look;
+            let threads: Vec<_> = (0..listed.len().min(LOOKING_THREADS)).map(|_| scope.spawn(look)).collect();
+            for thread in threads {
+                let found: Result<Vec<TableName>, Failure> =
+                    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+                names.extend(found?);
+            }
+            Ok::<_, Failure>(())
+        })?;
+        names.sort();
+        Ok(names)
+    }
+
+    pub(super) fn documentation(&self, dataset: &TableName) -> Result<skein_model::inspection::Documentation, Failure> {
+        let mut findings = Findings::new(dataset);
+        let metadata = self.metadata_of(dataset)?;
+        let table = Table::read(&self.roots_of(&metadata), &metadata, &mut findings);
+        table.map(|table| table.documentation).ok_or_else(|| {
+            let problem = findings.finish().0.into_iter().next();
+            problem.map_or_else(|| changed(dataset, "its metadata cannot be read"), location::failure)
+        })
+    }
+
+    fn is_tombstone(&self, listed: &Listed) -> Result<bool, Failure> {
+        if let Some(location) = &listed.metadata_location {
+            let name = location.rsplit('/').next().unwrap_or(location);
+            if !name.starts_with(FIRST_METADATA) {
+                return Ok(false);
+            }
+        }
+        // One that is gone by now is none, and will be missed when it is inspected.
+        Ok(self.catalog.load(&listed.name)?.is_some_and(|table| table.tombstone))
+    }
+
+    /// Looks at one table. What prevents a migration is among the inspection's problems; `target` is passed on.
+    ///
+    /// # Errors
+    /// `NOT_FOUND`; when the catalog or a store does not answer.
+    pub fn inspect(
+        &self,
+        dataset: &TableName,
+        target: TargetState,
+        scope: &PartitionScope,
+    ) -> Result<Inspection, Failure> {
+        let metadata = self.metadata_of(dataset)?;
+        let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
+        let roots = self.roots_of(&metadata);
+        let table = Table::read(&roots, &metadata, &mut findings);
+        let mut inspection = Inspection {
+            dataset: dataset.clone(),
+            connection: self.connection.clone(),
+            location: String::new(),
+            described_by: DescribedBy::Iceberg { snapshot: None, said: Hash256::of(metadata.as_bytes()) },
+            format: None,
+            columns: Vec::new(),
+            files: Vec::new(),
+            other_formats: Vec::new(),
+            partitioning: Vec::new(),
+            partitioned_columns: Default::default(),
+            documentation: Default::default(),
+            view: None,
+            adoption: Default::default(),
+            absent_columns: Default::default(),
+            problems: Vec::new(),
+            notes: Vec::new(),
+            omissions: Default::default(),
+            target,
+            inputs: Default::default(),
+        };
+        if let Some(table) = table {
+            columns::report_ambiguous(&table.columns, &mut findings);
+            let files = if findings.prevented() { None } else { DataFiles::of(&table, &roots, scope, &mut findings) };
+            if let Some(files) = files {
+                let mut format = IcebergFormat { metadata, fields: table.fields.clone(), ..IcebergFormat::default() };
+                format.reused_fields = specs::reused_fields(&table.metadata);
+                let spec_ids = files.promised.iter().filter_map(|promised| promised.facts.spec_id()).collect();
+                inspection.partitioned_columns = specs::partitioned_columns(&table.metadata, &spec_ids);
+                (inspection.files, inspection.absent_columns) =
+                    check::files(&table, &files, &roots, dataset, &mut format, &mut findings);
+                if !findings.prevented() && !files.deletes.is_empty() {
+                    let location = &table.location.display().to_string();
+                    let reader = TableFiles { places: roots.places(), dataset, location, progress: &self.progress };
+                    let matcher = DeleteMatcher {
+                        table: &table,
+                        roots: &roots,
+                        reader,
+                        format: &format,
+                        memory_bytes: self.memory_bytes,
+                    };
+                    match matcher.apply(&files, &mut inspection.files) {
+                        Ok(()) => findings.note(deletes_note(&files, &inspection.files)),
+                        Err(problem) => findings.add(problem),
+                    }
+                }
+                if !matches!(scope, PartitionScope::Files(_) | PartitionScope::NoFiles) {
+                    omit_unlisted(&table, &files, &roots, &mut findings);
+                }
+                inspection.format = Some(SourceFormat::Iceberg(format));
+            }
+            table.notes(&mut findings);
+            inspection.described_by = table.described_by();
+            inspection.location = table.location.display().to_string();
+            inspection.columns = table.columns;
+            inspection.partitioning = table.partitioning;
+            inspection.documentation = table.documentation;
+        }
+        inspection.omissions = findings.omissions().clone();
+        let (problems, notes) = findings.finish();
+        (inspection.problems, inspection.notes) = (whole(problems)?, notes);
+        Ok(inspection)
+    }
+
+    /// Lists the files of a planned table again, without opening them: rows are absent.
+    ///
+    /// # Errors
+    /// `SOURCE_CHANGED` if the table is gone, has another snapshot or other columns; what its metadata's reading finds.
+    pub fn list_files(&self, plan: &Plan) -> Result<Vec<SourceFile>, Failure> {
+        let dataset = &plan.source.dataset;
+        let metadata = self.metadata_of(dataset).map_err(|failure| match failure.code() {
+            Code::NotFound => changed(dataset, "the catalog has no such table"),
+            _ => failure,
+        })?;
+        let mut findings = Findings::new(dataset);
+        let roots = self.roots_of(&metadata);
+        let table = Table::read(&roots, &metadata, &mut findings);
+        let files = table.as_ref().and_then(|table| {
+            if findings.prevented() { None } else { DataFiles::present(table, &roots, &mut findings) }
+        });
+        let (problems, _) = findings.finish();
+        if let Some(problem) = problems.into_iter().next() {
+            return Err(location::failure(problem));
+        }
+        let (Some(table), Some(files)) = (table, files) else {
+            return Err(changed(dataset, "its metadata cannot be read"));
+        };
+        let listed = files.listed();
+        // Files that differ are told one by one; here all are the same, and the table is not.
+        if table.described_by() != plan.source.described_by && source_changes::changes(plan, &listed).is_none() {
+            return Err(changed(dataset, "it has another snapshot, or other columns or partitions, than was planned"));
+        }
+        Ok(listed)
+    }
+
+    /// Lists the files of the current snapshot, whatever the request's scope.
+    ///
+    /// # Errors
+    /// When its metadata cannot be read.
+    pub fn list_partitions(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
+        let metadata = self.metadata_of(&request.dataset)?;
+        let mut findings = Findings::new(&request.dataset);
+        let roots = self.roots_of(&metadata);
+        let table = Table::read(&roots, &metadata, &mut findings);
+        let is_known = request.known_version.as_ref() == Some(&metadata);
+        let files = table.as_ref().filter(|_| !is_known && !findings.prevented());
+        // A lost file must fail the listing: a round would take its absence for a delete.
+        let files = files.and_then(|table| DataFiles::of(table, &roots, &PartitionScope::All, &mut findings));
+        if let Some(problem) = findings.finish().0.into_iter().next() {
+            return Err(location::failure(problem));
+        }
+        let Some(table) = table.filter(|_| is_known || files.is_some()) else {
+            return Err(changed(&request.dataset, "its metadata cannot be read"));
+        };
+        let DescribedBy::Iceberg { said, .. } = table.described_by() else { unreachable!("it is a table of Iceberg") };
+        Ok(SourceListing {
+            identity: table.metadata.uuid().to_string(),
+            definition: said,
+            version: Some(metadata),
+            is_atomic: true,
+            has_labels: true,
+            files: files.as_ref().map(DataFiles::listed).unwrap_or_default(),
+            skipped: if is_known { vec![Vec::new()] } else { Vec::new() },
+            ..SourceListing::default()
+        })
+    }
+
+    /// The metadata file that the table's name points at.
+    fn metadata_of(&self, dataset: &TableName) -> Result<String, Failure> {
+        match self.catalog.load(dataset)?.filter(|table| !table.tombstone) {
+            Some(table) => Ok(table.metadata_location),
+            None => {
+                let next = "Check its name; if it was dropped, apply the policy again";
+                let why = "the catalog does not have it";
+                Err(Failure::permanent(Problem::new(Code::NotFound, "There is no such table", why, next).of(dataset)))
+            }
+        }
+    }
+}
+
+fn deletes_note(listed: &DataFiles, files: &[SourceFile]) -> String {
+    let stored: u64 = listed.promised.iter().map(|promised| promised.rows).sum();
+    let live: u64 = files.iter().filter_map(|file| file.rows).sum();
+    format!(
+        "Delete files or deletion vectors remove {} of the {} stored rows. Deleted rows are not copied.",
+        shown::number(stored - live),
+        shown::number(stored)
+    )
+}
+
+/// Enters the files that the current snapshot does not name in the list of omissions.
+fn omit_unlisted(table: &Table, files: &DataFiles, roots: &Roots, findings: &mut Findings) {
+    let deletes = files.deletes.file_names();
+    let is_current = |path: &str| {
+        files.listing.files.binary_search_by(|file| file.relative.as_str().cmp(path)).is_ok()
+            || path.rsplit('/').next().is_some_and(|name| deletes.contains(name))
+    };
+    for path in unlisted::below(roots, &table.location, &["metadata"], is_current, findings) {
+        unlisted::omit(
+            &path,
+            "they are not in the current snapshot, and belong to other snapshots or to none",
+            findings,
+        );
+    }
+}
