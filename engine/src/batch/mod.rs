@@ -1,15 +1,15 @@
 //! Runs a batch: source files in, staged files and evidence out.
 //!
-//! In: a plan, the number of one of its batches, what the stage before wrote. Out: [`BatchResult`]. Holds: the walk of a row
-//! through its stage. Not here: how sources are decoded (`source`), what a row becomes (`transform`), checksums (`checksum`),
-//! tables (`iceberg`). All of it blocks; it runs on threads made for that (`Engine`).
+//! [`run_batch`] dispatches on the batch's [kind](BatchKind), and each kind has a module. Begin with `write`, which copies source
+//! rows into data files and reads those back. `adopt`, `rewrite`, `verify` and `compare` reuse its pass over the rows. Plans whose
+//! duplicates may be anywhere have two stages before the writing, in `dedup`. Where several batches write to one partition, `pack`
+//! makes its files in a stage after it.
 //!
-//! Read it from the top: [`run_batch`] chooses the stage. `write` takes record batches from `input`, passes them through `write::rows`
-//! (checksums, filter, duplicates, transform) into `write::sink` (partitions, files), and `write::read_back` decodes every file again.
-//! Plans whose duplicates may lie anywhere have two stages before that, in `dedup`. Where several batches write to one
-//! partition, `pack` makes its files in a stage after it.
+//! All of this code blocks, so the engine runs it on threads made for that.
 
+mod adopt;
 mod cancel;
+mod compare;
 mod dedup;
 mod failures;
 #[cfg(test)]
@@ -17,16 +17,18 @@ pub(crate) mod fixture;
 mod input;
 mod pack;
 mod partition_count;
+mod rewrite;
 mod spark;
 #[cfg(test)]
 mod tests;
 mod trial;
 mod union;
+mod verify;
 mod work;
 mod write;
 
 use skein_model::data_plane::{BatchResult, Failure};
-use skein_model::plan::StageKind;
+use skein_model::plan::BatchKind;
 
 pub use cancel::{Cancel, CancelOnDrop};
 use dedup::{identify, matching, resolve};
@@ -42,12 +44,16 @@ pub const BATCH_ROWS: usize = 16 * 1024;
 /// # Errors
 /// As the parts say; the outcome is always that nothing that counts was done: a file that was written is in no result.
 pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
-    Counters::time(&work.counters.batch_micros, || match work.stage()?.kind {
-        StageKind::Write => write::write(work),
-        StageKind::Identify { ranges } => identify::identify(work, ranges),
-        StageKind::Match { ranges } => matching::identify_matches(work, ranges),
-        StageKind::Resolve => resolve::resolve(work),
-        StageKind::Pack => pack::pack(work),
-        StageKind::Compact => pack::compact::compact(work),
+    Counters::time(&work.counters.batch_micros, || match work.kind()? {
+        BatchKind::Identify { ranges } => identify::identify(work, ranges),
+        BatchKind::Match { ranges } => matching::identify_matches(work, ranges),
+        BatchKind::Resolve => resolve::resolve(work),
+        BatchKind::Write => write::write(work),
+        BatchKind::Adopt => adopt::adopt_or_copy(work),
+        BatchKind::Rewrite => rewrite::rewrite(work),
+        BatchKind::Pack => pack::pack(work),
+        BatchKind::Compact => pack::compact::compact(work),
+        BatchKind::Verify { round, planned, side } => verify::verify(work, round, planned, side),
+        BatchKind::Compare { planned, side } => compare::compare(work, planned, side),
     })
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use skein_model::connection::LegacyEngine;
 use skein_model::data_plane::{BatchRequest, Failure};
-use skein_model::plan::{Batch, Plan, Stage};
+use skein_model::plan::{Batch, BatchKind, Plan};
 
 use super::cancel::Cancel;
 use crate::failure::internal;
@@ -109,12 +109,12 @@ impl<'a> Work<'a> {
         &self.request.plan
     }
 
-    /// The batch's stage.
+    /// The batch's kind.
     ///
     /// # Errors
-    /// The plan has no such stage.
-    pub fn stage(&self) -> Result<&'a Stage, Failure> {
-        self.plan().stage(self.request.batch.stage).ok_or_else(|| self.absent())
+    /// The plan has no such batch.
+    pub fn kind(&self) -> Result<BatchKind<'a>, Failure> {
+        self.plan().batch_kind(self.request.batch).ok_or_else(|| self.absent())
     }
 
     /// The batch.
@@ -125,9 +125,9 @@ impl<'a> Work<'a> {
         self.plan().batch(self.request.batch).ok_or_else(|| self.absent())
     }
 
-    /// Whether the batch adopts its files.
+    /// Whether the batch is planned to adopt its files. Unlike [`Self::kind`], it also answers for a trial, which has no batch.
     pub(super) fn adopts(&self) -> bool {
-        self.request.batch.batch.0 < self.plan().strategy.adopting_batches
+        self.plan().strategy.adopts(self.request.batch.batch)
     }
 
     /// The working memory, bytes.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Failure, StageRequest, is_placed};
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::plan::{Plan, PlanTarget};
+use skein_model::plan::{Plan, PlanKind, PlanTarget};
 
 use super::Engine;
 use crate::blocking::blocking;
@@ -57,7 +57,7 @@ impl Engine {
             let reach = move |_: &_| names.iter().try_for_each(|name| source.catalog.reach_files(name));
             blocking("asking for a table's location", reach).await?;
         }
-        if plan.comparison.is_some() {
+        if let PlanKind::Comparison(_) = plan.kind() {
             let target = self.target(&plan.target.connection)?;
             let name = plan.target.name.clone();
             return blocking("asking for a table's location", move |_| target.catalog.reach_files(&name)).await;

@@ -504,7 +504,7 @@ impl TargetStore for Engine {
 
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
         // A first copy's files were read a moment ago. Those of a published table may have been damaged since.
-        let files = if request.plan.stages.is_empty() || request.plan.round().is_some() {
+        let files = if request.plan.stages.is_empty() || request.plan.kind().is_round() {
             &self.files
         } else {
             &self.validating

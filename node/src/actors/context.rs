@@ -4,10 +4,9 @@ use skein_protocol::data_plane::StagedFile;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{BatchId, ConnectionName, MigrationId, StageNo, TableName};
 use skein_protocol::ledger::entry::Fence;
-use skein_protocol::ledger::migration::{Intent, Tombstone};
-use skein_protocol::ledger::tasks::Task;
+use skein_protocol::ledger::migration::{Intent, RunKind, Tombstone};
 use skein_protocol::ledger::{Migration, State};
-use skein_protocol::machine::{self, Precondition, RunKind};
+use skein_protocol::machine::{self, Precondition};
 use skein_protocol::plan::Plan;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
@@ -59,10 +58,6 @@ pub(super) struct JobContext {
 }
 
 impl JobContext {
-    pub(super) fn copies_late(&self) -> bool {
-        matches!(self.kind, RunKind::Task(Task::CopyLate(_)))
-    }
-
     /// The brief for `job`; `None` when it is not what comes next.
     pub(super) fn of(state: &State, migration: &Migration, job: Job, now: u64) -> Option<Self> {
         let step = machine::next(migration, now);
@@ -93,7 +88,7 @@ impl JobContext {
             is_change: migration.is_change(),
             is_plain: migration.first_publication().is_none()
                 && migration.plan.as_ref().is_some_and(|plan| plan.without_rounds.is_none()),
-            kind: RunKind::of(migration),
+            kind: migration.run_kind(),
             tolerates_change: migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some())
                 && migration
                     .earlier

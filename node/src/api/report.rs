@@ -41,7 +41,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         Some(blob) => differing(core, migration, plan.as_ref(), blob).await?,
         None => Differing::default(),
     };
-    let is_round = plan.as_ref().is_some_and(|plan| plan.round().is_some());
+    let is_round = plan.as_ref().is_some_and(|plan| plan.kind().is_round());
     if let Some(intent) = migration.intent.as_ref().filter(|_| !is_round) {
         table = Some(core.document("the table's evidence", intent.evidence).await?);
     }
@@ -72,7 +72,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
             .collect(),
         table,
     };
-    if let Some(first) = plan.filter(|plan| plan.round().is_none()) {
+    if let Some(first) = plan.filter(|plan| !plan.kind().is_round()) {
         if let Some(table) = drift::of_migration(core, whole.id).await {
             report::later::hide_values(&mut report, &first, &table.masked_late);
         }

@@ -18,7 +18,7 @@ pub use wording::{cause, sentence, summary};
 use crate::data_plane::BatchResult;
 use crate::inspection::SourceColumn;
 use crate::lifecycle::{Partition, partition_name};
-use crate::plan::Plan;
+use crate::plan::{Plan, PlanKind};
 use crate::policy::{AnomalyMode, Policy};
 use crate::problem::{Code, Problem};
 use crate::wire::Format;
@@ -142,7 +142,7 @@ pub fn score(plan: &Plan, table: ScoredTable<'_>, expected: &[Pattern], now: u64
         }
     }
     scoring.unscored = (partitions(plan).len() as u64).saturating_sub(scoring.scored);
-    let is_rollback = plan.round().is_some_and(|round| round.restored.is_some());
+    let is_rollback = matches!(plan.kind(), PlanKind::Rollback { .. });
     if scores_content && !is_rollback {
         let gaps = Gaps::of(columns, new, present);
         for missing in all.iter().map(|series| gaps.find(series)).filter(|missing| !missing.is_empty()) {

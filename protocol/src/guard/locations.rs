@@ -8,7 +8,7 @@ use crate::ids::{TableName, TableUuid};
 use crate::inspection::{DescribedBy, SourceFormat};
 use crate::lifecycle::{LocationKey, TargetHead};
 use crate::plan::rejects::PlannedRejects;
-use crate::plan::{Plan, PlanSource};
+use crate::plan::{Plan, PlanKind, PlanSource};
 use crate::problem::{Code, Problem};
 
 /// Facts about locations that a plan does not have.
@@ -77,17 +77,16 @@ impl Surroundings {
 
 /// Checks the tables that a plan reads and writes.
 pub(super) fn check_plan(plan: &Plan, surroundings: &Surroundings) -> Result<(), Problem> {
-    if let Some(comparison) = &plan.comparison {
-        return check_comparison(plan, &comparison.table);
-    }
-    if plan.verification().is_some() {
-        return Ok(());
-    }
-    // A rollback and a compaction read no source.
-    if plan.round().is_none_or(|round| round.restored.is_none() && round.compaction.is_none()) {
-        for source in plan.sources() {
-            if let Some(output) = output_read_by(plan, source, surroundings) {
-                return Err(reads_its_output(plan, source, &output));
+    match plan.kind() {
+        PlanKind::Comparison(comparison) => return check_comparison(plan, &comparison.table),
+        PlanKind::Verification { .. } => return Ok(()),
+        // These read no source.
+        PlanKind::Rollback { .. } | PlanKind::Compaction { .. } => {}
+        PlanKind::FirstCopy | PlanKind::Update(_) => {
+            for source in plan.sources() {
+                if let Some(output) = output_read_by(plan, source, surroundings) {
+                    return Err(reads_its_output(plan, source, &output));
+                }
             }
         }
     }
@@ -155,7 +154,7 @@ fn output_read_by(plan: &Plan, source: &PlanSource, surroundings: &Surroundings)
 
     // A round knows both uuids, and they decide: two Iceberg tables can share a folder.
     let is_target =
-        |head: &TargetHead| has_uuid(head.uuid) || plan.round().is_none() && has_metadata(&head.metadata_location);
+        |head: &TargetHead| has_uuid(head.uuid) || !plan.kind().is_round() && has_metadata(&head.metadata_location);
     let head = plan.round().map(|round| &round.base).or(plan.change.as_ref().map(|change| &change.base));
     if head.is_some_and(is_target) || reads_files_of(&plan.target.location) {
         return Some(format!("the target {}", plan.target.name));
@@ -190,7 +189,7 @@ fn read_folders<'a>(plan: &'a Plan, surroundings: &'a Surroundings) -> Vec<(&'a 
     for source in plan.sources() {
         // Earlier releases published tables in the folder of a renamed Iceberg table. That table reads only the files which it
         // lists, so their rounds can go on.
-        if plan.round().is_some() && matches!(source.format, SourceFormat::Iceberg(_)) {
+        if plan.kind().is_round() && matches!(source.format, SourceFormat::Iceberg(_)) {
             continue;
         }
         folders.insert(&source.location);

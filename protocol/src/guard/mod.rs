@@ -9,9 +9,9 @@ mod rows;
 mod tests;
 
 use crate::defects::{self, Defect};
+use crate::ledger::migration::RunKind;
 use crate::ledger::tasks::Task;
 use crate::lifecycle::{FileDelta, FileGroup, TableIndex};
-use crate::machine::RunKind;
 use crate::plan::{Plan, Planned, Refusal};
 use crate::problem::Problem;
 

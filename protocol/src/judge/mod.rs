@@ -42,7 +42,7 @@ pub fn batch(plan: &Plan, id: BatchId, evidence: &BatchEvidence) -> Option<Diffe
         )));
     }
     // Its sums are compared when all batches are done.
-    if plan.verification().is_some() || plan.comparison.is_some() {
+    if plan.kind().is_read_only() {
         return None;
     }
     if plan.defers_read_back(id) {
@@ -308,7 +308,7 @@ const KEPT_BY_FILTER: &str = "rows that the filter keeps";
 /// A filter that keeps no row of a table that has some is a slip, unless the policy says that all rows may go. A round
 /// reads a part of the table, of which the filter may well keep nothing.
 fn emptied(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
-    if plan.round().is_some() {
+    if plan.kind().is_round() {
         return None;
     }
     let filter = plan.rules.iter().find_map(|planned| match &planned.rule {

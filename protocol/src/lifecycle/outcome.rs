@@ -18,7 +18,7 @@ use crate::guard::FinishedChange;
 use crate::ids::{Run, TableUuid};
 use crate::ledger::following::{OpenRound, TableState};
 use crate::plan::change::{ChangeEvidence, ChangeMode};
-use crate::plan::{Plan, PlanTarget};
+use crate::plan::{Plan, PlanKind, PlanTarget};
 use crate::wire::Format;
 use crate::{judge, packing};
 
@@ -65,6 +65,7 @@ impl RoundOutcome {
     /// Compares the batches' files with those that they replace. `index` is the one that the run was planned on.
     #[must_use]
     pub fn of(mut index: TableIndex, plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
+        let kind = plan.kind();
         let mut results = packing::joined(plan, results);
         let damage = results.iter().find_map(|result| result.damage.clone());
         let mut lost_in_packing = packing::differences(plan, &results);
@@ -74,20 +75,22 @@ impl RoundOutcome {
         let taken = index.copied_files().map(|file| file.partition.clone()).collect();
         let ungrouped = index.change_undoably(&round.regrouped);
         let mut displaced = Vec::new();
-        let mut change = if let Some(groups) = &round.restored {
-            GroupChange { removed: Vec::new(), added: groups.clone() }
-        } else if let Some(work) = &round.compaction {
-            let Compacted { change, differences } = Compacted::of(&index, work, &results);
-            lost_in_packing.extend(differences);
-            change
-        } else {
-            let change = groups::change_by_batches(&index, &taken, plan, run, &results);
-            displaced.extend(index.groups_of(&change.removed).flat_map(|group| &group.files).cloned());
-            change
+        let mut change = match kind {
+            PlanKind::Rollback { restored, .. } => GroupChange { removed: Vec::new(), added: restored.to_vec() },
+            PlanKind::Compaction { bins, .. } => {
+                let Compacted { change, differences } = Compacted::of(&index, bins, &results);
+                lost_in_packing.extend(differences);
+                change
+            }
+            PlanKind::FirstCopy | PlanKind::Update(_) | PlanKind::Verification { .. } | PlanKind::Comparison(_) => {
+                let change = groups::change_by_batches(&index, &taken, plan, run, &results);
+                displaced.extend(index.groups_of(&change.removed).flat_map(|group| &group.files).cloned());
+                change
+            }
         };
         change.removed.extend(&round.replaced);
 
-        let keeps_rules = round.restored.is_some() || round.compaction.is_some();
+        let keeps_rules = matches!(kind, PlanKind::Rollback { .. } | PlanKind::Compaction { .. });
         let mut rules = if keeps_rules { (*index.rules).clone() } else { rules::of(plan) };
         let has_same_ids = index.is_guest() || rules.target.field_ids() == index.rules.target.field_ids();
         let is_same_schema = !round.changes_schema && has_same_ids;
@@ -95,8 +98,8 @@ impl RoundOutcome {
         let mut known_rows = 0;
         // An adopted file is a source file. Once that has changed it cannot stay, even if its partition has the same rows.
         let has_adopted = leaving.iter().flat_map(|group| &group.files).any(|file| index.is_shared(file));
-        if plan.round().is_some()
-            && round.compaction.is_none()
+        if kind.is_round()
+            && !matches!(kind, PlanKind::Compaction { .. })
             && is_same_schema
             && !has_adopted
             && let Some(groups) = with_published_files(&leaving, &change.added)
@@ -106,13 +109,16 @@ impl RoundOutcome {
         }
         let written = results.iter_mut().flat_map(|result| std::mem::take(&mut result.files)).collect();
         let mut target = delta(Output::Target, &leaving, &change.added, written);
-        if defects::is(Defect::RollbackKeepsFiles) && round.restored.is_some() && !target.added.is_empty() {
+        if defects::is(Defect::RollbackKeepsFiles)
+            && matches!(kind, PlanKind::Rollback { .. })
+            && !target.added.is_empty()
+        {
             target.removed.clear();
         }
         let rejected: Vec<_> = results.iter_mut().flat_map(|result| std::mem::take(&mut result.rejects)).collect();
         let rejected_rows = rejected.iter().map(|file| file.rows).sum();
         let rejects = delta(Output::Rejects, &leaving, &change.added, rejected);
-        let changes_table = plan.round().is_none() || !target.is_empty() || !is_same_schema;
+        let changes_table = !kind.is_round() || !target.is_empty() || !is_same_schema;
 
         let approved = &index.rules;
         let properties = new_properties(&approved.target, &rules.target);
@@ -193,7 +199,7 @@ impl RoundOutcome {
             return None;
         }
         // A first copy has no record that could keep aggregates.
-        Some(if plan.round().is_some() { self.index.check_parts() } else { (Vec::new(), self.index.as_one_part()) })
+        Some(if plan.kind().is_round() { self.index.check_parts() } else { (Vec::new(), self.index.as_one_part()) })
     }
 
     /// Keeps the aggregates that the checks have computed for later rounds.
@@ -208,7 +214,7 @@ impl RoundOutcome {
         let is_scored = plan.anomalies.is_some() && self.changes_table;
         is_scored.then(|| {
             // A first copy has profiled every partition with rows, while its groups also name the empty ones.
-            let present = if plan.round().is_some() { history::present(&self.index) } else { Vec::new() };
+            let present = if plan.kind().is_round() { history::present(&self.index) } else { Vec::new() };
             let table = ScoredTable { new: &self.changed_profiles, history: &self.index.profiles, present: &present };
             anomaly::score(plan, table, expected, now, format)
         })
@@ -246,7 +252,7 @@ impl RoundOutcome {
             SourceEvidence::of(&mut evidence.sources, &table.dataset);
         }
         evidence.change = plan.change.as_ref().map(|_| self.displaced.clone());
-        if plan.round().is_some() {
+        if plan.kind().is_round() {
             evidence.totals = Some(if self.is_judged() { self.index.totals() } else { Default::default() });
         }
         evidence
@@ -275,6 +281,7 @@ impl RoundOutcome {
         let is_compacted = |group: &FileGroup| {
             group.kind.is_of_source() && group.id.1 >= FIRST_OF_OTHERS && !round.regrouped.removed.contains(&group.id)
         };
+        let is_compaction = matches!(plan.kind(), PlanKind::Compaction { .. });
         RoundRecord {
             number: round.number,
             opened_at: open.opened_at,
@@ -297,8 +304,8 @@ impl RoundOutcome {
             rules: self.has_new_rules.then_some(self.index.rules),
             undo: self.undo,
             held: round.held.clone(),
-            is_rollback: round.restored.is_some(),
-            compacted_files: round.compaction.as_ref().map(|_| self.target.removed.len() as u64),
+            is_rollback: matches!(plan.kind(), PlanKind::Rollback { .. }),
+            compacted_files: is_compaction.then_some(self.target.removed.len() as u64),
             profiles: self.changed_profiles,
             omissions: plan.omissions.clone(),
             extra_columns: extra_columns(plan),

@@ -149,7 +149,7 @@ impl LineageRun<'_> {
         match &self.milestone.kind {
             MilestoneKind::Round if self.round.is_some_and(|round| round.is_rollback) => "rollback",
             MilestoneKind::Round => "round",
-            MilestoneKind::Stopped(_) if self.plan.round().is_some() => "round",
+            MilestoneKind::Stopped(_) if self.plan.kind().is_round() => "round",
             MilestoneKind::Published | MilestoneKind::Stopped(_) => "migration",
             MilestoneKind::RolledBack => "rollback",
             MilestoneKind::HandedOver => "cutover",

@@ -18,7 +18,6 @@ pub use precondition::Precondition;
 
 use crate::ids::{BatchId, BatchNo, StageNo};
 use crate::ledger::migration::{Migration, Phase};
-use crate::ledger::tasks::Task;
 
 /// What the owner of a migration can do now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,32 +42,6 @@ pub enum Step {
     ReleaseTombstone,
     /// Remove staged files that nothing refers to.
     Collect,
-}
-
-/// The purpose of a migration's present run.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RunKind {
-    /// Round 0: it creates the target, or first changes it.
-    First,
-    /// It copies the changes of the source or the policy.
-    Sync,
-    /// It does the table's task.
-    Task(Task),
-    /// It compares an existing target with the source, and commits nothing.
-    Comparison,
-}
-
-impl RunKind {
-    /// The kind of the present run.
-    #[must_use]
-    pub fn of(migration: &Migration) -> Self {
-        match (migration.round(), migration.open_task()) {
-            (None, _) if migration.compares => Self::Comparison,
-            (None, _) => Self::First,
-            (Some(_), None) => Self::Sync,
-            (Some(_), Some(task)) => Self::Task(task.clone()),
-        }
-    }
 }
 
 /// What the owner does next.

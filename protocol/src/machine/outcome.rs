@@ -9,7 +9,7 @@ use crate::inspection::SourceFile;
 use crate::judge;
 use crate::ledger::entry::{BatchTotals, Entry, Fence, KeptBatch, PlanSummary, Request, RulesApproval, Work};
 use crate::plan::source_changes;
-use crate::plan::{Plan, Planned};
+use crate::plan::{Plan, PlanKind, Planned};
 use crate::policy::IfUnavailable;
 use crate::problem::{Code, Problem};
 
@@ -37,7 +37,7 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
         hash,
         strategy: plan.strategy.kind.as_str().to_owned(),
         batches: plan.stages.iter().map(|stage| number(stage.batches.len())).collect(),
-        rows: if plan.compaction().is_some() { None } else { plan.source_rows() },
+        rows: if let PlanKind::Compaction { .. } = plan.kind() { None } else { plan.source_rows() },
         bytes,
         seconds: estimated_seconds(plan),
         files: plan.source.files.len() as u64,
@@ -110,7 +110,7 @@ pub fn batch_ended(
         return Entry::Differs { fence, batch: Some((batch, attempt)), problem, evidence: Some(document) };
     }
     let mut totals = totals(result);
-    if plan.compaction().is_some() {
+    if let PlanKind::Compaction { .. } = plan.kind() {
         // It reads no source. Its validation compares these rows with the index.
         totals.rows_in = totals.rows_out;
     }

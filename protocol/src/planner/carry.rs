@@ -8,7 +8,7 @@ use crate::inspection::SourceFormat;
 use crate::ledger::entry::{BatchTotals, KeptBatch};
 use crate::lifecycle::{FileId, Partition, coupling};
 use crate::plan::change::ChangeMode;
-use crate::plan::{Batch, BatchInput, Plan, PlanSource, PlanTarget, PlannedChecks, StrategyKind};
+use crate::plan::{Batch, BatchInput, Plan, PlanKind, PlanSource, PlanTarget, PlannedChecks, StrategyKind};
 
 /// Cuts `plan` again so that its last stage ends with the batches of `earlier` that are still right, and returns those.
 /// `results` are of the earlier plan's last stage. The other batches are [arranged](layout::arrange) if the plan `may_pack`.
@@ -91,7 +91,7 @@ fn does_the_same(plan: &Plan, earlier: &Plan) -> bool {
         && (&plan.rejects, plan.change_mode()) == (&earlier.rejects, earlier.change_mode())
         && plan.change_mode() != Some(ChangeMode::Upsert)
         && plan.merged.iter().map(how_read).eq(earlier.merged.iter().map(how_read))
-        && plan.compaction().is_none()
+        && !matches!(plan.kind(), PlanKind::Compaction { .. })
         && plan.masking == earlier.masking
         && plan.strategy.spark_role() == earlier.strategy.spark_role()
         && ![plan.strategy.kind, earlier.strategy.kind].contains(&StrategyKind::Adopt)

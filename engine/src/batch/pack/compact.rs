@@ -4,6 +4,7 @@ use arrow::array::RecordBatch;
 use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::evidence::{BatchEvidence, RowSum};
 use skein_model::lifecycle::{FileBin, FileReading, FileShare};
+use skein_model::plan::PlanKind;
 
 use super::merge::merge_all;
 use super::runs::RunWriter;
@@ -18,9 +19,9 @@ use crate::iceberg::read::Scan;
 
 pub(in crate::batch) fn compact(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let plan = work.plan();
-    let bins = plan.compaction().and_then(|all| all.get(work.request.batch.batch.0 as usize));
-    let (bins, round) =
-        bins.zip(plan.round()).ok_or_else(|| internal("compacting", "the plan lacks the batch's files"))?;
+    let no_files = || internal("compacting", "the plan lacks the batch's files");
+    let PlanKind::Compaction { round, bins } = plan.kind() else { return Err(no_files()) };
+    let bins = bins.get(work.request.batch.batch.0 as usize).ok_or_else(no_files)?;
     let metadata = metadata_at(work.files, &round.base.metadata_location)?;
     let reader = DataFileReader { files: work.files, metadata: &metadata, target: &plan.target, cancel: work.cancel };
     let rows: u64 = bins.iter().flatten().map(|file| file.rows).sum();

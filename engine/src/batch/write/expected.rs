@@ -26,7 +26,7 @@ pub(crate) struct Expecting {
     all_target_is_lossless: bool,
     lossless: RowHasher,
     target: RowHasher,
-    pub(super) expected: Expected,
+    pub(crate) expected: Expected,
 }
 
 impl Expecting {

@@ -51,7 +51,7 @@ struct ColumnSample {
     values: Vec<Sampled>,
 }
 
-pub(super) struct Profiler<'a> {
+pub(crate) struct Profiler<'a> {
     plan: &'a Plan,
     from_day: i64,
     columns: Vec<ColumnSample>,
@@ -66,7 +66,7 @@ pub(super) struct Profiler<'a> {
 
 impl<'a> Profiler<'a> {
     /// `None` if the plan wants no profiles.
-    pub(super) fn of(plan: &'a Plan) -> Option<Self> {
+    pub(crate) fn of(plan: &'a Plan) -> Option<Self> {
         let from_day = plan.anomalies.filter(|_| !plan.is_rewrite())?.from_day;
         let columns = plan.profiled_columns().map(|(position, column)| {
             let is_masked = column.origin.source_column().is_some_and(|source| plan.masking.hides(source));
@@ -89,7 +89,7 @@ impl<'a> Profiler<'a> {
     }
 
     /// Takes in rows of the target that come from `partition`.
-    pub(super) fn add(&mut self, partition: &'a Partition, rows: &RecordBatch) -> Result<(), ArrowError> {
+    pub(crate) fn add(&mut self, partition: &'a Partition, rows: &RecordBatch) -> Result<(), ArrowError> {
         if self.open.is_none_or(|(open, _)| open != partition) {
             self.close();
             let day = Period::of(&self.plan.source.columns, partition).map(|period| period.day);
@@ -122,7 +122,7 @@ impl<'a> Profiler<'a> {
         Ok(())
     }
 
-    pub(super) fn finish(mut self) -> Vec<PartitionProfile> {
+    pub(crate) fn finish(mut self) -> Vec<PartitionProfile> {
         self.close();
         self.done.into_values().collect()
     }

@@ -197,7 +197,7 @@ pub(crate) fn first_difference(
 }
 
 /// A staged file that is read.
-pub(super) struct Reading<'a> {
+pub(crate) struct Reading<'a> {
     work: &'a Work<'a>,
     place: &'a str,
     reader: ParquetRecordBatchReader,
@@ -205,7 +205,7 @@ pub(super) struct Reading<'a> {
 }
 
 impl<'a> Reading<'a> {
-    pub(super) fn at(work: &'a Work<'a>, place: &'a str) -> Result<Self, Failure> {
+    pub(crate) fn at(work: &'a Work<'a>, place: &'a str) -> Result<Self, Failure> {
         Self::of(work, &work.plan().target, place)
     }
 

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use skein_model::data_plane::{Failure, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{StageRoundRequest, StagedRound, TargetFile, TargetVersion};
+use skein_model::plan::PlanKind;
 use skein_model::plan::write_properties::WriteProperties;
 
 use super::{MARKER, edits, entries_of, manifests_of, metadata_at, partition_of, spelt, updated};
@@ -283,9 +284,10 @@ fn summary(
         as_before("total-equality-deletes"),
     ];
     let total_bytes = bytes.map(|bytes| ("total-files-size", (bytes + added.bytes).saturating_sub(removed_bytes)));
+    let is_compaction = matches!(request.added.plan.kind(), PlanKind::Compaction { .. });
     let operation = match (removed.is_empty(), added.files) {
         (true, _) => "append",
-        _ if request.added.plan.compaction().is_some() && added.rows == removed_rows => "replace",
+        _ if is_compaction && added.rows == removed_rows => "replace",
         (false, 0) => "delete",
         (false, _) => "overwrite",
     };

@@ -7,8 +7,7 @@ use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile}
 use skein_protocol::ids::{BatchId, BatchNo, StageNo};
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::outage::BlockedJob;
-use skein_protocol::ledger::tasks::Task;
-use skein_protocol::machine::{RunKind, outcome};
+use skein_protocol::machine::outcome;
 use skein_protocol::packing;
 use skein_protocol::plan::Plan;
 use skein_protocol::plan::pack::{Pack, PackMode};
@@ -62,7 +61,7 @@ impl Worker {
         if let Some(problem) = plan.outdated() {
             return Err(BatchError::Outdated(problem));
         }
-        if !matches!(self.context.kind, RunKind::Task(Task::Verify { .. }) | RunKind::Comparison) {
+        if !self.context.kind.seeks_verdict() {
             self.reserve_tables(&plan).await.map_err(|error| match error {
                 WorkError::Failed(failure) => BatchError::Failed(failure),
                 WorkError::Document(error) => BatchError::Document(error),

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use skein_protocol::guard::{self, CommitOrder, OrderScope};
 use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::migration::RunKind;
 use skein_protocol::ledger::tasks::{Restore, Task};
 use skein_protocol::lifecycle::RoundOutcome;
-use skein_protocol::machine::RunKind;
 use skein_protocol::plan::Plan;
 
 use super::{WorkError, Worker};

@@ -4,10 +4,11 @@ use std::ops::ControlFlow;
 
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::entry::Work;
+use skein_protocol::ledger::migration::RunKind;
 use skein_protocol::ledger::outage::{BlockedJob, OutageCause, OutageChange};
 use skein_protocol::ledger::tasks::Task;
 use skein_protocol::ledger::{Entry, State};
-use skein_protocol::machine::{RunKind, outage};
+use skein_protocol::machine::outage;
 
 use super::Worker;
 use crate::actors::job::{End, Job, JobError};
@@ -19,7 +20,7 @@ impl Worker {
         let job = FailedJob {
             migration: self.context.id,
             runner: self.runner.unwrap_or(self.core.node),
-            writes: !matches!(self.context.kind, RunKind::Comparison | RunKind::Task(Task::Verify { .. })),
+            writes: !self.context.kind.seeks_verdict(),
             plan: self.plan.get().map(|plan| &**plan),
         };
         // Boxed: every job's future would have room for it.

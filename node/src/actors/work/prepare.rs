@@ -2,8 +2,9 @@
 
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::entry::{RulesApproval, Work};
+use skein_protocol::ledger::migration::RunKind;
 use skein_protocol::ledger::{Entry, Migration};
-use skein_protocol::machine::{RunKind, outcome};
+use skein_protocol::machine::outcome;
 use skein_protocol::plan::Planned;
 use skein_protocol::planner::carry;
 

@@ -138,7 +138,7 @@ impl Worker {
         let own = Arc::new(own);
         let uuid = PlannedRejects::uuid(plan.migration);
         let mut head = None;
-        if plan.round().is_some() {
+        if plan.kind().is_round() {
             head = self
                 .core
                 .act(|plane| plane.target_head(own.target.connection.clone(), own.target.name.clone()))

@@ -13,14 +13,15 @@ use skein_protocol::inspection::SourceFile;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
 use skein_protocol::ledger::fold::Fold;
+use skein_protocol::ledger::migration::{RoundTrigger, RunKind};
 use skein_protocol::ledger::tasks::Task;
 use skein_protocol::lifecycle::{
     CheckRequest, FileReading, FileReadings, FirstRecord, PartitionScope, RoundOutcome, RoundRecord, SourceTables,
     TableIndex, TargetHead, guest,
 };
-use skein_protocol::machine::{RunKind, outcome};
-use skein_protocol::plan::Plan;
+use skein_protocol::machine::outcome;
 use skein_protocol::plan::merge::{partition_positions, united_file};
+use skein_protocol::plan::{Plan, PlanKind};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::witness::{self, Scope, Testimony};
 
@@ -34,7 +35,8 @@ impl Worker {
     pub(super) async fn validate(&self) -> Result<End, JobError> {
         let outcome = match &self.context.kind {
             RunKind::Task(Task::Verify { .. }) => match self.load_plan().await {
-                Ok(plan) if plan.compaction().is_some() => self.validate_commit().await,
+                // The verification that begins a cut-over compacts the table first.
+                Ok(plan) if matches!(plan.kind(), PlanKind::Compaction { .. }) => self.validate_commit().await,
                 Ok(_) => Box::pin(self.judge_verification()).await,
                 Err(error) => Err(error.into()),
             },
@@ -52,17 +54,18 @@ impl Worker {
 
     async fn validate_commit(&self) -> Result<Entry, WorkError> {
         let plan = self.load_plan().await?;
-        if let Some(problem) = plan.outdated().filter(|_| plan.round().is_none()) {
+        let is_round = plan.kind().is_round();
+        if !is_round && let Some(problem) = plan.outdated() {
             return Err(WorkError::Outdated(problem));
         }
         // Before anything is written or gathered: it may take long.
-        let has_rows = plan.round().is_none() || !plan.source.files.is_empty();
+        let has_rows = !is_round || !plan.source.files.is_empty();
         let heard = if has_rows { self.ask_witness(&plan).await? } else { None };
         if let Some(Heard::Paused(entry)) = heard {
             return Ok(*entry);
         }
         let mut outcome = self.outcome(&plan).await?;
-        if self.context.copies_late()
+        if self.context.kind.copies_late()
             && let Some(round) = plan.round()
             && let Some(problem) = Box::pin(self.late_conflict(round, &outcome.target)).await?
         {
@@ -116,18 +119,18 @@ impl Worker {
         if let Some(problem) = outcome::table_problem(&plan, target.table.as_ref(), &evidence).or_else(anomaly) {
             return self.differs(&plan, problem, evidence).await;
         }
-        if plan.round().is_none() {
+        if !is_round {
             return self.intend_first(&plan, target, evidence).await;
         }
         let migration = self.migration()?;
         let following = migration.following.as_deref().zip(migration.round());
         let (following, open) = following.ok_or_else(|| Failure::permanent(defect("it has no round")))?;
         let mut record = RoundRecord {
-            requested_by: open.settled.is_none().then(|| following.requested_by.clone()),
+            requested_by: (open.trigger() == RoundTrigger::Request).then(|| following.requested_by.clone()),
             staged_rejects: rejects.snapshot,
             ..outcome.record(&plan, open, evidence, target.snapshot, self.core.now())
         };
-        if self.context.copies_late() {
+        if self.context.kind.copies_late() {
             // The index does not know the commits of the table's writers, which a revert must find.
             record.table.version = record.table.version.unsurveyed();
         }
@@ -146,9 +149,10 @@ impl Worker {
 
     /// The changes that the run's batches make to the index that it was planned on.
     pub(super) async fn outcome(&self, plan: &Arc<Plan>) -> Result<RoundOutcome, WorkError> {
-        let index = match plan.round() {
-            Some(_) => Some(Self::published(&self.migration()?)?.index(&self.core).await?),
-            None => None,
+        let index = if plan.kind().is_round() {
+            Some(Self::published(&self.migration()?)?.index(&self.core).await?)
+        } else {
+            None
         };
         let results = self.load_last_results(plan).await?;
         let (plan, run) = (plan.clone(), self.context.fence.run);

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use skein_protocol::data_plane::{Failure, WitnessRequest};
+use skein_protocol::data_plane::{BatchResult, Failure, WitnessRequest};
 use skein_protocol::evidence::BatchEvidence;
 use skein_protocol::ledger::Entry;
 use skein_protocol::lifecycle::backup_name;
@@ -92,4 +92,10 @@ impl Worker {
             ))),
         }
     }
+}
+
+/// The evidence of those batches of a verification or a comparison that have read the source. `results` are of the last stage.
+pub(super) fn evidence_of_source(plan: &Plan, results: &[BatchResult]) -> Vec<BatchEvidence> {
+    let of_source = plan.last_batch_kinds().zip(results).filter(|(kind, _)| !kind.is_table_side());
+    of_source.map(|(_, result)| result.evidence.clone()).collect()
 }

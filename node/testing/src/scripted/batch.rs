@@ -13,7 +13,7 @@ use skein_protocol::inspection::SourceFile;
 use skein_protocol::lifecycle::{FileBin, FileShare, Partition};
 use skein_protocol::plan::pack::Pack;
 use skein_protocol::plan::source_changes;
-use skein_protocol::plan::{Batch, Plan, SparkRole, StageKind, TargetColumn};
+use skein_protocol::plan::{Batch, BatchKind, ComparedSide, Plan, PlanKind, SparkRole, TargetColumn};
 use skein_protocol::problem::{Code, Problem};
 
 use super::data::cells::{self, Cell};
@@ -75,27 +75,52 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
     {
         return Err(Failure::permanent(problem));
     }
-    let batch = plan.batch(request.batch).ok_or_else(|| refuse(Code::Internal, "the batch", "the plan has none"))?;
-    if let Some(pack) = batch.pack {
-        return pack_files(inner, request, pack, strike);
+    let absent = || refuse(Code::Internal, "the batch", "the plan has none");
+    let batch = plan.batch(request.batch).ok_or_else(absent)?;
+    let kind = plan.batch_kind(request.batch).ok_or_else(absent)?;
+    match kind {
+        BatchKind::Pack => pack_files(inner, request, batch.pack.ok_or_else(absent)?, strike),
+        BatchKind::Compact => {
+            let PlanKind::Compaction { bins, .. } = plan.kind() else { return Err(absent()) };
+            Ok(compact_files(inner, request, &bins[request.batch.batch.0 as usize], strike))
+        }
+        BatchKind::Compare { planned, side: ComparedSide::Table } => {
+            // It uses no scratch file, but fails like every batch of its stage if one is missing.
+            prior(inner, request, batch)?;
+            let verified = Some(existing::compared(&existing::compared_rows(inner, plan, planned, batch)?, false));
+            Ok(Running { result: BatchResult { verified, ..BatchResult::default() }, ..Running::default() })
+        }
+        BatchKind::Identify { .. }
+        | BatchKind::Match { .. }
+        | BatchKind::Resolve
+        | BatchKind::Write
+        | BatchKind::Adopt
+        | BatchKind::Rewrite
+        | BatchKind::Verify { .. }
+        | BatchKind::Compare { side: ComparedSide::Source | ComparedSide::Checks, .. } => {
+            apply_rules(inner, request, batch, kind, strike)
+        }
     }
-    if let Some(work) = plan.compaction() {
-        return Ok(compact_files(inner, request, &work[request.batch.batch.0 as usize], strike));
-    }
+}
+
+/// Passes the batch's rows through the plan's rules, and does with the kept ones what its kind says.
+fn apply_rules(
+    inner: &mut Inner,
+    request: &BatchRequest,
+    batch: &Batch,
+    kind: BatchKind<'_>,
+    strike: Option<&Strike>,
+) -> Result<Running, Failure> {
+    let plan = &request.plan;
     let prior = prior(inner, request, batch)?;
-    let kind = plan.stage(request.batch.stage).map(|stage| stage.kind);
+    let stage = plan.stage(request.batch.stage).map(|stage| stage.kind);
     let mut running = Running::default();
-    if let Some(planned) = plan.comparison.as_ref().filter(|_| plan.reads_target(batch)) {
-        running.result.verified =
-            Some(existing::compared(&existing::compared_rows(inner, plan, planned, batch)?, false));
-        return Ok(running);
-    }
     let (mut tables, mut rows) = (Vec::new(), Vec::new());
     let mut rewrite = None;
     if let Some(change) = plan.change.as_ref().filter(|_| plan.reads_target(batch)) {
         let first = u32::try_from(plan.source.files.len()).expect("a handful of files");
         let mut inputs = batch.inputs.clone();
-        if kind == Some(StageKind::Write) {
+        if kind == BatchKind::Rewrite {
             inputs.retain(|input| prior.iter().any(|loser| loser.file == input.file));
             running.result.replaced = Some(inputs.iter().map(|input| input.file - first).collect());
             rewrite = plan.of_target(request.batch, inputs.clone(), |_| true);
@@ -118,7 +143,7 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
             tables.push(table.clone());
         }
     }
-    let (mut moved, rejected) = match rows::make(rewrite.as_ref().unwrap_or(plan), kind, batch.range, &rows, &prior)? {
+    let (mut moved, rejected) = match rows::make(rewrite.as_ref().unwrap_or(plan), stage, batch.range, &rows, &prior)? {
         Made::Scratch(files, evidence) => {
             let scratch = |(kind, rows)| Unwritten {
                 kind,
@@ -135,27 +160,32 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
             (moved, rejected)
         }
     };
-    if plan.comparison.is_some() {
-        let rows: Vec<_> = moved.into_iter().map(|row| row.target).collect();
-        running.result.verified = Some(existing::compared(&rows, true));
-    } else if let Some(planned) = plan.verification() {
-        let made: Vec<_> =
-            moved.iter().map(|row| (cells::partition(row.part), std::slice::from_ref(&row.target))).collect();
-        running.result.verified =
-            Some(Box::new(super::lifecycle::rounds::verified(inner, planned, batch.range, &made)));
-    } else if request.batch.batch.0 < plan.strategy.adopting_batches {
-        for (file, object) in adopted(plan, &tables, &moved) {
-            inner.store.put(&file.location, object);
-            running.result.files.push(file);
+    match kind {
+        BatchKind::Compare { .. } => {
+            let rows: Vec<_> = moved.into_iter().map(|row| row.target).collect();
+            running.result.verified = Some(existing::compared(&rows, true));
         }
-    } else {
-        if plan.strategy.spark_role() == Some(SparkRole::Writes) && !batch.inputs.is_empty() {
-            moved = spark::written(inner, request)?;
+        BatchKind::Verify { planned, .. } => {
+            let made: Vec<_> =
+                moved.iter().map(|row| (cells::partition(row.part), std::slice::from_ref(&row.target))).collect();
+            running.result.verified =
+                Some(Box::new(super::lifecycle::rounds::verified(inner, planned, batch.range, &made)));
         }
-        spoil(inner, &mut moved, strike);
-        let mut files = packed(request, moved, inner.rows_per_file);
-        files.extend(rejects(&rejected));
-        running.left = named(request, files);
+        BatchKind::Adopt => {
+            for (file, object) in adopted(plan, &tables, &moved) {
+                inner.store.put(&file.location, object);
+                running.result.files.push(file);
+            }
+        }
+        _ => {
+            if plan.strategy.spark_role() == Some(SparkRole::Writes) && !batch.inputs.is_empty() {
+                moved = spark::written(inner, request)?;
+            }
+            spoil(inner, &mut moved, strike);
+            let mut files = packed(request, moved, inner.rows_per_file);
+            files.extend(rejects(&rejected));
+            running.left = named(request, files);
+        }
     }
     Ok(running)
 }

@@ -13,7 +13,7 @@ use skein_protocol::inspection::{DescribedBy, Documentation, Inspection, SourceF
 use skein_protocol::lifecycle::{CheckAnswer, CheckRequest, StageRoundRequest};
 use skein_protocol::plan::rejects::PlannedRejects;
 use skein_protocol::plan::source_changes;
-use skein_protocol::plan::{Plan, SqlCheck};
+use skein_protocol::plan::{Plan, PlanKind, SqlCheck};
 use skein_protocol::problem::Code;
 
 use super::data::cells;
@@ -128,7 +128,10 @@ pub(super) fn stage(
         source: Some((dataset.clone(), version)),
         history: History {
             is_followed: plan.follow.is_some(),
-            held: plan.round().map(|round| (round.held.clone(), round.restored.is_some())).unwrap_or_default(),
+            held: (
+                plan.round().map(|round| round.held.clone()).unwrap_or_default(),
+                matches!(plan.kind(), PlanKind::Rollback { .. }),
+            ),
             properties,
             last_writer: Some(plan.migration.to_string()),
             has_checks: !plan.checks.sql.is_empty(),

@@ -7,6 +7,7 @@ pub mod change;
 pub mod comparison;
 mod dialect;
 pub mod difference;
+mod kind;
 mod masking;
 pub mod merge;
 pub mod pack;
@@ -32,6 +33,7 @@ use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
 pub use dialect::Dialect;
+pub use kind::{BatchKind, ComparedSide, PlanKind, VerifiedSide};
 pub use masking::Masking;
 pub use stage::{Batch, BatchInput, Stage, StageKind};
 pub use strategy::{PlannedSpark, SparkRole, Strategy, StrategyKind};
@@ -455,12 +457,6 @@ impl Plan {
     #[must_use]
     pub fn round(&self) -> Option<&PlannedRound> {
         self.follow.as_ref()?.round.as_deref()
-    }
-
-    /// What it compares, if it is the plan of a verification.
-    #[must_use]
-    pub fn verification(&self) -> Option<&crate::lifecycle::PlannedVerification> {
-        self.round()?.verification.as_ref()
     }
 
     /// The source's files by partition.

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{Batch, Plan, Rule, StageKind};
 use crate::ids::BatchId;
-use crate::lifecycle::FileBin;
 
 /// The work of a packing batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -61,12 +60,6 @@ impl Plan {
     #[must_use]
     pub fn packs(&self) -> bool {
         self.stages.last().is_some_and(|stage| stage.kind == StageKind::Pack)
-    }
-
-    /// The work of each batch, if it is the plan of a compaction.
-    #[must_use]
-    pub fn compaction(&self) -> Option<&[Vec<FileBin>]> {
-        self.round()?.compaction.as_deref()
     }
 
     /// The batches of the stage that writes the source's rows.

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::ids::ConnectionName;
+use crate::ids::{BatchNo, ConnectionName};
 
 /// The way in which the data is moved.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -81,6 +81,12 @@ impl Strategy {
     #[must_use]
     pub fn new(kind: StrategyKind, reason: impl Into<String>) -> Self {
         Self { kind, reason: reason.into(), adopting_batches: 0, spark: None }
+    }
+
+    /// Whether the batch with this number is one of those that adopt their files.
+    #[must_use]
+    pub fn adopts(&self, batch: BatchNo) -> bool {
+        batch.0 < self.adopting_batches
     }
 
     /// Spark's part, if it has one.

@@ -8,7 +8,6 @@ use crate::ledger::documents::{self, DocumentCheck};
 use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::migration::{Intent, Phase, Tombstone, WithdrawReason};
 use crate::ledger::state::State;
-use crate::ledger::tasks::Task;
 use crate::problem::{Code, Problem};
 
 type Applied = Result<Answer, Problem>;
@@ -22,7 +21,7 @@ pub(super) fn intent(
     evidence: Hash256,
 ) -> Applied {
     let migration = state.fenced(fence)?;
-    let publishes = !migration.compares && migration.open_task().is_none_or(Task::may_commit);
+    let publishes = migration.run_kind().may_commit();
     if migration.step() != Phase::Validation || migration.intent.is_some() || !publishes {
         return Err(wrong_phase(migration, "publish intent"));
     }

@@ -1,6 +1,7 @@
 //! One migration as the ledger keeps it.
 
 pub mod following;
+mod kind;
 pub mod late_files;
 pub mod outage;
 pub mod tasks;
@@ -18,6 +19,7 @@ use crate::ids::{
 use crate::ledger::entry::{BatchTotals, Fence, PlanSummary, Work};
 use crate::problem::Problem;
 use crate::wire::Format;
+pub use kind::{RoundTrigger, RunKind};
 
 /// History items that are kept for one migration; older ones make room. Batches are not in it (they have their
 /// own table), so this is reached only by a migration that people or failures turn over hundreds of times.

@@ -224,7 +224,7 @@ impl Migration {
     /// Whether its open round copies late writes.
     #[must_use]
     pub fn copies_late(&self) -> bool {
-        matches!(self.open_task(), Some(Task::CopyLate(_)))
+        self.run_kind().copies_late()
     }
 
     /// Whether its open round finds the target under the source's name, and the source under its backup name.

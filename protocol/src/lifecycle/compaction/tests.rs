@@ -5,6 +5,7 @@ use crate::ledger::tasks::Restore;
 use crate::lifecycle::fixture::{file, head, index};
 use crate::lifecycle::restore::Rollback;
 use crate::lifecycle::{FileReadings, FileShare, GroupSource, Output, RoundOutcome};
+use crate::plan::PlanKind;
 use Occasion::{Cutover, Following, LastRound};
 
 /// A group for each source partition, with a file of so many MiB in the Iceberg partition of each letter.
@@ -51,7 +52,8 @@ fn result_of(bins: &[FileBin]) -> BatchResult {
 
 fn compacted(index: TableIndex) -> TableIndex {
     let plan = plan(&index, PlannedRound::empty(1, head()), chosen(&index, Cutover, ""));
-    let results = plan.compaction().unwrap().iter().map(|bins| result_of(bins)).collect();
+    let PlanKind::Compaction { bins, .. } = plan.kind() else { panic!("the plan is not of a compaction") };
+    let results = bins.iter().map(|bins| result_of(bins)).collect();
     RoundOutcome::of(index, &plan, Run(2), results).index
 }
 

@@ -13,7 +13,7 @@ use crate::lifecycle::{
     FileGroup, FileId, GroupId, GroupKind, PartitionFiles, PartitionScope, PlannedRound, PlannedVerification,
     SourceListing, Survey, TargetFile,
 };
-use crate::plan::{Batch, Plan, PlanTarget};
+use crate::plan::{Batch, Plan, PlanKind, PlanTarget};
 
 /// Bytes and number of the target's files in one batch.
 const BATCH_BYTES: u64 = 64 << 20;
@@ -151,7 +151,7 @@ fn chunks<'a>(files: impl Iterator<Item = &'a TargetFile>) -> Vec<Vec<TargetFile
 
 /// Appends the batches over the target to a verification's plan. They come last, so that kept batches keep their numbers.
 pub fn add_target_batches(plan: &mut Plan) {
-    let Some(planned) = plan.verification() else { return };
+    let PlanKind::Verification { planned, .. } = plan.kind() else { return };
     let batch = |(chunk, files): (u32, &Vec<TargetFile>)| Batch {
         inputs: Vec::new(),
         range: Some(chunk),

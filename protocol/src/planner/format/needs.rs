@@ -5,7 +5,7 @@ use crate::data_plane::is_placed;
 use crate::inspection::timestamp_notes::CUT;
 use crate::inspection::{OrcFormat, ParquetFormat, RecordFormat, SourceFormat, TextEncoding};
 use crate::omission::OmissionKind;
-use crate::plan::{Origin, Plan, PlanSource, StrategyKind};
+use crate::plan::{Origin, Plan, PlanKind, PlanSource, StrategyKind};
 use crate::types::DataType;
 use crate::wire::Format;
 
@@ -63,8 +63,8 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
         (!source.reading.dropped.is_empty(), Format::PROGRAMME, "dropping a column that cannot be read"),
         (may_adopt_int96, Format::PROGRAMME, "adopting INT96 timestamps"),
         (plan.strategy.spark.is_some(), Format::SPARK, "work that Spark does"),
-        (plan.comparison.is_some(), Format::COMPARISONS, "a comparison"),
-        (plan.compaction().is_some(), Format::ROUNDS_FOR_ALL, "a compaction"),
+        (matches!(plan.kind(), PlanKind::Comparison(_)), Format::COMPARISONS, "a comparison"),
+        (matches!(plan.kind(), PlanKind::Compaction { .. }), Format::ROUNDS_FOR_ALL, "a compaction"),
         (plan.target.distinct_counts, Format::ROUNDS_FOR_ALL, "distinct counts"),
         (source.files.iter().any(|file| file.deleted.is_some()), Format::DELETED_ROWS, "files with deleted rows"),
         (source.has_labels(), Format::ROUNDS_FOR_ALL, "the partitions of an Iceberg source"),

@@ -48,7 +48,7 @@ pub fn arrange(plan: &mut Plan) {
     plan.notes.retain(|note| !note.starts_with(NOTE));
     let is_written = plan.stages.last().is_some_and(|stage| stage.kind == StageKind::Write);
     let makes_all_files = plan.strategy.adopting_batches == 0 && plan.strategy.spark_role() != Some(SparkRole::Writes);
-    if is_written && plan.verification().is_none() && plan.comparison.is_none() && makes_all_files {
+    if is_written && !plan.kind().is_read_only() && makes_all_files {
         let units = units(plan);
         set_stages(plan, units);
         if plan.strategy.spark.is_some() {

@@ -8,13 +8,12 @@ use skein_protocol::defects::{self, Defect};
 use skein_protocol::ids::TableName;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
-use skein_protocol::ledger::migration::{Intent, Tombstone};
+use skein_protocol::ledger::migration::{Intent, RunKind, Tombstone};
 use skein_protocol::lifecycle::commit::{CommitVerdict, GuestState, commit_verdict};
 use skein_protocol::lifecycle::{
     CommitRequest, FileDelta, FirstRecord, LocationKey, Output, RoundRecord, SnapshotExpiry, StagedRound, TargetHead,
     guest,
 };
-use skein_protocol::machine::RunKind;
 use skein_protocol::machine::publishing::{PublishVerdict, publish_verdict};
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::Code;
@@ -114,7 +113,7 @@ impl Worker {
             staged,
             files: written.map(|file| file.location).chain(restored).collect(),
             // After the hand-over, the snapshots are the owners'.
-            expiry: (!self.context.copies_late())
+            expiry: (!self.context.kind.copies_late())
                 .then(|| SnapshotExpiry { now: self.core.now(), keep_millis: keep.millis() }),
         })))
     }
@@ -249,7 +248,7 @@ impl Goal for GuestSnapshot {
 
     async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Published>, WorkError> {
         let Self { plan, delta, .. } = &*self;
-        let is_round = plan.round().is_some();
+        let is_round = plan.kind().is_round();
         let table = worker.existing_table(guest::needs_files(plan, delta)).await?;
         let head = table.as_ref().map(|table| &table.head);
         match head.map_or(GuestState::Open, |head| worker.guest_marker(plan).state(head)) {

@@ -14,7 +14,7 @@ impl Worker {
         let reserve = || async {
             let fence = self.context.fence;
             let first_run = self.migration()?.earlier.map_or(fence.run, |earlier| earlier.first_run);
-            let is_new = plan.round().is_none() && plan.change.is_none();
+            let is_new = !plan.kind().is_round() && plan.change.is_none();
             let plans = [is_new.then(|| plan.clone()), plan.of_rejects().map(Arc::new)];
             for plan in plans {
                 let Some(plan) = plan.filter(|plan| is_placed(&plan.target.location)) else { continue };

@@ -5,26 +5,23 @@ use skein_protocol::ids::Run;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::tasks::{Comparison, Depth, Verified};
 use skein_protocol::lifecycle::verify::{Findings, comparison_problem};
-use skein_protocol::plan::source_changes;
+use skein_protocol::plan::{PlanKind, source_changes};
 
 use crate::actors::job::{End, JobError};
-use crate::actors::work::witness::Heard;
+use crate::actors::work::witness::{Heard, evidence_of_source};
 use crate::actors::work::{WorkError, Worker, defect};
 
 impl Worker {
     pub(in crate::actors::work) async fn judge_comparison(&self) -> Result<Entry, WorkError> {
         let plan = self.load_plan().await?;
-        let planned =
-            plan.comparison.as_deref().ok_or_else(|| Failure::permanent(defect("its plan is not of a comparison")))?;
+        let PlanKind::Comparison(planned) = plan.kind() else {
+            return Err(Failure::permanent(defect("its plan is not of a comparison")).into());
+        };
         let results = self.load_last_results(&plan).await?;
         let testimony = match self.ask_witness(&plan).await? {
             None => None,
             Some(Heard::Paused(entry)) => return Ok(*entry),
-            Some(heard) => {
-                let batches = plan.stages.last().into_iter().flat_map(|stage| &stage.batches).zip(&results);
-                let of_source = batches.filter(|(batch, _)| batch.range.is_none() && !plan.reads_target(batch));
-                self.testimony(&plan, heard, &of_source.map(|(_, result)| result.evidence.clone()).collect::<Vec<_>>())?
-            }
+            Some(heard) => self.testimony(&plan, heard, &evidence_of_source(&plan, &results))?,
         };
         let at_millis = self.core.now();
         let listed = self.core.act(|plane| plane.list_source(plan.clone())).await?;

@@ -16,6 +16,7 @@ use futures::future::BoxFuture;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::following::RecordedRound;
+use skein_protocol::ledger::migration::RoundTrigger;
 use skein_protocol::ledger::tasks::{Task, TaskEnd};
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::lifecycle::RoundRecord;
@@ -27,7 +28,7 @@ use crate::lifecycle::discovery;
 
 impl Worker {
     pub(super) async fn prepare_round(&self, migration: &Migration, task: Option<&Task>) -> Result<Entry, WorkError> {
-        let is_sync = task.is_none() && migration.round().is_some_and(|round| round.settled.is_none());
+        let is_sync = task.is_none() && migration.round().is_some_and(|round| round.trigger() == RoundTrigger::Request);
         let mut joined = None;
         if is_sync && let Some((entry, _)) = Box::pin(discovery::missing_from_merge(&self.core, migration)).await? {
             self.core.record(entry).await.map_err(DocumentError::Ledger)?;

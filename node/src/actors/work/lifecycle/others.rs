@@ -76,7 +76,7 @@ impl Worker {
             existing,
             last_rejects_field: 0,
             settled,
-            is_late: self.context.copies_late(),
+            is_late: self.context.kind.copies_late(),
             behind: following.lag.behind,
             broken: BTreeSet::new(),
             now: core.now(),

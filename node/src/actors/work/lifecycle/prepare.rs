@@ -5,6 +5,7 @@ use std::sync::Arc;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::inspection::InspectionPurpose;
 use skein_protocol::ledger::following::Lag;
+use skein_protocol::ledger::migration::RoundTrigger;
 use skein_protocol::ledger::tasks::Task;
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::lifecycle::others::modified;
@@ -102,7 +103,7 @@ impl Worker {
 
     /// Whether the polls wait for a source that a round cannot find. They alert once it is gone for longer than `maxLag`.
     fn awaits_source(&self, migration: &Migration, failure: &Failure) -> bool {
-        let is_polled = migration.round().is_some_and(|round| round.settled.is_some());
+        let is_polled = migration.round().is_some_and(|round| round.trigger() == RoundTrigger::Poll);
         let is_missing = failure.code() == Code::NotFound
             || failure.problem.what == skein_protocol::inspection::NO_SUCH_TABLE
             || is_polled && failure.code() == Code::SourceUnreadable;

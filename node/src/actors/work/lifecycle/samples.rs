@@ -7,8 +7,8 @@ use skein_protocol::data_plane::{BatchRequest, BatchResult};
 use skein_protocol::ids::{BatchId, BatchNo, StageNo};
 use skein_protocol::lifecycle::verify::{Findings, SAMPLE_ROWS};
 use skein_protocol::lifecycle::{PartitionSum, Probe, RowDetails};
-use skein_protocol::plan::Plan;
 use skein_protocol::plan::comparison::WHOLE_TABLE;
+use skein_protocol::plan::{BatchKind, Plan};
 
 use crate::actors::work::WorkError;
 use crate::actors::work::Worker;
@@ -78,8 +78,7 @@ impl Worker {
         let (stage, plan) = (StageNo(u32::try_from(plan.stages.len() - 1).unwrap_or(0)), Arc::new(plan));
         let (fence, prior) = (self.context.fence, self.load_prior(stage).await?);
         for batch in batches.iter().map(|number| BatchId { stage, batch: BatchNo(*number) }) {
-            let side =
-                usize::from(plan.batch(batch).is_some_and(|batch| batch.range.is_some() || plan.reads_target(batch)));
+            let side = usize::from(plan.batch_kind(batch).is_some_and(BatchKind::is_table_side));
             let (plan, prior, memory_bytes) = (plan.clone(), prior.clone(), self.memory_bytes());
             let request = BatchRequest {
                 plan,

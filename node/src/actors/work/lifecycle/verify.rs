@@ -16,10 +16,10 @@ use skein_protocol::lifecycle::{
     TableIndex, TargetHead, TargetVersion, source_columns,
 };
 use skein_protocol::plan::change::ChangeMode;
-use skein_protocol::plan::{Plan, Planned, StageKind, StrategyKind};
+use skein_protocol::plan::{Plan, PlanKind, Planned, StageKind, StrategyKind};
 use skein_protocol::problem::Code;
 
-use crate::actors::work::witness::Heard;
+use crate::actors::work::witness::{Heard, evidence_of_source};
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::lifecycle::inputs::{Known, Reach, Subject};
 use crate::lifecycle::others::{Judgement, RejectsTable};
@@ -333,10 +333,9 @@ impl Worker {
         let migration = &self.migration()?;
         let published = Self::published(migration)?;
         let (core, plan) = (&self.core, self.load_plan().await?);
-        let (round, planned) = plan
-            .round()
-            .zip(plan.verification())
-            .ok_or_else(|| Failure::permanent(defect("its plan is not of a verification")))?;
+        let PlanKind::Verification { round, planned } = plan.kind() else {
+            return Err(Failure::permanent(defect("its plan is not of a verification")).into());
+        };
         let (results, mut index) = (self.load_last_results(&plan).await?, published.index(core).await?);
         index.change(&round.regrouped);
         let survey = if planned.foreign.is_empty() {
@@ -376,18 +375,7 @@ impl Worker {
             None => {}
             Some(Heard::Paused(_)) => findings.add(Comparison::Unknown, "the policy's witness does not answer"),
             Some(heard) => {
-                let of_source = plan
-                    .stages
-                    .last()
-                    .into_iter()
-                    .flat_map(|stage| &stage.batches)
-                    .zip(&results)
-                    .filter(|(batch, _)| batch.range.is_none());
-                testimony = self.testimony(
-                    &plan,
-                    heard,
-                    &of_source.map(|(_, result)| result.evidence.clone()).collect::<Vec<_>>(),
-                )?;
+                testimony = self.testimony(&plan, heard, &evidence_of_source(&plan, &results))?;
                 if self.is_witness_outdated(&plan, testimony.as_ref()).await? {
                     return Ok(self.replanned("the source changed before the legacy engine answered"));
                 }

@@ -12,7 +12,7 @@ use skein_model::inspection::SourceFile;
 use skein_model::lifecycle::{DamagedFile, VerifiedBatch};
 use skein_model::partitioning::Transform;
 use skein_model::plan::comparison::{CHANGED_IN_READING, PlannedComparison};
-use skein_model::plan::{BatchInput, Plan};
+use skein_model::plan::{BatchInput, ComparedSide, Plan};
 use skein_model::shown;
 use skein_model::types::DataType;
 
@@ -25,13 +25,16 @@ use crate::transform::TransformError;
 use conform::Conformer;
 use sums::{SideSums, is_constant};
 
-pub(super) fn compare(work: &Work<'_>, planned: &PlannedComparison) -> Result<BatchResult, Failure> {
-    let batch = work.batch()?;
-    let (evidence, verified) = if batch.range.is_some() || work.plan().reads_target(batch) {
-        let hidden = |failure: Failure| Failure { problem: work.plan().masking.hide_paths(failure.problem), ..failure };
-        (BatchEvidence::default(), read_table(work, planned).map_err(hidden)?)
-    } else {
-        read_source(work, planned)?
+pub(super) fn compare(
+    work: &Work<'_>,
+    planned: &PlannedComparison,
+    side: ComparedSide,
+) -> Result<BatchResult, Failure> {
+    let hidden = |failure: Failure| Failure { problem: work.plan().masking.hide_paths(failure.problem), ..failure };
+    let (evidence, verified) = match side {
+        ComparedSide::Source => read_source(work, planned)?,
+        ComparedSide::Table => (BatchEvidence::default(), read_table(work, planned).map_err(hidden)?),
+        ComparedSide::Checks => (BatchEvidence::default(), run_checks(work, planned).map_err(hidden)?),
     };
     Ok(BatchResult { evidence, verified: Some(Box::new(verified)), ..BatchResult::default() })
 }
@@ -67,28 +70,43 @@ fn changed_values(side: &str, readings: &Readings) -> Vec<RuleCheck> {
     checks
 }
 
-/// Reads the table as a source, so that its deletes, earlier schemas and name mapping apply.
+/// The table is read as a source, so that its deletes, earlier schemas and name mapping apply.
+fn request_for_table(work: &Work<'_>, planned: &PlannedComparison) -> BatchRequest {
+    BatchRequest { plan: work.plan().with_source(planned.table.clone()).into(), ..work.request.clone() }
+}
+
+fn conformer_of_table(planned: &PlannedComparison) -> Result<Conformer<'_>, TransformError> {
+    let names: Vec<&str> = planned.table.columns.iter().map(|column| column.name.as_str()).collect();
+    Conformer::new(&planned.columns, &names)
+}
+
+/// Evaluates the policy's checks over all files of the table.
+fn run_checks(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBatch, Failure> {
+    let plan = work.plan();
+    let failed = |error: TransformError| error.into_failure(plan, None);
+    let conformer = conformer_of_table(planned).map_err(failed)?;
+    let request = request_for_table(work, planned);
+    let reading = Work { request: &request, throttle: None, ..*work };
+
+    let all = (0..).take(planned.table.files.len()).map(|file| BatchInput { file, row_groups: None });
+    let mut sources = Sources::of(&reading, all.collect(), TextForm::Plain);
+    let rows = std::iter::from_fn(|| sources.next().transpose()).map(|read| conformer.apply(&read?.0).map_err(failed));
+    let mut checks = checks::evaluate(&plan.checks.sql, &conformer.schema, rows, work.memory())?;
+    if !plan.masking.hidden.is_empty() {
+        // The error of an expression can quote a value.
+        checks.iter_mut().filter(|check| !check.holds).for_each(|check| "not true".clone_into(&mut check.found));
+    }
+    Ok(VerifiedBatch { checks, ..VerifiedBatch::default() })
+}
+
+/// Sums the rows of the batch's files of the table.
 fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBatch, Failure> {
     let plan = work.plan();
     let table = &planned.table;
     let failed = |error: TransformError| error.into_failure(plan, None);
-    let names: Vec<&str> = table.columns.iter().map(|column| column.name.as_str()).collect();
-    let conformer = Conformer::new(&planned.columns, &names).map_err(failed)?;
-    let request = BatchRequest { plan: plan.with_source(table.clone()).into(), ..work.request.clone() };
+    let conformer = conformer_of_table(planned).map_err(failed)?;
+    let request = request_for_table(work, planned);
     let reading = Work { request: &request, throttle: None, ..*work };
-
-    if work.batch()?.range.is_some() {
-        let all = (0..).take(table.files.len()).map(|file| BatchInput { file, row_groups: None });
-        let mut sources = Sources::of(&reading, all.collect(), TextForm::Plain);
-        let rows =
-            std::iter::from_fn(|| sources.next().transpose()).map(|read| conformer.apply(&read?.0).map_err(failed));
-        let mut checks = checks::evaluate(&plan.checks.sql, &conformer.schema, rows, work.memory())?;
-        if !plan.masking.hidden.is_empty() {
-            // The error of an expression can quote a value.
-            checks.iter_mut().filter(|check| !check.holds).for_each(|check| "not true".clone_into(&mut check.found));
-        }
-        return Ok(VerifiedBatch { checks, ..VerifiedBatch::default() });
-    }
 
     let first = u32::try_from(plan.source.files.len()).expect("plans count in 32 bits");
     let inputs = work.batch()?.inputs.iter().map(|input| BatchInput { file: input.file - first, ..*input });

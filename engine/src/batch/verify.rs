@@ -14,15 +14,16 @@ use skein_model::lifecycle::{
     FileReading, Partition, PartitionSum, PlannedRound, PlannedVerification, Probe, RowDetails, TargetFile,
     VerifiedBatch,
 };
+use skein_model::plan::VerifiedSide;
 use skein_model::shown;
 
-use super::read_back::Reading;
-use super::rows::{Kept, RowPass};
-use super::sink::is_uniform;
-use super::witness::WitnessRows;
-use crate::batch::failures::refused;
-use crate::batch::input::Readings;
-use crate::batch::work::Work;
+use super::failures::refused;
+use super::input::Readings;
+use super::work::Work;
+use super::write::is_uniform;
+use super::write::read_back::Reading;
+use super::write::rows::{Kept, RowPass};
+use super::write::witness::WitnessRows;
 use crate::checksum::{EvolvedHasher, RowHasher};
 use crate::dictionaries::unpack_batch;
 use crate::failure::internal;
@@ -38,28 +39,34 @@ pub(super) fn verify(
     work: &Work<'_>,
     round: &PlannedRound,
     planned: &PlannedVerification,
+    side: VerifiedSide,
 ) -> Result<BatchResult, Failure> {
     let mut tally = Tally::new(work, planned.probe.as_ref())?;
     let mut evidence = BatchEvidence::default();
     let mut verified = VerifiedBatch::default();
-    if let Some(chunk) = work.batch()?.range {
-        let metadata = metadata_at(work.files, &round.base.metadata_location)?;
-        let reader =
-            DataFileReader { files: work.files, metadata: &metadata, target: &work.plan().target, cancel: work.cancel };
-        let files = planned
-            .files
-            .get(chunk as usize)
-            .ok_or_else(|| internal("verifying", "the plan lacks the batch's files"))?;
-        for file in files {
-            if tally.wants(&file.partition) {
-                verified.record(file, read_target(work, &reader, file, &mut tally)?);
+    match side {
+        VerifiedSide::Source => evidence = read_source(work, &mut tally)?,
+        VerifiedSide::Table { chunk } => {
+            let metadata = metadata_at(work.files, &round.base.metadata_location)?;
+            let reader = DataFileReader {
+                files: work.files,
+                metadata: &metadata,
+                target: &work.plan().target,
+                cancel: work.cancel,
+            };
+            let files = planned
+                .files
+                .get(chunk as usize)
+                .ok_or_else(|| internal("verifying", "the plan lacks the batch's files"))?;
+            for file in files {
+                if tally.wants(&file.partition) {
+                    verified.record(file, read_target(work, &reader, file, &mut tally)?);
+                }
+            }
+            for file in planned.outdated_files.get(chunk as usize).into_iter().flatten() {
+                verified.record(file, reader.read(file)?);
             }
         }
-        for file in planned.outdated_files.get(chunk as usize).into_iter().flatten() {
-            verified.record(file, reader.read(file)?);
-        }
-    } else {
-        evidence = read_source(work, &mut tally)?;
     }
     let sums = tally.sums.into_iter().map(|((source, target), sum)| PartitionSum {
         source: source.cloned(),
@@ -203,7 +210,7 @@ pub(super) fn answer_probe(
 }
 
 /// The values of a batch's only row.
-pub(crate) fn values(row: &RecordBatch) -> Result<Vec<Option<String>>, ArrowError> {
+pub(super) fn values(row: &RecordBatch) -> Result<Vec<Option<String>>, ArrowError> {
     let row = unpack_batch(row)?;
     let value = |column: &dyn Array| {
         if column.logical_null_count() > 0 {

@@ -15,13 +15,14 @@ use skein_model::inspection::{ADOPTION_RULE, AdoptedLayout};
 use skein_model::lifecycle::FileShare;
 use skein_model::plan::Plan;
 
-use super::expected::Expecting;
-use super::layout::Layout;
-use super::profile::Profiler;
-use super::read_back::Found;
-use super::rows::{Kept, RowPass};
-use super::witness::WitnessRows;
-use crate::batch::work::Work;
+use super::work::Work;
+use super::write::expected::Expecting;
+use super::write::layout::Layout;
+use super::write::profile::Profiler;
+use super::write::read_back::Found;
+use super::write::rows::{Kept, RowPass};
+use super::write::witness::WitnessRows;
+use super::write::{proof, write};
 use crate::dictionaries;
 use crate::extremes::ValueSummary;
 use crate::failure::internal;
@@ -89,10 +90,22 @@ fn check(checked: &str, found: String) -> RuleCheck {
     RuleCheck { rule: ADOPTION_RULE.to_owned(), checked: checked.to_owned(), holds: true, found }
 }
 
+/// Adopts the batch's files. If readers would misread one of them, the whole batch is copied, and its evidence says why.
+pub(super) fn adopt_or_copy(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    match adopt(work)? {
+        Ok(adopted) => Ok(adopted),
+        Err(why_copied) => {
+            let mut copied = write(work)?;
+            copied.evidence.rules.push(why_copied);
+            Ok(copied)
+        }
+    }
+}
+
 /// The batch's result; or, if its files must be copied after all, the check that says why.
-pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
+fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
     let plan = work.plan();
-    let summed = super::is_summed(work);
+    let summed = proof::is_summed(work);
     let mut expecting = Expecting::new(work, &Layout::of(plan), summed)?;
     let mut profiler = Profiler::of(plan);
     let mut witness = WitnessRows::of_table(work);
@@ -138,7 +151,7 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
     let expected = expecting.expected;
     let (lossless, rows, columns) = (expected.lossless, expected.rows, expected.columns.clone());
     let found = Found { lossless, rows, columns, distinct: None, witness, file_sums: Default::default() };
-    let mut evidence = super::evidence(work, passed, (&expected, found), None)?;
+    let mut evidence = proof::evidence(work, passed, &expected, found, None)?;
     evidence.rules.push(check(
         "each value of the adopted files is the same as Hive shows it and as Iceberg's readers do, and their statistics hold", String::new(),
     ));

@@ -12,9 +12,9 @@ use skein_model::lifecycle::{PartitionSum, Probe, RowDetails, TimeSums, Verified
 use skein_model::plan::comparison::{FURTHER_PARTITIONS, PlannedComparison, WHOLE_TABLE};
 
 use crate::batch::failures::refused;
+use crate::batch::verify::{answer_probe, broken};
 use crate::batch::work::Work;
 use crate::batch::write::rows;
-use crate::batch::write::verify::{answer_probe, broken};
 use crate::checksum::RowHasher;
 use crate::dictionaries::{self, unpack_batch};
 use crate::iceberg::partition::Partitioner;

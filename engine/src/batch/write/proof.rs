@@ -1,0 +1,148 @@
+//! Reads a batch's data files back, and makes its evidence. The control plane judges whether the sums in it agree.
+
+use std::collections::BTreeMap;
+
+use arrow::error::ArrowError;
+use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck, Sum128};
+use skein_model::plan::Rule;
+
+use super::expected::Expected;
+use super::layout::Layout;
+use super::read_back::{self, Found};
+use super::rows::RowPassTotals;
+use crate::batch::input::Readings;
+use crate::batch::work::Work;
+use crate::extremes::Columns;
+use crate::failure::internal;
+
+/// Whether the plan wants checksums.
+pub(crate) fn is_summed(work: &Work<'_>) -> bool {
+    let plan = work.plan();
+    plan.checks.batch_checksum || plan.checks.final_checksum || plan.follow.is_some()
+}
+
+/// Reads the files back. Returns the batch's evidence, and the sum of each file of a followed table.
+pub(crate) fn prove(
+    work: &Work<'_>,
+    files: &[StagedFile],
+    mut passed: RowPassTotals<'_>,
+    expected: Expected,
+) -> Result<(BatchEvidence, BTreeMap<String, Sum128>), Failure> {
+    let plan = work.plan();
+    let summed = is_summed(work);
+    let layout = Layout::of(plan);
+    let exact = plan.rules.iter().find(|rule| rule.rule == Rule::DropExactDuplicates);
+    // Over several batches, equal rows may be in different ones: the resolving stage has the check then.
+    let exact = exact.filter(|_| work.request.batch.stage.0 == 0 && summed && layout.target_tells_source_apart());
+    if plan.defers_read_back(work.request.batch) {
+        return Ok((evidence(work, passed, &expected, Found::nothing(work), None)?, BTreeMap::new()));
+    }
+    let mut found = if summed || plan.checks.nulls || plan.checks.min_max {
+        read_back::read_back(work, files, &layout, summed, exact.is_some())?
+    } else {
+        read_back::count(work, files, &expected)?
+    };
+    if let (Some(rule), Some(distinct)) = (exact, found.distinct) {
+        passed.checks.push(RuleCheck {
+            rule: rule.id.clone(),
+            checked: format!(
+                "each of {} rows in the files is different from all others of its partition",
+                found.rows.rows
+            ),
+            holds: distinct == found.rows.rows,
+            found: format!("{distinct} different rows"),
+        });
+    }
+    let differs = summed && (expected.rows != found.rows || expected.lossless != found.lossless);
+    let first_difference = if differs { read_back::first_difference(work, files, &layout)? } else { None };
+    let sums = std::mem::take(&mut found.file_sums);
+    Ok((evidence(work, passed, &expected, found, first_difference)?, sums))
+}
+
+/// Reads packed files back. Returns evidence that has nothing but that, and the sum of each file of a followed table.
+pub(crate) fn evidence_of_files(
+    work: &Work<'_>,
+    files: &[StagedFile],
+) -> Result<(BatchEvidence, BTreeMap<String, Sum128>), Failure> {
+    let summed = is_summed(work);
+    let found = read_back::read_back(work, files, &Layout::of(work.plan()), summed, false)?;
+    let columns = work.plan().target.columns.iter().zip(found.columns.nulls);
+    let columns = columns.map(|(column, nulls_found)| ColumnEvidence {
+        column: column.name.clone(),
+        nulls_found,
+        ..ColumnEvidence::default()
+    });
+    let evidence = BatchEvidence {
+        found: found.rows,
+        lossless_target: found.lossless,
+        columns: columns.collect(),
+        summed,
+        ..BatchEvidence::default()
+    };
+    Ok((evidence, found.file_sums))
+}
+
+/// Joins what the pass has seen with the sums of the rows before and after they were written.
+pub(crate) fn evidence(
+    work: &Work<'_>,
+    passed: RowPassTotals<'_>,
+    expected: &Expected,
+    found: Found<'_>,
+    first_difference: Option<Difference>,
+) -> Result<BatchEvidence, Failure> {
+    Ok(BatchEvidence {
+        footer_rows: passed.footer_rows,
+        source: passed.source,
+        removed: passed.removed,
+        kept: passed.kept,
+        lossless_source: expected.lossless,
+        lossless_target: found.lossless,
+        expected: expected.rows,
+        found: found.rows,
+        columns: columns(work, expected, &found, &passed.readings)
+            .map_err(|error| internal("comparing columns", error.to_string()))?,
+        spark: passed.spark,
+        sources: passed.sources,
+        rules: passed.checks,
+        first_difference,
+        summed: is_summed(work),
+        witness: passed.witness.zip(found.witness).map(|(source, table)| source.join(table)),
+    })
+}
+
+fn columns(
+    work: &Work<'_>,
+    expected: &Expected,
+    found: &Found,
+    readings: &Readings,
+) -> Result<Vec<ColumnEvidence>, ArrowError> {
+    let extremes =
+        |columns: &Columns, at: usize| columns.extremes.get(at).map_or(Ok((None, None)), |extremes| extremes.texts());
+    let withholds = work.plan().withholds_values();
+    let reading = |column: &str| {
+        let reading = readings.get(column).cloned().unwrap_or_default();
+        if work.plan().masking.hides(column) {
+            reading.without_examples()
+        } else if withholds {
+            reading.with_forms()
+        } else {
+            reading
+        }
+    };
+    let columns = work.plan().target.columns.iter().enumerate().map(|(at, column)| {
+        let (min_expected, max_expected) = extremes(&expected.columns, at)?;
+        let (min_found, max_found) = extremes(&found.columns, at)?;
+        Ok(ColumnEvidence {
+            column: column.name.clone(),
+            nulls_expected: expected.columns.nulls[at],
+            nulls_found: found.columns.nulls[at],
+            min_expected,
+            min_found,
+            max_expected,
+            max_found,
+            reading: column.origin.source_column().map(reading).unwrap_or_default(),
+        })
+    });
+    columns.collect()
+}
