@@ -1,0 +1,102 @@
+//! Builds a published table's index from blobs.
+//!
+//! An index is large, so a round usually stores only a record of its changes. The present index is a base with the later records
+//! applied to it.
+
+use skein_protocol::data_plane::BatchResult;
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::Run;
+use skein_protocol::ledger::following::Following;
+use skein_protocol::ledger::migration::Intent;
+use skein_protocol::ledger::{BatchState, Migration};
+use skein_protocol::lifecycle::commit::{CommitVerdict, GuestMarker, GuestState, commit_verdict};
+use skein_protocol::lifecycle::{RoundRecord, TableIndex, TargetHead};
+
+use super::{Published, documents};
+use crate::core::{Core, DocumentError};
+
+/// The blobs that an index is built from.
+#[derive(Debug, Clone)]
+pub(super) struct IndexBlobs {
+    base: IndexBase,
+    /// The records that the base does not include, the oldest first.
+    unfolded: Vec<Hash256>,
+}
+
+#[derive(Debug, Clone)]
+enum IndexBase {
+    /// An index that a round has stored.
+    Stored(Hash256),
+    /// Until then, the index follows from the first copy's plan and the results of its last stage.
+    FirstCopy { plan: Hash256, run: Run, results: Vec<Hash256> },
+}
+
+impl IndexBlobs {
+    /// `intent` and `stages` are those of the first copy.
+    pub(super) fn of(intent: &Intent, stages: &[Vec<BatchState>], following: Option<&Following>) -> Self {
+        let base = match following.and_then(|following| following.index) {
+            Some(blob) => IndexBase::Stored(blob),
+            None => {
+                let done = stages.last().into_iter().flatten().filter_map(|batch| batch.done);
+                let results = done.map(|(result, _)| result).collect();
+                IndexBase::FirstCopy { plan: intent.plan, run: intent.run, results }
+            }
+        };
+        let unfolded = match following {
+            Some(following) => {
+                let folded = following.records.len().saturating_sub(following.unfolded as usize);
+                following.records[folded..].to_vec()
+            }
+            None => Vec::new(),
+        };
+        Self { base, unfolded }
+    }
+}
+
+impl Published {
+    /// The table's index after the last recorded round.
+    pub(crate) async fn index(&self, core: &Core) -> Result<TableIndex, DocumentError> {
+        let IndexBlobs { base, unfolded } = self.index_blobs.clone();
+        let mut index = match base {
+            IndexBase::Stored(blob) => core.document("the table's index", blob).await?,
+            IndexBase::FirstCopy { plan, run, results } => {
+                let plan = core.executable_plan(plan).await?;
+                let results: Vec<BatchResult> = documents(core, "a batch's result", results).await?;
+                core.compute(move || TableIndex::of_first(&plan, run, results)).await?
+            }
+        };
+        let records: Vec<RoundRecord> = documents(core, "a round's record", unfolded).await?;
+        for record in &records {
+            record.apply(&mut index);
+        }
+        Ok(index)
+    }
+
+    /// The index that describes `head`.
+    ///
+    /// The catalog may have applied the commit of an open round that the ledger has not closed yet. The index then includes that
+    /// round, and so does [`Self::version`] afterwards.
+    pub(crate) async fn index_with_open_round(
+        &mut self,
+        core: &Core,
+        migration: &Migration,
+        head: &TargetHead,
+    ) -> Result<TableIndex, DocumentError> {
+        let mut index = self.index(core).await?;
+        // Without an open round, the intent is the first copy's.
+        let (Some(_), Some(intent)) = (migration.round(), &migration.intent) else { return Ok(index) };
+        let record: RoundRecord = core.document("the round's record", intent.evidence).await?;
+        let is_applied = if index.is_guest() {
+            // In a table that existed before, a property tells, because its owners may expire the round's snapshot.
+            let marker = GuestMarker { migration: self.migration, run: intent.run, round: Some(intent.plan) };
+            marker.state(head) == GuestState::Applied
+        } else {
+            record.staged.as_ref().is_some_and(|staged| commit_verdict(staged, Some(head)) == CommitVerdict::Committed)
+        };
+        if is_applied {
+            record.apply(&mut index);
+            self.version = Some(record.table.version);
+        }
+        Ok(index)
+    }
+}

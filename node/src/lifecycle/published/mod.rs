@@ -1,0 +1,90 @@
+//! A published table, as rounds, polls and the API read it.
+//!
+//! [`Published`] is a small copy of the ledger's facts, so that no caller holds the ledger while it waits. Everything else is
+//! loaded on demand: `index` builds the table's index from blobs, `rounds` reads the records of kept rounds, and `sources` finds
+//! the tables that it is kept equal to.
+
+mod index;
+mod reading;
+mod rounds;
+mod sources;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{ConnectionName, MigrationId, Run, TableName, TableUuid};
+use skein_protocol::ledger::Migration;
+use skein_protocol::lifecycle::{TargetHead, TargetVersion, owners};
+use skein_protocol::problem::Problem;
+
+use crate::core::Core;
+use index::IndexBlobs;
+pub(crate) use reading::{documents, read_files};
+
+/// The ledger's facts about a published table.
+#[derive(Debug, Clone)]
+pub(crate) struct Published {
+    pub(super) migration: MigrationId,
+    /// The present run, which names new groups.
+    pub(super) run: Run,
+    /// How many rounds were recorded.
+    pub(super) rounds: u64,
+    /// The target's connection.
+    pub(crate) connection: ConnectionName,
+    /// The name under which the open round finds the table. After a cut-over, this can be the source's.
+    pub(crate) name: TableName,
+    /// Tells the table from another one that has taken its name.
+    pub(crate) uuid: TableUuid,
+    /// The version after the last round. `None` before the first one.
+    pub(crate) version: Option<TargetVersion>,
+    /// The first publication's metadata file.
+    first_location: String,
+    /// All source tables, if it is a merge.
+    merged: Vec<TableName>,
+    index_blobs: IndexBlobs,
+    /// The records of all kept rounds, the newest first.
+    records: Vec<Hash256>,
+}
+
+impl Published {
+    /// `None` if the migration has no intent and has published nothing.
+    pub(crate) fn of(migration: &Migration) -> Option<Self> {
+        // Once a round has begun, the migration's own intent and batches are those of the round.
+        let (intent, stages) = match migration.first_publication() {
+            Some(first) => (&first.intent, &first.stages),
+            None => (migration.intent.as_deref()?, &migration.stages),
+        };
+        let following = migration.following.as_deref();
+        Some(Self {
+            migration: migration.id,
+            run: migration.run,
+            rounds: following.map_or(0, |following| following.rounds),
+            connection: migration.target_connection.clone(),
+            name: migration.working_name().clone(),
+            uuid: intent.table.uuid,
+            version: following.and_then(|following| following.table).map(|table| table.version),
+            first_location: intent.table.metadata_location.clone(),
+            merged: migration.merged.clone(),
+            index_blobs: IndexBlobs::of(intent, stages, following),
+            records: following.iter().flat_map(|following| following.records.iter().rev()).copied().collect(),
+        })
+    }
+
+    /// The table as the catalog has it now.
+    pub(crate) async fn head(&self, core: &Core) -> Result<Option<TargetHead>, Failure> {
+        core.act(|plane| plane.target_head(self.connection.clone(), self.name.clone())).await
+    }
+
+    /// The problem that forbids every change, if the table was handed over and the ledger does not know.
+    pub(crate) fn forgotten_handover(&self, core: &Core, head: &TargetHead) -> Option<Problem> {
+        core.ledger.read(|state| owners::forgotten_handover(state, state.migration(self.migration)?, &head.ownership))
+    }
+
+    /// Whether no other writer has changed the table's rows or schema.
+    pub(crate) fn is_as_recorded(&self, head: &TargetHead) -> bool {
+        let is_same_state = match self.version {
+            Some(version) => head.version == version,
+            None => head.metadata_location == self.first_location,
+        };
+        head.uuid == self.uuid && is_same_state
+    }
+}

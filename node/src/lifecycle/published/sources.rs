@@ -1,0 +1,52 @@
+//! Finds the source tables that a published table is kept equal to, and how far it is behind them.
+
+use std::sync::Arc;
+
+use skein_protocol::inspection::InspectionPurpose;
+use skein_protocol::ledger::Migration;
+use skein_protocol::lifecycle::{PartitionScope, SourceTables, TableIndex};
+use skein_protocol::plan::Refusal;
+use skein_protocol::policy::Policy;
+
+use super::Published;
+use crate::core::Core;
+use crate::lifecycle::inputs::{Known, Reach, Subject};
+use crate::lifecycle::{FollowError, list_all};
+
+impl Published {
+    /// The source tables, as far as the index and the ledger describe them.
+    pub(crate) fn sources(&self, core: &Core, index: &TableIndex) -> SourceTables {
+        SourceTables::of_index(index, &self.merged, core.has_rounds_for_all())
+    }
+
+    /// The source tables, read as `policy` says.
+    ///
+    /// The index does not describe a table that has just joined a merge, so such a table is inspected. If it cannot be merged, the
+    /// answer is the refusal.
+    pub(crate) async fn all_sources(
+        &self,
+        core: &Core,
+        migration: &Migration,
+        policy: &Arc<Policy>,
+        index: &TableIndex,
+    ) -> Result<Result<SourceTables, Refusal>, FollowError> {
+        let sources = self.sources(core, index).under(policy);
+        if sources.joining().is_empty() {
+            return Ok(Ok(sources));
+        }
+        let known = Known::Published(&index.rules.merged, InspectionPurpose::Round);
+        let union = Subject::of(migration).inspect_sources(core, policy, Reach::Sample, known).await?;
+        if union.problems.is_empty() {
+            return Ok(Ok(sources.as_inspected(&union)));
+        }
+        let problems = union.problems.into_iter().map(|problem| problem.of(&migration.dataset)).collect();
+        Ok(Err(Refusal { dataset: union.dataset, target: Some(self.name.clone()), problems, notes: union.notes }))
+    }
+
+    /// Lists the whole source for `team`, and counts the partitions that differ from the table.
+    pub(crate) async fn behind(&self, core: &Core, team: &str) -> Result<usize, FollowError> {
+        let index = self.index(core).await?;
+        let listing = list_all(core, team, &self.sources(core, &index), PartitionScope::All, None).await?;
+        Ok(core.compute(move || index.behind(&listing)).await?)
+    }
+}
