@@ -1,0 +1,61 @@
+//! Shows what applying a policy would do, dataset by dataset, as lines of JSON. Neither the ledger nor a target is written to.
+//!
+//! `planning` selects the datasets, `dataset` plans one of them, and `lines` puts the answer together. The answer is a lazy stream:
+//! only a few datasets are inspected ahead of the caller's reading, and the work ends when the caller disconnects.
+
+mod dataset;
+mod lines;
+mod planning;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::{Body, Bytes};
+use axum::extract::State;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use futures::stream::StreamExt;
+use skein_protocol::api::compatibility::note_true_hash;
+use skein_protocol::api::{PlanLine, PlanQuery};
+
+use super::policies::document;
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::compatibility::HashingClient;
+use crate::api::request::extract::Params;
+pub(crate) use dataset::shown;
+pub use lines::add;
+pub use planning::Planning;
+
+/// The media type of lines of JSON.
+pub(crate) const MEDIA_TYPE: &str = "application/x-ndjson";
+
+pub(crate) async fn plan(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    hashing: Option<Extension<HashingClient>>,
+    Params(query): Params<PlanQuery>,
+    body: Body,
+) -> Result<Response, ApiError> {
+    let (policy, _) = document(body).await?;
+    let planning = Planning::of(&api.core, &caller, policy).await?;
+    let published = planning.published().await;
+    // The command line of 0.4 asks for readiness only for its table of all plans, which has the node's hashes.
+    let hashing = if query.readiness { None } else { hashing };
+    let body = lines::answer(planning, published, &query).map(move |mut line| {
+        if let (PlanLine::Dataset(planned), Some(Extension(HashingClient(release)))) = (&mut line, hashing) {
+            note_true_hash(planned, release);
+        }
+        Ok::<_, Infallible>(encoded(&line))
+    });
+    Ok(([(header::CONTENT_TYPE, MEDIA_TYPE)], Body::from_stream(body)).into_response())
+}
+
+/// The status has been sent already, so an error becomes a line too.
+fn encoded(line: &PlanLine) -> Bytes {
+    let mut json = serde_json::to_vec(line).unwrap_or_else(|error| format!("{{\"error\":\"{error}\"}}").into_bytes());
+    json.push(b'\n');
+    Bytes::from(json)
+}

@@ -1,0 +1,194 @@
+//! Divides a policy's datasets into those that need a plan and those that keep their migration, and gathers the facts about each.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures::stream::{self, Stream, StreamExt};
+use skein_protocol::api::{BehindTable, PlannedDataset, PublishedTable};
+use skein_protocol::ids::{Generation, MigrationId, TableName};
+use skein_protocol::ledger::entry::AppliedPolicy;
+use skein_protocol::ledger::{Joining, Kept, Migration, State};
+use skein_protocol::policy::Policy;
+use skein_protocol::programme::{ReadinessItem, ReadinessTable};
+
+use super::dataset;
+use crate::api::drift;
+use crate::api::error::ApiError;
+use crate::api::handlers::policies::{may_apply, select};
+use crate::api::request::auth::Caller;
+use crate::core::Core;
+use crate::lifecycle::inputs::Subject;
+use crate::lifecycle::published::Published;
+use crate::lifecycle::readiness::{self, Freshness};
+
+/// Inspections at once for each slot: they mostly wait for the disk.
+const INSPECTIONS_PER_SLOT: usize = 2;
+
+/// A policy and the datasets that it selects, ready to be planned.
+pub struct Planning {
+    core: Arc<Core>,
+    pub(super) policy: Arc<Policy>,
+    generation: Generation,
+    /// Whether it is a new version of an applied policy.
+    pub(super) revises: bool,
+    /// The datasets that need a plan, each with its target, sorted. A merge is listed under its first table.
+    pub open: Vec<(TableName, TableName)>,
+    /// All tables of each merge, by the first.
+    merged: BTreeMap<TableName, Vec<TableName>>,
+    /// Datasets that an applied generation has published or is publishing already.
+    pub settled: u32,
+    /// Datasets for which the policy changes nothing.
+    pub unchanged: u32,
+}
+
+impl Planning {
+    /// Selects the datasets of a policy that the caller may apply.
+    pub async fn of(core: &Arc<Core>, caller: &Caller, policy: Policy) -> Result<Self, ApiError> {
+        may_apply(core, caller, &policy)?;
+        let applied = select(core, caller, &policy).await?;
+        let PolicyEffect { generation, revises, kept } = core.ledger.read(|state| PolicyEffect::of(state, &applied));
+
+        let mut open = Vec::new();
+        let mut merged = BTreeMap::new();
+        for (dataset, target, tables) in applied.migrations(|dataset| !kept.contains_key(dataset)) {
+            open.push((dataset.clone(), target.clone()));
+            if applied.merges {
+                merged.insert(dataset.clone(), tables);
+            }
+        }
+        let kept_as = |reason: Kept| {
+            count(applied.datasets.iter().filter(|(dataset, _)| kept.get(dataset) == Some(&reason)).count())
+        };
+        Ok(Self {
+            core: core.clone(),
+            policy: Arc::new(policy),
+            generation,
+            revises,
+            open,
+            merged,
+            settled: kept_as(Kept::Settled),
+            unchanged: kept_as(Kept::Unchanged),
+        })
+    }
+
+    /// The number of datasets that the policy selects. A merge that needs a plan counts as one.
+    pub(super) fn selected(&self) -> u32 {
+        count(self.open.len()) + self.settled + self.unchanged
+    }
+
+    /// The published tables that get a warning under the policy.
+    pub async fn published(&self) -> Vec<PublishedTable> {
+        drift::of_policy(&self.core, &self.policy.metadata.name, self.revises.then_some(&self.policy)).await
+    }
+
+    /// Plans these datasets, several at once, in their order.
+    pub fn plans(&self, datasets: Vec<(TableName, TableName)>) -> impl Stream<Item = PlannedDataset> + Send + use<> {
+        let subjects: Vec<Subject> =
+            datasets.into_iter().map(|(dataset, target)| self.subject(dataset, target)).collect();
+        let core = self.core.clone();
+        let policy = self.policy.clone();
+        let generation = self.generation;
+        stream::iter(subjects)
+            .map(move |subject| dataset::plan(core.clone(), policy.clone(), generation, subject))
+            .buffered(self.inspections_at_once())
+    }
+
+    /// The readiness of the newly planned `tables`, and of the policy's migrations that stay.
+    pub(super) async fn readiness(&self, mut tables: Vec<ReadinessTable>) -> Vec<ReadinessItem> {
+        let staying = self.core.ledger.read(|state| {
+            let staying = self.migrations(state).filter(|migration| !self.is_open(&migration.dataset));
+            staying.map(|migration| migration.id).collect()
+        });
+        tables.extend(readiness::tables(&self.core, staying).await);
+        readiness::judge(&self.core, &self.policy, &tables, Freshness::Now).await.items
+    }
+
+    /// Lists the sources of the policy's published tables, and yields those that are behind.
+    pub(super) fn behind(&self) -> impl Stream<Item = BehindTable> + Send + use<> {
+        let tables: Vec<(TableName, Published)> = self.core.ledger.read(|state| {
+            self.migrations(state)
+                .filter(|migration| migration.is_published() && !migration.is_handed_over())
+                .filter_map(|migration| Some((migration.dataset.clone(), Published::of(migration)?)))
+                .collect()
+        });
+        let core = self.core.clone();
+        let team = self.policy.metadata.owner.clone();
+        stream::iter(tables)
+            .map(move |(dataset, published)| lag_of(core.clone(), team.clone(), dataset, published))
+            .buffered(self.inspections_at_once())
+            .filter_map(std::future::ready)
+    }
+
+    /// The policy's migrations whose datasets this version of it selects, without those that are left out.
+    fn migrations<'a>(&'a self, state: &'a State) -> impl Iterator<Item = &'a Migration> {
+        let record = state.policies().get(&self.policy.metadata.name);
+        let all = record.into_iter().flat_map(|record| &record.migrations).filter_map(|id| state.migration(*id));
+        all.filter(|migration| migration.left_out().is_none() && self.policy.spec.source.selects(&migration.dataset))
+    }
+
+    fn is_open(&self, dataset: &TableName) -> bool {
+        self.open.binary_search_by_key(&dataset, |(dataset, _)| dataset).is_ok()
+    }
+
+    /// The id is the one that the migration gets when the policy is applied, so that the plan's hash stays the same.
+    fn subject(&self, dataset: TableName, target: TableName) -> Subject {
+        let id = MigrationId::derive(&self.policy.metadata.name, self.generation, &dataset);
+        let merged = self.merged.get(&dataset).cloned().unwrap_or_default();
+        Subject { id, merged, dataset, target }
+    }
+
+    fn inspections_at_once(&self) -> usize {
+        (self.core.config.slots * INSPECTIONS_PER_SLOT).max(1)
+    }
+}
+
+/// The effect that applying a policy would have on the ledger.
+struct PolicyEffect {
+    generation: Generation,
+    /// Whether the generation follows an applied one.
+    revises: bool,
+    /// The datasets that get no plan, each with the reason.
+    kept: BTreeMap<TableName, Kept>,
+}
+
+impl PolicyEffect {
+    fn of(state: &State, policy: &AppliedPolicy) -> Self {
+        let generation = state.generation_of(&policy.name, policy.hash, &policy.datasets);
+        let revises = state.policies().get(&policy.name).is_some_and(|record| record.generation != generation);
+
+        let mut kept = BTreeMap::new();
+        for (id, reason) in state.kept_by(policy) {
+            // A caller who asks about a policy as it was applied wants to see its plans, although none of them changes.
+            if (revises || reason == Kept::Settled)
+                && let Some(migration) = state.migration(id)
+            {
+                kept.extend(migration.datasets().map(|dataset| (dataset.clone(), reason)));
+            }
+        }
+        // A table that joins a published merge is planned by the next round of that merge.
+        for (_, target, tables) in policy.migrations(|_| true) {
+            let joins = match state.joining(policy, target) {
+                Some(Joining::Now(_)) => true,
+                Some(Joining::Later(_)) => policy.follows && tables.iter().any(|table| kept.contains_key(table)),
+                Some(Joining::Never(_)) | None => false,
+            };
+            if joins {
+                kept.extend(tables.into_iter().map(|table| (table, Kept::Settled)));
+            }
+        }
+        Self { generation, revises, kept }
+    }
+}
+
+/// `None` if the table has every change of its source. A source that cannot be listed is reported with its problem.
+async fn lag_of(core: Arc<Core>, team: String, dataset: TableName, published: Published) -> Option<BehindTable> {
+    match published.behind(&core, &team).await {
+        Ok(0) => None,
+        Ok(partitions) => Some(BehindTable { dataset, partitions: partitions as u64, problem: None }),
+        Err(error) => Some(BehindTable { dataset, partitions: 0, problem: Some(error.into_problem()) }),
+    }
+}
+
+fn count(number: usize) -> u32 {
+    u32::try_from(number).unwrap_or(u32::MAX)
+}
