@@ -28,6 +28,7 @@ pub mod restore;
 pub mod retire;
 mod round;
 mod rules;
+mod rules_change;
 pub mod source_columns;
 mod sources;
 pub mod staging;

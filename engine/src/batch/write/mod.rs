@@ -9,6 +9,7 @@ pub(super) mod profile;
 pub(super) mod proof;
 pub(super) mod read_back;
 mod rejects;
+mod removal;
 pub(super) mod rows;
 mod sink;
 mod sorter;

@@ -1,7 +1,7 @@
 //! One pass of a batch's rows: read, summed, filtered, freed of duplicates, transformed.
 //!
-//! In: the batch's inputs. Out: the kept rows, before and after the transform, batch after batch; the sums over the source's
-//! columns. Holds: which rows are kept. Not here: what becomes of them (`write`), other columns' sums.
+//! The caller gets the kept rows, before and after the transform. Every row that is read is also added to exactly one sum: that of
+//! the kept rows, of the rejected ones, or of the rule that removed it. These must add up to the sum of the source.
 //!
 //! A pass can be made twice (a difference is looked up in a second one) and keeps the same rows each time.
 
@@ -16,9 +16,8 @@ use skein_model::plan::Rule;
 use skein_model::plan::rejects::REJECTS;
 use skein_model::types::DataType;
 
+use super::removal::{Removal, RemovedRow};
 use super::witness::WitnessRows;
-use crate::batch::dedup::duplicate_rows::DuplicateRows;
-use crate::batch::dedup::exact::Duplicates;
 use crate::batch::failures::{placed, refused};
 use crate::batch::input::{Place, Readings, Sources};
 use crate::batch::work::{Counters, Work};
@@ -47,13 +46,6 @@ pub(crate) struct Rejected {
     pub(crate) rows: Vec<(u64, String)>,
     /// The position of their source file in the plan.
     pub(crate) file: u32,
-}
-
-/// How rows that repeat others are found.
-enum Removal {
-    Nothing,
-    Here(Box<Duplicates>),
-    Before(DuplicateRows),
 }
 
 /// The pass, and what it has seen.
@@ -114,7 +106,7 @@ impl<'a> RowPass<'a> {
             None
         };
         let comparer = RowComparer::new(&schema, &all).map_err(|error| refused(work, error))?;
-        let removal = removal(work, comparer)?;
+        let removal = Removal::of(work, comparer)?;
         Ok(Self {
             work,
             transform,
@@ -238,20 +230,9 @@ impl<'a> RowPass<'a> {
         let unbroken_rows;
         let mut kept = kept;
         if !broken.is_empty() {
-            let (mask, split) =
-                (unbroken(kept.num_rows(), &broken), |error: ArrowError| internal("rejecting rows", error.to_string()));
             let numbers: Vec<usize> =
                 keep.as_ref().map_or_else(|| (0..rows).collect(), |keep| keep.set_indices().collect());
-            let reasons = broken
-                .iter()
-                .map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.message(self.work.plan())));
-            let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
-            reject(&Rejected { source, rows: reasons.collect(), file: place.file })?;
-            broken.keys().for_each(|row| self.rejected.add(self.hashes.get(*row).copied().unwrap_or(0)));
-            if !self.hashes.is_empty() {
-                retain(&mut self.hashes, mask.values());
-            }
-            unbroken_rows = filter_record_batch(kept, &mask).map_err(split)?;
+            unbroken_rows = self.reject_broken(kept, &broken, place, &numbers, reject)?;
             kept = &unbroken_rows;
         }
         add(&mut self.kept, &self.hashes, kept.num_rows());
@@ -262,6 +243,29 @@ impl<'a> RowPass<'a> {
             return Ok(());
         }
         take(&Kept { source: kept, hashes: &self.hashes, target: &target, file: place.file })
+    }
+
+    /// Gives the `broken` rows of `kept` to `reject`, and returns the others. `numbers` has the position of each row of `kept` in the
+    /// record batch at `place`.
+    fn reject_broken(
+        &mut self,
+        kept: &RecordBatch,
+        broken: &BrokenRows,
+        place: Place,
+        numbers: &[usize],
+        reject: &mut impl FnMut(&Rejected) -> Result<(), Failure>,
+    ) -> Result<RecordBatch, Failure> {
+        let mask = unbroken(kept.num_rows(), broken);
+        let split = |error: ArrowError| internal("rejecting rows", error.to_string());
+        let reasons =
+            broken.iter().map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.message(self.work.plan())));
+        let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
+        reject(&Rejected { source, rows: reasons.collect(), file: place.file })?;
+        broken.keys().for_each(|row| self.rejected.add(self.hashes.get(*row).copied().unwrap_or(0)));
+        if !self.hashes.is_empty() {
+            retain(&mut self.hashes, mask.values());
+        }
+        filter_record_batch(kept, &mask).map_err(split)
     }
 
     /// Which rows the filter keeps; nothing if it keeps all. Looks at those that it removes once more.
@@ -289,31 +293,11 @@ impl<'a> RowPass<'a> {
 
     /// Takes rows that repeat others, or were found to be duplicates, out of `keep`.
     fn remove(&mut self, place: Place, rows: usize, keep: &mut Option<BooleanBuffer>) -> Result<(), Failure> {
-        let stays = |keep: &Option<BooleanBuffer>, row: usize| keep.as_ref().is_none_or(|keep| keep.value(row));
-        let mut gone = Vec::new();
-        match &mut self.removal {
-            Removal::Nothing => return Ok(()),
-            Removal::Here(duplicates) => {
-                let rule =
-                    self.work.plan().rules.iter().position(|rule| rule.id == duplicates.rule).unwrap_or(usize::MAX);
-                let repeated = duplicates.find_repeated(&self.hashes, |row| stays(keep, row))?;
-                gone.extend(repeated.into_iter().map(|row| (row, rule)));
-            }
-            Removal::Before(duplicates) => {
-                for duplicate in duplicates.of(place.file, place.row, place.row + rows as u64) {
-                    let row =
-                        usize::try_from(duplicate.row() - place.row).expect("less than the rows of a record batch");
-                    if !stays(keep, row) {
-                        return Err(internal("leaving rows out", "a row that the filter removes was identified"));
-                    }
-                    gone.push((row, duplicate.rule()));
-                }
-            }
-        }
+        let gone = self.removal.find(self.work, place, rows, &self.hashes, keep.as_ref())?;
         if gone.is_empty() {
             return Ok(());
         }
-        for (row, rule) in &gone {
+        for RemovedRow { row, rule } in &gone {
             let removed = self
                 .removed
                 .get_mut(*rule)
@@ -326,7 +310,7 @@ impl<'a> RowPass<'a> {
             Some(keep) => left.append_buffer(keep),
             None => left.append_n(rows, true),
         }
-        gone.iter().for_each(|(row, _)| left.set_bit(*row, false));
+        gone.iter().for_each(|duplicate| left.set_bit(duplicate.row, false));
         *keep = Some(left.finish());
         Ok(())
     }
@@ -399,32 +383,6 @@ fn retain(hashes: &mut Vec<u128>, keep: &BooleanBuffer) {
         length += to - from;
     }
     hashes.truncate(length);
-}
-
-/// How the plan's duplicates are found in this batch.
-fn removal(work: &Work<'_>, comparer: RowComparer) -> Result<Removal, Failure> {
-    let plan = work.plan();
-    if work.request.batch.stage.0 > 0 {
-        return DuplicateRows::read(work).map(Removal::Before);
-    }
-    let mut removal = Removal::Nothing;
-    for rule in &plan.rules {
-        match (&rule.rule, &removal) {
-            (Rule::Filter { .. }, _) => {}
-            (Rule::DropExactDuplicates, Removal::Nothing) => {
-                removal = Removal::Here(Box::new(Duplicates::new(work, &rule.id, comparer.clone())))
-            }
-            // A second time there is nothing to be found.
-            (Rule::DropExactDuplicates, _) => {}
-            (Rule::KeepOne { .. } | Rule::Upsert { .. }, _) => {
-                return Err(internal(
-                    "preparing a batch",
-                    "rows of one key are resolved in stages of their own, which the plan lacks",
-                ));
-            }
-        }
-    }
-    Ok(removal)
 }
 
 /// Adds hashed rows to `sum`; without hashes, only their number.

@@ -4,11 +4,13 @@
 //! Every run that changes a table is planned (`prepare`, `lifecycle`), validated (`validate`) and committed (`commit`) alike.
 
 mod batch;
+mod checks;
 mod commit;
 mod elsewhere;
 mod error;
 mod guard;
 mod guest;
+mod intent;
 mod lifecycle;
 mod outage;
 mod prepare;

@@ -1,35 +1,28 @@
 //! The validation of every commit: stage each output, read it back, run the checks over the table as it will be, and judge.
+//! `checks` runs the checks, and `intent` makes the entry of a run that has passed.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_protocol::anomaly::{self, Pattern};
 use skein_protocol::data_plane::{Failure, RegisterRequest};
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::evidence::{RejectsEvidence, RuleCheck, TableEvidence};
+use skein_protocol::evidence::{RejectsEvidence, TableEvidence};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::TableUuid;
-use skein_protocol::inspection::SourceFile;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
 use skein_protocol::ledger::fold::Fold;
-use skein_protocol::ledger::migration::{RoundTrigger, RunKind};
+use skein_protocol::ledger::migration::RunKind;
 use skein_protocol::ledger::tasks::Task;
-use skein_protocol::lifecycle::{
-    CheckRequest, FileReading, FileReadings, FirstRecord, PartitionScope, RoundOutcome, RoundRecord, SourceTables,
-    TableIndex, TargetHead, guest,
-};
+use skein_protocol::lifecycle::{RoundOutcome, TableIndex, TargetHead, guest};
 use skein_protocol::machine::outcome;
-use skein_protocol::plan::merge::{partition_positions, united_file};
 use skein_protocol::plan::{Plan, PlanKind};
 use skein_protocol::problem::{Code, Problem};
-use skein_protocol::witness::{self, Scope, Testimony};
 
 use super::stage::{SnapshotDraft, Staged};
 use super::witness::Heard;
 use super::{WorkError, Worker, defect};
 use crate::actors::job::{End, JobError};
-use crate::lifecycle::published::read_files;
 
 impl Worker {
     pub(super) async fn validate(&self) -> Result<End, JobError> {
@@ -64,6 +57,8 @@ impl Worker {
         if let Some(Heard::Paused(entry)) = heard {
             return Ok(*entry);
         }
+
+        // Decide which files the tables gain and lose, and whether that change is allowed.
         let mut outcome = self.outcome(&plan).await?;
         if self.context.kind.copies_late()
             && let Some(round) = plan.round()
@@ -82,7 +77,8 @@ impl Worker {
             Ok(outcome) => outcome,
             Err(entry) => return Ok(entry),
         };
-        // A table without rows has had no batch.
+
+        // Stage both outputs. A table without rows has had no batch that could have reserved it.
         self.reserve_tables(&plan).await?;
         let Some(rejects) = self.stage_rejects(&plan, &outcome).await? else {
             return self.overtaken("somebody else committed to the table of rejects");
@@ -94,6 +90,8 @@ impl Worker {
             Some(base) if commits => self.stage_snapshot(self.draft(&plan, &outcome, base)).await?.into(),
             Some(_) => Staged::default(),
         };
+
+        // Gather the evidence about the staged table, and judge it.
         let checks = match (self.check(&plan, &mut outcome, base.as_ref(), &target).await, &base) {
             (Err(failure), Some(base)) => return self.damage(&outcome, base).await?.ok_or_else(|| failure.into()),
             (checks, _) => checks?,
@@ -119,31 +117,14 @@ impl Worker {
         if let Some(problem) = outcome::table_problem(&plan, target.table.as_ref(), &evidence).or_else(anomaly) {
             return self.differs(&plan, problem, evidence).await;
         }
+
         if !is_round {
             return self.intend_first(&plan, target, evidence).await;
         }
-        let migration = self.migration()?;
-        let following = migration.following.as_deref().zip(migration.round());
-        let (following, open) = following.ok_or_else(|| Failure::permanent(defect("it has no round")))?;
-        let mut record = RoundRecord {
-            requested_by: (open.trigger() == RoundTrigger::Request).then(|| following.requested_by.clone()),
-            staged_rejects: rejects.snapshot,
-            ..outcome.record(&plan, open, evidence, target.snapshot, self.core.now())
-        };
-        if self.context.kind.copies_late() {
-            // The index does not know the commits of the table's writers, which a revert must find.
-            record.table.version = record.table.version.unsurveyed();
-        }
-        let (blob, record) = self.core.store(record).await?;
-        match target.table {
-            Some(table) => {
-                Ok(Entry::PublishIntent { fence: self.context.fence, plan: self.plan_hash()?, table, evidence: blob })
-            }
-            None => self.recorded(blob, &record).await,
-        }
+        self.intend_round(&plan, outcome, target, rejects.snapshot, evidence).await
     }
 
-    fn plan_hash(&self) -> Result<Hash256, Failure> {
+    pub(super) fn plan_hash(&self) -> Result<Hash256, Failure> {
         self.context.plan.ok_or_else(|| Failure::permanent(defect("it has no plan")))
     }
 
@@ -206,101 +187,6 @@ impl Worker {
             self.core.act(|plane| plane.register(request)).await?;
         }
         Ok(staged)
-    }
-
-    /// Runs the policy's checks over Skein's rows as they will be.
-    async fn check(
-        &self,
-        plan: &Arc<Plan>,
-        outcome: &mut RoundOutcome,
-        base: Option<&TargetHead>,
-        staged: &Staged,
-    ) -> Result<Vec<RuleCheck>, Failure> {
-        let Some((keys, parts)) = outcome.check_parts(plan) else { return Ok(Vec::new()) };
-        let request = CheckRequest {
-            plan: plan.clone(),
-            metadata_location: base.map_or(staged.location(), |base| &base.metadata_location).to_owned(),
-            updates: staged.snapshot.as_ref().map(|snapshot| snapshot.updates.clone()).unwrap_or_default(),
-            parts,
-            memory_bytes: self.memory_bytes(),
-        };
-        let answer = self.core.act(|plane| plane.check_table(request)).await?;
-        outcome.keep_aggregates(&keys, answer.aggregates);
-        Ok(answer.checks)
-    }
-
-    /// The entry for a round whose checks cannot read the table because a published file is damaged. `None` if none is.
-    async fn damage(&self, outcome: &RoundOutcome, base: &TargetHead) -> Result<Option<Entry>, WorkError> {
-        let added: BTreeSet<&String> = outcome.target.added.iter().map(|file| &file.location).collect();
-        let files = outcome.index.copied_files().filter(|file| !added.contains(&file.location)).cloned().collect();
-        let readings = read_files(&self.core, &outcome.last_written, base, files, FileReadings::new()).await?;
-        let damaged = readings.into_iter().find_map(|(location, reading)| match reading {
-            FileReading::Damaged(why) => Some(format!("{location}: {why}")),
-            FileReading::Read { .. } => None,
-        });
-        damaged.map(|why| self.damaged("a data file that the policy's checks must read", why)).transpose()
-    }
-
-    fn damaged(&self, what: &str, why: String) -> Result<Entry, WorkError> {
-        let next = "`skein verify --repair` copies its rows again";
-        let problem = Problem::new(Code::Difference, what, why, next);
-        Ok(match self.context.kind {
-            RunKind::Task(Task::Restore(_)) => self.task_refused(problem),
-            // A verification that waits for this round reports the damage in full.
-            RunKind::Sync if self.migration()?.task().is_some() => self.given_up(),
-            _ => self.paused(problem),
-        })
-    }
-
-    /// The intent of a first copy, unless a source that must stand still has changed.
-    async fn intend_first(
-        &self,
-        plan: &Arc<Plan>,
-        target: Staged,
-        evidence: TableEvidence,
-    ) -> Result<Entry, WorkError> {
-        let (fence, hash) = (self.context.fence, self.plan_hash()?);
-        let table = target.table.ok_or_else(|| Failure::permanent(defect("its first copy has staged nothing")))?;
-        let (document, _) = self.core.store(FirstRecord { evidence, staged: target.snapshot }).await?;
-        if plan.follow.is_some() {
-            // Later changes of the source belong to the first round.
-            return Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document });
-        }
-        Ok(outcome::validated(fence, (plan, hash), table, document, &self.list_again(plan).await?))
-    }
-
-    async fn list_again(&self, plan: &Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
-        if plan.merged.is_empty() {
-            return self.core.act(|plane| plane.list_source(plan.clone())).await;
-        }
-        let mut listed = Vec::new();
-        for table in &plan.merged {
-            let files = self.core.act(|plane| plane.list_source(Arc::new(plan.with_source(table.clone())))).await?;
-            let positions = partition_positions(&plan.source.columns, &table.columns);
-            listed.extend(files.iter().map(|file| united_file(&table.dataset, &positions, file)));
-        }
-        Ok(listed)
-    }
-
-    /// Whether the legacy engine disagrees because the source has changed. It sees a followed source as it is now, so its word
-    /// counts only if the partitions that it was asked about are still those of the plan.
-    pub(super) async fn is_witness_outdated(
-        &self,
-        plan: &Plan,
-        testimony: Option<&Testimony>,
-    ) -> Result<bool, Failure> {
-        let disagrees = testimony.and_then(witness::first_difference).is_some();
-        let Some(scope) = Scope::of(plan).filter(|_| disagrees && self.context.tolerates_change) else {
-            return Ok(false);
-        };
-        let sources = SourceTables::of_plan(plan).aside(self.context.has_swapped_names);
-        let mut listings = Vec::new();
-        for request in sources.requests(PartitionScope::All, None) {
-            listings.push(self.core.act(|plane| plane.list_partitions(request)).await?);
-        }
-        let sides = [sources.unite(listings).partitions(), plan.partitions()];
-        let [now, planned] = sides.map(|all| all.into_iter().filter(|(one, _)| scope.includes(one)));
-        Ok(!now.eq(planned))
     }
 
     /// The entry for evidence that is not good.

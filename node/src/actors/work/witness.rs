@@ -8,12 +8,12 @@ use std::sync::Arc;
 use skein_protocol::data_plane::{BatchResult, Failure, WitnessRequest};
 use skein_protocol::evidence::BatchEvidence;
 use skein_protocol::ledger::Entry;
-use skein_protocol::lifecycle::backup_name;
+use skein_protocol::lifecycle::{PartitionScope, SourceTables, backup_name};
 use skein_protocol::machine::outcome;
 use skein_protocol::plan::Plan;
 use skein_protocol::policy::Witness;
 use skein_protocol::problem::{Code, Problem};
-use skein_protocol::witness::{Answer, Scope, Testimony, found};
+use skein_protocol::witness::{self, Answer, Scope, Testimony, found};
 
 use super::WorkError;
 use super::{Worker, defect};
@@ -91,6 +91,27 @@ impl Worker {
                 "start all nodes with the same version, then retry the migration",
             ))),
         }
+    }
+
+    /// Whether the legacy engine disagrees because the source has changed. It sees a followed source as it is now, so its word
+    /// counts only if the partitions that it was asked about are still those of the plan.
+    pub(super) async fn is_witness_outdated(
+        &self,
+        plan: &Plan,
+        testimony: Option<&Testimony>,
+    ) -> Result<bool, Failure> {
+        let disagrees = testimony.and_then(witness::first_difference).is_some();
+        let Some(scope) = Scope::of(plan).filter(|_| disagrees && self.context.tolerates_change) else {
+            return Ok(false);
+        };
+        let sources = SourceTables::of_plan(plan).aside(self.context.has_swapped_names);
+        let mut listings = Vec::new();
+        for request in sources.requests(PartitionScope::All, None) {
+            listings.push(self.core.act(|plane| plane.list_partitions(request)).await?);
+        }
+        let sides = [sources.unite(listings).partitions(), plan.partitions()];
+        let [now, planned] = sides.map(|all| all.into_iter().filter(|(one, _)| scope.includes(one)));
+        Ok(!now.eq(planned))
     }
 }
 

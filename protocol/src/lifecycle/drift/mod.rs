@@ -5,7 +5,8 @@ pub(super) mod clear_values;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::TableIndex;
-use super::rules::{self, Outdated};
+use super::rules;
+use super::rules_change::{self, Outdated};
 use crate::api::{PublishedTable, RulesEffect};
 use crate::ledger::{Migration, Phase};
 use crate::plan::{Plan, PlanSource, difference};
@@ -123,7 +124,7 @@ impl RulesInForce {
                 problem.what, problem.why, problem.next
             ));
         }
-        let is_rewritten = match rules::compare(&rules::of(&self.plan), &revised.plan, false) {
+        let is_rewritten = match rules_change::compare(&rules::of(&self.plan), &revised.plan, false) {
             Ok(change) => change.outdated == Outdated::Everything,
             Err(why) => return keeps(format!("its rounds are refused, because {why}. {again}")),
         };

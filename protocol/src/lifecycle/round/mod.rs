@@ -13,7 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::compaction::{self, Occasion};
 use super::groups::tainted;
 use super::index::Known;
-use super::rules::{self, Outdated, RulesChange};
+use super::rules;
+use super::rules_change::{self, Outdated, RulesChange};
 use super::{
     FileId, Fingerprint, GroupChange, GroupId, Output, Partition, PartitionChanges, PartitionFiles, PartitionScope,
     PlannedRound, SourceListing, Survey, TableIndex, TargetHead, partition_name,
@@ -371,7 +372,7 @@ impl RoundPlanner {
             None => change,
             of_source => RulesChange { outdated: Outdated::Everything, of_source, is_rebuilt: false, ..change },
         };
-        rules::compare(&self.index.rules, &plan, is_complete).map(with_relocation).map_err(|why| {
+        rules_change::compare(&self.index.rules, &plan, is_complete).map(with_relocation).map_err(|why| {
             let next = if self.is_late {
                 "undo that change and ask again, or write the missing rows yourself. To migrate the table again, run \
                  `skein cutover TABLE --revert`, then roll the table back and retry"

@@ -6,7 +6,7 @@ use super::RoundPlanner;
 use super::choice::Choice;
 use crate::inspection::{Inspection, SourceFile};
 use crate::lifecycle::coupling::Coupling;
-use crate::lifecycle::rules::{NewColumn, Outdated, RulesChange};
+use crate::lifecycle::rules_change::{NewColumn, Outdated, RulesChange};
 use crate::lifecycle::{FileGroup, FileId, GroupId, GroupKind, Partition, PartitionFiles};
 
 impl RoundPlanner {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use super::RoundPlanner;
 use crate::ids::Generation;
 use crate::lifecycle::fixture::{head, index, plan};
-use crate::lifecycle::rules::RulesChange;
+use crate::lifecycle::rules_change::RulesChange;
 use crate::lifecycle::{GroupChange, GroupId, GroupKind, GroupSource, SourceListing, late};
 use crate::plan::change::ChangeMode;
 use crate::transactional::AcidSnapshot;

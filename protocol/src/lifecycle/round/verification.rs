@@ -7,7 +7,8 @@ use super::choice::Choice;
 use crate::defects::{self, Defect};
 use crate::inspection::{Inspection, SourceFile};
 use crate::ledger::entry::RulesApproval;
-use crate::lifecycle::rules::{self, Outdated, RulesChange};
+use crate::lifecycle::rules;
+use crate::lifecycle::rules_change::{self, Outdated, RulesChange};
 use crate::lifecycle::verify::integrity;
 use crate::lifecycle::{
     FileGroup, FileId, GroupId, GroupKind, PartitionFiles, PartitionScope, PlannedRound, PlannedVerification,
@@ -91,8 +92,8 @@ impl RoundPlanner {
         let columns = |target: &PlanTarget| {
             target.columns.iter().map(|one| (one.name.clone(), one.data_type.clone())).collect::<Vec<_>>()
         };
-        let has_same_rules =
-            rules::compare(approved, &plan, false)?.outdated == Outdated::Nothing || approved.outdated().is_some();
+        let has_same_rules = rules_change::compare(approved, &plan, false)?.outdated == Outdated::Nothing
+            || approved.outdated().is_some();
         if !has_same_rules || columns(&plan.target) != columns(&approved.target) {
             return Err("the source's columns or the policy's rules have changed since it was copied; `skein sync` applies that".to_owned());
         }

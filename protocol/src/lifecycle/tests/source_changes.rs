@@ -14,7 +14,8 @@ use crate::ledger::following::TableState;
 use crate::ledger::tasks::Restore;
 use crate::lifecycle::fixture::{files, head, migration};
 use crate::lifecycle::restore::Rollback;
-use crate::lifecycle::rules::{self, NewColumn, Outdated};
+use crate::lifecycle::rules;
+use crate::lifecycle::rules_change::{self, NewColumn, Outdated};
 use crate::lifecycle::{
     FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Partition, PartitionChanges, RoundPlanner, RoundPlanning,
     RoundRecord, SourceListing, SourceTables, StagedRound, TableIndex, source_columns,
@@ -66,7 +67,7 @@ fn united(first: &Inspection, second: &Inspection) -> Inspection {
 
 fn outdated(before: &Inspection, after: &Inspection) -> Outdated {
     let (before_rules, after_rules) = (rules_of("", before), rules_of("", after));
-    let outdated = rules::compare(&before_rules, &after_rules, true).unwrap().outdated;
+    let outdated = rules_change::compare(&before_rules, &after_rules, true).unwrap().outdated;
     let has_changed = !source_columns::changed_tables(&before_rules, after).is_empty();
     assert_eq!(has_changed, outdated != Outdated::Nothing, "a quick verification must agree with a round");
     outdated

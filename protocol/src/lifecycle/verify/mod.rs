@@ -1,33 +1,31 @@
 //! Judges a verification: turns listings, manifests and sums into findings, and says which groups a repair replaces.
 //!
 //! A verification makes two comparisons. The table's files against the index ([`integrity`]) can only find a difference. The source
-//! against the table also finds that the table is behind.
+//! against the table (`source`) also finds that the table is behind. `document` turns the findings into the stored form.
 
 mod causes;
 mod comparison;
+mod document;
 pub(super) mod integrity;
 mod repair;
+mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::coupling::Coupling;
 use super::{
-    DamagedFile, FileGroup, FileReading, FileReadings, GroupKind, Output, Partition, PlannedVerification, RowDetails,
-    SourceListing, Survey, TableIndex, TargetFile, TargetVersion, VerifiedBatch,
+    DamagedFile, FileGroup, FileReading, FileReadings, GroupKind, Output, Partition, SourceListing, Survey, TableIndex,
+    TargetFile, TargetVersion,
 };
-use crate::api::{Finding, SampleRow, VerificationReport, partitions};
-use crate::data_plane::BatchResult;
+use crate::api::{Finding, VerificationReport};
 use crate::defects::{self, Defect};
 use crate::evidence::{RowSum, RuleCheck};
 use crate::ids::TableName;
-use crate::ledger::tasks::{Comparison, Depth};
+use crate::ledger::tasks::Comparison;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
-use crate::plan::Rule;
-use crate::plan::comparison::CHANGED_IN_READING;
 use crate::policy::Follow;
 use crate::problem::{Code, Problem};
 use crate::witness::Testimony;
@@ -35,8 +33,6 @@ use crate::{shown, witness};
 pub use comparison::comparison_problem;
 pub use repair::repair;
 
-/// Findings that are kept; further ones are counted.
-const FINDINGS_KEPT: usize = 100;
 /// Sample rows of each side of a partition.
 pub const SAMPLE_ROWS: usize = 5;
 
@@ -247,190 +243,6 @@ impl Findings {
             self.add(Comparison::Differs, difference.to_string());
         }
         (self.checks, self.witness) = (checks, testimony);
-    }
-
-    /// The second comparison: the sums of the source against those of the table, partition by partition.
-    pub fn compare_with_source(&mut self, planned: &PlannedVerification, survey: &Survey, batches: &[&VerifiedBatch]) {
-        let mut sides: BTreeMap<&str, ([RowSum; 2], BTreeSet<Partition>)> = BTreeMap::new();
-        for share in batches.iter().flat_map(|batch| &batch.sums) {
-            let (sums, sources) = sides.entry(&share.target).or_default();
-            sums[usize::from(share.source.is_none())].merge(&share.sum);
-            sources.extend(share.source.clone());
-        }
-        let read: BTreeSet<&String> = planned.files.iter().flatten().map(|file| &file.location).collect();
-        let compared =
-            self.index.groups.iter().filter(|group| group.files.iter().any(|file| read.contains(&file.location)));
-        for (partition, theirs) in compared.flat_map(|group| &group.mixed_in) {
-            if let Some(([_, target], _)) = sides.get_mut(partition.as_str()) {
-                *target = target.without(*theirs);
-            }
-        }
-        self.rows = Some(sides.values().map(|([_, target], _)| target.rows).sum());
-        sides.retain(|_, ([source, target], _)| source != target);
-        // Under a rule such as `keepOne`, a change of one partition changes the rows of all that are tied to it.
-        let coupling = Coupling::of(&self.index.rules.source.columns, &self.index.rules.rules, false);
-        let class =
-            |partition: &Partition| coupling.as_ref().map_or_else(|| partition.clone(), |by| by.class(partition));
-        let changed: BTreeSet<Partition> = planned.changed.iter().map(class).collect();
-        let is_read_changed = |partition: &Partition| planned.reads_changed && changed.contains(&class(partition));
-        let mut explained_by_source: BTreeSet<String> = BTreeSet::new();
-        for group in self.index.of_kind(GroupKind::Copied) {
-            if group.sources.iter().any(|source| is_read_changed(&source.partition)) {
-                explained_by_source.extend(group.files.iter().map(|file| file.partition.clone()));
-            }
-        }
-        for (partition, ([source, target], sources)) in sides {
-            if self.suspects.targets.contains(partition) {
-                continue;
-            }
-            let what = counts(source, target);
-            let has_changed = explained_by_source.contains(partition) || sources.iter().any(is_read_changed);
-            if (has_changed || planned.has_new_rivals) && !planned.foreign.contains(partition) {
-                let cause =
-                    if has_changed { "the source has changed" } else { "others have changed rows with its keys" };
-                let what = format!("{cause} since it was copied: {what}");
-                self.add_of(Comparison::Behind, target_name(&self.index, partition), what, Some(partition.to_owned()));
-            } else {
-                self.suspects.sources.extend(sources);
-                self.suspect(partition, what, true);
-            }
-        }
-        // Commits of others differ from the index even where the source is not read, or has changed in the same way. Only a table
-        // without checksums needs its source to tell a compaction.
-        let has_checksums = self.index.of_kind(GroupKind::Copied).all(|group| group.sum.is_some());
-        if !self.has_difference() && (has_checksums || !planned.changed.is_empty()) {
-            self.foreign(survey);
-        }
-        if planned.reads_changed {
-            self.changed(&self.adopted_without_checksum(&planned.changed));
-        } else {
-            self.changed(&planned.changed);
-        }
-    }
-
-    /// Notes rows of others that an upsert would displace now: the table then has their keys twice. `resolved` are the results of
-    /// the resolving stage, which finds the losing rows of both sides, and `read` those of the last one, which leaves out the source's.
-    pub fn compare_keys(&mut self, planned: &PlannedVerification, resolved: &[BatchResult], read: &[BatchResult]) {
-        let rules = self.index.rules.rules.iter().filter(|one| !matches!(one.rule, Rule::Filter { .. }));
-        let rules: BTreeSet<&String> = rules.map(|one| &one.id).collect();
-        let removed = read.iter().flat_map(|result| &result.evidence.removed);
-        let of_source: u64 = removed.filter(|one| rules.contains(&one.rule)).map(|one| one.rows.rows).sum();
-        let losing: u64 = resolved.iter().flat_map(|result| &result.files).map(|file| file.rows).sum();
-        if losing <= of_source {
-            return;
-        }
-        let what =
-            format!("the source has the keys of {} of the rows that others wrote", shown::number(losing - of_source));
-        if planned.has_new_rivals || !planned.changed.is_empty() {
-            self.add(Comparison::Behind, what);
-        } else {
-            // Others have updated rows in place. No round is due for that, so a repair must upsert again.
-            self.suspects.sources.extend(self.index.partitions().into_keys());
-            self.add(Comparison::Differs, what);
-        }
-    }
-
-    /// Those of `partitions` in which equal sums prove nothing, because both sides read the same files.
-    fn adopted_without_checksum(&self, partitions: &[Partition]) -> Vec<Partition> {
-        let is_unproved = |group: &&FileGroup| {
-            integrity::lacks_checksum(group) && group.files.iter().any(|file| self.index.is_shared(file))
-        };
-        let sources = self.index.groups.iter().filter(is_unproved).flat_map(|group| &group.sources);
-        let unproved: BTreeSet<&Partition> = sources.map(|source| &source.partition).collect();
-        partitions.iter().filter(|partition| unproved.contains(partition)).cloned().collect()
-    }
-
-    /// The Iceberg partitions whose rows differ, the worst first.
-    #[must_use]
-    pub fn to_explain(&self) -> Vec<String> {
-        let mut found: Vec<_> =
-            self.all.iter().filter_map(|(finding, partition)| Some((finding.result, partition.clone()?))).collect();
-        found.sort_by_key(|(result, _)| std::cmp::Reverse(*result));
-        found.into_iter().map(|(_, partition)| partition).collect()
-    }
-
-    /// Adds columns and sample rows to the finding about an Iceberg partition.
-    pub fn explain(&mut self, partition: &str, [source, target]: &[RowDetails; 2]) {
-        let Some((finding, _)) = self.all.iter_mut().find(|(_, known)| known.as_deref() == Some(partition)) else {
-            return;
-        };
-        // With other counts, every column's sum differs.
-        let sums = source.columns.iter().zip(&target.columns).zip(&self.index.rules.target.columns);
-        let differing = sums.filter(|((source, target), _)| source.rows == target.rows && source != target);
-        finding.columns = differing.map(|(_, column)| column.name.clone()).collect();
-        if let Some(cause) = causes::of_times(&self.index.rules.target.columns, source, target) {
-            finding.cause.get_or_insert(cause);
-        }
-        for (is_source, side, other) in [(true, source, target), (false, target, source)] {
-            let rows = side.sketch.only_here(&other.sketch).into_iter().filter_map(|hash| side.rows.get(&hash));
-            finding
-                .samples
-                .extend(rows.take(SAMPLE_ROWS).map(|values| SampleRow { is_source, values: values.clone() }));
-        }
-    }
-
-    /// The document of a verification that began at `at_millis`.
-    #[must_use]
-    pub fn finish(self, depth: Depth, at_millis: u64) -> Verification {
-        let mut findings: Vec<Finding> = self.all.into_iter().map(|(finding, _)| finding).collect();
-        findings.sort_by_key(|finding| std::cmp::Reverse(finding.result));
-        let result = findings.first().map_or(Comparison::Equal, |finding| finding.result);
-        let named = |result| {
-            findings
-                .iter()
-                .filter(|one| one.result == result)
-                .filter_map(|one| one.partition.as_ref())
-                .collect::<BTreeSet<_>>()
-                .len() as u64
-        };
-        let summary = match (findings.first(), self.rows) {
-            (None, Some(rows)) if self.index.rules.sources().iter().any(|table| table.format.is_opaque()) => {
-                format!(
-                    "equal to Spark's export of the source, which is the weaker proof: {} rows",
-                    shown::number(rows)
-                )
-            }
-            (None, Some(rows)) if self.checks.iter().any(|check| check.rule == CHANGED_IN_READING) => {
-                format!("equal, with {CHANGED_IN_READING}: {} rows were read on each side", shown::number(rows))
-            }
-            (None, Some(rows)) => format!("equal: {} rows were read on each side", shown::number(rows)),
-            (None, None) if depth == Depth::Final => {
-                "equal: every data file was read during the cut-over, and the source's files are unchanged".to_owned()
-            }
-            (None, None) => {
-                "equal by metadata: the source's files are unchanged, and the table has every data file".to_owned()
-            }
-            (Some(first), _) => {
-                let first = first
-                    .partition
-                    .as_ref()
-                    .map_or_else(|| first.what.clone(), |name| format!("{name}: {}", first.what));
-                let count =
-                    Some(named(result)).filter(|count| *count > 1).map(|count| format!(" in {}", partitions(count)));
-                format!("{}{}: {}", result.name(), count.unwrap_or_default(), shown::shortened(&first, 400))
-            }
-        };
-        let (behind, more) = (
-            u32::try_from(named(Comparison::Behind)).unwrap_or(u32::MAX),
-            findings.len().saturating_sub(FINDINGS_KEPT) as u64,
-        );
-        findings.truncate(FINDINGS_KEPT);
-        let report = VerificationReport {
-            at_millis,
-            depth,
-            result,
-            summary,
-            snapshot: self.suspects.version.snapshot.map(|id| id.to_string()),
-            behind,
-            columns: self.index.rules.target.columns.iter().map(|column| column.name.clone()).collect(),
-            findings,
-            more,
-            checks: self.checks,
-            omissions: self.omissions,
-            witness: self.witness,
-            sums: self.sums,
-        };
-        Verification { report, suspects: self.suspects, readings: self.readings }
     }
 }
 

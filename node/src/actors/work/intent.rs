@@ -1,0 +1,78 @@
+//! Stores the record of a run that has passed its validation, and makes the entry that announces its commit.
+
+use std::sync::Arc;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::evidence::TableEvidence;
+use skein_protocol::inspection::SourceFile;
+use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::migration::RoundTrigger;
+use skein_protocol::lifecycle::{FirstRecord, RoundOutcome, RoundRecord, StagedRound};
+use skein_protocol::machine::outcome;
+use skein_protocol::plan::Plan;
+use skein_protocol::plan::merge::{partition_positions, united_file};
+
+use super::stage::Staged;
+use super::{WorkError, Worker, defect};
+
+impl Worker {
+    /// The intent of a first copy, unless a source that must stand still has changed.
+    pub(super) async fn intend_first(
+        &self,
+        plan: &Arc<Plan>,
+        target: Staged,
+        evidence: TableEvidence,
+    ) -> Result<Entry, WorkError> {
+        let (fence, hash) = (self.context.fence, self.plan_hash()?);
+        let table = target.table.ok_or_else(|| Failure::permanent(defect("its first copy has staged nothing")))?;
+        let (document, _) = self.core.store(FirstRecord { evidence, staged: target.snapshot }).await?;
+        if plan.follow.is_some() {
+            // Later changes of the source belong to the first round.
+            return Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document });
+        }
+        Ok(outcome::validated(fence, (plan, hash), table, document, &self.list_again(plan).await?))
+    }
+
+    async fn list_again(&self, plan: &Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+        if plan.merged.is_empty() {
+            return self.core.act(|plane| plane.list_source(plan.clone())).await;
+        }
+        let mut listed = Vec::new();
+        for table in &plan.merged {
+            let files = self.core.act(|plane| plane.list_source(Arc::new(plan.with_source(table.clone())))).await?;
+            let positions = partition_positions(&plan.source.columns, &table.columns);
+            listed.extend(files.iter().map(|file| united_file(&table.dataset, &positions, file)));
+        }
+        Ok(listed)
+    }
+
+    /// The intent of a round. A round that has staged no snapshot needs no commit, so its entry closes it at once.
+    pub(super) async fn intend_round(
+        &self,
+        plan: &Plan,
+        outcome: RoundOutcome,
+        target: Staged,
+        staged_rejects: Option<StagedRound>,
+        evidence: TableEvidence,
+    ) -> Result<Entry, WorkError> {
+        let migration = self.migration()?;
+        let following = migration.following.as_deref().zip(migration.round());
+        let (following, open) = following.ok_or_else(|| Failure::permanent(defect("it has no round")))?;
+        let mut record = RoundRecord {
+            requested_by: (open.trigger() == RoundTrigger::Request).then(|| following.requested_by.clone()),
+            staged_rejects,
+            ..outcome.record(plan, open, evidence, target.snapshot, self.core.now())
+        };
+        if self.context.kind.copies_late() {
+            // The index does not know the commits of the table's writers, which a revert must find.
+            record.table.version = record.table.version.unsurveyed();
+        }
+        let (blob, record) = self.core.store(record).await?;
+        match target.table {
+            Some(table) => {
+                Ok(Entry::PublishIntent { fence: self.context.fence, plan: self.plan_hash()?, table, evidence: blob })
+            }
+            None => self.recorded(blob, &record).await,
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! A full verification: plans batches over the rows of both sides, and judges their sums when all of them are done.
+
+use std::sync::Arc;
+
+use skein_protocol::data_plane::{Class, Failure};
+use skein_protocol::ids::StageNo;
+use skein_protocol::inspection::InspectionPurpose;
+use skein_protocol::ledger::tasks::{Comparison, Depth};
+use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::lifecycle::verify::Findings;
+use skein_protocol::lifecycle::{
+    FileReadings, Output, PartitionScope, RoundPlanner, SourceListing, SourceTables, Survey,
+};
+use skein_protocol::plan::change::ChangeMode;
+use skein_protocol::plan::{PlanKind, Planned, StageKind};
+
+use super::verify_source::{has_attempts_left, unreadable_source};
+use crate::actors::work::witness::{Heard, evidence_of_source};
+use crate::actors::work::{WorkError, Worker, defect};
+use crate::lifecycle::others::{Judgement, RejectsTable};
+use crate::lifecycle::published::read_files;
+
+impl Worker {
+    /// The entry with the plan, or why there is none.
+    pub(super) async fn plan_verification(
+        &self,
+        migration: &Migration,
+        planner: &Arc<RoundPlanner>,
+        sources: &SourceTables,
+        listing: SourceListing,
+        others: &Judgement,
+    ) -> Result<Result<Entry, String>, WorkError> {
+        // Files that are still being written cannot be read, and would make the verification begin again and again.
+        let is_moving =
+            planner.policy.spec.follow.is_some() || migration.earlier.is_some() || self.is_cutting_over(migration);
+        let listing = Arc::new(listing);
+        let listed = listing.clone();
+        let (scope, outdated) = self
+            .with(planner, move |planner| {
+                if !is_moving {
+                    return (PartitionScope::All, None);
+                }
+                let outdated = planner.outdated_groups(&listed);
+                (planner.unchanged_scope(&listed, &outdated), Some(outdated))
+            })
+            .await?;
+        let inspection = match self.inspect(planner, sources, scope, InspectionPurpose::Verification).await {
+            Err(WorkError::Failed(failure)) => return Ok(Err(unreadable_source(self, migration, failure).await?)),
+            outcome => outcome?,
+        };
+        if let Some(problem) = inspection.problems.first()
+            && is_moving
+            && has_attempts_left(migration)
+        {
+            return Err(Failure::transient(problem.clone()).into());
+        }
+        let Judgement { survey, accepted } = others;
+        let survey = survey.clone();
+        let has_other_rows = accepted.has_other_rows;
+        let planned = self
+            .with(planner, move |planner| {
+                planner.verification(&listing, inspection, &survey, outdated.as_ref(), has_other_rows)
+            })
+            .await?;
+        match planned {
+            Ok(Some((plan, approval))) => self.planned(migration, Planned::Ready(plan), Some(approval)).await.map(Ok),
+            Ok(None) => {
+                let (until, why) = (self.core.now() + 1_000, "the source changed while it was inspected".to_owned());
+                Ok(Ok(Entry::Postponed { fence: self.context.fence, until, why }))
+            }
+            Err(why) => Ok(Err(why)),
+        }
+    }
+
+    /// Compares the sums of the batches, and runs the checks and the witness.
+    pub(in crate::actors::work) async fn judge_verification(&self) -> Result<Entry, WorkError> {
+        let migration = &self.migration()?;
+        let published = Self::published(migration)?;
+        let core = &self.core;
+        let plan = self.load_plan().await?;
+        let PlanKind::Verification { round, planned } = plan.kind() else {
+            return Err(Failure::permanent(defect("its plan is not of a verification")).into());
+        };
+        let results = self.load_last_results(&plan).await?;
+        let mut index = published.index(core).await?;
+        index.change(&round.regrouped);
+        let survey = if planned.foreign.is_empty() {
+            Survey::default()
+        } else {
+            published.survey(core, &index, &round.base).await?
+        };
+        let mut findings = Findings::new(index.clone(), round.base.version);
+
+        // First, the data files against the index.
+        let batches: Vec<_> = results.iter().filter_map(|result| result.verified.as_deref()).collect();
+        let mut readings: FileReadings = batches.iter().flat_map(|batch| batch.readings.clone()).collect();
+        // A node of format 7 plans fewer files, and its batches return no readings.
+        let mut unread = findings.files_to_read(Output::Target, &survey);
+        unread.retain(|file| !readings.contains_key(&file.location));
+        readings.extend(read_files(core, &index.rules.target, &round.base, unread, FileReadings::new()).await?);
+        findings.compare_with_index(&survey, readings);
+        // Files that others have removed may be gone.
+        let may_check = !findings.has_difference() && survey.missing.is_empty();
+        let checks = if may_check { self.run_checks(&index, plan.clone(), &round.base).await? } else { Vec::new() };
+        let mut rejects = published.judge_rejects(core, &index, false).await?;
+        // A compaction since the plan is not in the index, so only its verdict counts.
+        if let RejectsTable::Judged(_, judged) = &mut rejects
+            && judged.accepted.refusal.is_none()
+        {
+            judged.survey.unknown.clear();
+        }
+        self.compare_rejects(&index, &rejects, Some(FileReadings::new()), &mut findings).await?;
+
+        // Then the source against the table.
+        self.compare_tables(migration, &published.sources(core, &index), &mut findings).await?;
+        findings.compare_with_source(planned, &survey, &batches);
+        let resolving = (0..).zip(&plan.stages).find(|(_, stage)| stage.kind == StageKind::Resolve);
+        if let Some((stage, _)) = resolving
+            && plan.change_mode() == Some(ChangeMode::Upsert)
+        {
+            findings.compare_keys(planned, &self.load_results(StageNo(stage)).await?, &results);
+        }
+
+        let mut testimony = None;
+        let heard = if plan.source.files.is_empty() { None } else { self.ask_witness(&plan).await? };
+        match heard {
+            None => {}
+            Some(Heard::Paused(_)) => findings.add(Comparison::Unknown, "the policy's witness does not answer"),
+            Some(heard) => {
+                testimony = self.testimony(&plan, heard, &evidence_of_source(&plan, &results))?;
+                if self.is_witness_outdated(&plan, testimony.as_ref()).await? {
+                    return Ok(self.replanned("the source changed before the legacy engine answered"));
+                }
+            }
+        }
+        findings.checked(checks, testimony);
+        match self.explain(&plan, &results, &mut findings).await {
+            // The difference stands without its samples.
+            Err(WorkError::Failed(failure)) if failure.class == Class::Permanent => {
+                findings.add(Comparison::Behind, format!("sample rows could not be read: {}", failure.problem.why));
+            }
+            outcome => outcome?,
+        }
+        self.verified(migration, findings, Depth::Full).await
+    }
+}

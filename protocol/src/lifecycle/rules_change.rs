@@ -1,0 +1,204 @@
+//! Compares the approved rules of a followed table with those of a new plan, and decides which published rows must be copied again.
+
+use super::rules::{self, rejects_columns};
+use super::source_columns::{self, ColumnChange};
+use crate::ids::TableName;
+use crate::inspection::{DescribedBy, SourceColumn, SourceFormat};
+use crate::plan::{Origin, Plan, PlanTarget, TargetColumn};
+use crate::policy::rules::projection::same_name;
+
+/// The published rows that new rules make wrong.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) enum Outdated {
+    #[default]
+    Nothing,
+    /// Those of source files that have values of these new columns.
+    FilesWith(Vec<NewColumn>),
+    Everything,
+}
+
+/// A column that the source has gained.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct NewColumn {
+    pub(super) name: String,
+    /// The table of a merge that has gained it, if other tables had it before.
+    pub(super) table: Option<TableName>,
+}
+
+/// The difference between the approved rules and those of a new plan.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct RulesChange {
+    pub(super) outdated: Outdated,
+    /// Whether the table of rejects gets other columns, so that all its rows are written again.
+    pub(super) outdates_rejects: bool,
+    /// How the source has changed, if that is the cause.
+    pub(super) of_source: Option<String>,
+    /// Whether that change is only that the source was created again, with the same columns and format.
+    pub(super) is_rebuilt: bool,
+    /// Whether the policy says something else of this table.
+    pub(super) by_policy: bool,
+}
+
+/// Compares the approved rules with those of a new plan. A plan of some partitions may find another format than one of all, so
+/// formats are compared only if `is_complete`.
+///
+/// # Errors
+/// The reason why no round can make this change.
+pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<RulesChange, String> {
+    let new = &rules::of(new);
+    if let Some(why) = other_kind(approved, new) {
+        return Err(why.to_owned());
+    }
+    if let Some(what) = fixed_change(&approved.target, &new.target) {
+        return Err(format!("the table would get another {what}, which Skein does not change after publication"));
+    }
+    let before = &approved.source;
+    let after = &new.source;
+    let ChangedColumns { added, new_columns, replaced } = ChangedColumns::of(approved, new);
+    let has_other_format = has_other_format(approved, new);
+    let is_recreated = is_recreated(approved, new);
+    let is_rebuilt = is_recreated && before.columns == after.columns && replaced.is_empty() && !has_other_format;
+    let rewrite = if is_recreated {
+        Some("the source table was dropped and created again".to_owned())
+    } else if !new.merged.is_empty() && !replaced.is_empty() {
+        Some(format!("columns of {} were changed, moved or removed", replaced.join(", ")))
+    } else if !replaced.is_empty() || !source_columns::is_appended(&before.columns, &after.columns) {
+        Some("columns of the source were changed, moved or removed".to_owned())
+    } else {
+        (is_complete && has_other_format).then(|| "the source's files are read in another way now".to_owned())
+    };
+
+    let has_other_rows = makes_other_rows(approved, new, &added);
+    let by_policy = has_other_rows
+        || (approved.merged.len(), approved.rejects.is_some()) != (new.merged.len(), new.rejects.is_some())
+        || (&approved.checks.sql, &approved.checks.rows) != (&new.checks.sql, &new.checks.rows)
+        || approved.follow.as_ref().zip(new.follow.as_ref()).is_some_and(|(was, now)| was.policy != now.policy);
+    let addition = (!added.is_empty()).then(|| format!("the source has new columns: {}", added.join(", ")));
+    let outdated = if rewrite.is_some() || has_other_rows {
+        Outdated::Everything
+    } else if new_columns.is_empty() {
+        Outdated::Nothing
+    } else {
+        Outdated::FilesWith(new_columns)
+    };
+    let outdates_rejects = approved.rejects.is_some() && rejects_columns(approved) != rejects_columns(new);
+    Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), is_rebuilt, by_policy })
+}
+
+/// The changes of the source's columns.
+struct ChangedColumns {
+    /// The names of the columns that the source, or the union of a merge, did not have.
+    added: Vec<String>,
+    /// The same columns, and those that one table of a merge has gained while other tables had them before.
+    new_columns: Vec<NewColumn>,
+    /// The names of the tables in which columns were changed, moved or removed.
+    replaced: Vec<String>,
+}
+
+impl ChangedColumns {
+    fn of(approved: &Plan, new: &Plan) -> Self {
+        let before = &approved.source;
+        let is_new = |column: &&SourceColumn| !before.columns.contains(column);
+        let added: Vec<String> = new.source.columns.iter().filter(is_new).map(|column| column.name.clone()).collect();
+        let mut new_columns: Vec<NewColumn> =
+            added.iter().map(|name| NewColumn { name: name.clone(), table: None }).collect();
+        let mut replaced: Vec<String> = Vec::new();
+        for (table, change) in source_columns::changes(approved, new) {
+            match change {
+                ColumnChange::Unchanged => {}
+                ColumnChange::Replaced => replaced.push(table.to_string()),
+                ColumnChange::Added(names) => {
+                    let is_gained = |column: &&SourceColumn| names.iter().any(|name| same_name(name, &column.name));
+                    let known = before.columns.iter().filter(is_gained);
+                    new_columns.extend(
+                        known.map(|column| NewColumn { name: column.name.clone(), table: Some(table.clone()) }),
+                    );
+                }
+            }
+        }
+        Self { added, new_columns, replaced }
+    }
+}
+
+/// Whether the files of a source table are now read in another way.
+fn has_other_format(approved: &Plan, new: &Plan) -> bool {
+    // A plan of an earlier release may describe the same files in other words.
+    approved.sources().iter().zip(new.sources()).any(|(before, after)| {
+        let is_told = before.reading.encoding != after.reading.encoding
+            || matches!(after.format, SourceFormat::Plain(_)) && after.described_by == DescribedBy::Description;
+        let has_same_columns = (approved.follow.is_some() || is_told) && before.columns == after.columns;
+        before.format.name() != after.format.name()
+            || before.format.keeps_instants() != after.format.keeps_instants()
+            || has_same_columns && !is_same_format(&before.format, &after.format)
+    })
+}
+
+/// Whether a source table was dropped and created again. Only plans of a followed source can tell.
+fn is_recreated(approved: &Plan, new: &Plan) -> bool {
+    let (Some(was), Some(now)) = (&approved.follow, &new.follow) else { return false };
+    // The identity of a merge has a line for each table, and further tables join at its end.
+    let is_same_table =
+        was.identity == now.identity || !new.merged.is_empty() && now.identity.starts_with(&was.identity);
+    !is_same_table
+}
+
+/// Whether the new rules make other rows of the same source rows. The source's `added` columns do not count.
+fn makes_other_rows(approved: &Plan, new: &Plan, added: &[String]) -> bool {
+    let is_of_added =
+        |column: &&TargetColumn| matches!(&column.origin, Origin::Source { column } if added.contains(column));
+    let is_of_owners = |column: &&TargetColumn| {
+        let is_known = approved.target.columns.iter().any(|known| known.name == column.name);
+        approved.change.is_some() && !is_known && column.origin == Origin::Constant { value: None }
+    };
+    let other_columns = new.target.columns.iter().filter(|column| !is_of_added(column) && !is_of_owners(column));
+    // Any row may break a new check, and any rejected row may pass without an old one.
+    let has_other_row_checks =
+        new.checks.rows.iter().any(|check| !approved.checks.rows.iter().any(|old| old.sql == check.sql))
+            || approved.rejects.is_some() && approved.checks.rows != new.checks.rows;
+    !other_columns.map(meaning).eq(approved.target.columns.iter().map(meaning))
+        || (&approved.rules, &approved.source.connection, &approved.masking.keys)
+            != (&new.rules, &new.source.connection, &new.masking.keys)
+        || has_other_row_checks
+        || !approved.rules.is_empty() && approved.outdated().is_some()
+}
+
+/// Whether two bare formats read files alike. The history of partition specs does not matter for that.
+fn is_same_format(before: &SourceFormat, after: &SourceFormat) -> bool {
+    match (before, after) {
+        (SourceFormat::Iceberg(before), SourceFormat::Iceberg(after)) => before.fields == after.fields,
+        _ => before == after,
+    }
+}
+
+/// Why two plans are of different kinds of migration, if they are.
+fn other_kind(approved: &Plan, new: &Plan) -> Option<&'static str> {
+    let rejects = |plan: &'_ Plan| plan.rejects.as_ref().map(|rejects| rejects.target.name.clone());
+    if approved.change_mode() != new.change_mode() {
+        Some("the policy has another target.ifExists than the table was published with")
+    } else if approved.merged.is_empty() != new.merged.is_empty() {
+        Some("the policy has got or lost the strategy merge")
+    } else if approved.rejects.is_some() && rejects(approved) != rejects(new) {
+        Some("the policy has lost its table of rejects, or names another one")
+    } else {
+        None
+    }
+}
+
+fn meaning(column: &TargetColumn) -> impl PartialEq + use<'_> {
+    (&column.name, &column.data_type, &column.origin, std::mem::discriminant(&column.conversion))
+}
+
+/// The part of a table's layout that differs, if any does.
+fn fixed_change(before: &PlanTarget, after: &PlanTarget) -> Option<&'static str> {
+    let type_of = |target: &'_ PlanTarget, name: &String| {
+        target.columns.iter().find(|column| column.name == *name).map(|column| column.data_type.clone())
+    };
+    let is_retyped = |name: &String| type_of(before, name) != type_of(after, name);
+    if before.partitioning != after.partitioning || before.partitioning.iter().any(|field| is_retyped(&field.column)) {
+        Some("partitioning")
+    } else if before.sort != after.sort || before.sort.iter().any(|order| is_retyped(&order.column)) {
+        Some("sort order")
+    } else {
+        (before.format_version != after.format_version).then_some("format version")
+    }
+}
