@@ -34,6 +34,7 @@ pub mod schedule;
 pub mod wire;
 
 pub use skein_model::{
-    connection, data_plane, defects, diff, error_pages, evidence, expr, hash, ids, inspection, omission, outgoing,
-    partitioning, plan, printable, problem, random, secret, shown, text, time, transactional, types, witness,
+    connection, data_plane, defects, diff, error_pages, evidence, expr, hash, ids, inspection, note, omission,
+    outgoing, partitioning, plan, printable, problem, random, secret, shown, text, time, transactional, types, witness,
+    wording,
 };

@@ -155,7 +155,7 @@ impl Parts {
             partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             problems: Vec::new(),
-            notes: Vec::new(),
+            notes: Default::default(),
             omissions: Default::default(),
             target: TargetState {
                 location: format!("{}/{}/{}", self.lake, target.database, target.table),

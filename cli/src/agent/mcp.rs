@@ -196,11 +196,11 @@ fn plans(client: &Client, given: &ToolArguments) -> Result<Value> {
     let (wanted, mut plans, mut refusals) = (given.text("dataset"), Vec::new(), Vec::new());
     for one in all {
         match one.planned {
-            Planned::Ready(plan) if wanted.is_empty() => {
-                plans.push(json!({ "dataset": plan.source.dataset, "target": plan.target.name, "notes": plan.notes }))
-            }
+            Planned::Ready(plan) if wanted.is_empty() => plans.push(
+                json!({ "dataset": plan.source.dataset, "target": plan.target.name, "notes": plan.notes.sentences() }),
+            ),
             Planned::Ready(plan) if plan.source.dataset.to_string() == wanted => {
-                plans.push(json!({ "dataset": wanted, "sourceColumns": plan.source.columns, "target": plan.target, "notes": plan.notes, "script": plan.script }));
+                plans.push(json!({ "dataset": wanted, "sourceColumns": plan.source.columns, "target": plan.target, "notes": plan.notes.sentences(), "script": plan.script }));
             }
             Planned::Refused(refusal) if wanted.is_empty() || refusal.dataset.to_string() == wanted => {
                 refusals.push(refusal)

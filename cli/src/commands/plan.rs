@@ -5,8 +5,8 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use skein_protocol::api::{BehindTable, PlanLine, PlanTotals, PlannedDataset, PublishedTable, partitions};
+use skein_protocol::note::{NoteKind, Warning};
 use skein_protocol::plan::{Plan, Planned, Refusal};
-use skein_protocol::policy::LostMask;
 use skein_protocol::problem::Problem;
 use skein_protocol::programme::ReadinessItem;
 use skein_protocol::report;
@@ -102,9 +102,10 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
 fn add_lost_masks(warnings: &mut Vec<String>, planned: &[PlannedDataset]) {
     for one in planned {
         let Planned::Ready(plan) = &one.planned else { continue };
-        for note in plan.notes.iter().filter_map(|note| note.strip_prefix("warning: ")) {
-            let warning = format!("{}: {note}", plan.source.dataset);
-            if note.starts_with(LostMask::WARNING) && !warnings.contains(&warning) {
+        for kind in plan.notes.kinds() {
+            let NoteKind::Warning(Warning::LostMask { mask }) = kind else { continue };
+            let warning = format!("{}: {mask}", plan.source.dataset);
+            if !warnings.contains(&warning) {
                 warnings.push(warning);
             }
         }
@@ -296,7 +297,7 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
     for sentence in plan.omissions.sentences() {
         line("omitted", &output::one_line(&sentence));
     }
-    for note in &plan.omissions.other_notes(&plan.notes) {
+    for note in &plan.notes.sentences_beside(&plan.omissions) {
         line("note", note);
     }
     line("undo", &plan.undo);

@@ -43,7 +43,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text.push_str(&field("omitted", 10, &output::one_line(&sentence)));
     }
     // The first notes repeat the warnings.
-    for note in report.omissions.other_notes(&report.notes).iter().skip(row.warnings.len()) {
+    for note in report.notes.sentences_beside(&report.omissions).iter().skip(row.warnings.len()) {
         text.push_str(&field("note", 10, note));
     }
     if let Some(difference) = &report.difference {

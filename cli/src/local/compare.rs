@@ -9,8 +9,8 @@ use skein_protocol::api::{Action, ApplyAnswer, Report};
 use skein_protocol::connection::is_object;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::Phase;
+use skein_protocol::note::{ComparisonNote, NoteKind, Warning};
 use skein_protocol::plan::comparison::CHANGED_IN_READING;
-use skein_protocol::planner::comparison::METADATA_NOTE;
 use skein_protocol::policy::Policy;
 use skein_protocol::problem::{Code, Problem};
 
@@ -154,8 +154,9 @@ fn changed_values(report: &Report) -> impl Iterator<Item = &String> {
 
 fn show(mut reports: Vec<Report>) -> Result<()> {
     for report in &mut reports {
-        let warnings: Vec<String> = changed_values(report).map(|change| format!("warning: {change}")).collect();
-        report.notes.splice(..0, warnings);
+        let warnings: Vec<Warning> =
+            changed_values(report).map(|change| Warning::ChangedInReading { change: change.clone() }).collect();
+        report.notes.extend_front(warnings);
     }
     reports.sort_by_key(is_equal);
     let listed = LISTED_TABLES.max(reports.partition_point(|report| !is_equal(report)));
@@ -187,7 +188,9 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
     }
     output::print(&(table.render() + &understood::rest(reports.len(), listed)))?;
     if reports.len() > 1 {
-        reports.iter_mut().for_each(|report| report.notes.retain(|note| !note.starts_with(METADATA_NOTE)));
+        for report in &mut reports {
+            report.notes.retain(|kind| !matches!(kind, NoteKind::Comparison(ComparisonNote::ReadThrough { .. })));
+        }
     }
     output::print(&understood::omissions_and_notes(&reports.iter().collect::<Vec<_>>()))?;
     output::print(&details)?;

@@ -148,7 +148,7 @@ pub(super) fn dry_run(client: &Client, source: &str, document: &str, format: For
         output::print(&match planned.as_slice() {
             [one] => plan::whole(one),
             all => {
-                let notes = plans().map(|plan| (&plan.source.dataset, plan.omissions.other_notes(&plan.notes)));
+                let notes = plans().map(|plan| (&plan.source.dataset, plan.notes.sentences_beside(&plan.omissions)));
                 plan::table(all) + &understood::notes(notes)
             }
         })?;
@@ -310,8 +310,8 @@ fn conclude(
         output::print(&output::omissions(earlier.map(|(recheck, report)| (&recheck.target, &report.omissions))))?;
         let of_rounds = rechecks.iter().map(|(id, recheck)| {
             let report = reports.iter().find(|report| report.migration.row.id == *id);
-            let notes =
-                report.map_or_else(|| recheck.notes.clone(), |report| report.omissions.other_notes(&recheck.notes));
+            let notes = report
+                .map_or_else(|| recheck.notes.sentences(), |report| recheck.notes.sentences_beside(&report.omissions));
             (&recheck.target, notes)
         });
         output::print(&understood::notes(of_rounds))?;

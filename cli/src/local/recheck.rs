@@ -1,6 +1,6 @@
 //! The part of `copy` for tables that an earlier command published: syncs, verifies and repairs them, and records what was checked.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use anyhow::Result;
 use serde::Serialize;
@@ -8,6 +8,7 @@ use skein_protocol::api::{MigrationRow, RoundRow, VerifyRequest};
 use skein_protocol::ids::{MigrationId, TableName};
 use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::tasks::Comparison;
+use skein_protocol::note::Notes;
 
 use crate::client::Client;
 use crate::commands::migrations::lifecycle::run_tasks;
@@ -36,7 +37,7 @@ pub(super) struct Recheck {
     /// Changes, damage and refusals, in order.
     pub(super) events: Vec<String>,
     /// The notes of its rounds.
-    pub(super) notes: Vec<String>,
+    pub(super) notes: Notes,
 }
 
 pub(super) type Rechecks = BTreeMap<MigrationId, Recheck>;
@@ -47,7 +48,7 @@ pub(super) fn run(client: &Client, tables: Vec<MigrationRow>, reads_rows: bool) 
         target: row.target.clone(),
         checked: Checked::Failed,
         events: Vec::new(),
-        notes: Vec::new(),
+        notes: Default::default(),
     };
     let mut rechecks: Rechecks = tables.iter().map(|row| (row.id, unchecked(row))).collect();
     let mut record = |id: MigrationId, checked: Checked, event: Option<String>| {
@@ -61,13 +62,13 @@ pub(super) fn run(client: &Client, tables: Vec<MigrationRow>, reads_rows: bool) 
     for refused in answer.refused {
         record(refused.migration, Checked::Nothing, Some(format!("not checked: {}", refused.problem.why)));
     }
-    let mut notes: BTreeMap<MigrationId, BTreeSet<String>> = BTreeMap::new();
+    let mut notes: BTreeMap<MigrationId, Notes> = BTreeMap::new();
     for row in &open {
         for round in newest_rounds(client, row, rounds_of(row).saturating_sub(rounds_before[&row.id]))? {
             for change in changes(&round) {
                 record(row.id, Checked::Failed, Some(change));
             }
-            notes.entry(row.id).or_default().extend(round.notes);
+            notes.entry(row.id).or_default().add_new(&round.notes);
         }
     }
     // A sync pauses a table that has rows of others, so a repair removes none.

@@ -69,7 +69,7 @@ pub(super) fn notes<'a>(tables: impl Iterator<Item = (&'a TableName, Vec<String>
 pub(super) fn omissions_and_notes(reports: &[&Report]) -> String {
     let omissions = reports.iter().map(|report| (&report.migration.row.dataset, &report.omissions));
     let others =
-        reports.iter().map(|report| (&report.migration.row.dataset, report.omissions.other_notes(&report.notes)));
+        reports.iter().map(|report| (&report.migration.row.dataset, report.notes.sentences_beside(&report.omissions)));
     output::omissions(omissions) + &notes(others)
 }
 

@@ -131,7 +131,7 @@ pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
             rows: Default::default(),
         },
         dialect: Dialect::default(),
-        notes: Vec::new(),
+        notes: Default::default(),
         omissions: Default::default(),
         script: String::new(),
         undo: String::new(),

@@ -251,7 +251,10 @@ fn files_that_a_streaming_sink_does_not_list_are_read_and_named_first() {
         warehouse.text(&format!("t/{file}"), text);
     }
     assert_eq!(read(&warehouse).0, ["1", "2"]);
-    assert!(plan(&warehouse).unwrap().notes[0].starts_with("1 data files are not listed in _spark_metadata (\"a\")"));
+    assert!(
+        plan(&warehouse).unwrap().notes.sentences()[0]
+            .starts_with("1 data files are not listed in _spark_metadata (\"a\")")
+    );
 }
 
 #[test]
@@ -280,7 +283,7 @@ fn comments_and_a_teams_own_properties_reach_the_new_table_and_the_plan_names_wh
     assert_eq!(json!(plan.target.properties), json!({ "comment": "Paid orders", "contains_pii": "true" }));
     assert_eq!(plan.target.columns[0].doc.as_deref(), Some("In euros"));
     assert!(
-        plan.notes.iter().any(|note| note.contains("left behind") && note.contains("write.upsert.enabled")),
+        plan.notes.sentences().iter().any(|note| note.contains("left behind") && note.contains("write.upsert.enabled")),
         "{:?}",
         plan.notes
     );

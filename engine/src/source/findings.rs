@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
+use skein_model::note::{Note, Notes, SourceNote};
 use skein_model::omission::{Omission, Omissions};
 use skein_model::problem::{Code, Problem};
 
@@ -31,7 +32,7 @@ pub(crate) struct Findings {
     dataset: TableName,
     problems: Vec<Problem>,
     seen: BTreeMap<Code, usize>,
-    notes: Vec<String>,
+    notes: Notes,
     omissions: Omissions,
     /// Archived objects, which share one problem.
     archived: usize,
@@ -52,7 +53,7 @@ impl Findings {
             dataset: dataset.clone(),
             problems: Vec::new(),
             seen: BTreeMap::new(),
-            notes: Vec::new(),
+            notes: Notes::default(),
             omissions: Omissions::default(),
             archived: 0,
             progress: ReadProgress::default(),
@@ -96,18 +97,18 @@ impl Findings {
     }
 
     /// Adds a note, once.
-    pub(super) fn note(&mut self, note: impl Into<String>) {
+    pub(super) fn note(&mut self, note: impl Into<Note>) {
         let note = note.into();
-        if !self.notes.contains(&note) {
+        if !self.notes.has(note.kind()) {
             self.notes.push(note);
         }
     }
 
     /// Adds a note that people must not miss, once, before all others.
-    pub(super) fn first_note(&mut self, note: impl Into<String>) {
+    pub(super) fn first_note(&mut self, note: impl Into<Note>) {
         let note = note.into();
-        if !self.notes.contains(&note) {
-            self.notes.insert(0, note);
+        if !self.notes.has(note.kind()) {
+            self.notes.push_front(note);
         }
     }
 
@@ -139,17 +140,17 @@ impl Findings {
     }
 
     /// The lists.
-    pub(super) fn finish(mut self) -> (Vec<Problem>, Vec<String>) {
+    pub(super) fn finish(mut self) -> (Vec<Problem>, Notes) {
         if let Some(first) = self.problems.iter_mut().find(|problem| problem.why.contains(ARCHIVED)) {
             first.why = format!("{} (archived objects that planning had to read: {})", first.why, self.archived);
             first.next = location::RESTORE.to_owned();
         }
         for (code, seen) in self.seen {
             if seen > MAX_OF_ONE_CODE {
-                self.notes.push(format!("{} more problems {code} are not listed.", seen - MAX_OF_ONE_CODE));
+                self.notes.push(SourceNote::UnlistedProblems { count: seen - MAX_OF_ONE_CODE, code: code.to_string() });
             }
         }
-        self.notes.extend(self.omissions.sentences());
+        self.notes.extend(self.omissions.entries().iter().cloned());
         (self.problems, self.notes)
     }
 }

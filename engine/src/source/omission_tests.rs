@@ -37,7 +37,7 @@ fn hidden_files_folders_and_unknown_markers_are_listed() {
     assert_eq!(omitted(&found, OmissionKind::HiddenFiles), ["_old/", "d=1/_b.parquet"]);
     assert_eq!(omitted(&found, OmissionKind::UncommittedFiles), ["_temporary/"]);
     assert_eq!(omitted(&found, OmissionKind::UnknownMarkers), ["d=1/_READY", "d=1/DONE"]);
-    assert!(found.omissions.sentences().iter().all(|sentence| found.notes.contains(sentence)));
+    assert!(found.omissions.sentences().iter().all(|sentence| found.notes.sentences().contains(sentence)));
 }
 
 #[test]

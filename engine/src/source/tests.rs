@@ -119,8 +119,8 @@ fn a_described_parquet_table_is_inspected() {
     let files: Vec<(&str, Option<u64>)> = inspection.files.iter().map(|file| (file.path.as_str(), file.rows)).collect();
     assert_eq!(files, [("dt=2024-01-01/part-0", Some(5)), ("dt=2024-01-02/part-0", Some(3))]);
     assert_eq!(inspection.files[0].partition, [Some("2024-01-01".to_owned())]);
-    assert!(inspection.notes.iter().any(|note| note.contains("dt=2024-01-03")), "{:?}", inspection.notes);
-    assert!(inspection.notes.iter().any(|note| note.contains("bucket")));
+    assert!(inspection.notes.sentences().iter().any(|note| note.contains("dt=2024-01-03")), "{:?}", inspection.notes);
+    assert!(inspection.notes.sentences().iter().any(|note| note.contains("bucket")));
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn without_a_description_footers_and_folders_tell() {
     assert_eq!(codes(&inspection), []);
     assert_eq!(columns(&inspection), ["i int", "s string", "dt string partition"]);
     assert_eq!(inspection.described_by, DescribedBy::Footers);
-    assert!(!inspection.notes.iter().any(|note| note.contains("describes")), "the planner says so, once");
+    assert!(!inspection.notes.sentences().iter().any(|note| note.contains("describes")), "the planner says so, once");
     assert_eq!(codes(&warehouse.inspect("notes")), [Code::NoSchema]);
     assert_eq!(codes(&warehouse.inspect("old")), [Code::FormatUnsupported]);
     assert_eq!(codes(&warehouse.inspect("empty")), [Code::NoSchema]);
@@ -184,7 +184,7 @@ fn damaged_and_foreign_files_are_named() {
     let inspection = warehouse.inspect("t");
     assert_eq!(codes(&inspection), [Code::FileDamaged, Code::FormatUnsupported]);
     assert!(inspection.problems[0].what.contains("\"b\""), "{}", inspection.problems[0].what);
-    assert!(inspection.notes.iter().any(|note| note.contains("without a byte")));
+    assert!(inspection.notes.sentences().iter().any(|note| note.contains("without a byte")));
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn a_described_table_without_files_or_folder_is_empty() {
     let _ = warehouse.path("x");
     let inspection = warehouse.inspect("t");
     assert_eq!((codes(&inspection), inspection.files.len()), (vec![], 0));
-    assert!(inspection.notes.iter().any(|note| note.contains("does not exist")));
+    assert!(inspection.notes.sentences().iter().any(|note| note.contains("does not exist")));
     fs::create_dir(warehouse.path("t")).unwrap();
     assert!(warehouse.inspect("t").notes.is_empty());
     assert_eq!(columns(&warehouse.inspect("t")), ["i int"]);
@@ -221,7 +221,7 @@ fn text_tables_find_the_order_of_their_columns_or_are_refused() {
     let inspection = warehouse.inspect("csv");
     assert_eq!(codes(&inspection), []);
     assert_eq!(columns(&inspection), ["i int", "b bigint", "s string"]);
-    assert!(inspection.notes[0].contains("music.plays"), "{:?}", inspection.notes);
+    assert!(inspection.notes.sentences()[0].contains("music.plays"), "{:?}", inspection.notes);
     assert_eq!(inspection.files[0].rows, None);
     assert_eq!(columns(&warehouse.inspect("listed")), ["s string", "i int"]);
     assert_eq!(codes(&warehouse.inspect("alone")), [Code::DescriptionInvalid]);
@@ -313,7 +313,7 @@ fn a_few_rows_tell_which_values_do_not_fit() {
     warehouse.text("plays/dt=2/f", &rows("2.50"));
     let inspection = warehouse.inspect("plays");
     assert_eq!(codes(&inspection), []);
-    let first = &inspection.notes[0];
+    let first = &inspection.notes.sentences()[0];
     assert!(
         first.starts_with(
             r#"Column "at": none of 60 sampled values fits the type timestamp, for instance of the form "99:99"."#
@@ -324,7 +324,11 @@ fn a_few_rows_tell_which_values_do_not_fit() {
         r#"Column "price": 30 of 120 sampled values (25 %) do not fit the type decimal(4,2), for instance of the form "a/a";"#,
         r#"Column "code": 60 of 120 sampled values (50 %) do not fit whole"#,
     ] {
-        assert!(inspection.notes.iter().any(|note| note.starts_with(said)), "{said}: {:?}", inspection.notes);
+        assert!(
+            inspection.notes.sentences().iter().any(|note| note.starts_with(said)),
+            "{said}: {:?}",
+            inspection.notes
+        );
     }
 }
 
@@ -372,7 +376,7 @@ fn hive_4_finds_the_columns_of_orc_by_their_order_and_others_by_their_names() {
     let look = |table: &str, version: HiveVersion| {
         let inspection = warehouse.inspect_by(table, version);
         let Some(SourceFormat::Orc(format)) = inspection.format else { panic!("{:?}", inspection.problems) };
-        (format.positional_levels, inspection.notes.iter().any(|note| note.contains("Hive 4 finds")))
+        (format.positional_levels, inspection.notes.sentences().iter().any(|note| note.contains("Hive 4 finds")))
     };
     assert_eq!(look("renamed", HiveVersion::V4), (1, true));
     assert_eq!(look("renamed", HiveVersion::V3), (0, false));
@@ -404,7 +408,7 @@ fn ordinary_csv_under_hives_rules_gets_warnings() {
         "storage": {"field.delim": ",", "skip.header.line.count": 1}}"#;
     let warehouse = Warehouse::new(Some(description));
     warehouse.text("t/a.csv", "a,b\n\"Berg, Anna\",x\n\n");
-    let notes = warehouse.inspect("t").notes.join("\n");
+    let notes = warehouse.inspect("t").notes.sentences().join("\n");
     for warning in ["another order", "within quotes", "Blank lines"] {
         assert!(notes.contains(warning), "{notes}");
     }

@@ -19,7 +19,7 @@ fn said_of(files: &[(&str, &str)]) -> String {
         warehouse.text(&format!("t/{name}"), text);
     }
     let found = warehouse.inspect("t");
-    found.problems.into_iter().map(|problem| problem.next).chain(found.notes).collect()
+    found.problems.into_iter().map(|problem| problem.next).chain(found.notes.sentences()).collect()
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn a_file_that_does_not_name_the_columns_is_refused_without_its_values() {
         for bad in ["Bo,secret@x\nCy,c@x\n", "Bo,secret@x\n", "name,secret@x\n", "nom;secret\nBo;b@x\n"] {
             for files in [[good, bad], [bad, good]] {
                 let found = described(settings, files);
-                let said = format!("{:?} {:?}", found.problems, found.notes);
+                let said = format!("{:?} {:?}", found.problems, found.notes.sentences());
                 assert!(found.problems.len() == 1 && found.problems[0].what.contains(".csv"), "{settings}: {said}");
                 assert!(!said.contains("secret"), "{settings}: {said}");
             }

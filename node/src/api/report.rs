@@ -53,7 +53,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         rows: Default::default(),
         migration: detail,
         strategy: plan.as_ref().map_or_else(String::new, strategy),
-        notes: plan.as_ref().map(|plan| plan.notes.clone()).unwrap_or_default(),
+        notes: plan.iter().flat_map(|plan| plan.notes.iter().cloned()).collect(),
         omissions: plan.as_ref().map(|plan| plan.omissions.clone()).unwrap_or_default(),
         verdict: report::verdict(migration, table.as_ref()),
         // What differs comes first.

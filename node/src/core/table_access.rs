@@ -5,6 +5,8 @@ use skein_protocol::data_plane::{Failure, InspectRequest};
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::Inspection;
 use skein_protocol::lifecycle::original_name;
+use skein_protocol::note::NoteKind;
+use skein_protocol::omission::{Omission, OmissionKind};
 use skein_protocol::planner;
 use skein_protocol::policy::Policy;
 use skein_protocol::problem::Problem;
@@ -52,16 +54,16 @@ impl Core {
         let mut reading = request.reading.clone();
         reading.known = None;
         let mut inspection = self.act(|plane| plane.inspect(request)).await?;
-        reading
-            .dropped
-            .retain(|name| inspection.notes.contains(&skein_protocol::inspection::column_notes::unread(name)));
+        let unread = |name: &str| NoteKind::Omission(Omission::of_column(OmissionKind::UnreadColumn, name));
+        reading.dropped.retain(|name| inspection.notes.has(&unread(name)));
         inspection.inputs.reading = reading;
         inspection.inputs.masking_keys = self.config.masking_keys_of(team);
         if rules.access.is_some() {
             let reasons = inspection.problems.iter_mut().flat_map(|problem| [&mut problem.why, &mut problem.next]);
-            for text in inspection.notes.iter_mut().chain(reasons) {
+            for text in reasons {
                 *text = rules.without_foreign_names(team, &dataset, text);
             }
+            inspection.notes.redact(&|text| rules.without_foreign_names(team, &dataset, text));
         }
         Ok(inspection)
     }

@@ -1,12 +1,12 @@
 //! A client of DataHub's metadata service: reads by its OpenAPI `batchGet`, writes by `ingestProposal`, as its own SDK does.
 
-use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::ledger::exports::{Milestone, MilestoneKind};
 use skein_protocol::lineage::datahub::{self, DataHubSettings, HubDataset, LabelNames};
+use skein_protocol::note::RuleNote;
 use skein_protocol::plan::Plan;
 
 use super::{Told, plan_at, post};
@@ -127,7 +127,7 @@ impl<'a> Hub<'a> {
     }
 
     /// The plan's notes on personal columns that it copies unmasked. A DataHub that is away holds up no plan.
-    pub(crate) async fn notes(&self, plan: &Plan) -> Vec<String> {
+    pub(crate) async fn notes(&self, plan: &Plan) -> Vec<RuleNote> {
         let failed_at = &self.core.datahub_failed_at;
         if self.core.now() >= failed_at.load(Ordering::Relaxed).saturating_add(REST_MILLIS) {
             match self.read_labelled(&self.sources(plan), &datahub::COLUMNS).await {
@@ -135,7 +135,10 @@ impl<'a> Hub<'a> {
                     let notes = sources
                         .iter()
                         .flat_map(|source| datahub::unmasked(plan, source, &self.settings.personal, &names));
-                    return notes.collect::<BTreeSet<_>>().into_iter().collect();
+                    let mut notes: Vec<RuleNote> = notes.collect();
+                    notes.sort_by_cached_key(ToString::to_string);
+                    notes.dedup();
+                    return notes;
                 }
                 Err(error) => {
                     tracing::warn!(catalog = self.catalog.name, %error, "DataHub was not asked for personal columns");

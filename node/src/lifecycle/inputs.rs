@@ -9,6 +9,7 @@ use skein_protocol::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_protocol::inspection::{Inspection, InspectionPurpose, KnownColumns, LET_SPARK_READ, TargetState};
 use skein_protocol::ledger::{Migration, State};
 use skein_protocol::lifecycle::{ListRequest, PartitionScope, TargetFile, original_name, staging};
+use skein_protocol::note::{Warning, WorkNote};
 use skein_protocol::plan::change::{ChangeMode, ExistingRequest, ExistingTable};
 use skein_protocol::plan::rejects::PlannedRejects;
 use skein_protocol::plan::trial::Trial;
@@ -319,10 +320,8 @@ pub(super) async fn tried(
         plan.notes.extend(notes);
     }
     if let Some(other) = core.ledger.read(|state| earlier_append(state, &plan)) {
-        let warning = format!(
-            "warning: policy {other} has put this source into the table already; its rows would be there twice"
-        );
-        plan.notes.insert(0, warning);
+        let warning = Warning::AppendedBefore { policy: other.to_string() };
+        plan.notes.push_front(warning);
     }
     if core.may_pack() && plan.strategy.spark.is_none() {
         plan = with_prediction(core, &policy, plan).await?;
@@ -358,7 +357,7 @@ async fn with_prediction(core: &Core, policy: &Policy, plan: Box<Plan>) -> Resul
         Ok(partitions) => prediction::notes(&plan, partitions),
         Err(failure) if failure.class != Class::Permanent => return Err(failure),
         // The batch that meets it reports it in full.
-        Err(failure) => vec![format!("its data files are not predicted: a sample failed with {}", failure.code())],
+        Err(failure) => [WorkNote::FilesNotPredicted { code: failure.code().to_string() }].into_iter().collect(),
     };
     let mut plan = Box::new(Arc::unwrap_or_clone(plan));
     plan.notes.extend(notes);

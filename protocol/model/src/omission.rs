@@ -9,8 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::TableName;
-use crate::inspection::column_notes;
-use crate::shown;
+use crate::{shown, wording};
 
 /// Most example files of one entry.
 const MAX_EXAMPLES: usize = 5;
@@ -182,6 +181,18 @@ impl Omission {
         (self.kind, &self.table, &self.column, &self.type_name, &self.detail)
     }
 
+    /// Whether the two entries have the same subject, and differ at most in counts and examples that are not shown.
+    pub(crate) fn tells_the_same(&self, other: &Self) -> bool {
+        let has_same_count = self.count == other.count;
+        self.subject().cmp(&other.subject()).is_eq()
+            && match self.kind {
+                OmissionKind::UnreadColumn | OmissionKind::LogicalType | OmissionKind::UnknownLogicalType => true,
+                OmissionKind::ChangedValues => has_same_count,
+                OmissionKind::OverriddenValues => has_same_count && self.examples.first() == other.examples.first(),
+                _ => has_same_count && self.examples == other.examples,
+            }
+    }
+
     /// The examples in quotes, and the number of further files.
     fn listed_files(&self) -> String {
         let paths: Vec<String> = self.examples.iter().map(|path| format!("{path:?}")).collect();
@@ -217,7 +228,9 @@ impl Omission {
             OmissionKind::MissingColumn => {
                 format!("Files have a column {column:?} that the table lacks: {detail}.{found_in}")
             }
-            OmissionKind::UnreadColumn => column_notes::unread(column),
+            OmissionKind::UnreadColumn => format!(
+                "Column {column:?} is dropped, and is not read: no Iceberg type holds its values, and no other rule sees them."
+            ),
             OmissionKind::LogicalType => format!(
                 "Column {column:?} has the logical type {type_name}{aside}. The target has its stored values, but not that type."
             ),
@@ -230,7 +243,11 @@ impl Omission {
                 count => format!("Column {column:?} has {} values that are {detail}.", shown::number(count)),
             },
             OmissionKind::OverriddenValues => match self.examples.first() {
-                Some(first) => column_notes::overridden(column, self.count, first),
+                Some(first) => format!(
+                    "Column {column:?} has values in the files that differ from their partition folder: {} (the first in {first:?}). \
+                     The table has the folders' values. To keep both, give the folders another key than the column's name.",
+                    self.count
+                ),
                 None => format!("Column {column:?} has values in the files that differ from their partition folder."),
             },
             OmissionKind::Other if detail == NOT_LISTED => format!("There are {} {detail}.", shown::number(self.count)),
@@ -245,10 +262,10 @@ impl Omission {
 /// The entry as a sentence. A plan's notes have the same sentence, for clients that do not know the list.
 impl fmt::Display for Omission {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.table {
-            Some(table) => write!(f, "{table}: {}", self.sentence()),
-            None => f.write_str(&self.sentence()),
-        }
+        f.write_str(&wording::sentence(match &self.table {
+            Some(table) => format!("{table}: {}", self.sentence()),
+            None => self.sentence(),
+        }))
     }
 }
 
@@ -301,13 +318,6 @@ impl Omissions {
             omission.count = omission.count.saturating_sub((named - omission.examples.len()) as u64);
         }
         self.0.retain(|omission| !omission.kind.is_of_files() || omission.count > 0);
-    }
-
-    /// The `notes` that do not repeat an entry, for a view that shows both.
-    #[must_use]
-    pub fn other_notes(&self, notes: &[String]) -> Vec<String> {
-        let sentences = self.sentences();
-        notes.iter().filter(|note| !sentences.contains(note)).cloned().collect()
     }
 
     fn insert(&mut self, omission: Omission, combine: fn(u64, u64) -> u64) {

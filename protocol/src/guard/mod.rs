@@ -107,7 +107,7 @@ pub fn admit(planned: Planned, surroundings: &Surroundings) -> Planned {
             problems: vec![problem.of(&plan.source.dataset)],
             dataset: plan.source.dataset.clone(),
             target: Some(plan.target.name.clone()),
-            notes: Vec::new(),
+            notes: Default::default(),
         }),
     }
 }

@@ -9,6 +9,7 @@ use crate::defects::{self, Defect};
 use crate::ids::{Generation, MigrationId, TableName};
 use crate::inspection::Inspection;
 use crate::ledger::entry::RulesApproval;
+use crate::note::RoundNote;
 use crate::plan::Planned;
 use crate::planner;
 use crate::policy::{Follow, Policy};
@@ -92,9 +93,7 @@ pub fn plan(
             return None;
         }
         let name = partition_name(&inspection.columns, first);
-        inspection
-            .notes
-            .push(format!("{} partitions are being written, and are left to the first rounds ({name})", busy.len()));
+        inspection.notes.push(RoundNote::PartitionsLeftToRounds { partitions: busy.len(), first_partition: name });
         match planner::plan(policy, migration, generation, target, &inspection) {
             Planned::Ready(smaller) => plan = smaller,
             refused @ Planned::Refused(_) => return Some((refused, None)),

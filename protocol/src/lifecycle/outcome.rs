@@ -17,6 +17,7 @@ use crate::evidence::{BatchEvidence, RowSum, RuleCheck, SourceEvidence, Sum128, 
 use crate::guard::FinishedChange;
 use crate::ids::{Run, TableUuid};
 use crate::ledger::following::{OpenRound, TableState};
+use crate::note::RoundNote;
 use crate::plan::change::{ChangeEvidence, ChangeMode};
 use crate::plan::{Plan, PlanTarget};
 use crate::wire::Format;
@@ -302,7 +303,8 @@ impl RoundOutcome {
             profiles: self.changed_profiles,
             omissions: plan.omissions.clone(),
             extra_columns: extra_columns(plan),
-            notes: plan.notes.iter().filter(|note| *note != super::rules::APPROVAL_NOTE).cloned().collect(),
+            // The note for approvers says nothing of a round that has ended.
+            notes: plan.notes.without(&RoundNote::ApprovalOfRules.into()),
             aggregates: self.aggregates,
             staged_rejects: None,
         }

@@ -8,6 +8,7 @@ use super::{Aggregates, GroupChange, Partition, PartitionChanges, StagedRound, T
 use crate::anomaly::{PartitionProfile, history};
 use crate::evidence::TableEvidence;
 use crate::ledger::following::TableState;
+use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::plan::Plan;
 
@@ -74,8 +75,8 @@ pub struct RoundRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staged_rejects: Option<StagedRound>,
     /// The notes of its plan.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub notes: Vec<String>,
+    #[serde(flatten, skip_serializing_if = "Notes::is_empty")]
+    pub notes: Notes,
 }
 
 impl RoundRecord {

@@ -9,14 +9,12 @@ use crate::hash::Hash256;
 use crate::ids::{Generation, TableName};
 use crate::inspection::{DescribedBy, IcebergFormat, Inspection, OtherFormat, SourceColumn, SourceFile, SourceFormat};
 use crate::ledger::entry::RulesApproval;
+use crate::note::RoundNote;
 use crate::plan::change::{PlannedChange, TableDefinition};
 use crate::plan::merge::united_path;
 use crate::plan::{Origin, Plan, PlanSource, PlanTarget, TargetColumn};
 use crate::policy::rules::projection::same_name;
 use crate::policy::{Policy, Revision};
-
-/// The note for approvers, which says nothing of a round that has ended.
-pub(super) const APPROVAL_NOTE: &str = "an approval is of these rules, and holds for later changes of the rows";
 
 /// A table without anything that follows from the files that it had.
 fn bare(source: &PlanSource) -> PlanSource {
@@ -59,7 +57,7 @@ pub(super) fn of(plan: &Plan) -> Plan {
             ..*follow
         }),
         stages: Vec::new(),
-        notes: Vec::new(),
+        notes: Default::default(),
         omissions: Default::default(),
         script: String::new(),
         policy: plan.policy.clone(),
@@ -115,10 +113,9 @@ pub(super) fn mark(
         round: None,
     });
     plan.anomalies = crate::anomaly::planned(policy, plan, true);
-    plan.notes.push(APPROVAL_NOTE.to_owned());
+    plan.notes.push(RoundNote::ApprovalOfRules);
     if coupling(plan).as_ref().is_some_and(Coupling::is_whole_table) {
-        let why = "a rule that removes duplicates, or the witness, spans the whole table: every change copies all of it again";
-        plan.notes.push(why.to_owned());
+        plan.notes.push(RoundNote::CopiesWholeTable);
     }
     // The legacy engine sees partitions that the plan does not read.
     let is_partitioned = plan.source.columns.iter().any(|column| column.partition);

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::inputs_of;
 use crate::connection::{Connection, Connections};
 use crate::ids::{ConnectionName, TableName};
+use crate::note::RuleNote;
 use crate::plan::{Origin, Plan};
 
 const ACTOR: &str = "urn:li:corpuser:skein";
@@ -319,7 +320,7 @@ pub fn without_deprecation(old: &HubDataset) -> Option<Value> {
 
 /// A note for each personal column of `source` whose values reach the target unmasked.
 #[must_use]
-pub fn unmasked(plan: &Plan, source: &HubDataset, personal: &[String], names: &LabelNames) -> Vec<String> {
+pub fn unmasked(plan: &Plan, source: &HubDataset, personal: &[String], names: &LabelNames) -> Vec<RuleNote> {
     let mut marked: BTreeMap<String, &str> = BTreeMap::new();
     for (path, field) in source.fields() {
         marked.extend(marks(field).find_map(|urn| names.among(urn, personal)).map(|mark| (plain(path), mark)));
@@ -330,7 +331,7 @@ pub fn unmasked(plan: &Plan, source: &HubDataset, personal: &[String], names: &L
         };
         let reads = |input: &String| is_root(input) && !plan.masking.hides(input);
         let column = plan.target.columns.iter().find(|column| inputs_of(column).iter().any(reads))?;
-        Some(format!("column {path} is marked as {mark} in DataHub, and goes unmasked into {}", column.name))
+        Some(RuleNote::PersonalDataUnmasked { column: path, mark: mark.to_owned(), target_column: column.name.clone() })
     };
     marked.into_iter().filter_map(note).collect()
 }

@@ -10,6 +10,7 @@ use crate::evidence::TableEvidence;
 use crate::ids::{ConnectionName, TableName};
 use crate::ledger::exports::{Milestone, MilestoneKind};
 use crate::lifecycle::RoundRecord;
+use crate::note::{NoteKind, TrialNote};
 use crate::plan::change::ChangeMode;
 use crate::plan::{Conversion, Origin, Plan, PlanSource, Rule, TargetColumn};
 use crate::shown;
@@ -359,11 +360,11 @@ fn assertions(plan: &Plan, evidence: &TableEvidence) -> Vec<Value> {
 
 /// The plan's script without its note about sampled rows.
 fn script_without_values(plan: &Plan) -> String {
-    let is_of_rows = |note: &String| note.contains(crate::planner::trial::BROKEN_SAMPLE);
-    if !plan.notes.iter().any(is_of_rows) {
+    let is_of_rows = |kind: &NoteKind| matches!(kind, NoteKind::Trial(TrialNote::BrokenSample { .. }));
+    if !plan.notes.kinds().any(is_of_rows) {
         return plan.script.clone();
     }
     let mut plan = plan.clone();
-    plan.notes.retain(|note| !is_of_rows(note));
+    plan.notes.retain(|kind| !is_of_rows(kind));
     crate::planner::script::equivalent(&plan)
 }

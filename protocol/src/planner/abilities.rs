@@ -2,6 +2,7 @@
 
 use crate::connection::{AbilitiesRequest, Ability, CatalogAbilities};
 use crate::lifecycle::HANDOVER_SNAPSHOT_PROPERTY;
+use crate::note::{TargetNote, Warning};
 use crate::plan::{Plan, Planned, Refusal};
 use crate::policy::Policy;
 use crate::problem::{Code, Problem};
@@ -18,7 +19,6 @@ pub fn request(plan: &Plan) -> AbilitiesRequest {
 pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> Planned {
     let AbilitiesRequest { connection, name, new_format } = request(&plan);
     let dataset = plan.source.dataset.clone();
-    let check = format!("`skein connections check {connection} --database {}`", name.database);
     let mut problems = Vec::new();
     let mut refuse = |why: String, next: &str| {
         problems.push(Problem::new(Code::RuleInapplicable, format!("target {name}"), why, next).of(&dataset));
@@ -31,8 +31,10 @@ pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> 
                 "leave spec.target.formatVersion out, or use another catalog",
             ),
             Ability::Unknown(_) => {
-                plan.notes
-                    .push(format!("the catalog does not tell whether it takes format version 3; {check} tries it"));
+                plan.notes.push(TargetNote::Version3Unknown {
+                    connection: connection.clone(),
+                    database: name.database.clone(),
+                });
             }
         }
     }
@@ -43,19 +45,16 @@ pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> 
                 "grant the right to change tables, use another catalog, or copy into a new table without follow and cutover",
             );
         } else {
-            plan.notes
-                .push("the catalog takes no commits: the table cannot be synced, repaired or cut over".to_owned());
+            plan.notes.push(TargetNote::CatalogTakesNoCommits);
         }
     }
     // Registering a table may be a right of its own, so this is no refusal.
     if matches!(found.create, Ability::Missing(_)) {
         plan.notes
-            .insert(0, format!("warning: the catalog forbids Skein to create tables; try {check} before the copy"));
+            .push_front(Warning::CreationForbidden { connection: connection.clone(), database: name.database.clone() });
     }
     if matches!(found.tags, Ability::Missing(_)) {
-        let note = format!(
-            "the catalog keeps no tags: a hand-over names its snapshot in the property {HANDOVER_SNAPSHOT_PROPERTY}"
-        );
+        let note = TargetNote::CatalogKeepsNoTags { property: HANDOVER_SNAPSHOT_PROPERTY.to_owned() };
         plan.notes.push(note);
     }
     if problems.is_empty() {

@@ -7,6 +7,7 @@ use super::stages;
 use crate::data_plane::is_placed;
 use crate::inspection::{Inspection, SourceFile, SourceFormat};
 use crate::lifecycle::{Partition, partition_name};
+use crate::note::WorkNote;
 use crate::partitioning::Transform;
 use crate::plan::{Origin, Plan, Stage, StageKind, Strategy, StrategyKind};
 use crate::problem::{Code, Problem};
@@ -107,12 +108,9 @@ pub(super) fn adopt(plan: &mut Plan, inspection: &Inspection) -> Result<(), Prob
     }
     let (saved, reasons) = (saving(plan, inspection), copied(&plan.source.files, inspection));
     for (why, partitions) in &reasons {
-        let mut names: Vec<String> =
-            partitions.iter().take(NAMED).map(|one| partition_name(&inspection.columns, one)).collect();
-        names.extend(
-            partitions.len().checked_sub(NAMED).filter(|more| *more > 0).map(|more| format!("and {more} more")),
-        );
-        plan.notes.push(format!("copied, because {why}: {}", names.join(", ")));
+        let names = partitions.iter().take(NAMED).map(|one| partition_name(&inspection.columns, one)).collect();
+        let more = partitions.len().saturating_sub(NAMED);
+        plan.notes.push(WorkNote::CopiedInsteadOfAdopted { why: why.clone(), partitions: names, more });
     }
     if saved == 0 {
         "no file can be adopted, so all rows go into new files".clone_into(&mut plan.strategy.reason);
@@ -130,10 +128,7 @@ pub(super) fn adopt(plan: &mut Plan, inspection: &Inspection) -> Result<(), Prob
         shown::bytes(plan.source_bytes())
     );
     plan.strategy = Strategy { kind: StrategyKind::Adopt, reason, adopting_batches, spark: None };
-    plan.notes.push(format!(
-        "the new table shares files with the source: {} must stay, and none of its partitions may be overwritten, until `skein detach` has copied them",
-        plan.source.location
-    ));
-    plan.notes.push("gc.enabled is false, so Spark refuses expire_snapshots, remove_orphan_files and DROP … PURGE; pyiceberg's purge_table ignores that, and deletes the source's files".to_owned());
+    plan.notes.push(WorkNote::SharesFiles { location: plan.source.location.clone() });
+    plan.notes.push(WorkNote::GarbageCollectionOff);
     Ok(())
 }

@@ -7,6 +7,7 @@ use crate::hash::Hash256;
 use crate::inspection::SourceFormat;
 use crate::ledger::entry::{BatchTotals, KeptBatch};
 use crate::lifecycle::{FileId, Partition, coupling};
+use crate::note::WorkNote;
 use crate::plan::change::ChangeMode;
 use crate::plan::{Batch, BatchInput, Plan, PlanSource, PlanTarget, PlannedChecks, StrategyKind};
 
@@ -73,7 +74,7 @@ pub fn keep_batches(
             last.push(batch);
         }
     }
-    plan.notes.push(format!("{} batches of the last run are kept: their source files are unchanged", done.len()));
+    plan.notes.push(WorkNote::BatchesKept { batches: done.len() });
     done
 }
 

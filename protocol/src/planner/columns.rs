@@ -3,6 +3,7 @@
 use super::{conversion, masked_paths};
 use crate::expr::{Expression, Kind};
 use crate::inspection::{Inspection, SourceColumn};
+use crate::note::{Notes, RuleNote, TargetNote, Warning};
 use crate::partitioning::{PartitionField, Transform};
 use crate::plan::{Conversion, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
 pub(super) use crate::policy::rules::projection::same_name;
@@ -28,7 +29,7 @@ pub(super) struct Columns {
     pub(super) withheld: Vec<String>,
     /// Checks that an existing table's required columns need.
     pub(super) required: Vec<SqlCheck>,
-    pub(super) notes: Vec<String>,
+    pub(super) notes: Notes,
     pub(super) problems: Vec<Problem>,
 }
 
@@ -46,16 +47,14 @@ impl Columns {
             let what = format!("{} of {}", listed.key, listed.rule.column());
             let is_unread = inspection.inputs.reading.dropped.iter().any(|name| name == listed.rule.column());
             match (listed.rule.lower(&mut projection), listed.rule.if_missing()) {
-                (Ok(()), _) => {
-                    projection.notes.extend(listed.rule.warning().map(|warning| format!("warning: {warning}")))
-                }
+                (Ok(()), _) => projection.notes.extend(listed.rule.warning()),
                 (Err(NotLowered::Missing(_)), _) if is_unread && listed.key == "drop" => {}
                 (Err(NotLowered::Missing(why)), IfMissing::Skip) => {
-                    columns.notes.push(format!("the rule {what} does nothing: {why}"))
+                    columns.notes.push(RuleNote::Skipped { rule: what, why: why.to_string() })
                 }
                 // Skipping a mask or a drop would publish values that the rule is meant to withhold.
                 (Err(NotLowered::InDocument(column)), IfMissing::Skip) if !matches!(listed.key, "mask" | "drop") => {
-                    columns.notes.push(format!("the rule {what} does nothing: column {column} has no fields"))
+                    columns.notes.push(RuleNote::SkippedWithoutFields { rule: what, column })
                 }
                 (Err(not), _) => columns.problems.push(problem(what, not)),
             }
@@ -93,7 +92,7 @@ impl Columns {
     /// Adds what rules have made of a column.
     fn lower(&mut self, schema: &SchemaRules, column: &Projected, projection: &Projection<'_>) {
         let parts = column.with_fields();
-        self.notes.extend(parts.iter().flat_map(|part| &part.notes).cloned());
+        self.notes.extend(parts.iter().flat_map(|part| part.notes.iter()).cloned());
         self.masking.hidden.extend(column.source.clone().filter(|_| parts.iter().any(|part| part.is_hidden)));
         self.withheld
             .extend(column.source.clone().filter(|_| parts.iter().any(|part| part.is_hidden || part.is_dropped)));
@@ -146,13 +145,13 @@ impl Columns {
             Some(to) => {
                 let next = "change the cast in the policy, or leave the dataset out";
                 let conversion = conversion::cast(&from, to).map_err(|why| NotLowered::unfit(why, next))?;
-                let loss = if let Conversion::Cast { why } = &conversion { why } else { "nothing is lost" };
-                self.notes.push(format!("column {name}: {from} is cast to {to}; {loss}"));
+                let loss = if let Conversion::Cast { why } = &conversion { Some(why.clone()) } else { None };
+                self.notes.push(RuleNote::Cast { column: name.clone(), from: from.clone(), to: to.clone(), loss });
                 (to.clone(), conversion)
             }
             None => {
-                let (conversion, note) = conversion::natural_conversion(&from, &schema.types);
-                self.notes.extend(note.map(|note| format!("column {name}: {note}")));
+                let (conversion, note) = conversion::natural_conversion(&name, &from, &schema.types);
+                self.notes.extend(note);
                 (conversion::natural(&from, &schema.types), conversion)
             }
         };
@@ -179,10 +178,10 @@ impl Columns {
             }
             let others = expression.columns().into_iter().filter(|read| Some(&read.name) != replaces.as_ref());
             for read in others.filter(|read| self.masking.hides(&read.name)) {
-                self.notes.push(format!(
-                    "warning: column {} is computed from the original values of the masked column {}",
-                    column.name, read.name
-                ));
+                self.notes.push(Warning::ComputedFromMasked {
+                    column: column.name.clone(),
+                    masked_column: read.name.clone(),
+                });
             }
         }
     }
@@ -203,11 +202,7 @@ impl Columns {
 
     fn note_reserved(&mut self) {
         for column in self.target.iter().filter(|column| RESERVED.iter().any(|name| same_name(name, &column.name))) {
-            self.notes.push(format!(
-                "column {}: Iceberg reserves this name, and Spark refuses to read a table that has it; give it another one by \
-                 schema.rename in the policy",
-                column.name
-            ));
+            self.notes.push(RuleNote::ReservedName { column: column.name.clone() });
         }
     }
 
@@ -216,10 +211,10 @@ impl Columns {
             Partitioning::Mode(PartitioningMode::Keep) => self.keep_partitions(inspection),
             Partitioning::Mode(PartitioningMode::None) => {
                 if inspection.columns.iter().any(|column| column.partition) {
-                    self.notes.push("the source's partition columns become ordinary columns".to_owned());
+                    self.notes.push(TargetNote::PartitionColumnsBecomeOrdinary);
                 }
                 if !inspection.partitioning.is_empty() {
-                    self.notes.push("the source is partitioned, the target is not".to_owned());
+                    self.notes.push(TargetNote::Unpartitioned);
                 }
             }
             Partitioning::Fields(fields) => {
@@ -234,7 +229,7 @@ impl Columns {
         for source in inspection.columns.iter().filter(|column| column.partition) {
             let carried = self.target.iter().find(|column| column.origin.source_column() == Some(&source.name));
             let Some(column) = carried else {
-                self.notes.push(format!("the target is not partitioned by {}, which is dropped", source.name));
+                self.notes.push(TargetNote::PartitionColumnDropped { column: source.name.clone() });
                 continue;
             };
             self.partition_by(&PartitionBy { column: column.name.clone(), transform: Transform::Identity, name: None });
@@ -257,10 +252,10 @@ impl Columns {
         }
         let carried = self.target.iter().find(|column| column.origin.source_column() == Some(&field.column));
         let Some(column) = carried else {
-            self.notes.push(format!(
-                "the target is not partitioned by {} of {}, which is dropped",
-                field.transform, field.column
-            ));
+            self.notes.push(TargetNote::PartitionFieldDropped {
+                transform: field.transform.to_string(),
+                column: field.column.clone(),
+            });
             return;
         };
         // A field that has its column's name goes on having it.

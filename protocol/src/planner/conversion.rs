@@ -2,6 +2,7 @@
 //!
 //! In: types and the policy's type rules. Out: target types and [`Conversion`]s. Not here: casting (the engine).
 
+use crate::note::RuleNote;
 use crate::plan::Conversion;
 use crate::policy::{CharRule, IntegerRule, TimestampRule, TypeRules};
 use crate::types::{DataType, StructField};
@@ -30,22 +31,19 @@ pub(super) fn natural(source: &DataType, rules: &TypeRules) -> DataType {
 }
 
 /// What happens to values on the way to their natural type, and what people should know of it.
-pub(super) fn natural_conversion(source: &DataType, rules: &TypeRules) -> (Conversion, Option<String>) {
+pub(super) fn natural_conversion(column: &str, source: &DataType, rules: &TypeRules) -> (Conversion, Option<RuleNote>) {
     let target = natural(source, rules);
     if matches!(source, DataType::Char { .. }) && rules.char == CharRule::Trim {
-        let note = format!("{source} becomes string without the spaces at the end");
+        let note = RuleNote::PaddingTrimmed { column: column.to_owned(), from: source.clone() };
         return (Conversion::TrimPadding, Some(note));
     }
     if *source == target {
         return (Conversion::Same, None);
     }
     let note = match source {
-        DataType::Char { .. } => format!("{source} becomes string; values keep the spaces that fill them up"),
-        DataType::Timestamp => {
-            "timestamp becomes timestamptz; unless the files hold instants, the wall-clock time is taken as UTC"
-                .to_owned()
-        }
-        _ => format!("{source} becomes {target}; nothing is lost"),
+        DataType::Char { .. } => RuleNote::PaddingKept { column: column.to_owned(), from: source.clone() },
+        DataType::Timestamp => RuleNote::BecomesInstant { column: column.to_owned() },
+        _ => RuleNote::Widened { column: column.to_owned(), from: source.clone(), to: target },
     };
     (Conversion::Widen, Some(note))
 }

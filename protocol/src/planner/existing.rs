@@ -8,6 +8,7 @@ use crate::expr::quote_identifier;
 use crate::ids::TableName;
 use crate::inspection::{IcebergField, Inspection, PlanInputs, SourceColumn, SourceFormat};
 use crate::lifecycle::TargetFile;
+use crate::note::TargetNote;
 use crate::plan::change::{ChangeMode, ExistingTable, PlannedChange, TableLayout};
 use crate::plan::{Conversion, Origin, PlanSource, SqlCheck, TargetColumn};
 use crate::policy::{Partitioning, Policy};
@@ -24,7 +25,7 @@ impl Columns {
             || !target.sort_by.is_empty()
             || !target.table_properties.is_empty();
         if shapes || target.format_version.is_some() {
-            self.notes.push("the table exists, so the policy's partitioning, sort order, format version and properties are not used".to_owned());
+            self.notes.push(TargetNote::LayoutOfExistingTable);
         }
     }
 
@@ -61,7 +62,7 @@ impl Columns {
                             "add or compute it in the policy",
                         );
                     }
-                    self.notes.push(format!("column {name} of the existing table is null in the new rows"));
+                    self.notes.push(TargetNote::NullInNewRows { column: name.clone() });
                     (Origin::Constant { value: None }, Conversion::Add)
                 }
             };
@@ -82,10 +83,7 @@ impl Columns {
         for column in own {
             let is_new = |name: &str| inspection.inputs.new_columns.iter().any(|new| new == name);
             if column.origin.source_column().is_some_and(is_new) {
-                self.notes.push(format!(
-                    "the existing table gets the column {}, which is null in the rows of others",
-                    column.name
-                ));
+                self.notes.push(TargetNote::ColumnAddedToExistingTable { column: column.name.clone() });
                 self.target.push(TargetColumn { doc: None, ..column });
                 continue;
             }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::columns::{find, same_name};
 use super::{conversion, masked_paths};
 use crate::inspection::{Inspection, SourceColumn};
+use crate::note::{MergeNote, TypeInTable};
 use crate::omission::Omission;
 use crate::plan::merge::{partition_positions, united_file, united_path};
 use crate::policy::{Policy, SchemaRules};
@@ -22,7 +23,7 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
         other_formats: Vec::new(),
         absent_columns: Default::default(),
         problems: Vec::new(),
-        notes: Vec::new(),
+        notes: Default::default(),
         omissions: Default::default(),
         ..first.clone()
     };
@@ -34,7 +35,7 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
             .iter()
             .map(|problem| Problem { what: format!("{name}: {}", problem.what), ..problem.clone() });
         union.problems.extend(own);
-        union.notes.extend(table.notes.iter().map(|note| format!("{name}: {note}")));
+        union.notes.extend(table.notes.iter().map(|note| note.of_table(name)));
         let omissions = table.omissions.entries().iter();
         union.omissions.extend(omissions.map(|omission| Omission { table: Some(name.clone()), ..omission.clone() }));
         if policy.spec.schema_of(name) != schema {
@@ -100,8 +101,10 @@ fn add_column(union: &mut Inspection, first: &SourceColumn, tables: &[Inspection
     let mut kinds = found.clone();
     kinds.sort_by_key(|(_, column)| column.data_type.to_string());
     kinds.dedup_by_key(|(_, column)| column.data_type.clone());
-    let said: Vec<String> = kinds.iter().map(|(table, column)| format!("{} in {table}", column.data_type)).collect();
-    let said = said.join(", ");
+    let types: Vec<TypeInTable> = kinds
+        .iter()
+        .map(|(table, column)| TypeInTable { data_type: column.data_type.clone(), table: (*table).clone() })
+        .collect();
     let wide = kinds
         .iter()
         .try_fold(first.data_type.clone(), |wide, (_, column)| conversion::united(&wide, &column.data_type));
@@ -113,14 +116,15 @@ fn add_column(union: &mut Inspection, first: &SourceColumn, tables: &[Inspection
         kinds.iter().all(|(_, column)| column.data_type.is_primitive() && column.data_type != DataType::Binary);
     let data_type = match wide {
         Some(wide) => {
-            union.notes.extend(
-                (kinds.len() > 1)
-                    .then(|| format!("column {name} is {said}; the union has {wide}, and nothing is lost")),
-            );
+            union.notes.extend((kinds.len() > 1).then(|| MergeNote::Widened {
+                column: name.clone(),
+                types,
+                to: wide.clone(),
+            }));
             wide
         }
         None if is_ruled && have_text => {
-            union.notes.push(format!("column {name} is {said}; its rule gets the values as strings"));
+            union.notes.push(MergeNote::AsStrings { column: name.clone(), types });
             DataType::String
         }
         None => {
@@ -129,23 +133,21 @@ fn add_column(union: &mut Inspection, first: &SourceColumn, tables: &[Inspection
             } else {
                 "merge only tables that agree on it"
             };
-            let why = format!("it is {said}, and no type holds all these values");
+            let why = format!("it is {}, and no type holds all these values", TypeInTable::list(&types));
             union.problems.push(Problem::new(Code::RuleInapplicable, format!("merge of column {name}"), why, next));
             first.data_type.clone()
         }
     };
     if found.len() < tables.len() {
-        union.notes.push(format!(
-            "column {name} is in {} of {} tables, and null in the rows of the others",
-            found.len(),
-            tables.len()
-        ));
+        union.notes.push(MergeNote::InSomeTables {
+            column: name.clone(),
+            tables: found.len(),
+            all_tables: tables.len(),
+        });
     }
     let partition = found.len() == tables.len() && kinds.len() == 1 && found.iter().all(|(_, column)| column.partition);
     if !partition && found.iter().any(|(_, column)| column.partition) {
-        union
-            .notes
-            .push(format!("column {name} becomes an ordinary column: not all tables are partitioned by it alike"));
+        union.notes.push(MergeNote::NoLongerPartition { column: name.clone() });
     }
     union.columns.push(SourceColumn { name: name.clone(), data_type, partition });
 }

@@ -35,6 +35,7 @@ use crate::expr::Expression;
 use crate::expr::typed::NotPlanned;
 use crate::ids::{Generation, MigrationId, TableName};
 use crate::inspection::{DescribedBy, Documentation, Inspection, SourceFile};
+use crate::note::{LostMask, SourceNote, TargetNote, Warning};
 use crate::plan::change::ChangeMode;
 use crate::plan::write_properties::WriteProperties;
 use crate::plan::{
@@ -151,7 +152,7 @@ fn draft(
     if !columns.masked_paths.is_empty() {
         let problems = columns.masked_paths.into_iter().map(|problem| problem.of(dataset)).collect();
         let target = Some(target.clone());
-        return Planned::Refused(Refusal { dataset: dataset.clone(), target, problems, notes: Vec::new() });
+        return Planned::Refused(Refusal { dataset: dataset.clone(), target, problems, notes: Default::default() });
     }
     let rules = rules::rules(policy, inspection, &columns);
     let mut checks = checks(policy, dataset, &columns);
@@ -181,13 +182,10 @@ fn draft(
         && problems.is_empty()
         && !inspection.inputs.reading.file_types
     {
-        notes.push(
-            "nothing describes the table: columns come from the files' footers, partition columns are strings"
-                .to_owned(),
-        );
+        notes.push(SourceNote::Undescribed);
     }
     notes.extend(inspection.inputs.reading.notes());
-    notes.extend(columns.notes.iter().chain(&rules.notes).cloned());
+    notes.extend(columns.notes.iter().chain(rules.notes.iter()).cloned());
     if let Some((witness, told)) = witness::witness(policy, inspection, &rules.rules) {
         checks.0.witness = Some(witness);
         notes.extend(told);
@@ -197,11 +195,8 @@ fn draft(
     // An Iceberg source that Skein published has Skein's own, which the new table gets anew.
     let left_behind: Vec<_> = left_behind.into_iter().filter(|(name, _)| !name.starts_with("skein.")).collect();
     if !left_behind.is_empty() {
-        let names: Vec<String> = left_behind.iter().map(|(name, _)| format!("{name:?}")).collect();
-        notes.push(format!(
-            "table properties that are left behind, because they would change how Iceberg behaves or are too long: {}",
-            names.join(", ")
-        ));
+        let properties = left_behind.iter().map(|(name, _)| (*name).clone()).collect();
+        notes.push(TargetNote::PropertiesLeftBehind { properties });
     }
     let (mut stages, staged_note) = stages::stages(&inspection.files, &inspection.columns, &rules.rules);
     if let Some(table) = change.as_ref().and_then(|change| change.table.as_ref()) {
@@ -283,8 +278,8 @@ fn finish(draft: Planned, files: Vec<SourceFile>, policy: &Policy, inspection: &
     note_kind(&mut plan, policy);
     let on_readers = readers::notes(&plan);
     plan.notes.extend(on_readers);
-    let warnings = mask_warnings(policy, &plan);
-    plan.notes.splice(..0, warnings.iter().map(|warning| format!("warning: {warning}")));
+    let masks = lost_masks(policy, &plan);
+    plan.notes.extend_front(masks.into_iter().map(|mask| Warning::LostMask { mask }));
     // A plan without expressions names no dialect, so that it has the form of every release.
     if plan.has_expressions() {
         plan.dialect = Dialect::Hive;
@@ -296,11 +291,15 @@ fn finish(draft: Planned, files: Vec<SourceFile>, policy: &Policy, inspection: &
 /// A warning for each column of the target that an exception keeps from its mask.
 #[must_use]
 pub fn mask_warnings(policy: &Policy, plan: &Plan) -> Vec<String> {
-    let is_published = |lost: &&policy::LostMask| {
+    lost_masks(policy, plan).iter().map(ToString::to_string).collect()
+}
+
+fn lost_masks(policy: &Policy, plan: &Plan) -> Vec<LostMask> {
+    let is_published = |lost: &LostMask| {
         let mut names = plan.target.columns.iter().flat_map(|column| [name_in_rules(column), &column.name]);
         names.any(|name| policy::rules::exception::is_part_of(&lost.column, name))
     };
-    policy.spec.lost_masks(&plan.source.dataset).iter().filter(is_published).map(ToString::to_string).collect()
+    policy.spec.lost_masks(&plan.source.dataset).into_iter().filter(is_published).collect()
 }
 
 /// The name by which column rules refer to a column of the target.
@@ -331,54 +330,40 @@ fn new_table(policy: &Policy, name: &TableName, location: &str, columns: Vec<Tar
 /// Says what a change, a table of rejects or a write property means for the migration.
 fn note_kind(plan: &mut Plan, policy: &Policy) {
     if is_placed(&plan.target.location) && plan.change.is_none() {
-        let note = "the catalog chooses the table's location, so readers see an empty table during the first copy; \
-                    a rollback drops the table, and the catalog may then delete its files";
-        plan.notes.push(note.to_owned());
+        plan.notes.push(TargetNote::PlacedByCatalog);
     }
-    let rows =
-        plan.source_rows().map_or_else(|| "the".to_owned(), |rows| format!("at most {}", crate::shown::number(rows)));
     match (policy.spec.target.change_mode(), &plan.change) {
         (Some(mode), Some(_)) => {
-            let others =
-                if mode == ChangeMode::Append { "no existing row or file is touched" } else { "other rows stay" };
-            plan.notes.push(format!(
-                "the table exists, and gets {rows} new rows by {} in one commit; {others}",
-                mode.as_str()
-            ));
-            let displaced =
-                if mode == ChangeMode::Append { "" } else { "; a row that it displaced returns only with a rollback" };
-            plan.notes.push(format!(
-                "later rounds keep these rows in step: a row that leaves the source leaves the table{displaced}"
-            ));
+            let is_append = mode == ChangeMode::Append;
+            plan.notes.push(TargetNote::ChangesExistingTable {
+                most_rows: plan.source_rows(),
+                mode: mode.as_str().to_owned(),
+                is_append,
+            });
+            plan.notes.push(TargetNote::RoundsChangeExistingTable { may_displace: !is_append });
         }
-        (Some(_), None) => plan.notes.push("the table does not exist, and is created".to_owned()),
+        (Some(_), None) => plan.notes.push(TargetNote::Created),
         (None, _) => {}
     }
     if let Some(rejects) = &plan.rejects {
-        plan.notes.push(format!(
-            "rows that break a rule go to {}, up to {} % of the rows read",
-            rejects.target.name, rejects.max_percent
-        ));
+        plan.notes.push(TargetNote::Rejects {
+            table: rejects.target.name.clone(),
+            max_percent: rejects.max_percent.to_string(),
+        });
     }
     let is_plain = |name: &str| {
         plan.target.columns.iter().any(|column| column.name == name && column.data_type.iceberg_primitive().is_some())
     };
     let passed_on = WriteProperties(&plan.target.properties).only_passed_on(is_plain);
     if !passed_on.is_empty() {
-        plan.notes.push(format!(
-            "these properties are set for the table's later writers, and Skein's own files do not follow them: {}",
-            passed_on.join(", ")
-        ));
+        plan.notes
+            .push(TargetNote::PropertiesPassedOn { properties: passed_on.iter().map(ToString::to_string).collect() });
     }
     if policy.spec.target.distinct_counts && plan.change.is_some() {
-        plan.notes
-            .push("it gets no distinct counts: the statistics of an existing table are left to its owners".to_owned());
+        plan.notes.push(TargetNote::NoDistinctCounts);
     }
     if plan.rejects.is_some() && plan.can_shift_masked_values() {
-        plan.notes.push(
-            "a malformed line can have a masked value in any column, so rejects keep only the form of strings"
-                .to_owned(),
-        );
+        plan.notes.push(TargetNote::RejectsKeepOnlyForms);
     }
 }
 

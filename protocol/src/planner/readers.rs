@@ -1,32 +1,24 @@
 //! Notes on the engines that cannot read a planned table, or that may damage its source.
 
+use crate::note::{Notes, TargetNote};
 use crate::plan::{Plan, StrategyKind};
 
-pub(super) fn notes(plan: &Plan) -> Vec<String> {
-    let mut notes = Vec::new();
+pub(super) fn notes(plan: &Plan) -> Notes {
+    let mut notes = Notes::default();
     // The version of an existing table is not the policy's choice.
     if plan.target.format_version >= 3 && plan.change.is_none() {
-        notes.push(
-            "Athena and older engines, such as Trino 434, cannot read format version 3, and a table cannot be downgraded; \
-             if they must read it, leave out target.formatVersion",
-        );
+        notes.push(TargetNote::Version3Readers);
     }
     if plan.strategy.kind == StrategyKind::Adopt {
-        notes.push("adopted files are outside the table's folder, which Impala refuses by default");
+        notes.push(TargetNote::AdoptedFilesInImpala);
         if !plan.target.partitioning.is_empty() {
-            notes.push(
-                "adopted files lack the partition columns: Auron and ClickHouse before 26.8 read them as null, \
-                 and Snowflake may fail; copy the table if one of these reads it",
-            );
+            notes.push(TargetNote::AdoptedFilesLackPartitionColumns);
         }
         if plan.source.location.starts_with("s3") {
-            notes.push(
-                "in Glue, Athena's DROP TABLE and Glue's snapshot retention may delete the source's files; \
-                 use neither on this table while the source is needed",
-            );
+            notes.push(TargetNote::AdoptedFilesInGlue);
         }
     }
-    notes.into_iter().map(str::to_owned).collect()
+    notes
 }
 
 #[cfg(test)]
@@ -38,9 +30,11 @@ mod tests {
     fn a_plan_names_only_the_engines_that_have_trouble_with_its_table() {
         assert!(notes(&sample("")).is_empty());
         let newest = sample("  target: { connection: lake, formatVersion: 3 }\n");
-        assert!(newest.notes.concat().contains("cannot read format version 3"));
+        assert!(newest.notes.sentences().concat().contains("cannot read format version 3"));
 
-        let named = |plan: &Plan| ["Impala", "ClickHouse", "Athena"].map(|name| notes(plan).concat().contains(name));
+        let named = |plan: &Plan| {
+            ["Impala", "ClickHouse", "Athena"].map(|name| notes(plan).sentences().concat().contains(name))
+        };
         let mut adopted = sample("");
         adopted.strategy.kind = StrategyKind::Adopt;
         assert_eq!(named(&adopted), [true, true, false]);

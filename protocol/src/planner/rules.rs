@@ -3,6 +3,7 @@
 use crate::expr::Expression;
 use crate::expr::typed::NotPlanned;
 use crate::inspection::Inspection;
+use crate::note::{Notes, RuleNote};
 use crate::plan::{PlannedRule, Rule};
 use crate::policy::{CleanRule, IfMissing, KeepOne, Policy, Upsert};
 use crate::problem::{Code, Problem};
@@ -14,7 +15,7 @@ use super::columns::{Columns, find, same_name, term};
 #[derive(Debug, Default)]
 pub(super) struct Rules {
     pub(super) rules: Vec<PlannedRule>,
-    pub(super) notes: Vec<String>,
+    pub(super) notes: Notes,
     pub(super) problems: Vec<Problem>,
 }
 
@@ -85,7 +86,7 @@ impl Rules {
             inspection.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
         match filter.planned(&columns) {
             Ok(sql) => {
-                self.notes.push(format!("rows are left out unless {sql}"));
+                self.notes.push(RuleNote::Filter { sql: sql.clone() });
                 self.rules.push(PlannedRule { id: "filter".to_owned(), rule: Rule::Filter { sql } });
             }
             Err(NotPlanned::Columns(unknown)) => self.problems.push(Problem::new(
@@ -106,7 +107,10 @@ impl Rules {
         if !missing.is_empty() {
             let list = missing.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
             match keep.if_missing {
-                IfMissing::Skip => self.notes.push(format!("the rule {id} does nothing: there is no column {list}")),
+                IfMissing::Skip => self.notes.push(RuleNote::SkippedWithoutColumns {
+                    rule: id,
+                    columns: missing.into_iter().cloned().collect(),
+                }),
                 IfMissing::Refuse => self.problems.push(Problem::new(
                     Code::ColumnMissing,
                     id,

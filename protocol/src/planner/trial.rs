@@ -5,15 +5,12 @@ use std::collections::BTreeMap;
 use super::columns::same_name;
 use super::{existing, script};
 use crate::data_plane::Failure;
+use crate::note::{Notes, TrialNote};
 use crate::plan::change::ChangeMode;
 use crate::plan::trial::{ExampleRow, Trial, TrialResult};
 use crate::plan::{Conversion, Origin, Plan, Planned, Refusal, Rule, SparkRole};
 use crate::policy::{DefaultValue, Example, Policy};
 use crate::problem::{Code, Problem};
-use crate::shown;
-
-/// Words of the note about sampled rows. Release 0.2 quoted a value in it.
-pub(crate) const BROKEN_SAMPLE: &str = "sampled rows break a rule";
 
 /// The examples that are about a plan, each with its number in the policy.
 fn examples<'a>(policy: &'a Policy, plan: &'a Plan) -> impl Iterator<Item = (usize, &'a Example)> {
@@ -78,21 +75,26 @@ pub fn conclude(
 ) -> Planned {
     let mut problems: Vec<Problem> =
         examples(policy, &plan).filter_map(|(number, example)| example_row(&plan, number, example).err()).collect();
-    let mut notes = Vec::new();
+    let mut notes = Notes::default();
     for (trial, answer) in answers {
         match (trial, answer) {
             (Trial::Measure | Trial::Partitions | Trial::Scan(_), _) => {}
             (Trial::Sample { .. }, Ok(TrialResult { problem: Some(problem), problem_form, read, broken, .. })) => {
                 let removes = plan.rules.iter().any(|planned| matches!(planned.rule, Rule::KeepOne { .. }));
-                let harm = match (&plan.rejects, removes) {
-                    (Some(_), _) => "they will be rejected",
-                    (None, true) => "they stop the migration unless they are removed as duplicates",
+                let are_rejected = match (&plan.rejects, removes) {
+                    (Some(_), _) => true,
+                    (None, true) => false,
                     (None, false) => {
                         problems.push(problem);
                         continue;
                     }
                 };
-                notes.push(format!("{broken} of {read} {BROKEN_SAMPLE}, and {harm}. The first: {problem_form}"));
+                notes.push(TrialNote::BrokenSample {
+                    broken_rows: broken,
+                    sampled_rows: read,
+                    are_rejected,
+                    first_problem: problem_form,
+                });
             }
             (Trial::Sample { .. }, Ok(_)) => {}
             (Trial::Examples(rows), Ok(result)) => {
@@ -106,28 +108,32 @@ pub fn conclude(
                     ))
                 }));
                 let hold = result.examples.iter().filter(|difference| difference.is_none()).count();
-                notes.push(format!("{hold} of {} examples hold", rows.len()));
+                notes.push(TrialNote::Examples { holding: hold, examples: rows.len() });
             }
             (Trial::Touched, Ok(TrialResult { touched: Some(touched), .. })) => {
                 let is_replaced =
                     |partition: &Option<String>| partition.as_ref().is_some_and(|one| touched.partitions.contains(one));
                 let mut matter = deletes.iter().filter(|(partition, _)| is_replaced(partition));
                 problems.extend(matter.next().map(|(_, file)| existing::has_deletes(&plan.target.name, file)));
-                let (files, rows) = (shown::number(touched.files), shown::number(touched.rows));
                 notes.push(match plan.change.as_ref().map(|change| change.mode) {
-                    Some(ChangeMode::Upsert) => format!(
-                        "the source has the keys of {} rows of the table; at most {files} data files with {rows} rows are rewritten",
-                        shown::number(touched.matched)
-                    ),
-                    _ => format!("{} partitions are written; {files} data files with {rows} rows leave the table", touched.partitions.len()),
+                    Some(ChangeMode::Upsert) => TrialNote::UpsertRewrites {
+                        matched_rows: touched.matched,
+                        files: touched.files,
+                        rows: touched.rows,
+                    },
+                    _ => TrialNote::PartitionsReplaced {
+                        partitions: touched.partitions.len(),
+                        files: touched.files,
+                        rows: touched.rows,
+                    },
                 });
             }
             (Trial::Touched, Ok(_)) if plan.strategy.spark_role() == Some(SparkRole::Reads) => {
                 problems.extend(deletes.first().map(|(_, file)| existing::has_deletes(&plan.target.name, file)));
-                notes.push("only Spark reads the source, so the rows that leave the table are not counted".to_owned());
+                notes.push(TrialNote::ReplacedRowsNotCounted);
             }
             (Trial::Touched, Ok(_)) => {
-                notes.push("the source has more keys than a batch's memory holds, so they were not counted: any data file may be rewritten".to_owned());
+                notes.push(TrialNote::KeysNotCounted);
             }
             (_, Err(failure)) => problems.push(failure.problem),
         }

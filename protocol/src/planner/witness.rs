@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use crate::hash::Hash256;
 use crate::inspection::{Inspection, SourceColumn, SourceFile, SourceFormat};
+use crate::note::WorkNote;
 use crate::plan::{PlannedRule, Rule};
 use crate::policy::Policy;
-use crate::shown;
 use crate::types::DataType;
 use crate::witness::{Rows, Witnessed};
 
@@ -17,7 +17,7 @@ pub(super) fn witness(
     policy: &Policy,
     inspection: &Inspection,
     rules: &[PlannedRule],
-) -> Option<(Witnessed, Vec<String>)> {
+) -> Option<(Witnessed, Vec<WorkNote>)> {
     let wanted = policy.spec.validate.witness.as_ref().filter(|witness| witness.is_about(&inspection.dataset))?;
     let names: Vec<&str> = inspection.columns.iter().map(|column| column.name.as_str()).collect();
     let filter = policy.spec.filter.as_ref();
@@ -32,29 +32,16 @@ pub(super) fn witness(
     }
     unsaid.extend(policy.spec.rejects.as_ref().map(|_| crate::plan::rejects::REJECTS));
     let rows = if unsaid.is_empty() { Rows::Kept } else { Rows::Read };
-    let mut notes = vec![format!(
-        "before the table is published, the legacy engine behind {} must compute the same over the source: rows, and for each column nulls, \
-         sums, bounds and a checksum",
-        wanted.connection
-    )];
+    let mut notes = vec![WorkNote::Witness { connection: wanted.connection.clone() }];
     if rows == Rows::Read {
-        notes.push(format!(
-            "the legacy engine is asked about all rows as they are read: SQL has no words for {}",
-            unsaid.join(", ")
-        ));
+        notes.push(WorkNote::WitnessBeforeRules { rules: unsaid.iter().map(ToString::to_string).collect() });
     }
     if inspection.format.as_ref().is_some_and(SourceFormat::keeps_instants) {
-        notes.push(
-            "the legacy engine is not asked about timestamps: it shows wall clocks, and they stay instants".to_owned(),
-        );
+        notes.push(WorkNote::WitnessWithoutTimestamps);
     }
     let sample = sample(&inspection.columns, &inspection.files, wanted.sample.bytes());
     if let Some((values, all, bytes)) = &sample {
-        notes.push(format!(
-            "the legacy engine is asked about {} of {all} values of the first partition column, {} of data",
-            values.len(),
-            shown::bytes(*bytes)
-        ));
+        notes.push(WorkNote::WitnessSample { values: values.len(), all_values: *all, bytes: *bytes });
     }
     let (filter, distinct) = if rows == Rows::Kept { (said, distinct) } else { (None, false) };
     let sample = sample.map(|(values, ..)| values);

@@ -1,11 +1,10 @@
 //! Amends the report of a first copy by what the policy and rounds have changed since.
 
 use crate::api::Report;
+use crate::note::{NoteKind, RoundNote, TrialNote, Warning};
 use crate::omission::Omissions;
 use crate::plan::Plan;
 use crate::planner::name_in_rules;
-use crate::planner::trial::BROKEN_SAMPLE;
-use crate::policy::LostMask;
 
 /// Removes the values that the evidence of the plan `first` has of columns that were masked later.
 pub fn hide_values(report: &mut Report, first: &Plan, masked: &[String]) {
@@ -28,7 +27,7 @@ pub fn hide_values(report: &mut Report, first: &Plan, masked: &[String]) {
     for (_, batch) in &mut report.batches {
         batch.witness = None;
     }
-    report.notes.retain(|note| !note.contains(BROKEN_SAMPLE));
+    report.notes.retain(|kind| !matches!(kind, NoteKind::Trial(TrialNote::BrokenSample { .. })));
 }
 
 /// Replaces the omissions of the first plan by the table's whole `list`, and drops the notes on entries that have changed.
@@ -36,25 +35,21 @@ pub fn set_omissions(report: &mut Report, mut list: Omissions) {
     if let Some(comparison) = &report.comparison {
         list.unite(&comparison.omissions);
     }
-    let planned = report.omissions.sentences();
-    let current = list.sentences();
-    report.notes.retain(|note| !planned.contains(note) || current.contains(note));
+    report.notes.retain(|kind| !kind.repeats(&report.omissions) || kind.repeats(&list));
     report.omissions = list;
 }
 
 /// Says that the table has other rules now than its first copy.
 pub fn note_new_rules(report: &mut Report, rules: &Plan) {
-    report.notes.retain(|note| !note.contains(LostMask::WARNING));
-    let note = format!(
-        "the table has the rules of generation {}, which its script shows; the evidence and the following notes are of its first copy",
-        rules.generation
-    );
-    report.notes.insert(0, note);
+    report.notes.retain(|kind| !matches!(kind, NoteKind::Warning(Warning::LostMask { .. })));
+    let note = RoundNote::RulesChanged { generation: rules.generation };
+    report.notes.push_front(note);
 }
 
 /// Makes the migration's warnings the first notes.
 pub fn lead_with_warnings(report: &mut Report) {
-    let warnings: Vec<String> = report.migration.row.warnings.iter().map(|one| format!("warning: {one}")).collect();
-    report.notes.retain(|note| !warnings.contains(note));
-    report.notes.splice(..0, warnings);
+    let warnings = &report.migration.row.warnings;
+    // The row's warnings were rendered just now, so the facts of a note are rendered alike, whatever its stored sentence is.
+    report.notes.retain(|kind| !matches!(kind, NoteKind::Warning(warning) if warnings.contains(&warning.to_string())));
+    report.notes.extend_front(warnings.iter().map(|text| Warning::Other { text: text.clone() }));
 }

@@ -115,6 +115,8 @@ impl Format {
     pub const SPARK: Self = Self(8);
     /// Plans, indexes and migrations record what the target lacks of its source.
     pub const WHOLE_SOURCE: Self = Self(9);
+    /// Plans and other documents store the kinds of their notes.
+    pub const NOTE_KINDS: Self = Self(9);
     /// The ledger records which outage a migration waits for.
     pub const OUTAGES: Self = Self(9);
     /// Missing documents are recorded. A leader that reads this format gives nodes the documents before they vote.

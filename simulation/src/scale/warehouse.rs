@@ -198,7 +198,7 @@ impl Warehouse {
             partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             problems: Vec::new(),
-            notes: Vec::new(),
+            notes: Default::default(),
             omissions: Default::default(),
             target: TargetState {
                 location: format!("/lake/{}/{}", migration.target.database, migration.target.table),

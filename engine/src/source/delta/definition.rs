@@ -6,6 +6,7 @@ use chrono::{DateTime, NaiveDateTime};
 use serde_json::Value;
 use skein_model::hash::Hash256;
 use skein_model::inspection::{DeltaFormat, Documentation, IcebergField, SourceColumn};
+use skein_model::note::DeltaNote;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::form;
 use skein_model::time::zone::Zone;
@@ -154,15 +155,11 @@ impl DeltaDefinition {
     }
 
     /// The note on partition values that the log may have without a zone.
-    pub(super) fn zone_note(&self) -> Option<String> {
+    pub(super) fn zone_note(&self) -> Option<DeltaNote> {
         let column =
             self.keys.iter().map(|key| &self.columns[*key]).find(|key| key.data_type == DataType::TimestampTz)?;
         let zone = self.zone.as_ref().map_or("UTC".to_owned(), ToString::to_string);
-        Some(format!(
-            "Values of the partition column {:?} that the log has without a zone are read in {zone}. If the writer had another \
-             zone, set writerTimeZone of the connection.",
-            column.name
-        ))
+        Some(DeltaNote::PartitionZone { column: column.name.clone(), zone })
     }
 
     /// A file's values of the partition columns. An empty or absent one is null.

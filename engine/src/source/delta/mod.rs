@@ -20,6 +20,7 @@ use skein_model::inspection::{
     DeletedRows, DeltaFormat, DescribedBy, HIVE_NULL_PARTITION, SourceColumn, SourceFile, SourceFormat,
 };
 use skein_model::lifecycle::{PartitionScope, SourceListing};
+use skein_model::note::DeltaNote;
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 
@@ -99,14 +100,12 @@ impl<'a> DeltaTable<'a> {
         let detail = if *scope == PartitionScope::NoFiles { LogDetail::Definition } else { LogDetail::Counts };
         let (definition, mut files) = self.read(&log, detail)?;
         let version = log.segment.version;
-        findings.note(format!(
-            "The rows are those of version {version} of the Delta table. Earlier versions are not migrated."
-        ));
+        findings.note(DeltaNote::Version { version });
         if let Some(note) = definition.zone_note() {
             findings.note(note);
         }
         if !definition.left_behind.is_empty() {
-            findings.note(format!("The target does not get {}.", definition.left_behind.join(", ")));
+            findings.note(DeltaNote::FeaturesLeftBehind { features: definition.left_behind.clone() });
         }
         definition.document(&mut seen.documentation);
         seen.described_by = DescribedBy::Delta { version, said: definition.hash() };
@@ -120,7 +119,7 @@ impl<'a> DeltaTable<'a> {
         seen.absent_columns = absent_columns(&definition, &files.listing, &tails, findings)?;
         for (name, lacking) in &seen.absent_columns {
             let all = files.listing.files.len();
-            findings.note(format!("Column {name:?} is missing in {} of {all} files and is null there.", lacking.len()));
+            findings.note(DeltaNote::MissingInFiles { column: name.clone(), files: lacking.len(), all_files: all });
         }
         seen.files = files.with_vectors(tails.files(&files.listing));
         seen.columns = definition.columns;

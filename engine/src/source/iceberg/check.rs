@@ -9,6 +9,7 @@ use std::sync::Arc;
 use iceberg::spec::PrimitiveLiteral;
 use skein_model::ids::TableName;
 use skein_model::inspection::{IcebergField, IcebergFormat, SourceFile};
+use skein_model::note::{AbsentValue, IcebergNote};
 use skein_model::omission::Omission;
 use skein_model::problem::Code;
 
@@ -31,7 +32,7 @@ use crate::source::schema::reading::Reading;
 #[derive(Default)]
 struct Absent {
     /// Column, what stands in its place: number of files, the first of them.
-    told: BTreeMap<(String, String), (usize, String)>,
+    told: BTreeMap<(String, AbsentValue), (usize, String)>,
     /// The same for partition columns that imported files store too, by whether the partition's value replaces the file's.
     copies: BTreeMap<(String, bool), (usize, String)>,
 }
@@ -89,21 +90,22 @@ pub(super) fn files(
         }
     }
     for ((name, what), (count, first)) in absent.told {
-        findings.note(format!(
-            "Column {name:?} is missing in {count} of {} files and {what} there ({first:?}).",
-            listing.files.len()
-        ));
+        findings.note(IcebergNote::MissingInFiles {
+            column: name,
+            files: count,
+            all_files: listing.files.len(),
+            value: what,
+            first_file: first,
+        });
     }
     for ((name, is_replaced), (count, first)) in absent.copies {
-        let outcome = if is_replaced {
-            "Skein copies the partition's value, as Spark reads it. DuckDB reads the files' own values, which can be outdated"
-        } else {
-            "Skein copies the files' own values. Spark reads the partition's value, which can differ"
-        };
-        findings.note(format!(
-            "Partition column {name:?} is also stored in {count} of {} files that were imported without field ids ({first:?}). {outcome}.",
-            listing.files.len()
-        ));
+        findings.note(IcebergNote::PartitionColumnInFiles {
+            column: name,
+            files: count,
+            all_files: listing.files.len(),
+            first_file: first,
+            is_replaced,
+        });
     }
     (files.with_deletes(tails.files(listing)), null_in)
 }
@@ -223,7 +225,7 @@ fn lacks(
                 Ok(text) => {
                     let values = format.partition_values.entry(found.relative.clone()).or_default();
                     values.insert(column.name.clone(), text);
-                    "has the partition's value"
+                    AbsentValue::OfPartition
                 }
                 Err(why) => {
                     return findings.problem(
@@ -251,7 +253,7 @@ fn lacks(
                 "Let the engine write the table's files again (rewrite_data_files)",
             );
         }
-        (None, Some(position)) if table.fields[position].initial_default.is_some() => "has the column's default",
+        (None, Some(position)) if table.fields[position].initial_default.is_some() => AbsentValue::Default,
         (None, _) if schema.field_by_id(id).is_some_and(|field| field.required) => {
             return findings.problem(
                 Code::SchemaConflict,
@@ -260,8 +262,8 @@ fn lacks(
                 "Let the engine write the table's files again (rewrite_data_files)",
             );
         }
-        (None, _) => "is null",
+        (None, _) => AbsentValue::Null,
     };
-    let (count, _) = absent.told.entry((name, what.to_owned())).or_insert_with(|| (0, found.relative.clone()));
+    let (count, _) = absent.told.entry((name, what)).or_insert_with(|| (0, found.relative.clone()));
     *count += 1;
 }

@@ -2,6 +2,7 @@
 //! file's footer, and a batch compares the footer with the rows that it has read.
 
 use iceberg::spec::{ManifestEntry, ManifestFile, Snapshot};
+use skein_model::note::IcebergNote;
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::Code;
 
@@ -25,7 +26,12 @@ pub(super) fn check_manifest(listed: &ManifestFile, entries: &[ManifestEntry], f
             let next = "Restore the manifest from its origin. If the list is wrong, let the engine rewrite it (rewrite_manifests)";
             return findings.problem(Code::FileDamaged, what, difference, next);
         }
-        findings.note(format!("Manifest {location}: {difference}. All of its entries are read."));
+        findings.note(IcebergNote::ManifestMiscounted {
+            manifest: location.clone(),
+            found,
+            unit: what.to_owned(),
+            stated,
+        });
     }
 }
 
@@ -34,9 +40,7 @@ pub(super) fn check_manifest(listed: &ManifestFile, entries: &[ManifestEntry], f
 pub(super) fn check_snapshot(snapshot: &Snapshot, found: u64, findings: &mut Findings) {
     let stated = snapshot.summary().additional_properties.get("total-records");
     if let Some(stated) = stated.and_then(|total| total.parse::<u64>().ok()).filter(|stated| *stated > found) {
-        findings.note(format!(
-            "The snapshot's summary says total-records is {stated}, but its manifests list {found} rows."
-        ));
+        findings.note(IcebergNote::SummaryMiscounted { stated_rows: stated, found_rows: found });
         let detail = "rows that the snapshot's summary counts and no manifest lists; the summary is wrong, or the manifest list is incomplete";
         findings.omit(Omission::file(OmissionKind::Other, snapshot.manifest_list()).with_detail(detail));
     }

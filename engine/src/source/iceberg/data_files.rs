@@ -12,6 +12,7 @@ use iceberg::spec::{
 use serde_json::Value;
 use skein_model::inspection::{DeletedRows, SourceFile};
 use skein_model::lifecycle::{Partition, PartitionScope};
+use skein_model::note::IcebergNote;
 use skein_model::problem::{Code, Problem};
 
 use super::deletes::{COMPACT, DeleteIndex, EntryFacts};
@@ -152,10 +153,7 @@ impl DataFiles {
         let (found, promised): (Vec<Found>, Vec<Promised>) = files.into_iter().unzip();
         let other = promised.iter().filter(|promised| promised.other_spec).count();
         if other > 0 {
-            findings.note(format!(
-                "{other} of {} files were written under an earlier partition spec; what is kept of the partitioning is the default spec alone.",
-                promised.len()
-            ));
+            findings.note(IcebergNote::EarlierPartitionSpec { files: other, all_files: promised.len() });
         }
         Some(Self { listing: Listing { files: found, ..Listing::default() }, promised, deletes })
     }

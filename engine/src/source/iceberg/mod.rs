@@ -27,10 +27,10 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{DescribedBy, IcebergFormat, Inspection, SourceFile, SourceFormat, TargetState};
 use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
+use skein_model::note::IcebergNote;
 use skein_model::plan::Plan;
 use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};
-use skein_model::shown;
 
 use super::findings::{Findings, whole};
 use super::inspection::columns;
@@ -175,7 +175,7 @@ impl IcebergSource {
             adoption: Default::default(),
             absent_columns: Default::default(),
             problems: Vec::new(),
-            notes: Vec::new(),
+            notes: Default::default(),
             omissions: Default::default(),
             target,
             inputs: Default::default(),
@@ -299,14 +299,10 @@ impl IcebergSource {
     }
 }
 
-fn deletes_note(listed: &DataFiles, files: &[SourceFile]) -> String {
+fn deletes_note(listed: &DataFiles, files: &[SourceFile]) -> IcebergNote {
     let stored: u64 = listed.promised.iter().map(|promised| promised.rows).sum();
     let live: u64 = files.iter().filter_map(|file| file.rows).sum();
-    format!(
-        "Delete files or deletion vectors remove {} of the {} stored rows. Deleted rows are not copied.",
-        shown::number(stored - live),
-        shown::number(stored)
-    )
+    IcebergNote::DeletedRows { deleted_rows: stored - live, stored_rows: stored }
 }
 
 /// Enters the files that the current snapshot does not name in the list of omissions.

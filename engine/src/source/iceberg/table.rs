@@ -14,6 +14,7 @@ use iceberg::spec::{
 use serde_json::Value;
 use skein_model::hash::Hash256;
 use skein_model::inspection::{DescribedBy, Documentation, IcebergField, SourceColumn};
+use skein_model::note::IcebergNote;
 use skein_model::partitioning::{self, PartitionField};
 use skein_model::problem::{Code, Problem};
 
@@ -185,24 +186,22 @@ impl Table {
     /// Tells what a migration does not carry over.
     pub(super) fn notes(&self, findings: &mut Findings) {
         match self.metadata.current_snapshot_id() {
-            Some(id) => findings.note(format!(
-                "The rows are those of snapshot {id}. Earlier snapshots, branches and tags are not migrated."
-            )),
-            None => findings.note("The table has no snapshot, and so no rows."),
+            Some(id) => findings.note(IcebergNote::Snapshot { id: id.to_string() }),
+            None => findings.note(IcebergNote::NoSnapshot),
         }
         let all = self.metadata.current_schema().as_struct().fields();
         let named = |wanted: fn(&NestedField) -> bool| {
-            let names = all.iter().filter(|field| wanted(field)).map(|field| format!("{:?}", field.name));
-            Some(names.collect::<Vec<_>>().join(", ")).filter(|names| !names.is_empty())
+            let names = all.iter().filter(|field| wanted(field)).map(|field| field.name.clone());
+            Some(names.collect::<Vec<_>>()).filter(|names| !names.is_empty())
         };
-        if let Some(names) = named(|field| field.required) {
-            findings.note(format!("Required columns become optional in the target: {names}."));
+        if let Some(columns) = named(|field| field.required) {
+            findings.note(IcebergNote::RequiredColumns { columns });
         }
-        if let Some(names) = named(|field| has_fixed(&field.field_type)) {
-            findings.note(format!("Binary values of a fixed length become binary ones: {names}."));
+        if let Some(columns) = named(|field| has_fixed(&field.field_type)) {
+            findings.note(IcebergNote::FixedLengthColumns { columns });
         }
         if !self.metadata.default_sort_order().fields.is_empty() {
-            findings.note("The table's sort order is not kept; set sortBy in the policy to sort the target.");
+            findings.note(IcebergNote::SortOrder);
         }
     }
 }
@@ -259,10 +258,7 @@ fn partitioning(metadata: &TableMetadata, findings: &mut Findings) -> Vec<Partit
     for field in fields {
         let mut of_same_column = fields.iter().filter(|other| other.source_id == field.source_id);
         if let Some(finer) = of_same_column.find(|other| is_finer(other.transform, field.transform)) {
-            findings.note(format!(
-                "Partition field {:?} is left out, because {:?} splits the same column more finely.",
-                field.name, finer.name
-            ));
+            findings.note(IcebergNote::CoarserPartitionField { field: field.name.clone(), finer: finer.name.clone() });
             continue;
         }
         let transform = match field.transform {
@@ -276,15 +272,12 @@ fn partitioning(metadata: &TableMetadata, findings: &mut Findings) -> Vec<Partit
             // What a field becomes that was taken out of the spec.
             Transform::Void => continue,
             Transform::Unknown => {
-                findings.note(format!(
-                    "Partition field {:?} has a transform that Skein does not know; the target is not partitioned by it.",
-                    field.name
-                ));
+                findings.note(IcebergNote::UnknownTransform { field: field.name.clone() });
                 continue;
             }
         };
         let Some(column) = metadata.current_schema().name_by_field_id(field.source_id) else {
-            findings.note(format!("Partition field {:?} is over a column that is gone, and is left out.", field.name));
+            findings.note(IcebergNote::PartitionFieldWithoutColumn { field: field.name.clone() });
             continue;
         };
         kept.push(PartitionField { column: column.to_owned(), transform, name: field.name.clone() });

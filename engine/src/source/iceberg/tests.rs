@@ -237,7 +237,7 @@ fn columns_are_read_by_their_ids_promoted_and_null_where_a_file_has_none() {
         &ArrowType::Timestamp(arrow::datatypes::TimeUnit::Microsecond, Some("+00:00".into()))
     );
     assert_eq!((column("at").null_count(), site.plan().source_rows()), (2, Some(4)));
-    let notes = site.inspect().notes.join("\n");
+    let notes = site.inspect().notes.sentences().join("\n");
     assert!(notes.contains("\"s.added\" is missing in 1 of 2 files and is null"), "{notes}");
 }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field};
 use serde_json::Value;
+use skein_model::note::{ColumnNote, TimestampNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::{DataType, StructField};
@@ -145,12 +146,12 @@ fn made(
         present.map(|(name, data_type)| Field::new(name, arrow_type(data_type), true)).collect();
     absent.retain(|path, value| path.contains('.') || !value.is_null());
     for (name, value) in &absent {
-        let shown = match value {
-            Value::Null => "null".to_owned(),
-            Value::String(text) => format!("its default {text:?}"),
-            other => format!("its default {other}"),
+        let default = match value {
+            Value::Null => None,
+            Value::String(text) => Some(format!("{text:?}")),
+            other => Some(other.to_string()),
         };
-        findings.note(format!("Files that lack column {name:?} have {shown} there ({path:?})."));
+        findings.note(ColumnNote::AvroDefault { column: name.clone(), default, first_file: path.to_owned() });
     }
     for name in &resolved.extra {
         if name.contains('.') {
@@ -163,10 +164,7 @@ fn made(
         findings.note(other_decimals(name, path));
     }
     for name in &resolved.other_units {
-        findings.note(format!(
-            "Files say that the times of {name:?} are no milliseconds, and they are read as the files say. Hive takes them for milliseconds \
-             and shows other times ({path:?})."
-        ));
+        findings.note(TimestampNote::OtherAvroUnit { column: name.clone(), first_file: path.to_owned() });
     }
     Some(FileSchema::in_writer_zone(fields.into()))
 }

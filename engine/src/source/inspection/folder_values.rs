@@ -5,6 +5,7 @@ use std::path::Path;
 use arrow::array::Scalar;
 use arrow::compute::kernels::cmp::distinct;
 use skein_model::inspection::{SourceColumn, SourceFile, SourceFormat};
+use skein_model::note::ColumnNote;
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::types::DataType;
 
@@ -55,10 +56,10 @@ impl Inspector<'_> {
                         total += count;
                         first.get_or_insert(&file.path);
                     }
-                    Ok(None) => findings.note(format!(
-                        "Column {key:?} is in the files, in a type that is not compared with the folders' names. The table has the folders' values."
-                    )),
-                    Err(failure) => findings.add(decode_failure(failure, places, paths[index], file, self.dataset).problem),
+                    Ok(None) => findings.note(ColumnNote::NotComparedWithFolders { column: key.clone() }),
+                    Err(failure) => {
+                        findings.add(decode_failure(failure, places, paths[index], file, self.dataset).problem)
+                    }
                 }
             }
             if let Some(first) = first {

@@ -1,6 +1,7 @@
 //! Starts the columns of a table without a description from those that are published, or that a compared table has.
 
 use skein_model::inspection::{InspectionPurpose, KnownColumns, SourceColumn, SourceFile};
+use skein_model::note::ColumnNote;
 use skein_model::types::DataType;
 
 use super::columns::parquet_types;
@@ -20,10 +21,7 @@ pub(super) fn stored<'a>(known: &'a KnownColumns, unread: &[String]) -> Vec<&'a 
 /// Tells of known columns that none of the inspected files has.
 pub(super) fn note_absent(names: &[&str], findings: &mut Findings) {
     if !names.is_empty() {
-        findings.note(format!(
-            "The files that were read lack these columns of the table, and give nulls for them: {}.",
-            names.join(", ")
-        ));
+        findings.note(ColumnNote::AbsentFromFiles { columns: names.iter().map(ToString::to_string).collect() });
     }
 }
 

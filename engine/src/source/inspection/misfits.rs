@@ -6,6 +6,7 @@ use std::path::Path;
 
 use skein_model::evidence::ColumnReading;
 use skein_model::inspection::{OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::note::ColumnNote;
 use skein_model::shown;
 use skein_model::types::DataType;
 
@@ -99,9 +100,11 @@ impl Inspector<'_> {
             }
         }
         let first = &files[unreadable.files[0]].path;
-        findings.note(format!(
-            "Column {name:?} has another type than {data_type} in {first:?} and files like it, and only nulls there."
-        ));
+        findings.note(ColumnNote::OnlyNullsInOtherType {
+            column: name.to_string(),
+            data_type: data_type.clone(),
+            first_file: first.clone(),
+        });
     }
 
     fn sample(
@@ -148,50 +151,39 @@ fn chosen(files: &[SourceFile]) -> impl Iterator<Item = (usize, &SourceFile)> {
 fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Findings) {
     let replaced = columns.iter().zip(readings).filter(|(_, reading)| reading.replaced > 0);
     for (SourceColumn { name, .. }, reading) in replaced.take(MAX_NOTED) {
-        findings.note(format!(
-            "Column {name:?}: {} sampled values have invalid bytes, which become U+FFFD as in Hive. If the files are in another \
-             encoding, set serialization.encoding.",
-            shown::number(reading.replaced)
-        ));
+        findings.note(ColumnNote::InvalidBytes { column: name.clone(), values: reading.replaced });
     }
     let mut misfits: Vec<(&SourceColumn, &ColumnReading)> =
         columns.iter().zip(readings).filter(|(_, reading)| reading.nulled + reading.shortened > 0).collect();
     misfits.sort_by_key(|(_, reading)| (reading.fitting > 0, reading.nulled == 0));
     for (SourceColumn { name, data_type, .. }, reading) in misfits.iter().take(MAX_NOTED) {
-        let (all, nulled) = (shown::number(reading.values()), shown::number(reading.nulled));
-        let example =
-            reading.example.as_deref().map(|example| format!(", for instance of the form {:?}", shown::form(example)));
-        let example = example.unwrap_or_default();
+        let example_form = reading.example.as_deref().map(shown::form);
         if reading.fitting == 0 {
-            findings.first_note(format!(
-                "Column {name:?}: none of {all} sampled values fits the type {data_type}{example}. If none of the whole table does, the \
-                 migration pauses before anything is published: correct the column's type, or allow nulls in the policy \
-                 (validate.tolerances.onlyNulls)."
-            ));
+            findings.first_note(ColumnNote::NoValueFits {
+                column: name.clone(),
+                data_type: data_type.clone(),
+                sampled: reading.values(),
+                example_form,
+            });
         } else if reading.nulled > 0 {
-            findings.note(format!(
-                "Column {name:?}: {nulled} of {all} sampled values ({}) do not fit the type {data_type}{example}; such values are null, as \
-                 Hive shows them.",
-                percent(reading.nulled, reading.values())
-            ));
+            findings.note(ColumnNote::ValuesNulled {
+                column: name.clone(),
+                data_type: data_type.clone(),
+                sampled: reading.values(),
+                values: reading.nulled,
+                example_form,
+            });
         }
         if reading.shortened > 0 {
-            findings.note(format!(
-                "Column {name:?}: {} of {all} sampled values ({}) do not fit whole into the type {data_type}; they are shortened, as Hive \
-                 shows them.",
-                shown::number(reading.shortened),
-                percent(reading.shortened, reading.values())
-            ));
+            findings.note(ColumnNote::ValuesShortened {
+                column: name.clone(),
+                data_type: data_type.clone(),
+                sampled: reading.values(),
+                values: reading.shortened,
+            });
         }
     }
     if misfits.len() > MAX_NOTED {
-        findings.note(format!("{} more columns have values that do not fit their type.", misfits.len() - MAX_NOTED));
-    }
-}
-
-fn percent(part: u64, whole: u64) -> String {
-    match part * 100 / whole.max(1) {
-        0 => "under 1 %".to_owned(),
-        percent => format!("{percent} %"),
+        findings.note(ColumnNote::MoreMisfits { columns: misfits.len() - MAX_NOTED });
     }
 }

@@ -26,6 +26,7 @@ use skein_model::inspection::{
     AvroFormat, DescribedBy, Documentation, OrcFormat, OtherFormat, ParquetFormat, ReadOptions, SourceColumn,
     SourceFile, SourceFormat,
 };
+use skein_model::note::{ColumnNote, ListingNote, SourceNote};
 use skein_model::problem::{Code, Problem};
 use skein_model::time::zone::Zone;
 use skein_model::transactional::AcidState;
@@ -118,10 +119,7 @@ impl Inspector<'_> {
         columns::report_ambiguous(&seen.columns, findings);
         seen.format = seen.format.map(SourceFormat::guarded);
         if let Some(table) = described.filter(|table| !table.attachments.is_empty()) {
-            findings.note(format!(
-                "Left behind, because an Iceberg table has no place for them: {}.",
-                table.attachments.join("; ")
-            ));
+            findings.note(SourceNote::AttachmentsLeftBehind { attachments: table.attachments.clone() });
         }
         if !findings.prevented() {
             self.note_misfits(&seen, findings);
@@ -197,10 +195,7 @@ impl Inspector<'_> {
             findings.add_reason(Code::LocationForbidden, "the table's partition projection puts a partition there");
         }
         if table.buckets > 0 {
-            findings.note(format!(
-                "The table is bucketed ({} buckets); its files are read as any others, and the target has no buckets.",
-                table.buckets
-            ));
+            findings.note(SourceNote::Bucketed { buckets: table.buckets });
         }
         if let Some(settings) = &table.plain {
             if let Some(columns) = self.plain(settings, file_columns, &listing, seen, findings) {
@@ -354,12 +349,9 @@ impl Inspector<'_> {
                 );
                 return None;
             }
-            findings.note(format!("Columns are taken in the description's order: {why}."));
+            findings.note(ColumnNote::ReadByPosition { why: why.to_owned() });
         } else if otherwise && table_reading::orders_orc(&table.properties, HiveVersion::V4) && version.is_any() {
-            findings.note(
-                "Columns are found by their names in the files, as Hive 2 and 3 and Spark find them. Hive 4 finds those of ORC by their order, \
-                 and would show other values: if that is what your users have, set hiveVersion of the connection and plan again.",
-            );
+            findings.note(ColumnNote::ReadByName);
         }
         let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
         tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
@@ -452,10 +444,7 @@ impl Inspector<'_> {
             );
             return false;
         }
-        findings.note(format!(
-            "{} does not exist: the table is taken as empty, as Hive shows it. Check that nothing is missing.",
-            located.path.display()
-        ));
+        findings.note(ListingNote::MissingFolder { location: located.path.display().to_string() });
         true
     }
 

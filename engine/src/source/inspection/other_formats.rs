@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use skein_model::inspection::{ExtendedFormat, OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::note::{FilesLike, SourceNote};
 use skein_model::problem::Code;
 use skein_model::types::DataType;
 
@@ -80,10 +81,7 @@ impl Inspector<'_> {
         seen.files = all.into_iter().map(|(file, _)| file).collect();
         let others = formats.into_iter().zip(positions);
         seen.other_formats = others.map(|((format, _), files)| OtherFormat { format, files }).collect();
-        findings.note(format!(
-            "{} files belong to partitions with a SerDe, properties or columns of their own, and are read by these, as in Hive.",
-            seen.other_formats.iter().map(|other| other.files.len()).sum::<usize>()
-        ));
+        findings.note(SourceNote::OwnFormats { files: seen.other_formats.iter().map(|other| other.files.len()).sum() });
     }
 
     /// The format `base` of a partition whose SerDe shows the columns `own`, with their conversion to the table's.
@@ -104,7 +102,7 @@ impl Inspector<'_> {
         };
         match partition_adapters(&format, &columns.iter().cloned().map(column).collect::<Vec<_>>()) {
             Ok(adapters) => {
-                let place = format!("partition {partition:?} and those like it");
+                let place = FilesLike::Partition { partition: partition.to_owned() };
                 let notes = adapters.iter().zip(columns).filter_map(|(adapter, (name, _))| adapter.note(name, &place));
                 notes.for_each(|note| findings.note(note));
             }

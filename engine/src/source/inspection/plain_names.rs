@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::form;
 
@@ -16,11 +17,8 @@ pub(super) const SPLIT: &str = "If only the first part of a split file has the h
 /// Most columns that a message names.
 pub(super) const MAX_NOTED: usize = 50;
 
-pub(super) fn listed(names: &[String]) -> String {
-    match names.len().saturating_sub(MAX_NOTED) {
-        0 => names.join(", "),
-        more => format!("{} and {more} more", names[..MAX_NOTED].join(", ")),
-    }
+fn listed(names: &[String]) -> String {
+    NameList::first(MAX_NOTED, names).to_string()
 }
 
 /// Names in lower case.

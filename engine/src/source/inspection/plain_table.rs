@@ -6,11 +6,12 @@ use std::path::Path;
 use skein_model::inspection::{
     InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFormat,
 };
+use skein_model::note::{NameList, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::StructField;
 
-use super::plain_names::{ColumnNames, DESCRIBE, EarlierFiles, MAX_NOTED, SPLIT, check_described, listed};
+use super::plain_names::{ColumnNames, DESCRIBE, EarlierFiles, MAX_NOTED, SPLIT, check_described};
 use super::seen_files::source_file;
 use super::text_table::Columns;
 use super::{Inspector, Seen, known_columns};
@@ -59,7 +60,7 @@ impl Inspector<'_> {
         let survey = self.survey(&settings, &described, listing, findings);
         let survey = survey.map_err(|problem| findings.add(problem)).ok()?;
         for (format, files) in &survey.formats {
-            findings.note(in_words(format, files.len()));
+            findings.note(format_note(format, files.len()));
         }
         let known = self.reading.known.as_deref();
         let columns = if described.is_empty() {
@@ -74,7 +75,8 @@ impl Inspector<'_> {
             let is_first_row_known = survey.fields.names().iter().all(|name| known_names.has(name));
             let is_doubtful = survey.is_csv() && header.is_none() && !survey.has_evident_header;
             if is_doubtful && !is_first_row_known {
-                findings.first_note(format!("Skein CANNOT TELL whether the first row is a header, and takes it as the columns' names: {}. {NO_HEADER}, and --anew if the table is published. --header true confirms the names.", listed(survey.fields.names())));
+                findings
+                    .first_note(TextNote::HeaderAssumed { columns: NameList::first(MAX_NOTED, survey.fields.names()) });
             }
             inferred(&survey, known, &listing.keys, findings)
         } else {
@@ -84,7 +86,7 @@ impl Inspector<'_> {
             described
         };
         for (remark, file) in &survey.remarks {
-            findings.note(format!("At least one file ({file}) {remark}."));
+            findings.note(TextNote::Remark { file: file.clone(), remark: remark.to_string() });
         }
         let mut formats = survey
             .formats
@@ -229,14 +231,18 @@ fn stored_keys(fields: &SeenFields, keys: &[String]) -> Vec<SourceColumn> {
     stored.map(|(name, data_type)| SourceColumn { name, data_type, partition: false }).collect()
 }
 
-fn in_words(format: &PlainFormat, files: usize) -> String {
-    let subject = if files == 1 { "1 file is".to_owned() } else { format!("{files} files are") };
-    let encoding = &format.encoding;
-    let Some(dialect) = &format.csv else { return format!("{subject} read as JSON lines in {encoding}.") };
-    let header = if dialect.header { "a header" } else { "no header" };
-    let mark = if dialect.decimal_comma { ", decimal commas" } else { "" };
-    let separator = char::from(dialect.separator);
-    format!("{subject} read as CSV in {encoding}, with {header}{mark} and {separator:?} between fields.")
+fn format_note(format: &PlainFormat, files: usize) -> TextNote {
+    let encoding = format.encoding.clone();
+    match &format.csv {
+        None => TextNote::JsonLines { files, encoding },
+        Some(dialect) => TextNote::Csv {
+            files,
+            encoding,
+            has_header: dialect.header,
+            has_decimal_commas: dialect.decimal_comma,
+            separator: char::from(dialect.separator),
+        },
+    }
 }
 
 fn as_fields(columns: &Columns) -> Vec<StructField> {
@@ -260,23 +266,22 @@ fn known_fields(known: &KnownColumns, survey: &TableSurvey, keys: &[String]) -> 
 fn inferred(survey: &TableSurvey, known: Option<&KnownColumns>, keys: &[String], findings: &mut Findings) -> Columns {
     let mut doubts = Vec::new();
     let start = known.map(|known| known_fields(known, survey, keys)).unwrap_or_default();
-    let (mut columns, origin): (Columns, &str) = match known.filter(|_| !start.is_empty()) {
-        None => (survey.fields.columns(&mut doubts), "Types are inferred from every row"),
+    let mut columns: Columns = match known.filter(|_| !start.is_empty()) {
+        None => survey.fields.columns(&mut doubts),
         Some(known) => {
             let fields = KnownTypes { purpose: known.purpose, notes: &mut doubts }.columns(&survey.fields, &start);
-            let columns = fields.into_iter().map(|field| (field.name, field.data_type)).collect();
-            (columns, "Types are those of the table where they hold every value, and are inferred otherwise")
+            fields.into_iter().map(|field| (field.name, field.data_type)).collect()
         }
     };
     columns.retain(|(name, _)| !keys.iter().any(|key| key.eq_ignore_ascii_case(name)));
     let typed: Vec<String> = columns.iter().map(|(name, data_type)| format!("{name} {data_type}")).collect();
-    findings.note(format!(
-        "{origin}: {}. To change them, edit the file that `skein copy --save-description FILE` writes.",
-        listed(&typed)
-    ));
+    findings.note(TextNote::TypesInferred {
+        columns: NameList::first(MAX_NOTED, &typed),
+        starts_from_table: !start.is_empty(),
+    });
     if doubts.len() > MAX_NOTED {
         let more = doubts.split_off(MAX_NOTED).len();
-        doubts.push(format!("{more} more columns stay strings for such reasons."));
+        doubts.push(TextNote::MoreStayStrings { columns: more });
     }
     doubts.into_iter().for_each(|doubt| findings.note(doubt));
     let absent: Vec<&str> =
@@ -290,6 +295,6 @@ fn note_missing(described: &Columns, fields: &SeenFields, findings: &mut Finding
     let names = described.iter().map(|(name, _)| name);
     let missing: Vec<String> = names.filter(|name| !fields.has(name)).cloned().collect();
     if !missing.is_empty() {
-        findings.note(format!("Described, not found in the files, and null where they lack it: {}.", listed(&missing)));
+        findings.note(TextNote::DescribedButAbsent { columns: NameList::first(MAX_NOTED, &missing) });
     }
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use skein_model::connection::HiveVersion;
 use skein_model::inspection::{BinaryFormat, RecordFormat, SourceFormat};
+use skein_model::note::TimestampNote;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
 
@@ -46,6 +47,7 @@ impl Inspector<'_> {
         }
         let columns = if serde == RecordSerde::OpenCsv { as_strings(columns, findings) } else { columns };
         if let Some(names) = holding(&columns, &DataType::TimestampTz) {
+            let names = names.join(", ");
             let what = format!("Timestamps with a time zone are not supported in {}", container.name());
             findings.problem(Code::TypeUnsupported, what, format!("these columns hold them: {names}"), COPY);
             return None;
@@ -99,11 +101,11 @@ impl Inspector<'_> {
         }
         match (timestamps, version, &zone) {
             (None, ..) => {}
-            (Some(names), HiveVersion::V3 | HiveVersion::V4, _) => findings.note(format!(
-                "Timestamps are read as stored, as Hive {version} reads them ({names}). In files that Hive 2 or Spark wrote, that is \
-                 UTC and not the writer's wall clock."
-            )),
+            (Some(names), HiveVersion::V3 | HiveVersion::V4, _) => {
+                findings.note(TimestampNote::BinaryAsStored { hive_version: version.to_string(), columns: names })
+            }
             (Some(names), HiveVersion::Any, Some(zone)) if !zone.is_utc() => {
+                let names = names.join(", ");
                 return Err(Problem::new(
                     Code::FormatUnsupported,
                     format!("The table's timestamps depend on the version of Hive ({names})"),
@@ -113,19 +115,13 @@ impl Inspector<'_> {
                     "Set hiveVersion of the connection and plan again",
                 ));
             }
-            (Some(names), _, Some(zone)) => findings.note(format!(
-                "Timestamps are read as the wall clock in {zone}, the connection's writerTimeZone ({names})."
-            )),
-            (Some(names), _, None) => findings.first_note(format!(
-                "Timestamps are taken as written in the time zone UTC: if Hive 2 or Spark wrote them in another, set writerTimeZone \
-                 and hiveVersion of the connection and plan again ({names})."
-            )),
+            (Some(names), _, Some(zone)) => {
+                findings.note(TimestampNote::BinaryZoneOfConnection { zone: zone.to_string(), columns: names })
+            }
+            (Some(names), _, None) => findings.first_note(TimestampNote::BinaryZoneAssumed { columns: names }),
         }
         if version.is_any() {
-            findings.note(
-                "Days before 1582-10-15, such as 0001-01-01, are read as Hive 2 and Spark show them. Hive 3.1 and 4 show other days: \
-                 if the table is theirs, set hiveVersion of the connection and plan again.",
-            );
+            findings.note(TimestampNote::BinaryCalendarAssumed);
         }
         Ok(RecordFormat::Binary(BinaryFormat::of(version, zone)))
     }
@@ -151,8 +147,8 @@ impl Inspector<'_> {
 }
 
 /// The names of the columns that hold `wanted` at any depth, if any do.
-fn holding(columns: &Columns, wanted: &DataType) -> Option<String> {
+fn holding(columns: &Columns, wanted: &DataType) -> Option<Vec<String>> {
     let found = columns.iter().filter(|(_, data_type)| properties::holds(data_type, &|part| part == wanted));
-    let names: Vec<&str> = found.map(|(name, _)| name.as_str()).collect();
-    (!names.is_empty()).then(|| names.join(", "))
+    let names: Vec<String> = found.map(|(name, _)| name.clone()).collect();
+    (!names.is_empty()).then_some(names)
 }

@@ -8,6 +8,7 @@ use skein_model::connection::HiveVersion;
 use skein_model::inspection::{
     DescribedBy, JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, SourceFormat, TextEncoding, TextFormat,
 };
+use skein_model::note::{TextNote, TimestampNote};
 use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
 
@@ -91,7 +92,7 @@ impl Inspector<'_> {
         note_version(&settings, &columns, findings);
         if matches!(&settings, SourceFormat::Lines(LinesFormat { reader: LineReader::OpenX(options), .. }) if options.case_insensitive)
         {
-            findings.note("OpenX's JsonSerDe turns all keys to lower case, also those of maps and within strings; so does the new table.");
+            findings.note(TextNote::LowerCaseKeys);
         }
         if let SourceFormat::OpenCsv(format) = &settings {
             self.note_open_quotes(format, listing, findings);
@@ -179,9 +180,7 @@ impl Inspector<'_> {
         let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
         // A file that cannot be read is reported by its reader, which tells damage from other causes.
         for hazard in column_order::hazards(self.roots.places(), &paths, columns, &cut).unwrap_or_default() {
-            findings.note(format!(
-                "{hazard}, as in Hive. For ordinary CSV, describe the table with `\"csv\": {{}}` in place of the SerDe (`skein docs csv`)."
-            ));
+            findings.note(TextNote::CsvUnderHiveRules { hazard: hazard.to_owned() });
         }
     }
 
@@ -190,11 +189,7 @@ impl Inspector<'_> {
         let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
         match column_order::open_quotes(self.roots.places(), &paths, format) {
             Ok(0) => {}
-            Ok(lines) => findings.note(format!(
-                "{lines} of the sampled lines end within quotes: a value has a line break, or a quote is not closed. OpenCSVSerde \
-                 ends the row with the line: Hive shows null for that value and those behind it, and the next line as a row of \
-                 its own. The new table is the same.",
-            )),
+            Ok(lines) => findings.note(TextNote::OpenQuotes { lines }),
             Err(problem) => findings.add(problem),
         }
     }
@@ -233,7 +228,9 @@ impl Inspector<'_> {
             let Ok(mut other) = chosen(&typed) else { continue };
             match &found {
                 None => {
-                    other.note.push_str(&format!(" The types that the values were held against are those of {name}."));
+                    if let TextNote::ColumnOrder { types_of, .. } = &mut other.note {
+                        *types_of = Some(name.to_string());
+                    }
                     found = Some(other);
                 }
                 Some(found) if found.order != other.order => {
@@ -263,15 +260,11 @@ pub(super) fn note_version(settings: &SourceFormat, columns: &Columns, findings:
     };
     let is_time = |data_type: &DataType| matches!(data_type, DataType::Date | DataType::Timestamp);
     let times = columns.iter().filter(|(_, data_type)| properties::holds(data_type, &is_time));
-    let names: Vec<&str> = times.map(|(name, _)| name.as_str()).collect();
+    let names: Vec<String> = times.map(|(name, _)| name.clone()).collect();
     let Some(version) = version.filter(|_| !names.is_empty()) else { return };
-    let names = names.join(", ");
     findings.note(match version {
-        HiveVersion::Any => format!(
-            "Hive's versions do not read the same times in text ({names}). The connection does not say which version shows this \
-             table (hiveVersion): where only some of them show a value, there is a value.",
-        ),
-        version => format!("Times in text ({names}) are read as Hive {version} reads them (hiveVersion of the connection)."),
+        HiveVersion::Any => TimestampNote::TextOfUnknownHive { columns: names },
+        version => TimestampNote::TextOfHive { columns: names, hive_version: version.to_string() },
     });
 }
 
@@ -287,9 +280,7 @@ fn unordered(why: String) -> Problem {
 /// OpenCSVSerde's columns are strings, whatever the table's definition says.
 pub(super) fn as_strings(columns: Columns, findings: &mut Findings) -> Columns {
     if columns.iter().any(|(_, data_type)| *data_type != DataType::String) {
-        findings.note(
-            "OpenCSVSerde shows all columns as strings, and so they are migrated, whatever the description says.",
-        );
+        findings.note(TextNote::OpenCsvStrings);
     }
     columns.into_iter().map(|(name, _)| (name, DataType::String)).collect()
 }

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use skein_model::ids::TableName;
 use skein_model::inspection::SourceFile;
+use skein_model::note::SourceNote;
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::Problem;
-use skein_model::shown;
 use skein_model::transactional::{AcidSnapshot, AcidState, Deletions, RowId};
 
 use super::seen_files::source_file;
@@ -99,20 +99,14 @@ fn count(table: &TableFiles<'_>, number: u32, bucket: Bucket<'_>, snapshot: &mut
 
 fn note(state: &AcidState, listed: &AcidFiles, hidden: u64, findings: &mut Findings) {
     let ids = &state.write_ids;
-    findings.note(format!(
-        "The table is transactional{}. It is read as of write id {}, without {} open and {} aborted writes. A commit or a \
-         compaction before the publish pauses the migration.",
-        if state.insert_only { " (insert-only)" } else { "" },
-        ids.high_water_mark,
-        ids.open.len(),
-        ids.aborted.len()
-    ));
+    findings.note(SourceNote::Transactional {
+        is_insert_only: state.insert_only,
+        write_id: ids.high_water_mark,
+        open_writes: ids.open.len(),
+        aborted_writes: ids.aborted.len(),
+    });
     if hidden > 0 {
-        findings.note(format!(
-            "{} rows in the data files are deleted, replaced by an update or not committed. They are not migrated, and no count \
-             includes them.",
-            shown::number(hidden)
-        ));
+        findings.note(SourceNote::HiddenRows { rows: hidden });
     }
     for folder in &listed.uncommitted {
         let why =

@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use skein_model::note::ListingNote;
 use skein_model::problem::Code;
 use skein_model::types::DataType;
 
@@ -29,10 +30,7 @@ pub(crate) fn of(
         let keys: Vec<String> = columns.iter().map(|(name, _)| name.clone()).collect();
         let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs().cast_signed());
         let placed = projection::partitions(&table.properties, &keys, &folder.to_string_lossy(), now);
-        findings.note(
-            "The partitions are those of the table's partition projection, as Athena and Trino show them; Hive shows only those \
-             that are registered.",
-        );
+        findings.note(ListingNote::ProjectedPartitions);
         return Partitions::Placed {
             columns,
             placed: placed.map_err(|problem| findings.add(problem)).unwrap_or_default(),

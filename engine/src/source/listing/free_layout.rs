@@ -1,5 +1,7 @@
 //! The parts of a walk for tables that no Hive has laid out: a single file, documents, and partition folders without a key.
 
+use skein_model::note::ListingNote;
+
 use super::{Partitions, Walk};
 use crate::source::location::fingerprint::Identity;
 use crate::source::location::names::{is_document, is_value};
@@ -37,10 +39,7 @@ impl Walk<'_> {
 
     pub(super) fn note_free_layout(&mut self) {
         if self.subfolders.folder_columns.is_some() && self.listing.keys.first() == Some(&unnamed_key(0)) {
-            self.findings.note(format!(
-                "The folders' names are kept as partition columns ({}). --folder-columns (a connection's `folderColumns`) names them.",
-                self.listing.keys.join(", ")
-            ));
+            self.findings.note(ListingNote::UnnamedFolderColumns { columns: self.listing.keys.clone() });
         }
     }
 }

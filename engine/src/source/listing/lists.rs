@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
+use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
 
 use super::{MAX_FILES, Walk};
@@ -29,13 +30,9 @@ pub(super) struct Lists {
 
 impl Lists {
     /// What people should know, if there were any.
-    pub(super) fn note(&self) -> Option<String> {
+    pub(super) fn note(&self) -> Option<ListingNote> {
         let files = self.named.len();
-        (files > 0).then(|| {
-            format!(
-                "{files} data files are named by lists in the table's folders ({INPUT_FORMAT}), and these are migrated."
-            )
-        })
+        (files > 0).then_some(ListingNote::SymlinkManifests { files })
     }
 }
 

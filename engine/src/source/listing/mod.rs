@@ -23,6 +23,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use skein_model::lifecycle::{Partition, PartitionScope, Writer};
+use skein_model::note::ListingNote;
 use skein_model::problem::Code;
 use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
@@ -462,20 +463,18 @@ impl Walk<'_> {
         }
         self.listing.files.sort_by(|a, b| a.relative.cmp(&b.relative));
         if let Some(first) = &self.met_subfolder {
-            self.findings
-                .note(format!("Folders that are no partitions are read with their table or partition ({first:?})."));
+            self.findings.note(ListingNote::SubfoldersRead { first_folder: first.clone() });
         }
         if let Some(first) = self.empty.first() {
-            self.findings
-                .note(format!("{} files without a byte hold no rows and are left out ({first:?}).", self.empty.len()));
+            self.findings.note(ListingNote::EmptyFiles { files: self.empty.len(), first_file: first.clone() });
         }
         if let Partitions::Described { known: Some(known), .. } = self.partitions {
             let missing = known.iter().filter(|partition| !self.met.contains(*partition)).count();
             if missing > 0 {
-                self.findings.note(format!(
-                    "{missing} described partitions have no folder under {} and hold no rows.",
-                    self.root.display()
-                ));
+                self.findings.note(ListingNote::DescribedPartitionsWithoutFolder {
+                    partitions: missing,
+                    location: self.root.display().to_string(),
+                });
             }
         }
         self.listing

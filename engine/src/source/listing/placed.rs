@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
+use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
 
 use super::{MAX_FILES, Partitions, Walk};
@@ -60,13 +61,11 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
             "Check the location, and whether its disk is mounted",
         );
     } else if let (missing, Some(first)) = &seen.missing {
-        let note = format!("{missing} partitions have no folder and hold no rows ({first:?}).");
+        let note = ListingNote::PartitionsWithoutFolder { partitions: *missing, first_partition: first.clone() };
         walk.findings.note(note);
     }
     if let (outside, Some(first)) = &seen.outside {
-        walk.findings.note(format!(
-            "{outside} partitions lie outside of the table's folder ({first:?}): their rows are migrated."
-        ));
+        walk.findings.note(ListingNote::PartitionsOutside { partitions: *outside, first_partition: first.clone() });
     }
     let mut beside = Beside::default();
     // If a partition is stored in the table's own folder, the walk has seen all of that folder.

@@ -5,6 +5,8 @@ use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 
+use skein_model::note::ListingNote;
+
 use super::Walk;
 
 pub(crate) const SINK_LOG: &str = "_spark_metadata";
@@ -15,21 +17,16 @@ impl Walk<'_> {
         let listed = match self.listed(log) {
             Ok(listed) => listed,
             Err(error) => {
-                return self.findings.first_note(format!(
-                    "{SINK_LOG} cannot be read ({error}). All files are migrated, as Hive shows them; Spark shows only those that \
-                     it lists."
-                ));
+                return self.findings.first_note(ListingNote::SinkLogUnreadable { error: error.to_string() });
             }
         };
         let is_listed = |relative: &str| relative.rsplit('/').next().is_some_and(|name| listed.contains(name));
         let mut others = self.listing.files.iter().map(|found| &found.relative).filter(|relative| !is_listed(relative));
         match others.next() {
-            None => self.findings.note(format!("{SINK_LOG} lists all data files, so Spark and Hive show the same rows.")),
-            Some(first) => self.findings.first_note(format!(
-                "{} data files are not listed in {SINK_LOG} ({first:?}): Spark does not show their rows, which may repeat others. \
-                 Hive shows them, and they are migrated. To leave them out, move them away and plan again.",
-                1 + others.count()
-            )),
+            None => self.findings.note(ListingNote::SinkLogComplete),
+            Some(first) => self
+                .findings
+                .first_note(ListingNote::NotInSinkLog { files: 1 + others.count(), first_file: first.clone() }),
         }
     }
 

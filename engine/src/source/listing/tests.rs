@@ -39,7 +39,7 @@ fn walk(folder: &TempDir, partitions: &Partitions) -> (Listing, Vec<Problem>, Ve
         &mut findings,
     );
     let (problems, notes) = findings.finish();
-    (listing, problems, notes)
+    (listing, problems, notes.sentences())
 }
 
 fn names(listing: &Listing) -> Vec<&str> {

@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 
 use skein_model::connection::{HiveFiles, HiveMetastore, Relocation, is_object};
 use skein_model::data_plane::Failure;
+use skein_model::note::SourceNote;
 use skein_model::problem::{Code, Problem};
 
 use crate::failure::is_outage;
@@ -64,13 +65,10 @@ impl Roots {
     }
 
     /// The plan's note for a table that is not read at its own location.
-    pub(super) fn note_on_move(&self, location: &str) -> Option<String> {
+    pub(super) fn note_on_move(&self, location: &str) -> Option<SourceNote> {
         let read = self.relocation.apply(location);
-        (!self.relocation.moved.is_empty() && read != location).then(|| {
-            format!(
-                "The table lies at {location} and is read at {read}. Only a witness can show that the copy is complete."
-            )
-        })
+        (!self.relocation.moved.is_empty() && read != location)
+            .then(|| SourceNote::Relocated { location: location.to_owned(), read_at: read.to_string() })
     }
 
     /// These roots. One that does not exist holds nothing, so it allows nothing.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::Path;
 
+use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
 
 use super::names;
@@ -75,15 +76,12 @@ pub(crate) fn refusal(places: &Places, folder: &Path, files: &[&Path]) -> Option
 }
 
 /// The note on files whose columns fit one table, and whose names do not suggest one.
-pub(crate) fn doubt(files: &[&Path]) -> Option<String> {
+pub(crate) fn doubt(files: &[&Path]) -> Option<ListingNote> {
     let file_names = files.iter().filter_map(|path| path.file_name()?.to_str());
     let mut named = file_names.filter_map(|name| Some((names::series(names::data_stem(name)?)?, name)));
     let (first_series, one) = named.next()?;
     let (_, other) = named.find(|(series, _)| *series != first_series)?;
-    Some(format!(
-        "Files with unlike names, such as {one:?} and {other:?}, are merged into ONE table. If each is a table, copy their folder to a new \
-         target with --layout database (a connection's `layout`)."
-    ))
+    Some(ListingNote::UnlikeFileNames { one: one.to_owned(), other: other.to_owned() })
 }
 
 fn columns(places: &Places, path: &Path) -> Option<Vec<String>> {

@@ -16,6 +16,7 @@ use skein_model::inspection::{
     SparkReading,
 };
 use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
+use skein_model::note::{ListingNote, SourceNote};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
@@ -68,7 +69,9 @@ impl HiveSource {
     ) -> Result<Inspection, Failure> {
         if !self.is_opaque(table, reading) {
             let Some(problem) = self.curable(&mut inspection.problems, table, reading) else { return Ok(inspection) };
-            inspection.notes = vec![format!("Skein refuses its format ({}: {}).", problem.what, problem.why)];
+            inspection.notes = [SourceNote::FormatRefused { what: problem.what.clone(), why: problem.why.clone() }]
+                .into_iter()
+                .collect();
             inspection.omissions = Default::default();
         }
         let dataset = inspection.dataset.clone();
@@ -162,12 +165,10 @@ impl<'a> OpaqueTable<'a> {
             inspection.documentation.properties.retain(|name, _| !is_of_format(name));
         }
         if cause::described(self.table).is_none() && !self.table.is_delta() {
-            findings.note(
-                "Skein cannot decode some of its files. Check the rows: Spark reads compressed text as plain lines if it lacks the codec.",
-            );
+            findings.note(SourceNote::UndecodableFiles);
         }
         if self.is_whole() && !self.keys.is_empty() {
-            findings.note("Spark reads the table as a whole, so each change copies all of it again.");
+            findings.note(SourceNote::ReadAsWhole);
             inspection.partitioning.extend(self.keys.iter().map(|(name, _)| PartitionField {
                 column: name.clone(),
                 transform: Transform::Identity,
@@ -175,7 +176,7 @@ impl<'a> OpaqueTable<'a> {
             }));
         }
         if !self.located.exists && self.table.placed.is_none() {
-            findings.note(format!("{} does not exist: the table is taken as empty.", inspection.location));
+            findings.note(ListingNote::MissingFolderForSpark { location: inspection.location.clone() });
         }
         Ok(())
     }

@@ -1,11 +1,12 @@
 //! The list of what a target lacks of its source, and the notes that do not repeat it.
 
 use maud::{Markup, html};
+use skein_protocol::note::Notes;
 use skein_protocol::omission::Omissions;
 
 /// Both lists, each with its heading if it has entries.
-pub(crate) fn with_notes(omissions: &Omissions, notes_heading: &str, notes: &[String]) -> Markup {
-    let notes = omissions.other_notes(notes);
+pub(crate) fn with_notes(omissions: &Omissions, notes_heading: &str, notes: &Notes) -> Markup {
+    let notes = notes.sentences_beside(omissions);
     html! {
         @if !omissions.is_empty() {
             h2 { "Only in the source" }
@@ -24,7 +25,7 @@ mod tests {
     #[test]
     fn an_entry_is_shown_once_and_as_text() {
         let list = Omissions::from_iter([Omission::file(OmissionKind::HiddenFiles, "_<b>")]);
-        let page = with_notes(&list, "Notes", &list.sentences()).into_string();
+        let page = with_notes(&list, "Notes", &list.entries().iter().cloned().collect()).into_string();
         assert_eq!(page.matches("_&lt;b&gt;").count(), 1, "{page}");
         assert!(!page.contains("Notes"), "{page}");
     }

@@ -1,11 +1,13 @@
 //! Preparation: inspect the dataset, plan it, store the plan.
 
 use skein_protocol::data_plane::Failure;
+use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::entry::{RulesApproval, Work};
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::machine::{RunKind, outcome};
-use skein_protocol::plan::Planned;
+use skein_protocol::plan::{Plan, Planned};
 use skein_protocol::planner::carry;
+use skein_protocol::planner::format::approved;
 
 use super::WorkError;
 use super::{Worker, defect};
@@ -60,6 +62,9 @@ impl Worker {
                     skein_protocol::planner::format::declare(&mut plan);
                 }
                 skein_protocol::lifecycle::add_target_batches(&mut plan);
+                if approval.is_none() {
+                    plan = self.as_approved(migration, plan).await?;
+                }
                 let (hash, plan) = core.store(plan).await?;
                 (hash, Planned::Ready(plan))
             }
@@ -69,5 +74,27 @@ impl Worker {
             core.keep_if_large(document, plan);
         }
         Ok(entry)
+    }
+
+    /// An approval names a hash. So a plan that was approved before keeps the notes that it had then, if their facts are the same.
+    async fn as_approved(&self, migration: &Migration, mut plan: Box<Plan>) -> Result<Box<Plan>, WorkError> {
+        let core = &self.core;
+        let mut hashes: Vec<Hash256> =
+            core.ledger.read(|state| state.access().approvals(migration.id).iter().map(|given| given.plan).collect());
+        hashes.extend(migration.approved.as_ref().map(|approved| approved.0));
+        if hashes.is_empty() {
+            return Ok(plan);
+        }
+        // Only the plan of the last run is still stored.
+        let stored = migration.earlier.as_ref().map(|run| run.plan).filter(|hash| hashes.contains(hash));
+        let (is_approved, plan) = core.compute(move || (approved::restore_hash(&mut plan, &hashes), plan)).await?;
+        let (false, Some(stored)) = (is_approved, stored) else { return Ok(plan) };
+        match core.executable_plan(stored).await {
+            Ok(earlier) => Ok(Box::new(core.compute(move || approved::unless_reworded(*plan, earlier)).await?)),
+            Err(error) => {
+                tracing::warn!(%error, "the approved plan cannot be read, so the new plan needs an approval of its own");
+                Ok(plan)
+            }
+        }
     }
 }

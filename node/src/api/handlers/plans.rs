@@ -265,7 +265,8 @@ async fn plan_one(core: Arc<Core>, policy: Arc<Policy>, generation: Generation, 
     let Subject { dataset, target, .. } = &subject;
     let refused = |failure: Failure| {
         let problems = vec![failure.problem.of(dataset)];
-        let refusal = Refusal { dataset: dataset.clone(), target: Some(target.clone()), problems, notes: Vec::new() };
+        let refusal =
+            Refusal { dataset: dataset.clone(), target: Some(target.clone()), problems, notes: Default::default() };
         PlannedDataset { planned: Planned::Refused(refusal), hash: None, estimated_seconds: 0, adoptable_bytes: 0 }
     };
     let problem = match first::plan(&core, policy, (&subject, generation), None).await {

@@ -9,12 +9,15 @@ use skein_protocol::data_plane::{Class, Failure};
 use skein_protocol::evidence::TableEvidence;
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::ledger::Migration;
+use skein_protocol::ledger::fold::Fold;
 use skein_protocol::lifecycle::retire::{self, EntryNaming, HandoverFacts, Inventory, RetirementRecord};
 use skein_protocol::lifecycle::{
     ContentsRequest, EntryChange, EntryRequest, FileReading, FileReadings, ListRequest, PartitionScope, SourceContents,
     SourceEntry, backup_name, omissions,
 };
+use skein_protocol::note::RetirementNote;
 use skein_protocol::plan::Plan;
+use skein_protocol::wire::Format;
 
 use super::FollowError;
 use super::published::{Published, read_files};
@@ -220,8 +223,12 @@ pub(crate) async fn advise(
     }
     let mut record = retire::advice_for_all(records);
     if let Some(Connection::HiveMetastore(HiveMetastore { catalog: Some(catalog), .. })) = connection {
-        record.advice.notes.push(format!("the source is the table of this name in the metastore's catalog {catalog}"));
+        record.advice.notes.push(RetirementNote::InCatalogOfMetastore { catalog: catalog.clone() });
     }
     record.advice.unmoved_consumers = core.ledger.read(|state| state.unmoved_consumers(table));
+    if core.ledger.read(Fold::format) < Format::NOTE_KINDS {
+        record.advice.notes.omit_kinds();
+        record.merged.iter_mut().for_each(|table| table.advice.notes.omit_kinds());
+    }
     Ok(record)
 }

@@ -60,7 +60,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         partitioned_columns: Default::default(),
         documentation: Documentation::default(),
         problems: Vec::new(),
-        notes: Vec::new(),
+        notes: Default::default(),
         omissions: Default::default(),
         target: target_state(inner, &(target_connection, target)),
         dataset,

@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use crate::connection::HiveVersion;
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
+use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::problem::Problem;
@@ -35,7 +36,7 @@ pub use known::{InspectionPurpose, KnownColumns};
 pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
 pub use opaque::{LET_SPARK_READ, OpaqueFormat, SparkReading};
 pub use plain::{CsvDialect, PlainFormat};
-pub use reading::{ReadOptions, column_notes, timestamp_notes};
+pub use reading::ReadOptions;
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
 
@@ -461,7 +462,8 @@ pub struct Inspection {
     /// Problems that prevent a migration.
     pub problems: Vec<Problem>,
     /// Assumptions and harmless oddities.
-    pub notes: Vec<String>,
+    #[serde(flatten)]
+    pub notes: Notes,
     /// What a target will lack of it. The notes have a sentence for each entry.
     #[serde(default, skip_serializing_if = "Omissions::is_empty")]
     pub omissions: Omissions,
@@ -557,7 +559,7 @@ impl Inspection {
             adoption: Adoptability::default(),
             view: None,
             problems: Vec::new(),
-            notes: Vec::new(),
+            notes: Default::default(),
             omissions: Omissions::default(),
             target,
             inputs: PlanInputs { reading: source.reading.clone(), ..PlanInputs::default() },

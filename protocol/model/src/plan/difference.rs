@@ -155,7 +155,7 @@ pub fn changes(before: &Plan, after: &Plan) -> Vec<PlanChange> {
     compare(PlanPart::TargetColumn, target_columns(before), target_columns(after));
     compare(PlanPart::Rule, rules(before), rules(after));
     compare(PlanPart::Check, checks(before), checks(after));
-    compare(PlanPart::Note, notes(before), notes(after));
+    compare(PlanPart::Note, own_notes(before, after), own_notes(after, before));
     changes
 }
 
@@ -321,8 +321,9 @@ fn checks(plan: &Plan) -> Parts {
     all.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(nulls).chain(sql).collect()
 }
 
-fn notes(plan: &Plan) -> Parts {
-    plan.notes.iter().map(|note| (note.clone(), String::new())).collect()
+/// The notes of `plan` whose facts `other` does not have.
+fn own_notes(plan: &Plan, other: &Plan) -> Parts {
+    plan.notes.missing_in(&other.notes).map(|note| (note.to_string(), String::new())).collect()
 }
 
 fn size(plan: &Plan) -> PlanSize {

@@ -82,7 +82,7 @@ impl Plan {
             stages: Vec::new(),
             grants: Vec::new(),
             checks: self.checks.clone(),
-            notes: Vec::new(),
+            notes: Default::default(),
             omissions: Default::default(),
             script: String::new(),
             undo: String::new(),

@@ -27,6 +27,7 @@ use crate::hash::Hash256;
 use crate::ids::{BatchId, ConnectionName, Generation, MigrationId, PolicyName, StageNo, TableName};
 use crate::inspection::{DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat};
 use crate::lifecycle::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
+use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
@@ -69,8 +70,9 @@ pub struct Plan {
     /// The SQL dialect of its rules and checks.
     #[serde(default, skip_serializing_if = "Dialect::is_data_fusion")]
     pub dialect: Dialect,
-    /// Every loss, widening and assumption, as sentences.
-    pub notes: Vec<String>,
+    /// Every loss, widening and assumption.
+    #[serde(flatten)]
+    pub notes: Notes,
     /// What the target will lack of the source, as far as it is known before the rows are read. The notes have a sentence
     /// for each entry.
     #[serde(default, skip_serializing_if = "Omissions::is_empty")]
@@ -431,7 +433,8 @@ pub struct Refusal {
     /// The reasons; never empty.
     pub problems: Vec<Problem>,
     /// Further observations.
-    pub notes: Vec<String>,
+    #[serde(flatten)]
+    pub notes: Notes,
 }
 
 /// The outcome of planning one dataset.

@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 use super::{ApiVersion, Downgrade, Shape};
 use crate::api::PlannedDataset;
 use crate::hash::{Hash256, canonical_json};
+use crate::note::WorkNote;
 use crate::plan::{Plan, Planned};
 
 static PLAN: LazyLock<Shape> = LazyLock::new(Shape::of::<Plan>);
@@ -18,8 +19,8 @@ static PLAN: LazyLock<Shape> = LazyLock::new(Shape::of::<Plan>);
 pub fn note_true_hash(planned: &mut PlannedDataset, caller: ApiVersion) {
     let (Planned::Ready(plan), Some(hash)) = (&mut planned.planned, planned.hash) else { return };
     if !is_hashed_correctly(plan, hash, caller) {
-        let note = format!("this `skein` is older than the node and prints a wrong hash; the plan's hash is {hash}");
-        plan.notes.insert(0, note);
+        let note = WorkNote::TrueHash { hash: hash.to_string() };
+        plan.notes.push_front(note);
     }
 }
 
@@ -27,8 +28,9 @@ fn is_hashed_correctly(plan: &Plan, hash: Hash256, caller: ApiVersion) -> bool {
     let Ok(json) = canonical_json(plan) else { return false };
     // A comparison is shown without its masked partition values.
     let is_as_stored = Hash256::of(json.as_bytes()) == hash;
-    // The fields that plans have gained since 0.4. The second can be in any of a plan's sources.
-    let has_new_fields = !plan.omissions.is_empty() || json.contains(r#""reusedFields":["#);
+    // The fields that plans have gained since 0.4. The last can be in any of a plan's sources.
+    let has_new_fields =
+        plan.notes.writes_kinds() || !plan.omissions.is_empty() || json.contains(r#""reusedFields":["#);
     let has_stand_ins =
         Downgrade::to(caller).is_some_and(|downgrade| !matches!(downgrade.apply(&PLAN, &json), Ok(None)));
     is_as_stored && !has_new_fields && !has_stand_ins
@@ -51,14 +53,17 @@ mod tests {
         let mut planned = unchanged.clone();
         note_true_hash(&mut planned, caller);
         let Planned::Ready(sent) = &planned.planned else { panic!("it was ready") };
-        let is_noted = sent.notes.first().is_some_and(|note| note.ends_with(&plan.hash().to_string()));
+        let is_noted =
+            sent.notes.iter().next().is_some_and(|note| note.to_string().ends_with(&plan.hash().to_string()));
         assert!(is_noted || planned == unchanged);
         is_noted
     }
 
     #[test]
     fn only_a_plan_that_the_caller_cannot_hash_names_its_hash() {
-        let plain = ready("");
+        let mut plain = ready("");
+        assert!(is_noted(&plain, ApiVersion::V0_4), "it drops the kinds of the notes");
+        plain.notes.omit_kinds();
         assert!(!is_noted(&plain, ApiVersion::V0_3));
 
         let mut packed = plain.clone();

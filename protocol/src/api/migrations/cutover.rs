@@ -8,6 +8,7 @@ use crate::ids::{MigrationId, PolicyName, TableName};
 use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::ledger::{Migration, Phase, State};
 use crate::lifecycle::staging;
+use crate::note::Notes;
 use crate::problem::Problem;
 use crate::programme::ReadinessItem;
 use crate::shown;
@@ -287,8 +288,8 @@ pub struct Retirement {
     #[serde(default)]
     pub unmoved_consumers: Vec<String>,
     /// Further things to know before the statements are run.
-    #[serde(default)]
-    pub notes: Vec<String>,
+    #[serde(flatten)]
+    pub notes: Notes,
     /// The value for `since` in requests about further tables.
     #[serde(default)]
     pub since: Option<u64>,
@@ -316,7 +317,7 @@ impl Retirement {
             withheld: Vec::new(),
             only_in_source: Vec::new(),
             unmoved_consumers: Vec::new(),
-            notes: Vec::new(),
+            notes: Default::default(),
             since: None,
             is_pending: false,
         }
@@ -329,12 +330,12 @@ impl Retirement {
     }
 
     /// Its findings under their headings, as people are shown them.
-    pub fn findings(&self) -> impl Iterator<Item = (&'static str, &Vec<String>)> {
+    pub fn findings(&self) -> impl Iterator<Item = (&'static str, Vec<String>)> {
         let all = [
-            ("No removal is advised", &self.withheld),
-            ("Only in the source", &self.only_in_source),
-            ("Consumers that have not moved", &self.unmoved_consumers),
-            ("Notes", &self.notes),
+            ("No removal is advised", self.withheld.clone()),
+            ("Only in the source", self.only_in_source.clone()),
+            ("Consumers that have not moved", self.unmoved_consumers.clone()),
+            ("Notes", self.notes.sentences()),
         ];
         all.into_iter().filter(|(_, lines)| !lines.is_empty())
     }

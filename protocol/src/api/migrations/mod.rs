@@ -16,6 +16,7 @@ use crate::evidence::{BatchEvidence, Difference, TableEvidence};
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
 use crate::ledger::migration::{HistoryItem, Phase};
+use crate::note::Notes;
 use crate::problem::{Code, Problem};
 use crate::programme::TableStage;
 
@@ -182,7 +183,8 @@ pub struct Report {
     /// Strategy and its reason.
     pub strategy: String,
     /// Every loss, widening and assumption.
-    pub notes: Vec<String>,
+    #[serde(flatten)]
+    pub notes: Notes,
     /// What the target lacks of the source. In a comparison, what was not compared as it is stored.
     #[serde(default)]
     pub omissions: crate::omission::Omissions,

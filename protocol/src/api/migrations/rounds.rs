@@ -14,6 +14,7 @@ use crate::ledger::outage::Outage;
 use crate::ledger::tasks::Comparison;
 use crate::ledger::{Migration, Phase, State};
 use crate::lifecycle::{PartitionChanges, RoundRecord};
+use crate::note::Notes;
 use crate::problem::Problem;
 use crate::shown;
 
@@ -230,8 +231,9 @@ pub struct RoundRow {
     /// Counts and checksums of the files that it wrote.
     pub evidence: TableEvidence,
     /// The notes of its plan.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub notes: Vec<String>,
+    #[serde(flatten, skip_serializing_if = "Notes::is_empty")]
+    #[schemars(with = "Option<Notes>")]
+    pub notes: Notes,
     /// Blob of its whole record.
     pub record: Hash256,
 }

@@ -13,6 +13,7 @@ use super::{FileBin, FileGroup, GroupChange, GroupId, GroupKind, PlannedRound, T
 use crate::data_plane::BatchResult;
 use crate::evidence::Sum128;
 use crate::ledger::cutover::CutoverStep;
+use crate::note::RoundNote;
 use crate::plan::{Batch, Plan, Stage, StageKind};
 pub use choice::bins;
 
@@ -68,7 +69,7 @@ pub(super) fn plan(index: &TableIndex, mut round: PlannedRound, bins: Vec<FileBi
     // These compare with the source. `Compacted::of` has the proof, which no policy turns off.
     plan.checks.final_count = false;
     plan.checks.witness = None;
-    plan.notes.push("it compacts small data files, and changes no row".to_owned());
+    plan.notes.push(RoundNote::Compaction);
     round.held = index.held.iter().cloned().collect();
     round.compaction = Some(work);
     rules::into_round(&mut plan, round);

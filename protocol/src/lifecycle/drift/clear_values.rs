@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::expr::{quote_identifier, quote_text};
 use crate::ids::TableName;
+use crate::note::Warning;
 use crate::plan::{Plan, StrategyKind, TargetColumn};
 use crate::planner::name_in_rules;
 use crate::policy::Policy;
@@ -26,22 +27,13 @@ pub(crate) fn masked_among(policy: &Policy, plan: &Plan, columns: &BTreeSet<Stri
 }
 
 /// The warning that a table keeps clear values of `columns` after it is rewritten.
-pub(crate) fn in_history(published: &Plan, table: &TableName, columns: &[String]) -> String {
+pub(crate) fn in_history(published: &Plan, table: &TableName, columns: &[String]) -> Warning {
     let name = quote_text(&format!("{}.{}", quote_identifier(&table.database), quote_identifier(&table.table)));
-    let mut text = format!(
-        "clear values of {} remain in the earlier snapshots of {table} and their data files until its owners remove them: \
-         Skein never deletes a published file, and does not check whether they have. Once the table has the mask, run in Spark: \
-         CALL system.expire_snapshots(table => {name}, older_than => TIMESTAMP '2999-01-01 00:00:00', retain_last => 1); \
-         and three days later, for the files of snapshots that were gone already: CALL system.remove_orphan_files(table => {name});",
-        columns.join(", ")
-    );
-    if published.strategy.kind == StrategyKind::Adopt {
-        text.push_str(
-            " Both need gc.enabled=true, and then delete the adopted files of the source: retire that first.",
-        );
+    Warning::ClearValuesRemain {
+        columns: columns.to_vec(),
+        table: table.clone(),
+        table_in_sql: name,
+        is_adopted: published.strategy.kind == StrategyKind::Adopt,
+        rejects: published.rejects.as_ref().map(|rejects| rejects.target.name.clone()),
     }
-    if let Some(rejects) = &published.rejects {
-        text.push_str(&format!(" Do the same for {}.", rejects.target.name));
-    }
-    text + " Tags, branches and earlier evidence keep values too: see `skein docs mask`"
 }

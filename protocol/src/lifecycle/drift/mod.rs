@@ -8,6 +8,7 @@ use super::TableIndex;
 use super::rules::{self, Outdated};
 use crate::api::{PublishedTable, RulesEffect};
 use crate::ledger::{Migration, Phase};
+use crate::note::RoundNote;
 use crate::plan::{Plan, PlanSource, difference};
 use crate::planner::revised::{RevisedRules, revise};
 use crate::planner::{self, script};
@@ -42,14 +43,16 @@ impl RulesInForce {
         if !is_revised {
             return Self { plan: first, is_revised, replaced_columns };
         }
-        let note =
-            "a round has changed the rules: these are the rules in force, with the files and batches of the first copy";
+        let mut notes = first.notes;
+        notes.clear();
+        notes.push(RoundNote::RulesInForce);
+        notes.extend(first.omissions.entries().iter().cloned());
         let mut plan = Plan {
             source: PlanSource { files: first.source.files, other_formats: first.source.other_formats, ..rules.source },
             stages: first.stages,
             merged: first.merged,
             change: first.change,
-            notes: std::iter::once(note.to_owned()).chain(first.omissions.sentences()).collect(),
+            notes,
             omissions: first.omissions,
             ..*rules
         };
@@ -92,7 +95,7 @@ impl RulesInForce {
         if !table.masked_late.is_empty() {
             let is_renamed = migration.handover().is_some_and(|handover| handover.is_renamed);
             let name = if is_renamed { &migration.dataset } else { &migration.target };
-            table.warnings.push(clear_values::in_history(&self.plan, name, &table.masked_late));
+            table.warnings.push(clear_values::in_history(&self.plan, name, &table.masked_late).to_string());
         }
         table.warnings.extend(other_target(migration, policy));
         table

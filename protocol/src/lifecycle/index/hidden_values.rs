@@ -6,9 +6,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::TableEvidence;
-use crate::inspection::column_notes;
+use crate::note::NoteKind;
 use crate::omission::{Omission, OmissionKind, Omissions};
 use crate::plan::Plan;
+
+/// Follows the name of a column whose values are replaced by those of its partition folders. It is part of the stored format.
+const WHERE_OVERRIDDEN: &str = " where it differs from its folder";
 
 /// The columns with values that the target lacks, in any file that was copied.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,7 +46,7 @@ impl HiddenValues {
     /// Adds the columns of which `list` does not know yet.
     pub(in crate::lifecycle) fn add_to(&self, list: &mut Omissions) {
         for stored in &self.extra_columns {
-            let overridden = stored.strip_suffix(column_notes::WHERE_OVERRIDDEN);
+            let overridden = stored.strip_suffix(WHERE_OVERRIDDEN);
             let quoted = overridden.unwrap_or(stored);
             let is_same = |omission: &Omission| {
                 let is_of_kind = match omission.kind {
@@ -74,10 +77,13 @@ impl HiddenValues {
 
 /// Plans of format 8 have these columns only in the inspection's notes.
 pub(in crate::lifecycle) fn extra_columns(plan: &Plan) -> BTreeSet<String> {
-    let name = |note: &String| {
-        let (subject, _) =
-            note.split_once(" lacks: Hive does not show it").or_else(|| note.split_once(" that the table lacks: "))?;
-        Some(subject.get(subject.find('"')?..=subject.rfind('"')?)?.to_owned())
+    let name = |kind: &NoteKind| {
+        let NoteKind::Omission(Omission { kind, table, column: Some(column), .. }) = kind else { return None };
+        match (kind, table) {
+            (OmissionKind::MissingColumn, _) | (OmissionKind::UnreadColumn, None) => Some(format!("{column:?}")),
+            (OmissionKind::OverriddenValues, None) => Some(format!("{column:?}{WHERE_OVERRIDDEN}")),
+            _ => None,
+        }
     };
-    plan.notes.iter().filter_map(|note| name(note).or_else(|| column_notes::column(note))).collect()
+    plan.notes.kinds().filter_map(name).collect()
 }

@@ -8,7 +8,7 @@ use crate::wire::Format;
 
 fn plan_with(omission: Omission) -> Plan {
     let mut plan = sample("");
-    plan.notes.push(omission.to_string());
+    plan.notes.push(omission.clone());
     plan.omissions.add(omission);
     plan
 }
@@ -27,7 +27,8 @@ fn a_fleet_of_format_8_keeps_a_missing_column_in_the_notes() {
         panic!("the plan is refused")
     };
     assert!(admitted.omissions.is_empty());
-    let list = of_table(&admitted, None, None);
+    let stored: Plan = serde_json::from_value(serde_json::json!(admitted)).unwrap();
+    let list = of_table(&stored, None, None);
     assert_eq!(list.entries()[0].column.as_deref(), Some("extra"));
 }
 

@@ -84,7 +84,7 @@ pub fn advice_for_all(mut records: Vec<RetirementRecord>) -> RetirementRecord {
         advice.shared_files += own.shared_files;
         advice.withheld.extend(own.withheld.iter().map(|why| format!("{}: {why}", own.dataset)));
         add_new(&mut advice.only_in_source, &own.only_in_source);
-        add_new(&mut advice.notes, &own.notes);
+        advice.notes.add_new(&own.notes);
     }
     let statements = records.iter().flat_map(|record| &record.advice.statements);
     if advice.withheld.is_empty() {

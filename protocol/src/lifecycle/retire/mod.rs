@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{FileId, LocationKey, SourceEntry, SourceFolder};
 use crate::api::{RemovalStatements, Retirement};
+use crate::note::RetirementNote;
 use crate::shown;
 pub use facts::{EntryNaming, HandoverFacts, NOT_INTACT};
 pub use inventory::{Inventory, Overlap};
@@ -91,7 +92,7 @@ pub fn advise(facts: &HandoverFacts, surroundings: &Surroundings) -> RetirementR
         advice.set_aside_limits = removal.limits;
         advice.drop = statements::drop_table(facts);
         advice.commands = statements::removals(facts);
-        let shared = |other: &RetiredNeighbour| format!("this also removes files of {}, which is retired", other.label);
+        let shared = |other: &RetiredNeighbour| RetirementNote::RemovesFilesOfRetired { table: other.label.clone() };
         advice.notes.extend(surroundings.retired.iter().map(shared));
     } else {
         advice.statements = removal.statements.into_iter().filter_map(RemovalStatements::withheld).collect();

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{HandoverFacts, files, listed};
+use super::{HandoverFacts, bounded, listed};
 use crate::ids::TableName;
 use crate::inspection::{DescribedBy, SourceFormat};
 use crate::lifecycle::{FileId, SourceEntry, SourceFolder, set_aside_folder, staging};
+use crate::note::{Notes, RetirementNote};
 use crate::plan::PlanSource;
 
 pub(super) fn quoted_table(name: &TableName) -> String {
@@ -64,37 +65,33 @@ pub(super) fn obstacle(facts: &HandoverFacts) -> Option<String> {
     Some(format!("no command can name {:?} safely: it has wildcards or control characters", folder.location))
 }
 
-pub(super) fn notes(facts: &HandoverFacts) -> Vec<String> {
+pub(super) fn notes(facts: &HandoverFacts) -> Notes {
     let rules = &facts.index.rules;
-    let mut notes = Vec::new();
+    let mut notes = Notes::default();
     if facts.target_name != rules.target.name {
         notes.extend(staging::warning(&rules.target.location, &rules.target.name, &facts.target_name));
     }
     if facts.is_iceberg_source() {
-        notes.push(format!("the source is the table of this name in the catalog of {}", rules.source.connection));
+        notes.push(RetirementNote::InCatalogOfConnection { connection: rules.source.connection.clone() });
         if facts.contents.is_gc_disabled {
-            let note = "it has gc.enabled=false, so Spark refuses to purge it. Set the property to true only if no other \
-                table uses its files";
-            notes.push(note.to_owned());
+            notes.push(RetirementNote::PurgeRefused);
         } else if !facts.contents.outside_folders.is_empty() {
-            let folders = listed(&facts.contents.outside_folders);
-            notes.push(format!("a purge also deletes its files outside of its own folder, in {folders}"));
+            let folders = bounded(&facts.contents.outside_folders);
+            notes.push(RetirementNote::PurgeDeletesOutside { folders });
         }
         return notes;
     }
     if rules.source.format.is_opaque() {
-        notes.push("Skein never read its files: the proof rests on Spark's reading of them".to_owned());
+        notes.push(RetirementNote::ReadOnlyBySpark);
     } else if facts.is_delta_source() {
-        notes.push(
-            "its earlier versions and its change data feed were not migrated, and are removed with it".to_owned(),
-        );
+        notes.push(RetirementNote::DeltaHistory);
     } else if may_have_unread_fields(&rules.source) {
-        notes.push("its files have no schema: fields and keys that its description lacks were not read".to_owned());
+        notes.push(RetirementNote::UnreadFields);
     }
     let stored: BTreeSet<FileId> = facts.contents.files.iter().map(|file| file.id).collect();
     let linked = facts.listed_ids().filter(|id| !stored.contains(id)).count();
     if linked > 0 {
-        notes.push(format!("no statement removes {} behind its links or symlink manifests", files(linked as u64)));
+        notes.push(RetirementNote::LinkedFilesStay { files: linked as u64 });
     }
     notes
 }

@@ -325,7 +325,7 @@ fn only_a_described_text_table_gets_the_note_on_unread_fields() {
         SourceFormat::Plain(PlainFormat { encoding: "UTF-8".to_owned(), skip_lines: 0, csv: None });
     for (described_by, has_note) in [(DescribedBy::Description, true), (DescribedBy::Footers, false)] {
         facts.index.rules.source.described_by = described_by;
-        let notes = super::statements::notes(&facts).concat();
+        let notes = super::statements::notes(&facts).sentences().concat();
         assert_eq!(notes.contains("were not read"), has_note, "{notes}");
     }
 }

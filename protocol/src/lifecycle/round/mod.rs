@@ -21,6 +21,7 @@ use super::{
 use crate::ids::Generation;
 use crate::inspection::{Inspection, TargetState};
 use crate::ledger::entry::RulesApproval;
+use crate::note::RoundNote;
 use crate::plan::change::ExistingTable;
 use crate::plan::{Plan, PlanTarget, Planned, Refusal};
 use crate::planner;
@@ -241,14 +242,14 @@ impl RoundPlanner {
             ..PlannedRound::empty(self.number, self.base.clone())
         };
         let question = self.question(&change, round.partitions.dropped.len(), known.len());
-        plan.notes.extend(question.clone());
+        plan.notes.extend(question.clone().map(|question| RoundNote::Question { question }));
         if is_rewritten {
-            plan.notes.push("every partition is copied again".to_owned());
+            plan.notes.push(RoundNote::CopiesEveryPartition);
             let replaced = super::drift::clear_values::replaced_columns(&self.index.rules, &plan);
             let masked = super::drift::clear_values::masked_among(&self.policy, &plan, &replaced);
             if !masked.is_empty() {
                 let warning = super::drift::clear_values::in_history(&self.index.rules, &plan.target.name, &masked);
-                plan.notes.insert(0, format!("warning: {warning}"));
+                plan.notes.push_front(warning);
             }
         }
         rules::into_round(&mut plan, round);
@@ -380,7 +381,7 @@ impl RoundPlanner {
             };
             let problem = Problem::new(Code::RuleInapplicable, "the round", why, next).of(&plan.source.dataset);
             let (dataset, target) = (plan.source.dataset, Some(plan.target.name));
-            Box::new(Refusal { dataset, target, problems: vec![problem], notes: Vec::new() })
+            Box::new(Refusal { dataset, target, problems: vec![problem], notes: Default::default() })
         })
     }
 

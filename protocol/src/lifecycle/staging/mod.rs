@@ -2,6 +2,7 @@
 //! is dropped, and after the renames a staging database looks empty.
 
 use crate::ids::TableName;
+use crate::note::RetirementNote;
 use crate::planner::check_target_name;
 
 /// Keeps the folder apart from the source's where both are in one warehouse. No Hive table has a hyphen in its name.
@@ -17,16 +18,12 @@ pub fn final_location(usual: &str, staged: &TableName, name: &TableName) -> Opti
 
 /// The warning for such a table if `location`, its folder or a file of it, is in the staging database's folder.
 #[must_use]
-pub fn warning(location: &str, staged: &TableName, name: &TableName) -> Option<String> {
+pub fn warning(location: &str, staged: &TableName, name: &TableName) -> Option<RetirementNote> {
     let database = &staged.database;
     let location = format!("{location}/");
     let (warehouse, _) = location.rsplit_once(&format!("/{database}/{}/", staged.table))?;
-    (*database != name.database).then(|| {
-        format!(
-            "the new table is stored below {warehouse}/{database}: if that is the location of the database {database}, \
-             DROP DATABASE deletes the table's files although the database looks empty"
-        )
-    })
+    (*database != name.database)
+        .then(|| RetirementNote::BelowStagingDatabase { warehouse: warehouse.to_owned(), database: database.clone() })
 }
 
 #[cfg(test)]

@@ -8,6 +8,8 @@ fn a_renamed_table_is_stored_outside_of_its_staging_database_or_warned_of() {
     assert_eq!(final_location("/w/db/new", &TableName::new("db", "new"), &name), None);
     assert_eq!(warning("/w/db/t-iceberg", &staged, &name), None);
     for location in ["/w/stage/t", "/w/stage/t/metadata/0.json"] {
-        assert!(warning(location, &staged, &name).is_some_and(|warning| warning.contains("below /w/stage:")));
+        assert!(
+            warning(location, &staged, &name).is_some_and(|warning| warning.to_string().contains("below /w/stage:"))
+        );
     }
 }

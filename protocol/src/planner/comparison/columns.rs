@@ -1,6 +1,7 @@
 //! Pairs the columns that the rules make with those of an existing table, and finds the types in which they are compared.
 
 use crate::inspection::{DescribedBy, SourceColumn};
+use crate::note::{ComparisonNote, Notes};
 use crate::plan::comparison::ComparedColumn;
 use crate::plan::{Origin, Plan, TargetColumn};
 use crate::planner::columns::same_name;
@@ -11,7 +12,7 @@ use crate::types::{DataType, StructField};
 pub(super) struct MatchedColumns {
     pub(super) columns: Vec<ComparedColumn>,
     pub(super) differences: Vec<String>,
-    pub(super) notes: Vec<String>,
+    pub(super) notes: Notes,
 }
 
 pub(super) fn matched(plan: &Plan, table: &[SourceColumn]) -> MatchedColumns {
@@ -23,18 +24,25 @@ pub(super) fn matched(plan: &Plan, table: &[SourceColumn]) -> MatchedColumns {
             continue;
         };
         let found = &theirs.data_type;
-        let both = format!("the column {name} is {expected} in the source and {found} in the table");
         let Some(data_type) = compared_type(plan, column, found) else {
+            let both = format!("the column {name} is {expected} in the source and {found} in the table");
             matched.differences.push(format!("{both}, so its values are not compared"));
             continue;
         };
         match &data_type {
-            DataType::Char { .. } => matched.notes.push(format!("the column {name} is compared without its padding")),
+            DataType::Char { .. } => matched.notes.push(ComparisonNote::WithoutPadding { column: name.clone() }),
             _ if expected == found => {}
-            DataType::Timestamp | DataType::TimestampTz => {
-                matched.notes.push(format!("{both}, and is compared in UTC"))
-            }
-            common => matched.notes.push(format!("{both}, and is compared as {common}")),
+            DataType::Timestamp | DataType::TimestampTz => matched.notes.push(ComparisonNote::InUtc {
+                column: name.clone(),
+                in_source: expected.clone(),
+                in_table: found.clone(),
+            }),
+            common => matched.notes.push(ComparisonNote::AsCommonType {
+                column: name.clone(),
+                in_source: expected.clone(),
+                in_table: found.clone(),
+                compared_as: common.clone(),
+            }),
         }
         matched.columns.push(ComparedColumn { name: name.clone(), in_table: theirs.name.clone(), data_type });
     }

@@ -5,9 +5,10 @@ mod known;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use super::{script, spark, stages};
+use super::{script, stages};
 use crate::ids::TableName;
 use crate::inspection::{Inspection, SourceFormat};
+use crate::note::{ComparisonNote, NoteKind, WorkNote};
 use crate::partitioning::{PartitionField, Transform};
 use crate::plan::comparison::{ComparedColumn, PlannedComparison};
 use crate::plan::{Batch, Origin, Plan, PlanSource, Planned, Refusal, Strategy, StrategyKind};
@@ -15,8 +16,6 @@ use crate::problem::{Code, Problem};
 
 pub use known::known_columns;
 
-/// The beginning of the note that names the metadata file.
-pub const METADATA_NOTE: &str = "the table is read through";
 /// The sentence that reports have in place of a rollback.
 pub const NOTHING_TO_UNDO: &str = "Nothing: a comparison writes to neither side.";
 
@@ -33,7 +32,12 @@ pub fn missing(dataset: &TableName, target: &TableName) -> Planned {
 
 fn refused(dataset: &TableName, target: &TableName, problems: Vec<Problem>) -> Planned {
     let problems = problems.into_iter().map(|problem| problem.of(dataset)).collect();
-    Planned::Refused(Refusal { dataset: dataset.clone(), target: Some(target.clone()), problems, notes: Vec::new() })
+    Planned::Refused(Refusal {
+        dataset: dataset.clone(),
+        target: Some(target.clone()),
+        problems,
+        notes: Default::default(),
+    })
 }
 
 /// The comparison of `table` with the rows that `copy` would write. `source` is the inspection that `copy` was planned from.
@@ -42,7 +46,7 @@ pub fn plan(copy: Planned, source: &Inspection, table: Inspection, scratch: Opti
     let Planned::Ready(mut plan) = copy else { return copy };
     // The other notes are about a table that Skein would write.
     let on_reading = source.inputs.reading.notes().into_iter().chain(source.notes.iter().cloned());
-    plan.notes.retain(|note| note.starts_with("warning:") || note.starts_with(spark::WEAKER_PROOF));
+    plan.notes.retain(|kind| matches!(kind, NoteKind::Warning(_) | NoteKind::Work(WorkNote::SparkExports { .. })));
     plan.notes.extend(on_reading);
     match convert(&mut plan, table, scratch) {
         Ok(()) => Planned::Ready(plan),
@@ -73,7 +77,7 @@ fn convert(plan: &mut Plan, mut found: Inspection, scratch: Option<String>) -> R
     add_batches(plan, &table);
     plan.notes.append(&mut matched.notes);
     if let Some(rejects) = &plan.rejects {
-        plan.notes.push(format!("rows that break a rule are left out, and {} is not compared", rejects.target.name));
+        plan.notes.push(ComparisonNote::RejectsNotCompared { table: rejects.target.name.clone() });
     }
     let read_through = match &table.format {
         SourceFormat::Iceberg(format) => &format.metadata,
@@ -81,7 +85,7 @@ fn convert(plan: &mut Plan, mut found: Inspection, scratch: Option<String>) -> R
     };
     let strategy = Strategy::new(StrategyKind::Compare, "both sides are read, and neither is written");
     plan.strategy = Strategy { spark: plan.strategy.spark.take(), ..strategy };
-    plan.notes.push(format!("{METADATA_NOTE} {read_through}"));
+    plan.notes.push(ComparisonNote::ReadThrough { location: read_through.clone() });
     NOTHING_TO_UNDO.clone_into(&mut plan.undo);
     plan.script = match plan.strategy.spark {
         Some(_) => script::render(plan),

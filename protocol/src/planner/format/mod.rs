@@ -1,6 +1,7 @@
 //! Keeps a plan from nodes that would not understand all of it. It is refused when it is made, if the fleet has such a node,
 //! and when it is read for execution.
 
+pub mod approved;
 mod needs;
 #[cfg(test)]
 mod tests;
@@ -18,7 +19,13 @@ use crate::wire::Format;
 
 /// Gives a plan the format that it needs, or refuses it if that is above the fleet's.
 #[must_use]
-pub fn admit(planned: Planned, fleet: Format) -> Planned {
+pub fn admit(mut planned: Planned, fleet: Format) -> Planned {
+    if fleet < Format::NOTE_KINDS {
+        match &mut planned {
+            Planned::Ready(plan) => plan.notes.omit_kinds(),
+            Planned::Refused(refusal) => refusal.notes.omit_kinds(),
+        }
+    }
     let Planned::Ready(mut plan) = planned else { return planned };
     let (needed, feature) = needs::least_format(&plan);
     if needed > fleet {

@@ -2,8 +2,8 @@
 //! gets a line here. Grants and scores that only warn have none: they decide nothing about a table.
 
 use crate::data_plane::is_placed;
-use crate::inspection::timestamp_notes::CUT;
 use crate::inspection::{OrcFormat, ParquetFormat, RecordFormat, SourceFormat, TextEncoding};
+use crate::note::{NoteKind, TimestampNote};
 use crate::omission::OmissionKind;
 use crate::plan::{Origin, Plan, PlanSource, StrategyKind};
 use crate::types::DataType;
@@ -19,7 +19,8 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
     let hides_dropped = checks.witness.as_ref().is_some_and(|witness| witness.hides_dropped);
     let source_types = source.columns.iter().map(|column| &column.data_type);
     let mut types = source_types.chain(plan.target.columns.iter().map(|column| &column.data_type));
-    let may_adopt_int96 = plan.strategy.adopting_batches > 0 && plan.notes.iter().any(|note| note.starts_with(CUT));
+    let is_cut = |kind: &NoteKind| matches!(kind, NoteKind::Timestamps(TimestampNote::CutToMicroseconds { .. }));
+    let may_adopt_int96 = plan.strategy.adopting_batches > 0 && plan.notes.kinds().any(is_cut);
     // A node of format 8 reads an Iceberg file's own copy of a partition column, also where the plan has the partition's value.
     let overrides_iceberg_files = plan.sources().iter().any(|table| matches!(table.format, SourceFormat::Iceberg(_)))
         && plan.omissions.entries().iter().any(|omission| omission.kind == OmissionKind::OverriddenValues);

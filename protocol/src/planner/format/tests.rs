@@ -4,6 +4,7 @@ use super::*;
 use crate::ids::Run;
 use crate::inspection::IcebergFormat;
 use crate::lifecycle::TableIndex;
+use crate::note::WorkNote;
 use crate::omission::{Omission, OmissionKind};
 use crate::planner::sample;
 
@@ -24,11 +25,29 @@ fn a_plan_is_refused_below_the_format_that_it_needs_and_keeps_its_hash_from_ther
         ("/strategy", "kind", json!("adopt"), 7),
         ("", "format", json!(8), 8),
     ] {
-        let planned = Planned::Ready(serde_json::from_value(stored(pointer, name, value)).unwrap());
+        let mut plan: Box<Plan> = serde_json::from_value(stored(pointer, name, value)).unwrap();
+        plan.notes.omit_kinds();
+        let planned = Planned::Ready(plan);
         assert_eq!(admit(planned.clone(), Format(needed)), planned, "{name}");
         let Planned::Refused(refusal) = admit(planned, Format(needed - 1)) else { panic!("{name} is admitted") };
         assert!(refusal.problems[0].why.contains(&format!("needs format {needed}")), "{refusal:?}");
     }
+}
+
+#[test]
+fn the_kinds_of_notes_are_stored_from_format_9_on() {
+    let admitted = |fleet: u8| {
+        let Planned::Ready(mut plan) = admit(Planned::Ready(Box::new(sample(""))), Format(fleet)) else {
+            panic!("the plan is refused")
+        };
+        // Trials and kept batches add notes to a plan that has been admitted.
+        plan.notes.push(WorkNote::BatchesKept { batches: 2 });
+        json!(plan)
+    };
+    let mut newest = admitted(9);
+    let kinds = newest.as_object_mut().unwrap().remove("noteKinds").unwrap();
+    assert_eq!(kinds.as_array().unwrap().last(), Some(&json!({"topic": "work", "kind": "batchesKept", "batches": 2})));
+    assert_eq!(newest, admitted(8));
 }
 
 #[test]

@@ -10,10 +10,10 @@ mod tests;
 
 use super::stages::batch_bytes;
 use crate::inspection::SourceFormat;
+use crate::note::{NoteKind, WorkNote};
 use crate::plan::pack::{Pack, PackMode};
 use crate::plan::write_properties::WriteProperties;
 use crate::plan::{Batch, ESCAPED_DOTS_FORMAT, Plan, SparkRole, Stage, StageKind};
-use crate::shown;
 use classes::Classes;
 
 /// A class up to this size is regrouped in the memory of one batch.
@@ -24,8 +24,6 @@ const IN_MEMORY_VALUES: u64 = 2 << 20;
 const MAX_REGROUPED_BYTES: u64 = 8 << 30;
 /// A batch that writes directly has at most this share of the table, or the size of two ordinary batches.
 const LEAST_DIRECT_BATCHES: u64 = 16;
-/// The beginning of the plan's note.
-const NOTE: &str = "a last stage packs the rows into few files for each partition";
 
 /// Writing batches, and what happens to their files.
 struct Unit {
@@ -45,7 +43,7 @@ pub fn arrange(plan: &mut Plan) {
     if plan.target.columns.iter().any(|column| column.name.contains('.')) {
         plan.format = plan.format.max(ESCAPED_DOTS_FORMAT);
     }
-    plan.notes.retain(|note| !note.starts_with(NOTE));
+    plan.notes.retain(|kind| !matches!(kind, NoteKind::Work(WorkNote::PackingStage { .. })));
     let is_written = plan.stages.last().is_some_and(|stage| stage.kind == StageKind::Write);
     let makes_all_files = plan.strategy.adopting_batches == 0 && plan.strategy.spark_role() != Some(SparkRole::Writes);
     if is_written && plan.verification().is_none() && plan.comparison.is_none() && makes_all_files {
@@ -58,8 +56,7 @@ pub fn arrange(plan: &mut Plan) {
     if plan.packs() {
         let scratch =
             plan.stages.last().into_iter().flat_map(|stage| &stage.batches).map(|batch| scratch_bytes(plan, batch));
-        plan.notes
-            .push(format!("{NOTE}; it needs about {} of scratch space beside the table", shown::bytes(scratch.sum())));
+        plan.notes.push(WorkNote::PackingStage { scratch_bytes: scratch.sum() });
     }
 }
 

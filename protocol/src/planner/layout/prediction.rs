@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::classes::shared_keys;
 use super::{MAX_REGROUPED_BYTES, written_bytes};
+use crate::note::{FileGrouping, Notes, Warning, WorkNote};
 use crate::partitioning::{PartitionField, Transform};
 use crate::plan::Plan;
-use crate::shown;
 use crate::types::DataType;
 
 /// So many partitions of less than this size get a warning.
@@ -23,42 +23,39 @@ pub fn known_partitions(plan: &Plan) -> Option<u64> {
 
 /// The notes of a plan whose target gets so many partitions. A tiny table that keeps its few partitions needs none.
 #[must_use]
-pub fn notes(plan: &Plan, partitions: u64) -> Vec<String> {
+pub fn notes(plan: &Plan, partitions: u64) -> Notes {
     let bytes = written_bytes(plan, plan.source_bytes());
     let keys = shared_keys(plan);
     let is_sampled = keys.is_none();
     let is_obvious = !is_sampled && bytes < TINY_BYTES && partitions < MANY_PARTITIONS;
     if partitions == 0 || is_obvious || plan.strategy.adopting_batches > 0 {
-        return Vec::new();
+        return Notes::default();
     }
     let partition_bytes = bytes / partitions;
     let file_bytes = plan.target.file_bytes.max(1);
     let files = partitions * ((partition_bytes + file_bytes / 4) / file_bytes).max(1);
-    let mut note = format!(
-        "expect about {} of {} in {}",
-        if files == 1 { "1 data file".to_owned() } else { format!("{} data files", shown::number(files)) },
-        shown::bytes(bytes / files),
-        crate::api::partitions(partitions)
-    );
-    if is_sampled {
-        note += ", by a sample";
-    }
-    if !plan.rules.is_empty() {
-        note += ", before rules remove rows";
-    }
     let is_coarser = plan.source.files.iter().any(|file| file.partition.len() > keys.unwrap_or(0));
-    if plan.follow.is_some() && is_coarser {
-        note += "; each source partition has files of its own until they are compacted";
+    let grouping = if plan.follow.is_some() && is_coarser {
+        Some(FileGrouping::BySourcePartition)
     } else if is_sampled && plan.source_bytes() > MAX_REGROUPED_BYTES {
-        note += &format!("; each {} of the source gets files of its own", shown::bytes(MAX_REGROUPED_BYTES));
-    }
-    let mut notes = vec![note];
+        Some(FileGrouping::BySize { bytes: MAX_REGROUPED_BYTES })
+    } else {
+        None
+    };
+    let mut notes = Notes::default();
+    notes.push(WorkNote::ExpectedFiles {
+        files,
+        file_bytes: bytes / files,
+        partitions,
+        is_sampled,
+        rules_remove_rows: !plan.rules.is_empty(),
+        grouping,
+    });
     if partitions >= MANY_PARTITIONS && partition_bytes < TINY_BYTES && plan.change.is_none() {
-        notes.push(format!(
-            "warning: partitions of about {} make tiny files and slow queries; a coarser choice is `partitioning: {}`",
-            shown::bytes(partition_bytes),
-            coarser(plan, TINY_BYTES.div_ceil(partition_bytes.max(1)))
-        ));
+        notes.push(Warning::TinyPartitions {
+            partition_bytes,
+            coarser: coarser(plan, TINY_BYTES.div_ceil(partition_bytes.max(1))),
+        });
     }
     notes
 }

@@ -103,14 +103,16 @@ fn a_new_plan_keeps_a_packed_unit_only_if_all_its_parts_are_done() {
 fn the_plan_predicts_its_files_and_names_a_coarser_partitioning_for_tiny_ones() {
     let plan = plan_of(&[80; 3]);
     assert_eq!(prediction::known_partitions(&plan), Some(3));
-    assert!(matches!(&prediction::notes(&plan, 3)[..], [note] if note.starts_with("expect about 6 data files of 512")));
+    assert!(
+        matches!(&prediction::notes(&plan, 3).sentences()[..], [note] if note.starts_with("expect about 6 data files of 512"))
+    );
     let mut plan = in_buckets(plan_of(&[14]));
     assert_eq!(prediction::known_partitions(&plan), None);
     for (transform, coarser) in
         [(Transform::Day, "month"), (Transform::Bucket(2_520), "bucket[168]"), (Transform::Year, "none")]
     {
         plan.target.partitioning[0].transform = transform;
-        let notes = prediction::notes(&plan, 2_520);
+        let notes = prediction::notes(&plan, 2_520).sentences();
         assert!(notes[1].starts_with("warning: ") && notes[1].contains(coarser), "{notes:?}");
     }
 }

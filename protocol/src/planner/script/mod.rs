@@ -84,7 +84,7 @@ fn title(script: &mut Script, plan: &Plan) {
     script.comment(&format!("{} -> {}", plan.source.dataset, plan.target.name));
     script.comment(&format!("policy {}, generation {}", plan.policy, plan.generation));
     script.comment(&format!("strategy: {}: {}", plan.strategy.kind.as_str(), plan.strategy.reason));
-    for note in &plan.notes {
+    for note in plan.notes.iter() {
         script.comment(&format!("note: {note}"));
     }
 }

@@ -14,6 +14,7 @@ use crate::ids::BatchId;
 use crate::inspection::{SourceFile, SourceFormat};
 use crate::lifecycle::coupling::Coupling;
 use crate::lifecycle::{Partition, PartitionScope, SourceListing};
+use crate::note::{Warning, WorkNote};
 use crate::partitioning::{PartitionField, Transform};
 use crate::plan::{
     Batch, Conversion, Origin, Plan, PlanSource, PlanTarget, PlannedSpark, Rule, SparkRole, StageKind, StrategyKind,
@@ -28,9 +29,6 @@ pub(super) const MAX_PARTITIONS: usize = 200;
 /// The column of an export that has the position of each row's source file.
 pub(super) const FILE_COLUMN: &str = "skein_file";
 
-/// The beginning of the note of a plan whose source Spark exports.
-pub(super) const WEAKER_PROOF: &str = "weaker proof:";
-
 /// Gives Spark its part of a plan, or says why it gets none.
 pub(super) fn assign(plan: &mut Plan, policy: &Policy, is_round: bool) {
     let mut wishes = plan.sources().iter().filter_map(|table| policy.spec.spark_for(&table.dataset));
@@ -42,25 +40,17 @@ pub(super) fn assign(plan: &mut Plan, policy: &Policy, is_round: bool) {
             return;
         }
         if let Some(why) = obstacle(plan) {
-            plan.notes.insert(0, format!("warning: Skein's own engine migrates this table, and not Spark: {why}"));
+            plan.notes.push_front(Warning::SparkNotUsed { why });
             return;
         }
     }
     let connection = wanted.connection.clone();
     plan.notes.push(match role {
-        SparkRole::Writes => format!(
-            "Spark ({connection}) writes the first copy, range by range; Skein reads its files and compares them with its own \
-             reading of the source"
-        ),
-        SparkRole::Reads => format!(
-            "{WEAKER_PROOF} Skein cannot read the source, so Spark ({connection}) exports it, and Skein compares the export with \
-             Spark's checksums of the source; a mistake of Spark's reader is not found. Skein applies the rules itself"
-        ),
+        SparkRole::Writes => WorkNote::SparkWrites { connection: connection.clone() },
+        SparkRole::Reads => WorkNote::SparkExports { connection: connection.clone() },
     });
     if role == SparkRole::Reads && plan.source.columns.iter().any(|column| column.data_type.has_timestamps()) {
-        let note =
-            "timestamps are exported as wall clocks in the time zone of Spark's JVM, whatever the zone of its sessions";
-        plan.notes.push(note.to_owned());
+        plan.notes.push(WorkNote::SparkExportsWallClocks);
     }
     let range_bytes = wanted.range_size.bytes();
     plan.strategy.spark = Some(PlannedSpark { connection, role, range_bytes, seconds: wanted.time_limit.seconds() });
@@ -69,8 +59,8 @@ pub(super) fn assign(plan: &mut Plan, policy: &Policy, is_round: bool) {
     plan.checks.batch_checksum = true;
     cut_ranges(plan);
     let differences = BTreeSet::from_iter(ranges::statements(plan, ranges::example_id(0, 0), &[], false).differences);
-    let note = |difference| format!("Spark differs: {difference}. If that changes a row, nothing is published");
-    plan.notes.extend(differences.iter().map(note));
+    let note = |difference| WorkNote::SparkDiffers { difference };
+    plan.notes.extend(differences.into_iter().map(note));
 }
 
 fn is_opaque(table: &PlanSource) -> bool {

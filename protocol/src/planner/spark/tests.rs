@@ -72,10 +72,10 @@ fn a_rule_that_spark_cannot_repeat_stays_with_skein_and_the_plan_says_so() {
     let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: ts, direction: desc }] } }]\n";
     let plan = plan_of(rule, &inspection());
     assert_eq!(plan.strategy.spark, None);
-    assert!(plan.notes[0].starts_with("warning: Skein's own engine"), "{:?}", plan.notes);
+    assert!(plan.notes.sentences()[0].starts_with("warning: Skein's own engine"), "{:?}", plan.notes);
 
     let plan = plan_of(rule, &opaque());
-    assert!(plan.keeps_exports() && plan.notes.iter().any(|note| note.starts_with("weaker proof")));
+    assert!(plan.keeps_exports() && plan.notes.sentences().iter().any(|note| note.starts_with("weaker proof")));
     assert_eq!([0, 1, 2].map(|stage| request_of(&plan, stage, false).is_some()), [true, false, false]);
 }
 

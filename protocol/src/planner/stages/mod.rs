@@ -5,6 +5,7 @@
 
 use crate::inspection::{SourceColumn, SourceFile};
 use crate::lifecycle::overlap_key;
+use crate::note::WorkNote;
 use crate::plan::{Batch, BatchInput, PlannedRule, Rule, Stage, StageKind};
 
 /// Least bytes of source in a batch, as far as there are that many: smaller ones cost more in files and entries than
@@ -28,7 +29,7 @@ pub(super) fn stages(
     files: &[SourceFile],
     columns: &[SourceColumn],
     rules: &[PlannedRule],
-) -> (Vec<Stage>, Option<String>) {
+) -> (Vec<Stage>, Option<WorkNote>) {
     let exact = rules.iter().any(|rule| rule.rule == Rule::DropExactDuplicates);
     let keyed = rules.iter().any(|rule| matches!(rule.rule, Rule::KeepOne { .. } | Rule::Upsert { .. }));
     let partitions = partitions(files, columns);
@@ -49,8 +50,7 @@ pub(super) fn stages(
         Stage { kind: StageKind::Resolve, batches: if files.is_empty() { Vec::new() } else { resolve } },
         write(batches),
     ];
-    let why = if keyed { "keys may recur in any file" } else { "a partition is too large for one batch" };
-    (stages, Some(format!("rows to be dropped are found in two stages before the writing one, because {why}")))
+    (stages, Some(WorkNote::DeduplicationStages { has_keys: keyed }))
 }
 
 /// Adds the work on an upsert's target to the three stages of its source: its keys are matched, and its files with rows that lose

@@ -44,7 +44,9 @@ fn a_mask_is_refused_if_any_file_is_partitioned_by_its_values() {
     ] {
         let mut table = people(WHO);
         table.partitioned_columns.insert(partitioned.to_owned());
-        table.notes.push("a note that names data/x=SECRET/part-0".to_owned());
+        table
+            .notes
+            .push(crate::note::ListingNote::EmptyFiles { files: 1, first_file: "data/x=SECRET/part-0".to_owned() });
         assert_eq!(is_refused(&mask(masked), &table), refused, "{masked} beside {partitioned}");
     }
 }

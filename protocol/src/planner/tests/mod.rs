@@ -54,7 +54,7 @@ pub(crate) fn inspection() -> Inspection {
         partitioned_columns: Default::default(),
         documentation: Default::default(),
         problems: Vec::new(),
-        notes: Vec::new(),
+        notes: Default::default(),
         omissions: Default::default(),
         target: TargetState { location: "/lake/music/plays".to_owned(), occupied_by: None },
         absent_columns: Default::default(),
@@ -100,7 +100,7 @@ fn without_rules_every_column_is_carried_over_and_the_partitioning_kept() {
     assert_eq!(plan.lossless_columns().len(), 6);
     let [field] = plan.target.partitioning.as_slice() else { panic!("{:?}", plan.target.partitioning) };
     assert_eq!((field.column.as_str(), field.transform), ("dt", Transform::Identity));
-    assert!(plan.notes.iter().any(|note| note.contains("char(6) becomes string")));
+    assert!(plan.notes.sentences().iter().any(|note| note.contains("char(6) becomes string")));
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn schema_rules_change_columns_and_are_named_in_the_notes() {
     let lossless: Vec<&str> = plan.lossless_columns().iter().map(|(source, _)| *source).collect();
     assert_eq!(lossless, ["i", "Ti", "arr", "dt"], "a cast that loses something and an added column are no proof");
     for said in ["column c is dropped", "renamed to id", "the time of day is cut off", "description string is added"] {
-        assert!(plan.notes.iter().any(|note| note.contains(said)), "{said}: {:?}", plan.notes);
+        assert!(plan.notes.sentences().iter().any(|note| note.contains(said)), "{said}: {:?}", plan.notes);
     }
 }
 
@@ -130,7 +130,7 @@ fn schema_rules_change_columns_and_are_named_in_the_notes() {
 fn names_that_iceberg_reserves_are_told_wherever_they_come_from() {
     let told = |plan: &Plan, column: &str| {
         let reserved = format!("column {column}: Iceberg reserves this name");
-        plan.notes.iter().any(|note| note.starts_with(&reserved) && note.contains("schema.rename"))
+        plan.notes.sentences().iter().any(|note| note.starts_with(&reserved) && note.contains("schema.rename"))
     };
     let rules =
         "  schema:\n    rename: [{ from: i, to: _row_id }]\n    add: [{ name: _Deleted, type: int, default: 0 }]\n";
@@ -157,7 +157,7 @@ fn rules_on_columns_that_are_not_there_are_refused_or_skipped_as_the_policy_says
         [Code::RuleInapplicable]
     );
     let plan = ready("  schema: { drop: [{ column: nope, ifMissing: skip }] }\n");
-    assert!(plan.notes.iter().any(|note| note.contains("does nothing")));
+    assert!(plan.notes.sentences().iter().any(|note| note.contains("does nothing")));
 }
 
 #[test]
@@ -237,7 +237,7 @@ fn the_script_says_where_spark_differs() {
 #[test]
 fn a_note_can_neither_end_its_comment_nor_swallow_the_next_statement() {
     let mut plan = ready("");
-    plan.notes = vec!["a\nDROP TABLE t;\r\\".to_owned()];
+    plan.notes = [crate::note::NoteKind::LegacyText { text: "a\nDROP TABLE t;\r\\".to_owned() }].into_iter().collect();
     assert!(script::render(&plan).contains("-- note: a DROP TABLE t; \\.\n"));
 }
 
@@ -305,10 +305,13 @@ fn partition_fields_of_an_iceberg_source_are_kept_over_renamed_columns() {
     let planned = self::planned("  schema: { drop: [{ column: ts }] }\n", &of_iceberg());
     let Planned::Ready(plan) = planned else { panic!("{planned:?}") };
     assert_eq!(plan.target.partitioning.len(), 2);
-    assert!(plan.notes.iter().any(|note| note.contains("day of ts, which is dropped")), "{:?}", plan.notes);
+    assert!(plan.notes.sentences().iter().any(|note| note.contains("day of ts, which is dropped")), "{:?}", plan.notes);
     let none = "  target: { connection: lake, partitioning: none }\n";
     let Planned::Ready(plan) = self::planned(none, &of_iceberg()) else { panic!("it can be done") };
-    assert!(plan.target.partitioning.is_empty() && plan.notes.iter().any(|note| note.contains("the target is not")));
+    assert!(
+        plan.target.partitioning.is_empty()
+            && plan.notes.sentences().iter().any(|note| note.contains("the target is not"))
+    );
 }
 
 #[test]

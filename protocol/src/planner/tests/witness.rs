@@ -48,7 +48,11 @@ fn the_query_says_what_the_rules_say() {
         let plan = plan(&format!("  filter: i > 1\n  clean: [{rule}]\n"));
         assert_eq!(conditions(&plan), ") `t`");
         assert!(places(&plan).iter().all(|(_, place)| *place == Place::Source));
-        assert!(plan.notes.iter().any(|note| note.contains("SQL has no words for clean[0]")), "{:#?}", plan.notes);
+        assert!(
+            plan.notes.sentences().iter().any(|note| note.contains("SQL has no words for clean[0]")),
+            "{:#?}",
+            plan.notes
+        );
     }
 }
 

@@ -3,6 +3,7 @@
 use super::projection::{ColumnValue, NotLowered, Projected, Projection};
 use super::{ColumnRule, DefaultValue, IfExists, IfMissing, RuleKind, prose, target_type};
 use crate::expr::{Expression, Kind};
+use crate::note::{RuleNote, Warning};
 use crate::policy::yaml::keys::keys;
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
@@ -54,7 +55,7 @@ impl ColumnRule for AddColumn {
 
     fn lower(&self, columns: &mut Projection<'_>) -> Result<(), NotLowered> {
         if let Some(existing) = columns.column(&self.name).ok().filter(|column| column.source.is_some()) {
-            let note = format!("column {} is not added: the source has it", existing.path);
+            let note = RuleNote::AddSkipped { column: existing.path.clone() };
             if self.if_exists == IfExists::Skip {
                 columns.notes.push(note);
                 return Ok(());
@@ -67,25 +68,19 @@ impl ColumnRule for AddColumn {
             )));
         }
         let value = self.default.text().map(str::to_owned);
-        let shown = value.as_deref().map_or_else(|| "null".to_owned(), |text| format!("{text:?}"));
-        let mut column = Projected::new(&self.name, self.data_type.clone(), ColumnValue::Constant(value));
-        column.notes.push(format!("column {} {} is added with the value {shown}", self.name, self.data_type));
+        let mut column = Projected::new(&self.name, self.data_type.clone(), ColumnValue::Constant(value.clone()));
+        column.notes.push(RuleNote::Added { column: self.name.clone(), data_type: self.data_type.clone(), value });
         column.doc.clone_from(&self.doc);
         columns.columns.push(column);
         Ok(())
     }
 
-    fn warning(&self) -> Option<String> {
+    fn warning(&self) -> Option<Warning> {
         let text = self.default.text()?.trim();
         let (name, rest) = text.split_once('(')?;
         let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         let is_call = is_name && rest.ends_with(')')
             || Expression::parse(text, Kind::Row).is_ok_and(|sql| !sql.functions().is_empty());
-        is_call.then(|| {
-            format!(
-                "the default of column {} reads like a call, and every row gets that very string: {text:?}. To compute a value, use schema.compute",
-                self.name
-            )
-        })
+        is_call.then(|| Warning::DefaultLikeCall { column: self.name.clone(), default: text.to_owned() })
     }
 }

@@ -3,6 +3,7 @@
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind, target_type};
 use crate::expr::{Expression, Kind, quote_text};
+use crate::note::RuleNote;
 use crate::policy::error::PolicyCode;
 use crate::policy::yaml::decode::Decoder;
 use crate::policy::yaml::keys::keys;
@@ -74,7 +75,7 @@ impl ColumnRule for CastColumn {
             let (sql, _) = columns.typed(&parsed)?;
             let column = columns.column(&self.column)?;
             column.compute(sql, DataType::String)?;
-            column.notes.push(format!("column {} is read in the format {format}", column.path));
+            column.notes.push(RuleNote::Parsed { column: column.path.clone(), format: format.clone() });
         }
         columns.column(&self.column)?.cast = Some(self.data_type.clone());
         Ok(())

@@ -3,6 +3,7 @@
 use super::projection::{ColumnValue, NotLowered, Projected, Projection};
 use super::{ColumnRule, IfMissing, RuleKind, prose, target_type};
 use crate::expr::{Expression, Kind};
+use crate::note::RuleNote;
 use crate::policy::yaml::keys::keys;
 use crate::types::DataType;
 use crate::wire::Format;
@@ -61,7 +62,7 @@ impl ColumnRule for ComputeColumn {
         if column.cast.is_some() {
             return Err(NotLowered::unfit("the column is cast too", "give the computed column its `type` instead"));
         }
-        column.notes.push(format!("column {} is computed as {sql}", column.name));
+        column.notes.push(RuleNote::Computed { column: column.name.clone(), sql: sql.clone() });
         column.compute(sql, data_type)?;
         column.cast.clone_from(&self.data_type);
         column.doc = self.doc.clone().or(column.doc.take());

@@ -2,6 +2,7 @@
 
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind, named_column};
+use crate::note::RuleNote;
 use crate::wire::Format;
 
 pub(super) const KIND: RuleKind = RuleKind {
@@ -31,7 +32,7 @@ impl ColumnRule for DropColumn {
     fn lower(&self, columns: &mut Projection<'_>) -> Result<(), NotLowered> {
         let column = columns.field(&self.column)?;
         column.is_dropped = true;
-        column.notes.push(format!("column {} is dropped: its values are not in the target", column.path));
+        column.notes.push(RuleNote::Dropped { column: column.path.clone() });
         Ok(())
     }
 }

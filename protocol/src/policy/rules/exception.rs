@@ -1,7 +1,6 @@
 //! `spec.exceptions`: tables whose column rules extend or replace `spec.schema`, and the masks that they lose by it.
 
 use std::borrow::Cow;
-use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -9,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::projection::same_name;
 use super::{ColumnRule, KINDS, SchemaRules};
 use crate::ids::TableName;
+use crate::note::{LossCause, LostMask};
 use crate::policy::error::{Path, PolicyCode};
 use crate::policy::yaml::decode::{Decode, Decoder};
 use crate::policy::yaml::keys::keys;
@@ -139,48 +139,6 @@ impl Decode for Exception {
     }
 }
 
-/// A mask that does not reach the tables of an exception.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LostMask {
-    /// The column that the mask names.
-    pub column: String,
-    exception: usize,
-    cause: LossCause,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum LossCause {
-    /// The exception replaces `spec.schema`.
-    Replaced,
-    /// Its `without` names the mask.
-    Omitted,
-    /// The mask is in this later exception.
-    Shadowed(usize),
-}
-
-impl LostMask {
-    /// How its warning begins.
-    pub const WARNING: &str = "the policy does not mask column";
-}
-
-impl fmt::Display for LostMask {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} in the tables of spec.exceptions[{}], ", Self::WARNING, self.column, self.exception)?;
-        match self.cause {
-            LossCause::Replaced => f.write_str(
-                "which replaces spec.schema and drops its mask: the values are published in clear. To keep the mask, \
-                 add `extends: true` to the exception",
-            ),
-            LossCause::Omitted => f.write_str("whose `without` names the mask: the values are published in clear"),
-            LossCause::Shadowed(later) => write!(
-                f,
-                "which matches before spec.exceptions[{later}] and lacks its mask: the values are published in clear. \
-                 To keep the mask, repeat it"
-            ),
-        }
-    }
-}
-
 impl Spec {
     /// The masks that a table loses by its exception, whether or not it has their columns.
     #[must_use]
@@ -212,7 +170,7 @@ impl Spec {
         let mut masks: Vec<_> = self.schema.mask.iter().map(|mask| (mask, cause)).collect();
         for (number, later) in self.exceptions.iter().enumerate().skip(index + 1) {
             if !later.schema.mask.is_empty() && is_shadowed(later) {
-                masks.extend(later.schema.mask.iter().map(|mask| (mask, LossCause::Shadowed(number))));
+                masks.extend(later.schema.mask.iter().map(|mask| (mask, LossCause::Shadowed { later: number })));
             }
         }
         let rules = exception.rules(&self.schema);

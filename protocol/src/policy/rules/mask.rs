@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind};
 use crate::expr::{Expression, KEYED_HASH, Kind, quote_text};
+use crate::note::RuleNote;
 use crate::policy::yaml::keys::keys;
 use crate::policy::yaml::values::choice;
 use crate::types::DataType;
@@ -105,7 +106,7 @@ impl ColumnRule for MaskColumn {
         let column = columns.field(&self.column)?;
         column.compute(sql, data_type.unwrap_or(DataType::Boolean))?;
         column.is_hidden = true;
-        column.notes.push(format!("column {} is masked with {}", column.path, self.with));
+        column.notes.push(RuleNote::Masked { column: column.path.clone(), mask: self.with.to_string() });
         Ok(())
     }
 

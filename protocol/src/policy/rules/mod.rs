@@ -18,10 +18,11 @@ use super::yaml::names;
 use super::yaml::tree::Node;
 use super::yaml::values::choice;
 use crate::expr::Expression;
+use crate::note::Warning;
 use crate::types::DataType;
 use crate::wire::Format;
 pub use default_value::{DefaultValue, MAX_DEFAULT_CHARS};
-pub use exception::{Exception, LostMask, OmittedRule};
+pub use exception::{Exception, OmittedRule};
 pub use forms::{FieldForm, RuleForm, rule_forms};
 pub use mask::MaskWith;
 use projection::{NotLowered, Projection};
@@ -147,7 +148,7 @@ pub(crate) trait ColumnRule {
     }
 
     /// What is allowed, and probably not meant.
-    fn warning(&self) -> Option<String> {
+    fn warning(&self) -> Option<Warning> {
         None
     }
 

@@ -3,6 +3,7 @@
 use crate::expr::typed::{NotPlanned, Objection};
 use crate::expr::{Expression, quote_identifier, quote_text};
 use crate::inspection::{Inspection, SourceColumn};
+use crate::note::Notes;
 use crate::problem::Problem;
 use crate::types::DataType;
 
@@ -70,7 +71,7 @@ pub(crate) struct Projected {
     pub(crate) is_dropped: bool,
     /// Whether the source's values must appear nowhere.
     pub(crate) is_hidden: bool,
-    pub(crate) notes: Vec<String>,
+    pub(crate) notes: Notes,
 }
 
 impl Projected {
@@ -87,7 +88,7 @@ impl Projected {
             rank: None,
             is_dropped: false,
             is_hidden: false,
-            notes: Vec::new(),
+            notes: Notes::default(),
         }
     }
 
@@ -169,7 +170,7 @@ pub(crate) struct Projection<'a> {
     source: &'a [SourceColumn],
     pub(crate) columns: Vec<Projected>,
     /// Notes about no column of the target.
-    pub(crate) notes: Vec<String>,
+    pub(crate) notes: Notes,
 }
 
 impl<'a> Projection<'a> {
@@ -183,7 +184,7 @@ impl<'a> Projection<'a> {
                 ColumnValue::Source(quote_identifier(&column.name)),
             )
         });
-        Self { source: &inspection.columns, columns: columns.collect(), notes: Vec::new() }
+        Self { source: &inspection.columns, columns: columns.collect(), notes: Notes::default() }
     }
 
     /// The column that a rule names.

@@ -2,6 +2,7 @@
 
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind};
+use crate::note::RuleNote;
 use crate::policy::yaml::keys::keys;
 use crate::wire::Format;
 
@@ -43,7 +44,7 @@ impl ColumnRule for RenameColumn {
     fn lower(&self, columns: &mut Projection<'_>) -> Result<(), NotLowered> {
         let column = columns.field(&self.from)?;
         column.name.clone_from(&self.to);
-        column.notes.push(format!("column {} is renamed to {}", column.path, self.to));
+        column.notes.push(RuleNote::Renamed { column: column.path.clone(), to: self.to.clone() });
         Ok(())
     }
 }

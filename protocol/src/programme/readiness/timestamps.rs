@@ -5,7 +5,7 @@ use super::items::{Gap, open, unknown};
 use crate::connection::Connection;
 use crate::ids::TableName;
 use crate::inspection::SourceFormat;
-use crate::inspection::timestamp_notes::{ASSUMED_ZONE, KEPT, KNOWN_ZONE, NO_INSTANTS, OF_SPARK};
+use crate::note::{NoteKind, TimestampNote};
 use crate::plan::Plan;
 use crate::time::zone::Zone;
 use crate::types::DataType;
@@ -31,18 +31,30 @@ impl StoredTimes {
     /// What the inspection for a first plan has found.
     #[must_use]
     pub fn of(plan: &Plan) -> Self {
-        let is_noted = |words: &str| plan.notes.iter().any(|note| note.contains(words));
+        use TimestampNote as N;
+        let is_noted = |is_wanted: fn(&TimestampNote) -> bool| {
+            plan.notes.kinds().any(|kind| matches!(kind.unmerged(), NoteKind::Timestamps(note) if is_wanted(note)))
+        };
+        let has_unnamed_zone = is_noted(|note| {
+            matches!(
+                note,
+                N::InstantsKept { .. } | N::ZoneDropped { .. } | N::ZoneAssumed { .. } | N::BinaryZoneAssumed { .. }
+            )
+        });
+        let has_named_zone = is_noted(|note| {
+            matches!(note, N::ZoneOfConnection { .. } | N::ZoneOfFiles { .. } | N::BinaryZoneOfConnection { .. })
+        });
         let mut types = plan.source.columns.iter().map(|column| &column.data_type);
         let has_instants = matches!(plan.source.format.base(), SourceFormat::Parquet(_) | SourceFormat::Avro(_));
         if !types.any(|one| one.has_timestamps() && *one != DataType::TimestampTz) {
             Self::Absent
-        } else if is_noted(NO_INSTANTS) {
+        } else if is_noted(|note| matches!(note, N::WallClocksAsUtc { .. })) {
             Self::WallClocks
-        } else if is_noted(OF_SPARK) {
+        } else if is_noted(|note| matches!(note, N::SparkInstants { .. })) {
             Self::OfSpark
-        } else if is_noted(KEPT) || is_noted(ASSUMED_ZONE) {
+        } else if has_unnamed_zone {
             if has_instants { Self::Instants } else { Self::AssumedWallClocks }
-        } else if has_instants && is_noted(KNOWN_ZONE) {
+        } else if has_instants && has_named_zone {
             Self::ZonedInstants
         } else {
             Self::WallClocks

@@ -99,7 +99,7 @@ fn unions_are_structs_and_constraints_and_grants_are_named_as_left_behind(hive: 
     );
     let plan = plan(hive, "keyed").unwrap();
     assert_eq!(rows_by_stripes(&plan), ["0\t{member0: 7, member1: }", "1\t{member0: , member1: x}"]);
-    let note = plan.notes.iter().find(|note| note.starts_with("Left behind")).unwrap();
+    let note = plan.notes.sentences().into_iter().find(|note| note.starts_with("Left behind")).unwrap();
     assert!(note.contains("primary key (id)") && note.contains("auditor"), "{note}");
     let grants = skein_protocol::report::grants(&plan, &"lake.keyed".parse().unwrap());
     assert!(grants.contains(&"GRANT SELECT ON TABLE `lake`.`keyed` TO USER `auditor`;".to_owned()), "{grants:?}");

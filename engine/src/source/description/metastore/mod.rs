@@ -19,6 +19,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
 use skein_model::lifecycle::{EntryFacts, PartitionScope};
+use skein_model::note::SourceNote;
 use skein_model::problem::{Code, Problem};
 
 use super::known::keepers::ManagedFormat;
@@ -548,10 +549,7 @@ pub(crate) fn report(placed: &[PlacedPartition], findings: &mut Findings) {
         }
     }
     if fewer > 0 {
-        findings.note(format!(
-            "{fewer} partitions have only the first of the table's columns in the metastore: the others are null in their rows, \
-             unless their files have them (Spark shows those, Hive does not)."
-        ));
+        findings.note(SourceNote::PartitionsWithFewerColumns { partitions: fewer });
     }
 }
 

@@ -1,5 +1,7 @@
 //! A metastore's statistics. They change without the rows, and are never trusted.
 
+use skein_model::note::SourceNote;
+
 use crate::source::description::TableDescription;
 use crate::source::description::properties::Properties;
 use crate::source::findings::Findings;
@@ -60,8 +62,6 @@ pub(crate) fn compare_statistics(
     let Some(said) = of_partitions().or_else(|| rows(&table.properties)) else { return };
     let Some(found) = found.try_fold(0, add) else { return };
     if said != found {
-        findings.note(format!(
-            "The metastore's statistics say {said} rows (numRows), the files' footers {found}. Statistics are not trusted."
-        ));
+        findings.note(SourceNote::StatisticsDiffer { stated_rows: said, found_rows: found });
     }
 }

@@ -158,7 +158,7 @@ fn listed(root: &Path, partitions: &[(Option<&str>, &str)]) -> (Listing, Vec<Cod
         &mut findings,
     );
     let (problems, notes) = findings.finish();
-    (listing, problems.into_iter().map(|problem| problem.code).collect(), notes)
+    (listing, problems.into_iter().map(|problem| problem.code).collect(), notes.sentences())
 }
 
 fn write(root: &Path, files: &[&str]) {
@@ -224,7 +224,7 @@ fn statistics_that_differ_from_the_files_are_told_and_others_are_not() {
     let told = |table: &TableDescription, files: &[Option<u64>]| {
         let mut findings = Findings::new(&dataset);
         compare_statistics(table, files.iter().copied(), &mut findings);
-        findings.finish().1
+        findings.finish().1.sentences()
     };
     let counted = |name: &str, rows: &str| [(name.to_owned(), rows.to_owned())].into();
     let whole = |name, rows| TableDescription { properties: counted(name, rows), ..Default::default() };

@@ -62,7 +62,7 @@ fn the_partitions_value_outranks_the_copy_in_an_imported_file() {
     assert_eq!(rows.column(1).as_string::<i32>().iter().collect::<Vec<_>>(), expected);
     let numbers = rows.column(2).as_primitive::<Float64Type>().iter().flatten().map(|number| number.to_string());
     assert_eq!(numbers.collect::<Vec<_>>(), ["0.1", "NaN", "-inf"]);
-    let notes = site.inspect().notes.join("\n");
+    let notes = site.inspect().notes.sentences().join("\n");
     assert!(notes.contains("Partition column \"dt\" is also stored in 3 of 3 files"), "{notes}");
     assert_eq!(omissions(&site), [(OmissionKind::OverriddenValues, "dt".to_owned(), 3)]);
 
@@ -112,5 +112,5 @@ fn rows_that_only_the_snapshots_summary_counts_are_listed_as_omitted() {
     site.edit(|metadata| metadata["snapshots"][0]["summary"]["total-records"] = json!("5"));
     let inspection = site.inspect();
     assert!(inspection.omissions.sentences()[0].contains("no manifest lists"), "{:?}", inspection.omissions);
-    assert!(inspection.notes.join("\n").contains("total-records is 5, but its manifests list 2 rows"));
+    assert!(inspection.notes.sentences().join("\n").contains("total-records is 5, but its manifests list 2 rows"));
 }

@@ -16,6 +16,7 @@ mod plausible;
 mod sample;
 mod siblings;
 
+use skein_model::note::{OrderEvidence, TextNote};
 use skein_model::types::DataType;
 
 use matching::{Matching, matching};
@@ -44,7 +45,7 @@ pub(crate) struct Found {
     /// The described column's position for each field of the text.
     pub(crate) order: Vec<usize>,
     /// How it was found.
-    pub(crate) note: String,
+    pub(crate) note: TextNote,
 }
 
 /// Chooses the order of `columns`; an error says why none can be chosen.
@@ -53,19 +54,20 @@ pub(crate) fn choose(columns: &[(String, DataType)], sample: &Sample, hints: &[H
         let all: Vec<&str> = order.iter().take(MAX_PRINTED).map(|column| columns[*column].0.as_str()).collect();
         format!("{}{}", all.join(", "), if order.len() > MAX_PRINTED { ", …" } else { "" })
     };
-    let found = |order: Vec<usize>, how: &str| {
-        let note = format!(
-            "The description names the columns in sorted order, which tells nothing of the order of the text's fields. They are read as {}: {how}. \
-             {} sampled rows of {} files were held against it. Check it before you approve, or describe the columns as a list.",
-            names(&order),
-            sample.rows,
-            sample.files
-        );
+    let found = |order: Vec<usize>, evidence: OrderEvidence| {
+        let note = TextNote::ColumnOrder {
+            columns: order.iter().take(MAX_PRINTED).map(|column| columns[*column].0.clone()).collect(),
+            has_more: order.len() > MAX_PRINTED,
+            evidence,
+            sampled_rows: sample.rows,
+            sampled_files: sample.files,
+            types_of: None,
+        };
         Ok(Found { order, note })
     };
     let sorted: Vec<usize> = (0..columns.len()).collect();
     if sample.rows == 0 {
-        return found(sorted, "there are no rows that could be misread");
+        return found(sorted, OrderEvidence::NoRows);
     }
     if columns.len() > MAX_COLUMNS {
         return Err(format!(
@@ -78,7 +80,7 @@ pub(crate) fn choose(columns: &[(String, DataType)], sample: &Sample, hints: &[H
     }
     let readable = matching(columns.len(), |column, field| sample.is_readable(field, column));
     match readable {
-        Matching::One(order) => return found(order, "no other order lets every value be read as its column's type"),
+        Matching::One(order) => return found(order, OrderEvidence::OnlyReadable),
         Matching::None => {
             return Err(
                 "under no order of the columns can all sampled values be read as their column's type".to_owned()
@@ -97,12 +99,9 @@ pub(crate) fn choose(columns: &[(String, DataType)], sample: &Sample, hints: &[H
             hint.origin,
             names(&order)
         )),
-        ([hint], _) => found(
-            hint.order.clone(),
-            &format!("that is their order in {}, and every value can be read so", hint.origin),
-        ),
+        ([hint], _) => found(hint.order.clone(), OrderEvidence::Hint { origin: hint.origin.clone() }),
         ([], Matching::One(order)) if sample.rows >= FEWEST_ROWS_FOR_WRITING => {
-            found(order, "no other order lets every value look as Hive writes its column's type")
+            found(order, OrderEvidence::OnlyAsWritten)
         }
         ([], _) => Err(
             "several orders of the columns fit the data, and no header line or table with the same columns tells which"

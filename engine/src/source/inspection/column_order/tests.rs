@@ -54,7 +54,8 @@ fn a_hint_decides_between_orders_that_fit_and_is_held_against_the_data() {
     assert!(choose(&columns, &sample, &[]).unwrap_err().contains("several orders"));
     let found = choose(&columns, &sample, &[hint(&[1, 0, 2])]).unwrap();
     assert_eq!(names(&columns, &found), ["i", "b", "s"]);
-    assert!(found.note.contains("i, b, s") && found.note.contains("d.other"), "{}", found.note);
+    let note = found.note.to_string();
+    assert!(note.contains("i, b, s") && note.contains("d.other"), "{note}");
     assert!(choose(&columns, &sample, &[hint(&[2, 0, 1])]).is_err(), "x is no integer");
     assert!(choose(&columns, &sample, &[hint(&[1, 0, 2]), hint(&[0, 1, 2])]).is_err(), "hints that differ");
 }

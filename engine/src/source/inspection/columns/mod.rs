@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::DataType as ArrowType;
 use skein_model::inspection::SourceColumn;
+use skein_model::note::{ColumnNote, FilesLike};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
@@ -206,9 +207,9 @@ fn check_column(
     let adapter = Adapter::plan(field.data_type(), data_type, &context);
     let adapter = adapter.map_err(|why| findings.add(conflict(name, first, group.files.len(), &why))).ok()?;
     let place = if context.partition.is_some() {
-        format!("the partition of {first:?}")
+        FilesLike::PartitionOfFile { file: first.to_owned() }
     } else {
-        format!("{first:?} and files like it")
+        FilesLike::File { file: first.to_owned() }
     };
     adapter.note(name, &place).into_iter().for_each(|note| findings.note(note));
     differences.inside(name, field.data_type(), data_type, reading, &(first, group.files.len()));
@@ -247,11 +248,8 @@ fn moved_point(path: &str, from: &ArrowType, to: &DataType, first: &str) -> Prob
 }
 
 /// The note on a column whose decimals have another precision or scale in files like `first`.
-pub(crate) fn other_decimals(name: &str, first: &str) -> String {
-    format!(
-        "The decimals of column {name:?} have another precision or scale in {first:?} and files like it than in the table: they are rounded, \
-         and null where they do not fit, as Hive shows them. The report counts both."
-    )
+pub(crate) fn other_decimals(name: &str, first: &str) -> ColumnNote {
+    ColumnNote::OtherDecimals { column: name.to_owned(), first_file: first.to_owned() }
 }
 
 /// Columns of files, where nothing describes them. The `unread` ones come from the folders, or are dropped.
@@ -419,20 +417,28 @@ impl Differences {
 
     fn note(self, format: SelfDescribing, all: usize, findings: &mut Findings) {
         for (name, seen) in &self.missing {
-            let files = format!("{} of {all} files", seen.files);
             let other = self.extra.keys().find(|extra| *extra != name && extra.to_lowercase() == name.to_lowercase());
             match (other, format) {
-                (Some(other), SelfDescribing::Orc) => findings.note(format!(
-                    "Column {name:?} is null, as Hive shows it: {files} call it {other:?}, and Hive tells the case of names in ORC apart. \
-                     Set orc.schema.evolution.case.sensitive=false on the table if its values are wanted ({:?}).",
-                    seen.first
-                )),
-                (Some(other), SelfDescribing::Avro) => findings.note(format!(
-                    "Column {name:?} is null, as Hive shows it: {files} call it {other:?}, and Hive tells the case of names in Avro apart. \
-                     Give the table the files' schema as avro.schema.literal if its values are wanted ({:?}).",
-                    seen.first
-                )),
-                _ => findings.note(format!("Column {name:?} is missing in {files} and null there ({:?}).", seen.first)),
+                (Some(other), SelfDescribing::Orc) => findings.note(ColumnNote::OtherCaseInOrc {
+                    column: name.clone(),
+                    files: seen.files,
+                    all_files: all,
+                    spelling: other.clone(),
+                    first_file: seen.first.clone(),
+                }),
+                (Some(other), SelfDescribing::Avro) => findings.note(ColumnNote::OtherCaseInAvro {
+                    column: name.clone(),
+                    files: seen.files,
+                    all_files: all,
+                    spelling: other.clone(),
+                    first_file: seen.first.clone(),
+                }),
+                _ => findings.note(ColumnNote::MissingInFiles {
+                    column: name.clone(),
+                    files: seen.files,
+                    all_files: all,
+                    first_file: seen.first.clone(),
+                }),
             }
         }
         for (name, seen) in self.extra {

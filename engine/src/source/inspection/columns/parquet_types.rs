@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, TimeUnit};
 use skein_model::inspection::{SourceColumn, SourceFile};
+use skein_model::note::{ColumnNote, FILE_TYPES};
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::Code;
 use skein_model::types::{DataType, StructField};
@@ -16,9 +17,6 @@ use crate::source::schema::file_schema::{FileSchema, INT96_MARK, UUID_MARK, leav
 use crate::source::schema::partitions::is_valid;
 use crate::source::schema::reading::Typing;
 use crate::types::{arrow_type, is_same_name};
-
-/// How notes name the option.
-pub(super) const FILE_TYPES: &str = "`skein copy --file-types` (in a policy, source.read.fileTypes)";
 
 /// The type of the column at `position` in the files of `group`; an error names a type that Iceberg lacks.
 pub(super) fn of_column(
@@ -35,12 +33,9 @@ pub(super) fn of_column(
     }
     for leaf in leaves(&field) {
         let note = match leaf.data_type() {
-            ArrowType::Null => "has nulls or empty lists whose type no file tells: string is taken, unless the table has a type for them".to_owned(),
-            ArrowType::UInt64 => "has unsigned 64-bit integers: decimal(20,0) holds them all".to_owned(),
-            ArrowType::Time32(_) | ArrowType::Time64(_) => {
-                "has times of day. Spark cannot read a table with the type time: for it, use schema.cast to string"
-                    .to_owned()
-            }
+            ArrowType::Null => ColumnNote::UntypedNulls { column: name.clone() },
+            ArrowType::UInt64 => ColumnNote::Unsigned64 { column: name.clone() },
+            ArrowType::Time32(_) | ArrowType::Time64(_) => ColumnNote::TimesOfDay { column: name.clone() },
             _ if is_uuid(leaf) && typing != Typing::FileTypes => {
                 let detail = format!("read as binary; {FILE_TYPES} keeps the type");
                 findings.omit(Omission::logical_type(name, "UUID").with_detail(&detail));
@@ -48,7 +43,7 @@ pub(super) fn of_column(
             }
             _ => continue,
         };
-        findings.note(format!("Column {name:?} {note}."));
+        findings.note(note);
     }
     of_field(&field, typing)
 }
@@ -175,12 +170,12 @@ pub(crate) fn of_partitions(
         match (partition_type(&fields_called(key, &groups), values), typing) {
             (Ok(stored), Typing::FileTypes) => *data_type = stored,
             (Err(why), Typing::FileTypes) => {
-                findings.note(format!("Partition column {key:?} is a string, because {why}."))
+                findings.note(ColumnNote::PartitionStaysString { column: key.clone(), why })
             }
             (Ok(DataType::String) | Err(_), _) => {}
-            (Ok(stored), _) => findings.note(format!(
-                "Partition column {key:?} is a string, and {stored} in the files. {FILE_TYPES} keeps that type."
-            )),
+            (Ok(stored), _) => {
+                findings.note(ColumnNote::PartitionTypeInFiles { column: key.clone(), stored_type: stored })
+            }
         }
     }
     columns

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::SchemaDescriptor;
 use skein_model::ids::TableName;
+use skein_model::note::NoteKind;
 
 use super::*;
 use crate::source::schema::calendar::{Calendar, WriterCalendar};
@@ -36,7 +37,8 @@ fn read_against(columns: &str, files: &[&str], reading: Reading<'_>) -> (Vec<Pro
     let mut findings = Findings::new(&TableName::new("d", "t"));
     let keys = ["dt".to_owned()];
     check(SelfDescribing::Parquet, &described(columns), &keys, &footers, &paths, reading, &mut findings);
-    findings.finish()
+    let (problems, notes) = findings.finish();
+    (problems, notes.sentences())
 }
 
 fn learnt(files: &[&str]) -> (Vec<(String, DataType)>, Vec<Problem>) {
@@ -124,9 +126,9 @@ fn what_is_assumed_of_writers_is_said_and_a_zone_that_nobody_named_first() {
         let zone = zone.map(|zone| zone.parse().unwrap());
         let reading = Reading { writer_zone: zone.as_ref(), ..Reading::default() };
         let mut findings = Findings::new(&TableName::new("d", "t"));
-        findings.note("something else");
+        findings.note(NoteKind::LegacyText { text: "something else".to_owned() });
         check(SelfDescribing::Parquet, &described("ts timestamp|dd date"), &[], &[old], &["f"], reading, &mut findings);
-        findings.finish().1
+        findings.finish().1.sentences()
     };
     let hive = "parquet-mr version 1.6";
     let assumed = notes(hive, None, None);
@@ -198,7 +200,7 @@ fn instants_uuids_and_partitions_keep_their_types_on_request_and_the_notes_name_
         let mut columns = from_tails(SelfDescribing::Parquet, &keys, &tails, &["f"], reading, &mut findings);
         columns.extend(parquet_types::of_partitions(&keys, &tails, &[], typing, &mut findings));
         assert_eq!(columns, described(expected));
-        let notes = findings.finish().1.join(" ");
+        let notes = findings.finish().1.sentences().join(" ");
         assert_eq!(notes.matches("--file-types").count(), hints, "{notes}");
         assert!(!notes.contains("Hive"), "{notes}");
     }

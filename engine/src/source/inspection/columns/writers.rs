@@ -5,12 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::datatypes::{DataType as ArrowType, TimeUnit};
-use skein_model::inspection::timestamp_notes::{ASSUMED_ZONE, CUT, KEPT, KNOWN_ZONE, NO_INSTANTS, OF_SPARK};
+use skein_model::note::TimestampNote;
 use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
 
 use super::Alike;
-use super::parquet_types::FILE_TYPES;
 use crate::source::findings::Findings;
 use crate::source::formats::kind::SelfDescribing;
 use crate::source::schema::calendar::WriterZone;
@@ -70,10 +69,8 @@ pub(crate) fn note(
         // Hive's machines have nothing to do with the files of pandas or DuckDB.
         let is_zoned =
             |column: &Column<'_>| column.has_instants() && column.group.tail.calendar.zone == WriterZone::Kept;
-        if let Some(names) = named(&all, is_zoned) {
-            findings.first_note(format!(
-                "{ASSUMED_ZONE}, and lose their zone: 01:00+01:00 reads 00:00. {FILE_TYPES} keeps them as timestamptz ({names})."
-            ));
+        if let Some(columns) = named(&all, is_zoned) {
+            findings.first_note(TimestampNote::ZoneDropped { columns });
         }
         wall_clocks.retain(|column| !is_zoned(column));
     }
@@ -85,8 +82,8 @@ pub(crate) fn note(
             matches!(leaf, ArrowType::Timestamp(TimeUnit::Nanosecond, _) | ArrowType::Time64(TimeUnit::Nanosecond))
         }),
     };
-    if let Some(names) = named(&all, in_nanos) {
-        findings.note(format!("{CUT}; the files could hold nanoseconds ({names})."));
+    if let Some(columns) = named(&all, in_nanos) {
+        findings.note(TimestampNote::CutToMicroseconds { columns });
     }
     calendars(&all, reading, findings);
 }
@@ -100,24 +97,14 @@ fn calendars(all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) 
                 && (julian, reading.calendar.is_julian(&column.group.tail.calendar, julian)) == (written, read)
         })
     };
-    if let Some(names) = are(true, true) {
-        findings.note(format!(
-            "The files are taken for those of Hive or Spark, which counted days before 1582-10-15 in the Julian calendar. Such days are \
-             converted so that they keep the date that those writers show, and are counted as changed in reading ({names})."
-        ));
+    if let Some(columns) = are(true, true) {
+        findings.note(TimestampNote::JulianDaysConverted { columns });
     }
-    if let Some(names) = are(true, false) {
-        findings.note(format!(
-            "Days before 1582-10-15 are counted in the Gregorian calendar, as Apache Hive 3.1 shows them. Those that Hive 2, Hive 4 or \
-             Spark wrote get other labels by that (0001-01-01 becomes 0000-12-30); if your Hive keeps their labels, leave hiveVersion of \
-             the connection out and plan again ({names})."
-        ));
+    if let Some(columns) = are(true, false) {
+        findings.note(TimestampNote::JulianDaysAsGregorian { columns });
     }
-    if let Some(names) = are(false, true) {
-        findings.note(format!(
-            "Days before 1582-10-15 are counted in the Julian calendar, as the connection's version of Hive shows them, although the \
-             files' writers did not count so: 0001-01-01 becomes 0001-01-03 ({names})."
-        ));
+    if let Some(columns) = are(false, true) {
+        findings.note(TimestampNote::GregorianDaysAsJulian { columns });
     }
 }
 
@@ -132,30 +119,27 @@ fn column<'a>(name: &'a str, group: &'a Alike<'a>) -> Option<Column<'a>> {
 }
 
 /// The names of those columns that are `wanted`, if there are any.
-fn named(all: &[Column<'_>], wanted: impl Fn(&Column<'_>) -> bool) -> Option<String> {
+fn named(all: &[Column<'_>], wanted: impl Fn(&Column<'_>) -> bool) -> Option<Vec<String>> {
     let names: BTreeSet<&str> = all.iter().filter(|column| wanted(column)).map(|column| column.name).collect();
-    (!names.is_empty()).then(|| names.into_iter().collect::<Vec<_>>().join(", "))
+    (!names.is_empty()).then(|| names.into_iter().map(str::to_owned).collect())
 }
 
 /// Whose wall clock times mean that files keep in UTC.
 fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
     if reading.keeps_instants && format != SelfDescribing::Orc {
-        if let Some(names) = named(all, |column| column.is_turned()) {
-            findings.note(format!("{KEPT}. Filters, casts and computed columns see them in UTC ({names})."));
+        if let Some(columns) = named(all, |column| column.is_turned()) {
+            findings.note(TimestampNote::InstantsKept { columns });
         }
-        if let Some(names) = named(all, |column| column.holds(&is_time) && !column.is_turned()) {
-            findings.note(format!("{NO_INSTANTS}, which timestamptz takes as UTC ({names})."));
+        if let Some(columns) = named(all, |column| column.holds(&is_time) && !column.is_turned()) {
+            findings.note(TimestampNote::WallClocksAsUtc { columns });
         }
         return;
     }
     let is_of_spark = |column: &Column<'_>| column.group.tail.calendar.is_spark && column.is_turned();
     if !reading.writer_zone.is_some_and(Zone::is_utc)
-        && let Some(names) = named(all, is_of_spark)
+        && let Some(columns) = named(all, is_of_spark)
     {
-        findings.first_note(format!(
-            "{OF_SPARK}: set schema.types.timestamp to timestamptz, which keeps them. As wall clocks they move in a session of another \
-             zone, and two instants become one when summer time ends ({names})."
-        ));
+        findings.first_note(TimestampNote::SparkInstants { columns });
     }
     let is_unsaid = |column: &Column<'_>| match &column.group.tail.calendar.zone {
         WriterZone::Said(..) => false,
@@ -164,15 +148,10 @@ fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findi
         WriterZone::Unsaid if format == SelfDescribing::Orc => column.holds(&is_time),
         WriterZone::Unsaid | WriterZone::Kept => column.is_turned(),
     };
-    if let Some(names) = named(all, is_unsaid) {
+    if let Some(columns) = named(all, is_unsaid) {
         match reading.writer_zone {
-            Some(zone) => {
-                findings.note(format!("{KNOWN_ZONE} {zone}, which the connection says of its writers ({names})."))
-            }
-            None => findings.first_note(format!(
-                "{ASSUMED_ZONE}, for neither the files nor the connection name their writer's zone: \
-                 if Hive's machines are in another, set writerTimeZone of the connection and plan again ({names})."
-            )),
+            Some(zone) => findings.note(TimestampNote::ZoneOfConnection { zone: zone.to_string(), columns }),
+            None => findings.first_note(TimestampNote::ZoneAssumed { columns }),
         }
     }
     let mut said: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
@@ -182,8 +161,8 @@ fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findi
         }
     }
     for (zone, names) in said {
-        let names = names.into_iter().collect::<Vec<_>>().join(", ");
-        findings.note(format!("{KNOWN_ZONE} {zone}, as their writer noted in the files ({names})."));
+        let columns = names.into_iter().map(str::to_owned).collect();
+        findings.note(TimestampNote::ZoneOfFiles { zone: zone.to_owned(), columns });
     }
 }
 

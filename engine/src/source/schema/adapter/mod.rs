@@ -17,6 +17,7 @@ use arrow::datatypes::{
 use arrow::error::ArrowError;
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
+use skein_model::note::{ColumnNote, FilesLike};
 use skein_model::time::zone::{Classes, Zone};
 use skein_model::types::DataType;
 
@@ -285,16 +286,14 @@ impl Adapter {
     }
 
     /// The note of a plan on the changed types in `column`, if there are any; `place` says where they are.
-    pub(crate) fn note(&self, column: &str, place: &str) -> Option<String> {
+    pub(crate) fn note(&self, column: &str, place: &FilesLike) -> Option<ColumnNote> {
         let described =
             |leaf: &Self| if let Self::Convert(conversion) = leaf { Some(conversion.described()) } else { None };
         let changes: Vec<String> = self.leaves().into_iter().filter_map(described).collect();
-        (!changes.is_empty()).then(|| {
-            format!(
-                "Column {column:?} has another type in {place}, and is converted as in Hive: {}. The report counts values that are \
-                 shortened or become null.",
-                changes.join("; ")
-            )
+        (!changes.is_empty()).then(|| ColumnNote::Converted {
+            column: column.to_owned(),
+            place: place.clone(),
+            changes,
         })
     }
 

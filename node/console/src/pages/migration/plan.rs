@@ -53,7 +53,7 @@ pub(crate) async fn plan(
         Planned::Refused(refusal) => html! {
             p { "There is no plan: the dataset cannot be migrated as the policy says." }
             @for problem in &refusal.problems { (explained(problem)) }
-            @if !refusal.notes.is_empty() { h2 { "Notes" } ul { @for note in &refusal.notes { li { (note) } } } }
+            @if !refusal.notes.is_empty() { h2 { "Notes" } ul { @for note in refusal.notes.iter() { li { (note) } } } }
         },
     };
     Ok(subject.page(&visitor, "/plan", content))

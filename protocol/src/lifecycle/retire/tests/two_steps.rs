@@ -157,7 +157,7 @@ fn a_purge_of_files_outside_of_the_tables_folder_is_named_or_withheld() {
     make_iceberg(&mut facts);
     facts.contents.outside_folders.push("/imports/t".to_owned());
     let advice = advice_of(&facts);
-    assert!(advice.drop.is_some() && advice.notes.concat().contains("/imports/t"), "{advice:?}");
+    assert!(advice.drop.is_some() && advice.notes.sentences().concat().contains("/imports/t"), "{advice:?}");
     facts.contents.is_gc_disabled = true;
     let advice = advice_of(&facts);
     assert!(advice.drop.is_none() && advice.statements.is_empty(), "{advice:?}");

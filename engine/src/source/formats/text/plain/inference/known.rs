@@ -2,6 +2,7 @@
 //! of a description.
 
 use skein_model::inspection::InspectionPurpose;
+use skein_model::note::TextNote;
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, StructField};
 
 use super::{
@@ -15,7 +16,7 @@ const BIGINT_DIGITS: usize = 18;
 /// Infers types, and keeps each known type that holds the values.
 pub(crate) struct KnownTypes<'a> {
     pub(crate) purpose: InspectionPurpose,
-    pub(crate) notes: &'a mut Vec<String>,
+    pub(crate) notes: &'a mut Vec<TextNote>,
 }
 
 impl KnownTypes<'_> {
@@ -88,9 +89,7 @@ impl KnownTypes<'_> {
             }
             _ if self.purpose != InspectionPurpose::Comparison => None,
             DataType::Float if !seen.exceeds_double && !seen.exceeds_float => {
-                self.notes.push(format!(
-                    "Column {path:?} is a float in the table, so its values are rounded to 32 bits before they are compared."
-                ));
+                self.notes.push(TextNote::ComparedAsFloat { column: path.to_owned() });
                 Some(DataType::Float)
             }
             DataType::Int | DataType::BigInt | DataType::Decimal { .. } if is_exact => exact_type(seen),

@@ -3,6 +3,7 @@
 mod known;
 
 use hashbrown::HashMap;
+use skein_model::note::{StringReason, TextNote};
 use skein_model::shown::form;
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH, StructField};
 
@@ -230,24 +231,24 @@ impl SeenValues {
         self.kinds & !kinds == 0
     }
 
-    fn data_type(&self, path: &str, depth: usize, notes: &mut Vec<String>) -> DataType {
+    fn data_type(&self, path: &str, depth: usize, notes: &mut Vec<TextNote>) -> DataType {
         self.choose(path, depth, notes).unwrap_or_else(|why| {
-            notes.push(format!("Column {path:?} stays a string: {why}."));
+            notes.push(TextNote::StaysString { column: path.to_owned(), why });
             DataType::String
         })
     }
 
     /// An error says why values that might have another type stay strings.
-    fn choose(&self, path: &str, depth: usize, notes: &mut Vec<String>) -> Result<DataType, String> {
+    fn choose(&self, path: &str, depth: usize, notes: &mut Vec<TextNote>) -> Result<DataType, StringReason> {
         let may_nest = depth + 2 < MAX_TYPE_DEPTH;
         match (self.kinds, &self.items, &self.string_form) {
-            (0, ..) => Err("it has no values".to_owned()),
+            (0, ..) => Err(StringReason::NoValues),
             (BOOLEAN, ..) => Ok(DataType::Boolean),
             (INTEGER, ..) => Ok(DataType::BigInt),
             (DATE, ..) => Ok(DataType::Date),
             (INSTANT, ..) => Ok(DataType::TimestampTz),
             _ if self.has_only(DATE | WALL_CLOCK) => Ok(DataType::Timestamp),
-            _ if self.has_only(DATE | WALL_CLOCK | INSTANT) => Err("only some of its times have an offset".to_owned()),
+            _ if self.has_only(DATE | WALL_CLOCK | INSTANT) => Err(StringReason::SomeOffsets),
             _ if self.has_only(NUMBERS) => self.number_type(),
             (ARRAY, Some(items), _) if may_nest => {
                 Ok(DataType::Array(Box::new(items.data_type(&format!("{path}[]"), depth + 1, notes))))
@@ -259,24 +260,22 @@ impl SeenValues {
                 };
                 Ok(DataType::Struct(self.fields.names.iter().zip(&self.fields.values).map(field).collect()))
             }
-            (kinds, ..) if kinds & (ARRAY | OBJECT) != 0 => {
-                Err("no struct or array has the keys and shapes of all its values, so they are kept as JSON".to_owned())
-            }
+            (kinds, ..) if kinds & (ARRAY | OBJECT) != 0 => Err(StringReason::IrregularShapes),
             (.., Some(form)) if !form.is_empty() && form.bytes().all(|byte| byte == b'9') => {
-                Err("some of its numbers have leading zeros, or are strings in JSON".to_owned())
+                Err(StringReason::NumbersAsStrings)
             }
             (STRING, _, Some(form)) if form.matches('9').count() <= form.matches(['a', 'A']).count() / 2 => {
                 Ok(DataType::String)
             }
-            (STRING, _, Some(form)) => Err(format!("values of the form {form:?} are not plainly numbers or times")),
-            (.., Some(form)) => Err(format!("beside numbers, times or booleans it has strings of the form {form:?}")),
-            _ => Err("its values have several types".to_owned()),
+            (STRING, _, Some(form)) => Err(StringReason::UnclearForm { form: form.clone() }),
+            (.., Some(form)) => Err(StringReason::StringsAmongOthers { form: form.clone() }),
+            _ => Err(StringReason::SeveralTypes),
         }
     }
 
-    fn number_type(&self) -> Result<DataType, String> {
+    fn number_type(&self) -> Result<DataType, StringReason> {
         if self.may_group_thousands() {
-            return Err("the mark before its last three digits may begin a fraction or group thousands".to_owned());
+            return Err(StringReason::AmbiguousMark);
         }
         if !self.exceeds_double {
             return Ok(DataType::Double);
@@ -285,7 +284,7 @@ impl SeenValues {
             self.kinds & FLOATING == 0 && self.whole_digits + self.fraction_digits <= MAX_DECIMAL_PRECISION.into();
         match u8::try_from(self.fraction_digits) {
             Ok(scale) if fits => Ok(DataType::Decimal { precision: MAX_DECIMAL_PRECISION, scale }),
-            _ => Err("neither a double nor a decimal holds all the digits of its numbers".to_owned()),
+            _ => Err(StringReason::TooManyDigits),
         }
     }
 }
@@ -338,7 +337,7 @@ impl SeenFields {
     }
 
     /// The columns. Each that stays a string although it may be something else gets a note.
-    pub(crate) fn columns(&self, notes: &mut Vec<String>) -> Vec<(String, DataType)> {
+    pub(crate) fn columns(&self, notes: &mut Vec<TextNote>) -> Vec<(String, DataType)> {
         self.names.iter().zip(&self.values).map(|(name, seen)| (name.clone(), seen.data_type(name, 0, notes))).collect()
     }
 }

@@ -1,0 +1,55 @@
+//! Notes on a source's folders and files.
+
+sentences! {
+    /// Findings of a listing.
+    pub enum ListingNote {
+        MissingFolder { location: String } => (
+            "{location} does not exist: the table is taken as empty, as Hive shows it. Check that nothing is \
+             missing.",
+        ),
+        MissingFolderForSpark { location: String } => ("{location} does not exist: the table is taken as empty."),
+        ProjectedPartitions => (
+            "The partitions are those of the table's partition projection, as Athena and Trino show them; Hive \
+             shows only those that are registered.",
+        ),
+        UnnamedFolderColumns { columns: Vec<String> } => (
+            "The folders' names are kept as partition columns ({}). --folder-columns (a connection's \
+             `folderColumns`) names them.",
+            columns.join(", "),
+        ),
+        SymlinkManifests { files: usize } => (
+            "{files} data files are named by lists in the table's folders (SymlinkTextInputFormat), and these are \
+             migrated.",
+        ),
+        SubfoldersRead { first_folder: String } => (
+            "Folders that are no partitions are read with their table or partition ({first_folder:?}).",
+        ),
+        EmptyFiles { files: usize, first_file: String } => (
+            "{files} files without a byte hold no rows and are left out ({first_file:?}).",
+        ),
+        DescribedPartitionsWithoutFolder { partitions: usize, location: String } => (
+            "{partitions} described partitions have no folder under {location} and hold no rows.",
+        ),
+        PartitionsWithoutFolder { partitions: usize, first_partition: String } => (
+            "{partitions} partitions have no folder and hold no rows ({first_partition:?}).",
+        ),
+        PartitionsOutside { partitions: usize, first_partition: String } => (
+            "{partitions} partitions lie outside of the table's folder ({first_partition:?}): their rows are \
+             migrated.",
+        ),
+        SinkLogUnreadable { error: String } => (
+            "_spark_metadata cannot be read ({error}). All files are migrated, as Hive shows them; Spark shows only \
+             those that it lists.",
+        ),
+        SinkLogComplete => ("_spark_metadata lists all data files, so Spark and Hive show the same rows."),
+        NotInSinkLog { files: usize, first_file: String } => (
+            "{files} data files are not listed in _spark_metadata ({first_file:?}): Spark does not show their rows, \
+             which may repeat others. Hive shows them, and they are migrated. To leave them out, move them away and \
+             plan again.",
+        ),
+        UnlikeFileNames { one: String, other: String } => (
+            "Files with unlike names, such as {one:?} and {other:?}, are merged into ONE table. If each is a table, \
+             copy their folder to a new target with --layout database (a connection's `layout`).",
+        ),
+    }
+}

@@ -1,0 +1,75 @@
+//! Notes on the table that a plan creates or changes.
+
+use super::phrases::{optional, quoted};
+use crate::ids::{ConnectionName, TableName};
+use crate::shown;
+
+sentences! {
+    /// The target's layout, and the limits of its catalog and readers.
+    pub enum TargetNote {
+        PartitionColumnsBecomeOrdinary => ("the source's partition columns become ordinary columns"),
+        Unpartitioned => ("the source is partitioned, the target is not"),
+        PartitionColumnDropped { column: String } => ("the target is not partitioned by {column}, which is dropped"),
+        PartitionFieldDropped { transform: String, column: String } => (
+            "the target is not partitioned by {transform} of {column}, which is dropped",
+        ),
+        LayoutOfExistingTable => (
+            "the table exists, so the policy's partitioning, sort order, format version and properties are not used",
+        ),
+        NullInNewRows { column: String } => ("column {column} of the existing table is null in the new rows"),
+        ColumnAddedToExistingTable { column: String } => (
+            "the existing table gets the column {column}, which is null in the rows of others",
+        ),
+        PropertiesLeftBehind { properties: Vec<String> } => (
+            "table properties that are left behind, because they would change how Iceberg behaves or are too long: \
+             {}",
+            quoted(properties),
+        ),
+        PlacedByCatalog => (
+            "the catalog chooses the table's location, so readers see an empty table during the first copy; a \
+             rollback drops the table, and the catalog may then delete its files",
+        ),
+        ChangesExistingTable { most_rows: Option<u64>, mode: String, is_append: bool } => (
+            "the table exists, and gets {} new rows by {mode} in one commit; {}",
+            most_rows.map_or("the".to_owned(), |rows| format!("at most {}", shown::number(rows))),
+            if *is_append { "no existing row or file is touched" } else { "other rows stay" },
+        ),
+        RoundsChangeExistingTable { may_displace: bool } => (
+            "later rounds keep these rows in step: a row that leaves the source leaves the table{}",
+            optional(*may_displace, "; a row that it displaced returns only with a rollback"),
+        ),
+        Created => ("the table does not exist, and is created"),
+        Rejects { table: TableName, max_percent: String } => (
+            "rows that break a rule go to {table}, up to {max_percent} % of the rows read",
+        ),
+        PropertiesPassedOn { properties: Vec<String> } => (
+            "these properties are set for the table's later writers, and Skein's own files do not follow them: {}",
+            properties.join(", "),
+        ),
+        NoDistinctCounts => ("it gets no distinct counts: the statistics of an existing table are left to its owners"),
+        RejectsKeepOnlyForms => (
+            "a malformed line can have a masked value in any column, so rejects keep only the form of strings",
+        ),
+        Version3Unknown { connection: ConnectionName, database: String } => (
+            "the catalog does not tell whether it takes format version 3; `skein connections check {connection} \
+             --database {database}` tries it",
+        ),
+        CatalogTakesNoCommits => ("the catalog takes no commits: the table cannot be synced, repaired or cut over"),
+        CatalogKeepsNoTags { property: String } => (
+            "the catalog keeps no tags: a hand-over names its snapshot in the property {property}",
+        ),
+        Version3Readers => (
+            "Athena and older engines, such as Trino 434, cannot read format version 3, and a table cannot be \
+             downgraded; if they must read it, leave out target.formatVersion",
+        ),
+        AdoptedFilesInImpala => ("adopted files are outside the table's folder, which Impala refuses by default"),
+        AdoptedFilesLackPartitionColumns => (
+            "adopted files lack the partition columns: Auron and ClickHouse before 26.8 read them as null, and \
+             Snowflake may fail; copy the table if one of these reads it",
+        ),
+        AdoptedFilesInGlue => (
+            "in Glue, Athena's DROP TABLE and Glue's snapshot retention may delete the source's files; use neither \
+             on this table while the source is needed",
+        ),
+    }
+}

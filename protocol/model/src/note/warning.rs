@@ -1,0 +1,91 @@
+//! Notes that an approver must not miss.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::phrases::optional;
+use crate::ids::{ConnectionName, TableName};
+use crate::shown;
+
+sentences! {
+    /// A risk that does not prevent a migration. As a note, its sentence begins with "warning:".
+    pub enum Warning {
+        DefaultLikeCall { column: String, default: String } => (
+            "the default of column {column} reads like a call, and every row gets that very string: {default:?}. To \
+             compute a value, use schema.compute",
+        ),
+        LostMask { mask: LostMask } => ("{mask}"),
+        ComputedFromMasked { column: String, masked_column: String } => (
+            "column {column} is computed from the original values of the masked column {masked_column}",
+        ),
+        CreationForbidden { connection: ConnectionName, database: String } => (
+            "the catalog forbids Skein to create tables; try `skein connections check {connection} --database \
+             {database}` before the copy",
+        ),
+        TinyPartitions { partition_bytes: u64, coarser: String } => (
+            "partitions of about {} make tiny files and slow queries; a coarser choice is `partitioning: {coarser}`",
+            shown::bytes(*partition_bytes),
+        ),
+        SparkNotUsed { why: String } => ("Skein's own engine migrates this table, and not Spark: {why}"),
+        ClearValuesRemain {
+            columns: Vec<String>,
+            table: TableName,
+            table_in_sql: String,
+            is_adopted: bool,
+            rejects: Option<TableName>,
+        } => (
+            "clear values of {} remain in the earlier snapshots of {table} and their data files until its owners \
+             remove them: Skein never deletes a published file, and does not check whether they have. Once the \
+             table has the mask, run in Spark: CALL system.expire_snapshots(table => {table_in_sql}, older_than => \
+             TIMESTAMP '2999-01-01 00:00:00', retain_last => 1); and three days later, for the files of snapshots \
+             that were gone already: CALL system.remove_orphan_files(table => {table_in_sql});{}{} Tags, branches \
+             and earlier evidence keep values too: see `skein docs mask`",
+            columns.join(", "),
+            optional(
+                *is_adopted,
+                " Both need gc.enabled=true, and then delete the adopted files of the source: retire that first.",
+            ),
+            rejects.as_ref().map(|rejects| format!(" Do the same for {rejects}.")).unwrap_or_default(),
+        ),
+        AppendedBefore { policy: String } => (
+            "policy {policy} has put this source into the table already; its rows would be there twice",
+        ),
+        ChangedInReading { change: String } => ("{change}"),
+        Other { text: String } => ("{text}"),
+    }
+}
+
+sentences! {
+    /// The way in which an exception loses a mask.
+    #[derive(Copy)]
+    pub enum LossCause {
+        Replaced => (
+            "which replaces spec.schema and drops its mask: the values are published in clear. To keep the mask, \
+             add `extends: true` to the exception",
+        ),
+        Omitted => ("whose `without` names the mask: the values are published in clear"),
+        Shadowed { later: usize } => (
+            "which matches before spec.exceptions[{later}] and lacks its mask: the values are published in clear. \
+             To keep the mask, repeat it",
+        ),
+    }
+}
+
+/// A mask that does not reach the tables of an exception.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostMask {
+    /// The column that the mask names.
+    pub column: String,
+    /// The position of the exception in `spec.exceptions`.
+    pub exception: usize,
+    /// Why the exception lacks the mask.
+    pub cause: LossCause,
+}
+
+impl fmt::Display for LostMask {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { column, exception, cause } = self;
+        write!(f, "the policy does not mask column {column} in the tables of spec.exceptions[{exception}], {cause}")
+    }
+}

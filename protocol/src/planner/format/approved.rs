@@ -1,0 +1,84 @@
+//! Keeps the approval of a plan that is made again by another release. An approval names the plan's hash, and that hash also
+//! covers how the notes are worded and whether their kinds are stored.
+
+use std::mem::take;
+
+use crate::hash::Hash256;
+use crate::plan::Plan;
+
+/// Whether `plan` has one of the `approved` hashes. If it has one only without the kinds of its notes, as plans of format 8 do,
+/// it loses the kinds.
+pub fn restore_hash(plan: &mut Plan, approved: &[Hash256]) -> bool {
+    if approved.contains(&plan.hash()) {
+        return true;
+    }
+    let with_kinds = plan.notes.clone();
+    plan.notes.omit_kinds();
+    let is_approved = with_kinds.writes_kinds() && approved.contains(&plan.hash());
+    if !is_approved {
+        plan.notes = with_kinds;
+    }
+    is_approved
+}
+
+/// Returns `plan`, or `approved` if the two differ only in the sentences of their notes.
+#[must_use]
+pub fn unless_reworded(mut plan: Plan, approved: Plan) -> Plan {
+    let has_same_facts = approved.notes.writes_kinds() && plan.notes.kinds().eq(approved.notes.kinds());
+    if !has_same_facts || !without_notes(&plan.script).eq(without_notes(&approved.script)) {
+        return plan;
+    }
+    let notes = take(&mut plan.notes);
+    let script = take(&mut plan.script);
+    let reworded = Plan { notes: approved.notes.clone(), script: approved.script.clone(), ..plan };
+    if reworded == approved { approved } else { Plan { notes, script, ..reworded } }
+}
+
+/// A script repeats the notes in the comments with which it begins.
+fn without_notes(script: &str) -> impl Iterator<Item = &str> {
+    script.lines().skip_while(|line| line.starts_with("-- "))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::note::RoundNote;
+    use crate::planner::sample;
+
+    #[test]
+    fn a_plan_that_was_approved_without_kinds_gets_its_hash_again() {
+        let mut released = json!(sample(""));
+        released.as_object_mut().unwrap().remove("noteKinds").unwrap();
+        let approved = Hash256::of_document(&released).unwrap();
+
+        let mut plan = sample("");
+        assert!(restore_hash(&mut plan, &[approved]));
+        assert_eq!(plan.hash(), approved);
+
+        let mut other = Plan { undo: "another way".to_owned(), ..sample("") };
+        assert!(!restore_hash(&mut other, &[approved]));
+        assert!(other.notes.writes_kinds());
+    }
+
+    #[cfg(debug_assertions)]
+    #[test]
+    fn only_a_plan_whose_notes_are_reworded_gives_way_to_the_approved_one() {
+        let approved = sample("");
+        let _placeholders = crate::wording::Placeholders::on_this_thread();
+        assert_ne!(sample("").hash(), approved.hash());
+        assert_eq!(unless_reworded(sample(""), approved.clone()), approved);
+
+        let changes: [fn(&mut Plan); 3] = [
+            |plan| plan.notes.push(RoundNote::CopiesWholeTable),
+            |plan| plan.target.zstd_level += 1,
+            |plan| plan.script.push_str("DROP TABLE t;\n"),
+        ];
+        for change in changes {
+            let mut plan = sample("");
+            change(&mut plan);
+            assert_eq!(unless_reworded(plan.clone(), approved.clone()), plan);
+        }
+    }
+}
