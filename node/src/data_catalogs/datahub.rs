@@ -146,6 +146,6 @@ impl<'a> Hub<'a> {
                 }
             }
         }
-        vec!["DataHub did not answer, so it is not known whether personal columns are copied unmasked".to_owned()]
+        vec![RuleNote::PersonalDataUnknown]
     }
 }

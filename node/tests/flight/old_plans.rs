@@ -1,5 +1,5 @@
 //! Plans of release 0.1 with a filter or a check are replaced before any work is done by them. Plans of a later
-//! release are refused.
+//! release are refused. A plan whose notes another release has stored differently keeps its approval.
 
 use serde_json::{Value, json};
 use skein_node::ledger::Ledger;
@@ -19,6 +19,15 @@ async fn upgraded(rules: &str) -> Site {
 }
 
 async fn with_stored_plan(rules: &str, rewrite: impl FnOnce(Plan) -> Value) -> Site {
+    with_stored_plan_and_requests(rules, rewrite, Vec::new()).await
+}
+
+/// The `requests` are recorded after the approval, before the node starts.
+async fn with_stored_plan_and_requests(
+    rules: &str,
+    rewrite: impl FnOnce(Plan) -> Value,
+    requests: Vec<Request>,
+) -> Site {
     let ground = Ground::new(7);
     add_tables(&ground.world, &["a"], 4, 3);
     let site = ground.start(DAWN).await.unwrap();
@@ -39,6 +48,9 @@ async fn with_stored_plan(rules: &str, rewrite: impl FnOnce(Plan) -> Value) -> S
     record(Entry::PreparationStarted(vec![fence])).await;
     record(outcome::prepared(fence, (&Planned::Ready(Box::new(plan)), hash), None, Vec::new())).await;
     record(Entry::Approved { items: vec![(id, hash)], reason: "before the upgrade".to_owned() }).await;
+    for request in requests {
+        record(Entry::Requested { migrations: vec![id], request, reason: String::new() }).await;
+    }
     ledger.shutdown().await.unwrap();
     drop(ledger);
     ground.start(DAWN + 1000).await.unwrap()
@@ -66,6 +78,29 @@ fn an_old_plan_without_expressions_runs_as_it_was_approved() {
         site.until_committed().await;
         assert_eq!(site.look("a", |one| one.run.0), 2);
     });
+}
+
+#[test]
+fn an_approval_holds_for_a_new_plan_that_differs_only_in_the_kinds_or_the_wording_of_its_notes() {
+    let without_kinds: fn(Plan) -> Value = |mut plan| {
+        assert!(plan.notes.writes_kinds());
+        plan.notes.omit_kinds();
+        json!(plan)
+    };
+    let reworded: fn(Plan) -> Value = |plan| {
+        let mut plan = json!(plan);
+        plan["notes"][0] = json!("other words");
+        plan
+    };
+    for rewrite in [without_kinds, reworded] {
+        simulate(async {
+            let plan_again = vec![Request::Pause, Request::Retry];
+            let site = with_stored_plan_and_requests("  filter: id >= 0", rewrite, plan_again).await;
+            site.until_committed().await;
+            let history = site.history("a").join("\n");
+            assert!(history.contains("is the one that was approved before"), "{history}");
+        });
+    }
 }
 
 #[test]

@@ -82,17 +82,16 @@ impl Worker {
         let mut hashes: Vec<Hash256> =
             core.ledger.read(|state| state.access().approvals(migration.id).iter().map(|given| given.plan).collect());
         hashes.extend(migration.approved.as_ref().map(|approved| approved.0));
-        if hashes.is_empty() {
+        let Some(latest) = hashes.first().copied() else { return Ok(plan) };
+        let (is_approved, plan) = core.compute(move || (approved::restore_hash(&mut plan, &hashes), plan)).await?;
+        if is_approved {
             return Ok(plan);
         }
-        // Only the plan of the last run is still stored.
-        let stored = migration.earlier.as_ref().map(|run| run.plan).filter(|hash| hashes.contains(hash));
-        let (is_approved, plan) = core.compute(move || (approved::restore_hash(&mut plan, &hashes), plan)).await?;
-        let (false, Some(stored)) = (is_approved, stored) else { return Ok(plan) };
-        match core.executable_plan(stored).await {
+        match core.executable_plan(latest).await {
             Ok(earlier) => Ok(Box::new(core.compute(move || approved::unless_reworded(*plan, earlier)).await?)),
+            // Nodes may remove the plans of earlier runs.
             Err(error) => {
-                tracing::warn!(%error, "the approved plan cannot be read, so the new plan needs an approval of its own");
+                tracing::info!(%error, "the approved plan cannot be read, so the new plan needs an approval of its own");
                 Ok(plan)
             }
         }

@@ -49,6 +49,9 @@ sentences! {
         PersonalDataUnmasked { column: String, mark: String, target_column: String } => (
             "column {column} is marked as {mark} in DataHub, and goes unmasked into {target_column}",
         ),
+        PersonalDataUnknown => (
+            "DataHub did not answer, so it is not known whether personal columns are copied unmasked",
+        ),
     }
 }
 
