@@ -13,7 +13,7 @@ fn file(path: &str, partition: &str, bytes: u64, row_groups: &[u64]) -> SourceFi
     }
 }
 
-fn stages(files: &[SourceFile], rules: &[PlannedRule]) -> (Vec<Stage>, Option<String>) {
+fn stages(files: &[SourceFile], rules: &[PlannedRule]) -> (Vec<Stage>, Option<WorkNote>) {
     let key = SourceColumn { name: "p".to_owned(), data_type: crate::types::DataType::String, partition: true };
     super::stages(files, &[key], rules)
 }
