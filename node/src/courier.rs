@@ -16,7 +16,6 @@ use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use crate::core::{Core, Recorded};
-use crate::host::LASTING_REFUSAL;
 
 /// How often an outbox is read. Slack takes one message a second on each webhook.
 const PACE: Duration = Duration::from_secs(1);
@@ -36,11 +35,13 @@ pub(crate) struct Undelivered {
     pub(crate) is_lasting: bool,
     /// The wait that the receiver asks for.
     pub(crate) retry_after: Option<Duration>,
+    /// The HTTP status, if the receiver has answered.
+    pub(crate) status: Option<u16>,
 }
 
 impl From<String> for Undelivered {
     fn from(why: String) -> Self {
-        Self { is_lasting: why.starts_with(LASTING_REFUSAL), why, retry_after: None }
+        Self { why, is_lasting: false, retry_after: None, status: None }
     }
 }
 
@@ -189,7 +190,7 @@ impl Receiver {
         if is_given_up && O::FORGETS_REFUSALS {
             return *self = Self::default();
         }
-        let Undelivered { why, is_lasting, retry_after: asked } = undelivered;
+        let Undelivered { why, is_lasting, retry_after: asked, status: _ } = undelivered;
         self.failures = self.failures.saturating_add(1);
         self.refusals = if is_lasting { self.refusals.saturating_add(1) } else { 0 };
         let backoff = Duration::from_millis(retry_after(self.failures, core.random()));

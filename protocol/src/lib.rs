@@ -35,5 +35,5 @@ pub mod wire;
 
 pub use skein_model::{
     connection, data_plane, defects, diff, error_pages, evidence, expr, hash, ids, inspection, omission, outgoing,
-    partitioning, plan, printable, problem, random, secret, shown, text, time, transactional, types, witness,
+    partitioning, plan, printable, problem, random, secret, shown, text, time, transactional, types, witness, wording,
 };

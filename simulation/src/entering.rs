@@ -9,11 +9,14 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use skein_node::env::Env;
+use skein_node::fabric::CallError;
+use skein_node::fabric::quic::JoinError;
 use skein_node::fleet::PEERS_FILE;
-use skein_node::founding;
+use skein_node::founding::{self, FoundingError};
 use skein_node::host::FileMode;
 use skein_node::ledger::Boot;
 use skein_node::pki::{self, JoinToken};
+use skein_protocol::problem::ProblemKind;
 use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
 use skein_protocol::wire::{self, Kind};
 use skein_testing::memory::MemoryFabric;
@@ -31,6 +34,16 @@ pub(crate) async fn join(env: &Env, net: &Net, (from, to): (SocketAddr, SocketAd
             founding::join(env, to, &token.parse()?, from).await?;
             Ok(())
         }
+    }
+}
+
+/// Why the fleet has refused a machine, if that is the error of [`join`].
+pub(crate) fn refusal(error: &anyhow::Error) -> Option<ProblemKind> {
+    match (error.downcast_ref(), error.downcast_ref()) {
+        (Some(CallError::Refused(problem)), _) | (_, Some(FoundingError::Join(JoinError::Refused(problem)))) => {
+            problem.kind()
+        }
+        _ => None,
     }
 }
 

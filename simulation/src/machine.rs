@@ -4,6 +4,7 @@
 //! and with it the network, then the runtime with all tasks, so that no destructor makes a clean end of it; that a
 //! machine which stood still wakes with its clock ahead. Not here: when.
 
+use skein_protocol::problem::ProblemKind;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -38,7 +39,11 @@ const FIRST_TOKEN_MILLIS: u64 = 60 * 60 * 1000;
 
 /// What the node of a machine came to.
 #[derive(Debug, Default)]
-struct Fate(Mutex<Option<String>>);
+struct Fate {
+    why: Mutex<Option<String>>,
+    /// Why the fleet did not let it in.
+    refusal: Mutex<Option<ProblemKind>>,
+}
 
 /// One start of a node.
 struct Running {
@@ -150,8 +155,8 @@ impl Machine {
         }
         let ends = fate.clone();
         runtime.spawn(async move {
-            let why = live(life).await;
-            *ends.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(why);
+            let why = live(life, &ends).await;
+            *ends.why.lock().unwrap_or_else(PoisonError::into_inner) = Some(why);
         });
         self.running = Some(Running { runtime, env, node, fate });
     }
@@ -302,7 +307,12 @@ impl Machine {
 
     /// Why the node gave up, if it did.
     pub(crate) fn gave_up(&self) -> Option<String> {
-        self.running.as_ref()?.fate.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.running.as_ref()?.fate.why.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Why the fleet did not let the node in, if it gave up for that.
+    pub(crate) fn refusal(&self) -> Option<ProblemKind> {
+        self.running.as_ref()?.fate.refusal.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Lets a task run on this machine; it dies with its node.
@@ -340,7 +350,7 @@ struct Life {
 }
 
 /// Runs a node until it gives up; why it does.
-async fn live(life: Life) -> String {
+async fn live(life: Life, fate: &Fate) -> String {
     let Life { machine, at, config, env, net, invitation, tape, node } = life;
     let entered = match &invitation {
         Some((to, token)) => entering::join(&env, &net, (at, *to), token).await,
@@ -350,6 +360,7 @@ async fn live(life: Life) -> String {
         },
     };
     if let Err(error) = entered {
+        *fate.refusal.lock().unwrap_or_else(PoisonError::into_inner) = entering::refusal(&error);
         return format!("it does not enter the fleet: {error:#}");
     }
     let handle = match Node::start(config, env).await {

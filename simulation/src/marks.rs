@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use skein_protocol::ledger::entry::{Request, TransferReason};
+use skein_protocol::ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_protocol::ledger::tasks::{Task, TaskEnd};
 use skein_protocol::ledger::{Answer, Entry, Migration};
 use skein_protocol::problem::Code;
@@ -51,17 +52,24 @@ pub const WANTED: [&str; 34] = [
 /// What the history of a migration tells of, each once.
 #[must_use]
 pub(crate) fn of_history(migration: &Migration) -> BTreeSet<&'static str> {
-    let telling = [
-        ("adopted by node", "migration adopted"),
-        ("cancelled: the target is taken back", "cancelled after the intent"),
-        ("cancelled", "migration cancelled"),
-        ("left as it is", "left as it is by a new generation"),
-        ("paused", "migration paused"),
-        ("quarantined", "migration quarantined"),
-        ("rollback begins", "migration rolled back"),
-    ];
-    let said = |start: &str| migration.history.iter().any(|item| item.what.starts_with(start));
-    telling.iter().filter(|(start, _)| said(start)).map(|(_, mark)| *mark).collect()
+    use HistoryEvent as E;
+    let marks = |event: HistoryEvent| match event {
+        E::Adopted { .. } => vec!["migration adopted"],
+        E::Requested { outcome: RequestOutcome::CancelledAfterIntent, .. } => {
+            vec!["cancelled after the intent", "migration cancelled"]
+        }
+        E::Requested { outcome: RequestOutcome::Cancelled, .. } => vec!["migration cancelled"],
+        E::LeftUnchanged { .. } => vec!["left as it is by a new generation"],
+        E::Paused { .. } | E::WorkPaused { .. } | E::Requested { outcome: RequestOutcome::Paused, .. } => {
+            vec!["migration paused"]
+        }
+        E::BatchFailed { .. } | E::BatchExhausted { .. } | E::WorkQuarantined { .. } | E::Poisoned => {
+            vec!["migration quarantined"]
+        }
+        E::Requested { outcome: RequestOutcome::RollbackBegan, .. } => vec!["migration rolled back"],
+        _ => Vec::new(),
+    };
+    migration.history.iter().filter_map(|item| item.event()).flat_map(marks).collect()
 }
 
 /// What an applied entry and its answer tell of.

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use skein_protocol::api::{FleetView, MigrationDetail, MigrationRow, NodeRow};
 use skein_protocol::ids::NodeId;
+use skein_protocol::ledger::migration::HistoryItem;
+use skein_protocol::ledger::migration::history::HistoryEvent;
 use skein_protocol::ledger::{Phase, Standing};
 
 use super::files::Layout;
@@ -171,8 +173,15 @@ impl Fleet {
                 continue;
             }
             moved += 1;
-            let from = format!("from node {}", killed.node);
-            let line = detail.history.iter().find(|item| item.at_millis >= killed.at && item.what.contains(&from));
+            let left_it = |item: &HistoryItem| match item.event() {
+                Some(
+                    HistoryEvent::Adopted { from, .. }
+                    | HistoryEvent::Stolen { from, .. }
+                    | HistoryEvent::TakenOver { from, .. },
+                ) => from == killed.node,
+                _ => false,
+            };
+            let line = detail.history.iter().find(|item| item.at_millis >= killed.at && left_it(item));
             let after = line.map_or(0, |item| item.at_millis.saturating_sub(killed.at));
             last = last.max(after);
             if moved <= SHOWN {

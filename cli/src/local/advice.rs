@@ -1,6 +1,6 @@
 //! A node's advice speaks of connections, approvals and other commands. This gives the way on within `copy`.
 
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::{Code, Problem, ProblemKind};
 
 pub(super) const ANEW: &str =
     "add --anew to roll the published tables back and copy them from the beginning; --include narrows that";
@@ -15,12 +15,12 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
         Code::PartitionLayout => "If the folders' rows belong to the table, add --subfolders, or --folder-columns NAME to keep their \
             names as a column. If each folder and file is a table, add --layout database. Otherwise move it away, or correct the --description"
             .to_owned(),
-        Code::LocationForbidden if given.contains("allowedRoots") => "Add --root FOLDER if the data there may be copied".to_owned(),
+        Code::LocationForbidden if problem.kind() == Some(ProblemKind::OutsideRoots) => "Add --root FOLDER if the data there may be copied".to_owned(),
         Code::TargetNameInvalid => "Rename its folder, or set target.name in --policy FILE".to_owned(),
         Code::NoSchema if !given.contains("--") => format!("{given} (--description FILE; `skein docs table-description`)"),
         Code::SourceChanged => "Run the same command again when nothing writes the source".to_owned(),
         Code::RuleInapplicable if is_published => format!("If the change is meant, {ANEW}"),
-        Code::AttemptsExhausted if is_published && problem.why.contains(&Code::SourceUnreadable.to_string()) => {
+        Code::AttemptsExhausted if is_published && problem.kind() == Some(ProblemKind::Exhausted { last: Code::SourceUnreadable }) => {
             "The published table stays. If its source is gone, or has another name in this layout, select the others with --include".to_owned()
         }
         Code::AttemptsExhausted if is_published => format!("{given}. If the published table is damaged, {ANEW}"),

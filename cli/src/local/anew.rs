@@ -6,9 +6,8 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use serde_json::Value;
 use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationDetail, MigrationRow};
-use skein_protocol::lifecycle::others::{DROPPED, modified};
 use skein_protocol::plan::Planned;
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::{Code, Problem, ProblemKind};
 
 use super::advice::within_copy;
 use super::plan_afresh;
@@ -71,8 +70,8 @@ pub(super) fn gone(client: &Client, rows: Vec<MigrationRow>) -> Result<Vec<Migra
     let mut gone = Vec::new();
     for row in rows.into_iter().filter(|row| row.problem == Some(Code::TargetModified)) {
         let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
-        let is_dropped = |found: &Problem| found.why == DROPPED && found.what == modified(&row.target, DROPPED).what;
-        if detail.problem.as_ref().is_some_and(is_dropped) {
+        let dropped = ProblemKind::TableDropped { table: row.target.to_string() };
+        if detail.problem.and_then(|problem| problem.kind()) == Some(dropped) {
             gone.push(row);
         }
     }

@@ -9,7 +9,8 @@ use arrow::error::ArrowError;
 use serde_json::Value;
 use skein_model::data_plane::Failure;
 use skein_model::plan::trial::{
-    ExampleRow, MASKED, MeasuredBatch, RowFate, SampleCell, Scan, Touched, Trial, TrialResult, TrialRow,
+    ExampleMismatch, ExampleRow, MASKED, MeasuredBatch, RowFate, SampleCell, Scan, Touched, Trial, TrialResult,
+    TrialRow,
 };
 use skein_model::plan::{BatchInput, Plan, Rule, SparkRole};
 
@@ -193,7 +194,9 @@ fn sample_row(
         (None, None) => RowFate::Filtered,
     };
     let (file, after) = (plan.source.files[file].path.clone(), after.collect());
-    Ok(TrialRow { file, row: row + 1, before, after, fate, reason: error.map(|error| error.message(plan)) })
+    let reason = error.map(|error| error.message(plan));
+    let failing_column = error.and_then(TransformError::column).map(str::to_owned);
+    Ok(TrialRow { file, row: row + 1, before, after, fate, reason, failing_column })
 }
 
 /// One row of `schema`, which is null where `given` has no value.
@@ -204,16 +207,18 @@ fn row_of(schema: &SchemaRef, given: &BTreeMap<String, Option<String>>) -> Resul
     RecordBatch::try_new(schema.clone(), columns).map_err(|error| error.to_string())
 }
 
-fn check_example(plan: &Plan, transform: &mut Transform, example: &ExampleRow) -> Result<(), String> {
+fn check_example(plan: &Plan, transform: &mut Transform, example: &ExampleRow) -> Result<(), ExampleMismatch> {
+    let failed =
+        |error: TransformError| ExampleMismatch { column: error.column().map(str::to_owned), why: error.to_string() };
     transform.begin_file(plan, 0);
     let given = row_of(transform.source_schema(), &example.given)?;
-    let mut tried = apply(transform, &given).map_err(|error| error.to_string())?;
+    let mut tried = apply(transform, &given).map_err(failed)?;
     let expected = match (tried.broken.pop_first(), &example.expected, tried.target.num_rows()) {
         (Some(_), None, _) if plan.rejects.is_some() => return Ok(()),
-        (Some((_, error)), ..) => return Err(error.to_string()),
+        (Some((_, error)), ..) => return Err(failed(error)),
         (None, None, 0) => return Ok(()),
-        (None, None, _) => return Err("the row is written, and was expected to be removed".to_owned()),
-        (None, Some(_), 0) => return Err("the filter removes the row".to_owned()),
+        (None, None, _) => return Err("the row is written, and was expected to be removed".to_owned().into()),
+        (None, Some(_), 0) => return Err("the filter removes the row".to_owned().into()),
         (None, Some(expected), _) => expected,
     };
     // A nested value has no cast from a string, so it is compared as a preview shows it.
@@ -231,10 +236,14 @@ fn check_example(plan: &Plan, transform: &mut Transform, example: &ExampleRow) -
         let value = expected.get(&column.name)?;
         let is_same =
             if is_nested(&column.name) { *value == found[at] } else { wanted.column(at) == tried.target.column(at) };
-        (!is_same).then(|| format!("column {} is {}, expected {}", column.name, shown(&found[at]), shown(value)))
+        let said = || format!("column {} is {}, expected {}", column.name, shown(&found[at]), shown(value));
+        (!is_same).then(|| (&column.name, said()))
     });
-    let differences: Vec<String> = differences.collect();
-    if differences.is_empty() { Ok(()) } else { Err(differences.join("; ")) }
+    let (columns, differences): (Vec<&String>, Vec<String>) = differences.unzip();
+    match columns.first() {
+        Some(first) => Err(ExampleMismatch { column: Some((*first).clone()), why: differences.join("; ") }),
+        None => Ok(()),
+    }
 }
 
 /// None if the source has more keys than fit into memory.

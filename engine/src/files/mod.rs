@@ -45,7 +45,7 @@ pub use environment::{CredentialsFault, check_credentials};
 pub(crate) use environment::{glue_identity, identity};
 pub(crate) use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;
-pub(crate) use objects::{ARCHIVED, google_tokens};
+pub(crate) use objects::{Archived, google_tokens};
 pub use opened::{Cursor, Opened};
 pub use stat::Stat;
 pub use throttle::Throttle;

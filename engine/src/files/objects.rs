@@ -36,7 +36,21 @@ const RETRY_FOR: Duration = Duration::from_secs(45);
 /// Tries within that time.
 const RETRIES: usize = 8;
 /// The error of reading an object in an archive storage class.
-pub(crate) const ARCHIVED: &str = "it is archived, and must be restored before it can be read";
+#[derive(Debug, thiserror::Error)]
+#[error("it is archived, and must be restored before it can be read")]
+pub(crate) struct Archived;
+
+impl Archived {
+    /// Whether it is the cause of `error`, also where a decoder has wrapped it.
+    pub(crate) fn caused(error: &(dyn std::error::Error + 'static)) -> bool {
+        // The `source` of an I/O error skips the error that it carries.
+        let inner = match error.downcast_ref::<io::Error>() {
+            Some(error) => error.get_ref().map(|inner| inner as &(dyn std::error::Error + 'static)),
+            None => error.source(),
+        };
+        error.is::<Self>() || inner.is_some_and(Self::caused)
+    }
+}
 
 /// The object stores of a node's connections.
 #[derive(Debug, Default)]
@@ -366,7 +380,7 @@ pub(super) fn invalid(location: &str, why: &str) -> io::Error {
 /// The nearest kind of error of the operating system.
 fn of_store(error: object_store::Error) -> io::Error {
     if ["InvalidObjectState", "BlobArchived"].iter().any(|code| error.to_string().contains(&format!("<Code>{code}<"))) {
-        return io::Error::new(io::ErrorKind::PermissionDenied, ARCHIVED);
+        return io::Error::new(io::ErrorKind::PermissionDenied, Archived);
     }
     let kind = match &error {
         object_store::Error::NotImplemented { .. } => io::ErrorKind::Unsupported,

@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::omission::{Omission, Omissions};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use super::location;
-use crate::files::ARCHIVED;
 use crate::progress::ReadProgress;
 
 /// Most problems of one code that are listed: a broken table of 10,000 files should still have a readable plan.
@@ -82,7 +81,7 @@ impl Findings {
 
     /// Adds a problem that was made elsewhere.
     pub(super) fn add(&mut self, problem: Problem) {
-        if problem.why.contains(ARCHIVED) {
+        if problem.kind() == Some(ProblemKind::Archived) {
             self.archived += 1;
             if self.archived > 1 {
                 return;
@@ -140,7 +139,7 @@ impl Findings {
 
     /// The lists.
     pub(super) fn finish(mut self) -> (Vec<Problem>, Vec<String>) {
-        if let Some(first) = self.problems.iter_mut().find(|problem| problem.why.contains(ARCHIVED)) {
+        if let Some(first) = self.problems.iter_mut().find(|problem| problem.kind() == Some(ProblemKind::Archived)) {
             first.why = format!("{} (archived objects that planning had to read: {})", first.why, self.archived);
             first.next = location::RESTORE.to_owned();
         }

@@ -384,7 +384,7 @@ impl HiveSource {
                 let said = metastore.describe(dataset, with_attachments, scope)?.ok_or_else(|| {
                     let next = "Check its name. If it was dropped, apply the policy again; `skein unfollow` keeps a table that is published already";
                     let why = "the metastore does not have it";
-                    Failure::permanent(Problem::new(Code::NotFound, skein_model::inspection::NO_SUCH_TABLE, why, next).of(dataset))
+                    Failure::permanent(Problem::no_such_table(Code::NotFound, why, next).of(dataset))
                 })?;
                 let tables = [(dataset.clone(), said.table)].into();
                 Ok((Some(Arc::new(Description { tables })), DescribedBy::Metastore { said: said.hash }))
@@ -531,10 +531,9 @@ impl HiveSource {
             None if described.is_some() => {
                 roots.resolve(&warehouse.join(format!("{}.db", dataset.database)).join(&dataset.table))
             }
-            None => Err(Problem::new(
+            None => Err(Problem::no_such_table(
                 Code::SourceUnreadable,
-                skein_model::inspection::NO_SUCH_TABLE,
-                format!("neither the table description nor {} has it", warehouse.display()),
+                &format!("neither the table description nor {} has it", warehouse.display()),
                 "Check the name, and the description file of the connection",
             )),
         }

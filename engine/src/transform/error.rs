@@ -4,7 +4,7 @@ use arrow::datatypes::DataType as ArrowType;
 use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
 use skein_model::plan::trial::MASKED;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::shown::form;
 
 /// Characters of a value that an error shows; values can be whole documents.
@@ -32,6 +32,8 @@ pub enum TransformError {
     Expression {
         /// The rule or check.
         rule: String,
+        /// The target column, if the expression computes one.
+        column: Option<String>,
         /// Why it failed.
         why: String,
         /// The row, where it is known.
@@ -82,6 +84,15 @@ impl TransformError {
         }
     }
 
+    /// The target column whose cast or expression failed.
+    pub(crate) fn column(&self) -> Option<&str> {
+        match self {
+            Self::Cast { column, .. } | Self::NoCast { column, .. } => Some(column),
+            Self::Expression { column, .. } => column.as_deref(),
+            Self::Check { .. } | Self::Plan { .. } | Self::Key { .. } => None,
+        }
+    }
+
     /// The same error about another row.
     pub(super) fn at(mut self, number: usize) -> Self {
         match &mut self {
@@ -97,7 +108,7 @@ impl TransformError {
         let why = "the details would show a masked value".to_owned();
         match self {
             Self::Cast { column, to, row, .. } => Self::Cast { column, value: MASKED.to_owned(), to, why, row },
-            Self::Expression { rule, row, .. } => Self::Expression { rule, why, row },
+            Self::Expression { rule, column, row, .. } => Self::Expression { rule, column, why, row },
             other => other,
         }
     }
@@ -110,9 +121,12 @@ impl TransformError {
                     if value.starts_with('"') { format!("a value of the form {}", form(&value)) } else { value };
                 Self::Cast { column, value, to, why: "the type cannot hold it".to_owned(), row }
             }
-            Self::Expression { rule, row: row @ Some(_), .. } => {
-                Self::Expression { rule, why: "it fails on a value of the row, which is not shown".to_owned(), row }
-            }
+            Self::Expression { rule, column, row: row @ Some(_), .. } => Self::Expression {
+                rule,
+                column,
+                why: "it fails on a value of the row, which is not shown".to_owned(),
+                row,
+            },
             other => other,
         }
     }
@@ -155,7 +169,11 @@ impl TransformError {
             Some(place) => format!("{} ({place})", self.message(plan)),
             None => self.message(plan),
         };
-        Failure::permanent(Problem::new(code, what, why, next).of(&plan.source.dataset))
+        let problem = Problem::new(code, what, why, next).of(&plan.source.dataset);
+        Failure::permanent(match self.column() {
+            Some(column) => problem.with_kind(ProblemKind::ColumnFails { column: column.to_owned() }),
+            None => problem,
+        })
     }
 }
 

@@ -26,7 +26,7 @@ impl RowFilter {
     /// # Errors
     /// It is no boolean expression over these columns.
     pub fn new(rule: &str, sql: &str, schema: &SchemaRef) -> Result<Self, TransformError> {
-        let refused = |why: String| TransformError::Expression { rule: rule.to_owned(), why, row: None };
+        let refused = |why: String| TransformError::Expression { rule: rule.to_owned(), column: None, why, row: None };
         let expression = Expression::of_plan(sql, Kind::Row).map_err(|errors| refused(errors.to_string()))?;
         let condition = Evaluator::of(&expression, schema.fields()).map_err(refused)?;
         match condition.data_type() {
@@ -43,7 +43,7 @@ impl RowFilter {
         self.evaluate(batch).map_err(|why| {
             // Only now one by one: it failed anyway.
             let row = (0..batch.num_rows()).find(|row| self.evaluate(&batch.slice(*row, 1)).is_err());
-            let error = TransformError::Expression { rule: self.rule.clone(), why, row };
+            let error = TransformError::Expression { rule: self.rule.clone(), column: None, why, row };
             if self.is_hidden { error.hidden() } else { error }
         })
     }

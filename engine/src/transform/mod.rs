@@ -309,7 +309,8 @@ impl ColumnTransform {
 }
 
 fn failed(field: &Field, why: String) -> TransformError {
-    TransformError::Expression { rule: format!("column {}", field.name()), why, row: None }
+    let column = field.name();
+    TransformError::Expression { rule: format!("column {column}"), column: Some(column.clone()), why, row: None }
 }
 
 fn broken(error: ArrowError) -> TransformError {

@@ -165,8 +165,8 @@ fn typed(column: &SourceColumn, sample: &Sample) -> Option<Idea> {
     // Postal codes and account numbers begin with zeros, which a number would lose.
     let is_code = all.iter().any(|value| value.starts_with('+') || values::spelling::has_leading_zero(value));
     let fits = |reading: &values::Reading| reading.misfits.is_empty() && reading.two_notations.is_none();
-    let time = values::read(column, &all, &DataType::Date, None)
-        .filter(|reading| fits(reading) && !reading.what.contains("since 1970") && !reading.what.ends_with("yyyyMM"));
+    let time =
+        values::read(column, &all, &DataType::Date, None).filter(|reading| fits(reading) && !reading.could_be_numbers);
     let reading = time
         .or_else(|| values::read(column, &all, &DataType::BigInt, None).filter(|reading| fits(reading) && !is_code))?;
     let finding =

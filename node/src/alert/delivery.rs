@@ -61,7 +61,12 @@ impl Delivery {
         };
         let answer = self.outbound.call(call).await.map_err(|error| error.to_string())?;
         if let Some(why) = refusal(&answer, self.config.url.expose(), self.config.secret.expose()) {
-            return Err(Undelivered { why, is_lasting: false, retry_after: answer.retry_after });
+            return Err(Undelivered {
+                why,
+                is_lasting: false,
+                retry_after: answer.retry_after,
+                status: Some(answer.status),
+            });
         }
         let told = message.incidents.len();
         tracing::info!(host = self.host(), event = ?event, incidents = told, delivery = %message.id, "alert delivered");

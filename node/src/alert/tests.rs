@@ -16,7 +16,7 @@ use super::delivery::Delivery;
 use crate::config::{AlertConfig, Secret};
 use crate::env::NoDataPlane;
 use crate::env::system::SystemEnv;
-use crate::host::{Mail, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError};
+use crate::host::{Mail, MailError, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError};
 
 const SECRET: &str = "a secret of a test";
 
@@ -150,7 +150,7 @@ impl Outbound for Recorder {
         Ok(OutboundAnswer { status: 200, retry_after: None, body: Vec::new() })
     }
 
-    async fn mail(&self, _: &MailServer, _: Mail) -> Result<(), OutboundError> {
+    async fn mail(&self, _: &MailServer, _: Mail) -> Result<(), MailError> {
         panic!("an alert sends no mail")
     }
 }

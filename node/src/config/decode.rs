@@ -11,6 +11,7 @@ use skein_protocol::machine::publishing::{TOMBSTONE_MILLIS, tombstone_millis};
 use skein_protocol::policy::KeyLines;
 use skein_protocol::wire::Format;
 
+use super::Undecoded;
 use super::connections::connections;
 use super::engine::engine;
 use super::fleet::{fleet, is_machine_name};
@@ -23,7 +24,6 @@ use super::outside::{check_proxy, public_url};
 use super::portals::portals;
 use super::reference::{Reference, resolve};
 use super::scaling::scaling;
-use super::sections::FOUND_STRING;
 pub(super) use super::sections::section;
 use super::tokens::tokens;
 use super::{
@@ -126,14 +126,15 @@ pub fn parse(
             Err(errors) => errors,
         };
         // Only its key tells whether a reference stands for a string.
-        if errors.iter().any(|error| error.why.ends_with(FOUND_STRING) && retype(&mut value, &written, &error.at)) {
+        if errors
+            .iter()
+            .any(|error| error.undecoded == Some(Undecoded::FoundString) && retype(&mut value, &written, &error.at))
+        {
             continue;
         }
         // A key that could not be decoded was left out, and further errors about it would be false.
         let mut undecoded = BTreeSet::new();
-        errors.retain(|error| {
-            undecoded.insert(error.at.clone()) || !(error.why.ends_with(FOUND_STRING) || error.why == "it is missing")
-        });
+        errors.retain(|error| undecoded.insert(error.at.clone()) || error.undecoded.is_none());
         errors.iter_mut().for_each(|error| error.line = lines.as_ref().ok().and_then(|lines| lines.line(&error.at)));
         return Err(odd_space.into_iter().chain(errors).collect());
     }

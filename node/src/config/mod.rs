@@ -157,11 +157,22 @@ pub struct ConfigError {
     pub why: String,
     /// What to do.
     pub next: String,
+    /// The cause, where the decoder acts on it.
+    pub(crate) undecoded: Option<Undecoded>,
+}
+
+/// Why the value of a key could not be decoded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Undecoded {
+    /// A key that is required has none.
+    Missing,
+    /// It is a string, and must be a number or a boolean.
+    FoundString,
 }
 
 impl ConfigError {
     fn new(at: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
-        Self { at: at.into(), line: None, why: why.into(), next: next.into() }
+        Self { at: at.into(), line: None, why: why.into(), next: next.into(), undecoded: None }
     }
 }
 

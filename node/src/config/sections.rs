@@ -5,13 +5,11 @@ use serde_path_to_error::Segment;
 use serde_yaml_ng::Value;
 use skein_protocol::expr::nearest::nearest;
 
-use super::ConfigError;
+use super::{ConfigError, Undecoded};
 
 /// Most errors of one part.
 const MAX_ERRORS: usize = 20;
 const SEE_DOCS: &str = "`skein docs configuration` describes every key";
-/// The end of the reason for a string where a number or a boolean belongs.
-pub(super) const FOUND_STRING: &str = ", and this is a string";
 
 /// Decodes one part; an empty one is the same as none. A key that is wrong is reported and left out, so that the others are checked.
 pub(super) fn section<T: DeserializeOwned>(value: Option<Value>, at: &str, errors: &mut Vec<ConfigError>) -> Option<T> {
@@ -52,7 +50,8 @@ fn explained(at: String, message: &str) -> ConfigError {
     let quoted: Vec<&str> = message.split('`').skip(1).step_by(2).collect();
     match (message.split_once(", expected "), quoted.as_slice()) {
         (_, [key]) if message.starts_with("missing field") => {
-            ConfigError::new(format!("{at}.{key}"), "it is missing", SEE_DOCS)
+            let error = ConfigError::new(format!("{at}.{key}"), "it is missing", SEE_DOCS);
+            ConfigError { undecoded: Some(Undecoded::Missing), ..error }
         }
         (_, [found, known @ ..]) if message.starts_with("unknown ") && !known.is_empty() => {
             let next = nearest(found, known.iter().copied())
@@ -71,7 +70,11 @@ fn explained(at: String, message: &str) -> ConfigError {
                 other => (other, false),
             };
             if is_plain && found.starts_with("invalid type: string") {
-                ConfigError::new(at, format!("it must be {wanted}{FOUND_STRING}"), "write it without quotes")
+                let why = format!("it must be {wanted}, and this is a string");
+                ConfigError {
+                    undecoded: Some(Undecoded::FoundString),
+                    ..ConfigError::new(at, why, "write it without quotes")
+                }
             } else {
                 ConfigError::new(at, format!("it must be {wanted}"), SEE_DOCS)
             }

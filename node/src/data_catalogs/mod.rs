@@ -35,7 +35,9 @@ enum Told {
 impl From<DocumentError> for Undelivered {
     fn from(error: DocumentError) -> Self {
         match error {
-            DocumentError::Bad(problem) => Self { why: problem.to_string(), is_lasting: true, retry_after: None },
+            DocumentError::Bad(problem) => {
+                Self { why: problem.to_string(), is_lasting: true, retry_after: None, status: None }
+            }
             DocumentError::Ledger(error) => error.to_string().into(),
         }
     }
@@ -81,7 +83,12 @@ async fn post(
     let call = OutboundCall { method, url: format!("{url}{path}"), headers, body, authorities, timeout: TIMEOUT };
     let answer = core.env.outbound.call(call).await.map_err(|error| error.to_string())?;
     let Some(why) = refusal(&answer, url, token.unwrap_or_default()) else { return Ok(answer.body) };
-    Err(Undelivered { why, is_lasting: matches!(answer.status, 400 | 413 | 422), retry_after: answer.retry_after })
+    Err(Undelivered {
+        why,
+        is_lasting: matches!(answer.status, 400 | 413 | 422),
+        retry_after: answer.retry_after,
+        status: Some(answer.status),
+    })
 }
 
 /// Whether a milestone names the first plan, although rounds may have changed the columns since.

@@ -49,7 +49,7 @@ pub(super) async fn subscribe(core: Arc<Core>, catalog: DataCatalog) {
 }
 
 fn is_server_error(undelivered: &Undelivered) -> bool {
-    undelivered.why.starts_with("it answered 500:") && undelivered.retry_after.is_none()
+    undelivered.status == Some(500) && undelivered.retry_after.is_none()
 }
 
 impl CatalogOutbox {

@@ -20,7 +20,7 @@ pub use files::{FileMode, MAX_NODE_FILE_BYTES, NodeFiles};
 pub use log::{LogLines, NoLog};
 pub use network::{ByteStream, HttpListener, Network, StreamListener};
 pub use outbound::{
-    LASTING_REFUSAL, MAX_OUTBOUND_ANSWER_BYTES, Mail, MailServer, MailTls, Outbound, OutboundAnswer, OutboundCall,
+    MAX_OUTBOUND_ANSWER_BYTES, Mail, MailError, MailServer, MailTls, Outbound, OutboundAnswer, OutboundCall,
     OutboundError, OutboundMethod, Proxy,
 };
 pub use programs::{ProgramCall, Programs};

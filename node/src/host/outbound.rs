@@ -48,9 +48,6 @@ impl fmt::Debug for OutboundCall {
     }
 }
 
-/// How the error of a mail server's reply 5xx begins.
-pub const LASTING_REFUSAL: &str = "the mail server refuses";
-
 /// An HTTP proxy for calls over HTTPS.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -131,6 +128,17 @@ pub struct Mail {
 #[error("{0}")]
 pub struct OutboundError(pub String);
 
+/// Why a mail server has not accepted an e-mail.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum MailError {
+    /// It replied with a code 5xx, so it would refuse the same e-mail again.
+    #[error("the mail server refuses: {0}")]
+    Refused(String),
+    /// Another attempt may succeed.
+    #[error(transparent)]
+    Failed(#[from] OutboundError),
+}
+
 /// Calls programs outside of the fleet.
 #[async_trait]
 pub trait Outbound: fmt::Debug + Send + Sync + 'static {
@@ -144,5 +152,5 @@ pub trait Outbound: fmt::Debug + Send + Sync + 'static {
     ///
     /// # Errors
     /// When the server did not accept it in time.
-    async fn mail(&self, server: &MailServer, mail: Mail) -> Result<(), OutboundError>;
+    async fn mail(&self, server: &MailServer, mail: Mail) -> Result<(), MailError>;
 }

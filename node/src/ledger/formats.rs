@@ -18,13 +18,14 @@ use skein_protocol::ledger::entry::{Request, TransferReason, Work};
 use skein_protocol::ledger::exports::{ExportStep, MilestoneKind};
 use skein_protocol::ledger::fold::{Folded, Folding, Proposal};
 use skein_protocol::ledger::migration::WithdrawReason;
+use skein_protocol::ledger::migration::history::{ApprovalNeed, HistoryEvent, RequestOutcome, TaskName};
 use skein_protocol::ledger::outage::{BlockedJob, OutageChange, Resource};
 use skein_protocol::ledger::outbox::Topic;
 use skein_protocol::ledger::proposals::{ProposalEffect, ProposalKind};
 use skein_protocol::ledger::tasks::{Comparison, Depth, Task, TaskEnd};
 use skein_protocol::ledger::views::Audience;
 use skein_protocol::ledger::{Answer, Entry, Phase, Standing, State};
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::{Code, Problem, ProblemKind, Tolerance};
 use skein_protocol::rpc::calls::{
     BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
 };
@@ -55,11 +56,12 @@ fn traced() -> String {
         .default_borrowed_bytes_value(&[0; 16]);
     let (mut tracer, samples) = (Tracer::new(config), Samples::new());
     enums!(tracer, samples, Code, Class, Phase, Standing, Action, Role, Permission, LogLevel);
+    enums!(tracer, samples, Tolerance, ProblemKind, ApprovalNeed, RequestOutcome, TaskName);
     enums!(tracer, samples, Resource, Work, BlockedJob, OutageChange);
     enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind, skein_protocol::plan::SparkRole);
     enums!(tracer, samples, skein_protocol::anomaly::Statistic, MilestoneKind, ExportStep);
     enums!(tracer, samples, ConsumerState, ProofLevel, PullState, skein_protocol::ledger::following::LeftOut);
-    enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd);
+    enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd, HistoryEvent);
     enums!(tracer, samples, Request, TransferReason, WithdrawReason, Audience, Answer, Entry);
     enums!(tracer, samples, Folding<Answer>, openraft::EntryPayload<Types<State>>);
     let mut frames: BTreeMap<String, Shape> = frames!(tracer, samples,

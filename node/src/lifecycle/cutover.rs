@@ -9,7 +9,7 @@ use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::cutover::{Cutover, CutoverStep};
 use skein_protocol::lifecycle::cutover::{Next, next, sync_millis};
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::Problem;
 use tokio::time::{sleep, timeout};
 
 use crate::core::Core;
@@ -94,7 +94,7 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
                     // The reason for giving up stays.
                     problem.why = format!("{}; {}", earlier.why, problem.why);
                 }
-                if cutover.problem.as_ref().is_none_or(|earlier| earlier.what != problem.what) {
+                if cutover.problem.as_ref().is_none_or(|earlier| earlier.kind() != problem.kind()) {
                     record(advanced(cutover.step, Some(problem))).await;
                 }
                 sleep(RETRY_AFTER).await;
@@ -154,8 +154,5 @@ pub(crate) async fn run_command(
             .unwrap_or_else(|_| Err(anyhow::anyhow!("it took more than ten minutes"))),
         None => Err(anyhow::anyhow!("this node's configuration has no cutover.command for the source's connection")),
     };
-    outcome.map_err(|error| {
-        let next = "repair the command: it is run again. Or do its work by hand, then `skein cutover --confirm`";
-        Problem::new(Code::CutoverFailed, format!("the command's action `{action}`"), format!("{error:#}"), next)
-    })
+    outcome.map_err(|error| Problem::command_failed(action, &format!("{error:#}")))
 }

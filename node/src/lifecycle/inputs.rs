@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_protocol::data_plane::{Class, Failure, InspectRequest};
 use skein_protocol::ids::{ConnectionName, MigrationId, PolicyName, TableName};
-use skein_protocol::inspection::{Inspection, InspectionPurpose, KnownColumns, LET_SPARK_READ, TargetState};
+use skein_protocol::inspection::{Inspection, InspectionPurpose, KnownColumns, TargetState};
 use skein_protocol::ledger::{Migration, State};
 use skein_protocol::lifecycle::{ListRequest, PartitionScope, TargetFile, original_name, staging};
 use skein_protocol::plan::change::{ChangeMode, ExistingRequest, ExistingTable};
@@ -16,7 +16,7 @@ use skein_protocol::plan::{Plan, PlanSource, Planned};
 use skein_protocol::planner::layout::prediction;
 use skein_protocol::planner::{self, abilities, merge, trial};
 use skein_protocol::policy::{Policy, Strategy};
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::{Code, Problem, ProblemKind};
 
 use super::{FollowError, MERGED_AT_ONCE};
 use crate::core::Core;
@@ -127,7 +127,9 @@ impl Subject {
             }
             if let Some(table) = known {
                 found.problems.extend(policy.spec.lack_of_spark(table));
-                for problem in found.problems.iter_mut().filter(|problem| problem.next.starts_with(LET_SPARK_READ)) {
+                for problem in
+                    found.problems.iter_mut().filter(|problem| problem.kind() == Some(ProblemKind::SparkCouldRead))
+                {
                     problem.next.push_str(". Spark takes over a published table only after its rollback and retry");
                 }
             }

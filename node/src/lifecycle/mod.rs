@@ -27,7 +27,7 @@ use skein_protocol::data_plane::Failure;
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::ledger::State;
 use skein_protocol::lifecycle::{ListRequest, PartitionScope, SourceListing, SourceTables, original_name};
-use skein_protocol::problem::Code;
+use skein_protocol::problem::{Code, ProblemKind};
 use tokio::time::sleep;
 
 use crate::core::{Core, DocumentError};
@@ -95,6 +95,8 @@ pub(crate) async fn list_all(
             // A merge is shown under its first table.
             if sources.is_merge() {
                 failure.problem.what = format!("{dataset}: {}", failure.problem.what);
+                // The merge is still there when one of its tables is not.
+                failure.problem.stated_kind.take_if(|kind| **kind == ProblemKind::NoSuchTable);
             }
             failure
         })

@@ -10,7 +10,7 @@ use crate::alert::{DELIVERY_HEADER, refusal};
 use crate::config::MessagesConfig;
 use crate::core::Core;
 use crate::courier::Undelivered;
-use crate::host::{Mail, OutboundCall, OutboundMethod};
+use crate::host::{Mail, MailError, OutboundCall, OutboundMethod};
 
 /// A receiver that has not answered after this time did not get the message.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
@@ -31,7 +31,10 @@ pub(crate) async fn send(core: &Core, config: &MessagesConfig, message: &QueuedM
                 timeout: TIMEOUT,
             };
             let secrets = Secrets::new(server.login.iter().map(|(_, password)| password.as_str()));
-            core.env.outbound.mail(server, mail).await.map_err(|error| secrets.hide(&error.to_string()))?;
+            core.env.outbound.mail(server, mail).await.map_err(|error| Undelivered {
+                is_lasting: matches!(error, MailError::Refused(_)),
+                ..secrets.hide(&error.to_string()).into()
+            })?;
         }
         (None, _, Some((chat, url))) => {
             let call = OutboundCall {
@@ -48,7 +51,12 @@ pub(crate) async fn send(core: &Core, config: &MessagesConfig, message: &QueuedM
             let answer = core.env.outbound.call(call).await.map_err(|error| error.to_string())?;
             if let Some(why) = refusal(&answer, url.expose(), "") {
                 let is_lasting = (400..500).contains(&answer.status) && ![408, 409, 425, 429].contains(&answer.status);
-                return Err(Undelivered { why, is_lasting, retry_after: answer.retry_after });
+                return Err(Undelivered {
+                    why,
+                    is_lasting,
+                    retry_after: answer.retry_after,
+                    status: Some(answer.status),
+                });
             }
         }
         _ => return Err("this node's configuration has no such receiver".to_owned().into()),

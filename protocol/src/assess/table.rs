@@ -6,12 +6,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{Generation, MigrationId, TableName};
-use crate::inspection::{Inspection, LET_SPARK_READ};
+use crate::inspection::Inspection;
 use crate::omission::Omissions;
 use crate::plan::{Plan, Planned};
 use crate::planner;
 use crate::policy::{self, Policy};
-use crate::problem::{Code, Problem};
+use crate::problem::{Code, Problem, ProblemKind};
 use crate::programme::StoredTimes;
 
 /// A file below this size costs a query more to open than to read.
@@ -221,7 +221,7 @@ impl AssessedTable {
 /// A rule, Spark, a description or a setting of the connection cures the first kind.
 fn status_of(problem: &Problem) -> TableStatus {
     match problem.code {
-        _ if problem.next.starts_with(LET_SPARK_READ) => TableStatus::Decision,
+        _ if problem.kind() == Some(ProblemKind::SparkCouldRead) => TableStatus::Decision,
         Code::NoSchema
         | Code::DescriptionInvalid
         | Code::ColumnAmbiguous

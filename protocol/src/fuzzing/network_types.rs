@@ -74,6 +74,7 @@ fn problem() -> impl Strategy<Value = Problem> {
         dataset,
         why,
         next,
+        stated_kind: None,
     })
 }
 

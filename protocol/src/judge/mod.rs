@@ -6,18 +6,16 @@
 
 mod only_nulls;
 
-pub use only_nulls::OTHER_SEPARATOR;
-
 use crate::data_plane::TableReading;
 use crate::defects::{self, Defect};
 use crate::evidence::SourceEvidence;
 use crate::evidence::{
-    BatchEvidence, ColumnEvidence, Difference, Removed, RowCounts, RowSum, RuleCheck, TableEvidence,
+    BatchEvidence, ColumnEvidence, Difference, DifferenceKind, Removed, RowCounts, RowSum, RuleCheck, TableEvidence,
 };
 use crate::ids::BatchId;
 use crate::plan::rejects::REJECTS;
 use crate::plan::{Plan, PlannedChecks, Rule, SparkRole, StageKind};
-use crate::problem::{Code, Problem};
+use crate::problem::{Code, Problem, ProblemKind, Tolerance};
 use crate::witness;
 
 /// The first difference in a batch's evidence, if there is one.
@@ -141,36 +139,54 @@ pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
 /// The problem that people get for a difference.
 #[must_use]
 pub fn problem(difference: &Difference, plan: &Plan) -> Problem {
-    let (code, next) = if difference.compared == KEPT_BY_FILTER {
-        let next = "correct the filter in the policy; if no row is wanted, say so there with \
-                    validate.tolerances.filteredRowsPercent: 100";
-        (Code::ToleranceExceeded, next.to_owned())
-    } else if difference.compared == only_nulls::COMPARED {
-        (Code::ToleranceExceeded, only_nulls::next(difference, plan))
-    } else if difference.compared.starts_with("tolerance") {
-        let next = "look at the report; correct the rules or the tolerance in the policy, then retry";
-        (Code::ToleranceExceeded, next.to_owned())
-    } else if difference.batch.is_some() && plan.strategy.spark_role() == Some(SparkRole::Writes) {
-        let next = "Spark wrote other rows than Skein makes of the source; nothing is visible. Read the plan's notes on Spark and \
-                    `skein docs spark`, then retry, or take the table out of spec.spark";
-        (Code::Difference, next.to_owned())
-    } else if difference.compared.starts_with("check") {
-        let next = "look at the report; correct the data, the rules or the check, then retry";
-        (Code::CheckFailed, next.to_owned())
-    } else if difference.compared.starts_with(witness::COMPARED) {
-        let next = "nothing is visible and the source is untouched; the report has the query and all columns. Look at what may be read \
-                    differently (time zone, separators, escapes, calendar) in the connection or the table's description, then retry";
-        (Code::Difference, next.to_owned())
-    } else {
-        let next = "nothing is visible and the source is untouched; look at the report, then retry";
-        (Code::Difference, next.to_owned())
+    let is_published = plan.round().is_some() || plan.change.is_some();
+    let unharmed = if is_published { "the published table is as before" } else { "nothing is visible" };
+    let is_sparks = difference.batch.is_some() && plan.strategy.spark_role() == Some(SparkRole::Writes);
+    let (code, next) = match &difference.kind {
+        DifferenceKind::NothingKept => {
+            let next = "correct the filter in the policy; if no row is wanted, say so there with \
+                        validate.tolerances.filteredRowsPercent: 100";
+            (Code::ToleranceExceeded, next.to_owned())
+        }
+        DifferenceKind::OnlyNulls { separator } => {
+            (Code::ToleranceExceeded, only_nulls::next(difference, separator.as_deref(), plan))
+        }
+        DifferenceKind::Exceeded { .. } => {
+            let next = "look at the report; correct the rules or the tolerance in the policy, then retry";
+            (Code::ToleranceExceeded, next.to_owned())
+        }
+        _ if is_sparks => {
+            let next = format!(
+                "Spark wrote other rows than Skein makes of the source; {unharmed}. Read the plan's notes on Spark and \
+                 `skein docs spark`, then retry, or take the table out of spec.spark"
+            );
+            (Code::Difference, next)
+        }
+        DifferenceKind::Check => {
+            let next = "look at the report; correct the data, the rules or the check, then retry";
+            (Code::CheckFailed, next.to_owned())
+        }
+        DifferenceKind::Witness => {
+            let next = format!(
+                "{unharmed} and the source is untouched; the report has the query and all columns. Look at what may be read \
+                 differently (time zone, separators, escapes, calendar) in the connection or the table's description, then retry"
+            );
+            (Code::Difference, next)
+        }
+        DifferenceKind::Unequal => {
+            (Code::Difference, format!("{unharmed} and the source is untouched; look at the report, then retry"))
+        }
     };
-    let next = if plan.round().is_some() || plan.change.is_some() {
-        next.replace("nothing is visible", "the published table is as before")
-    } else {
-        next
-    };
-    Problem::new(code, "validation", difference.to_string(), next).of(&plan.source.dataset)
+    let problem = Problem::new(code, "validation", difference.to_string(), next).of(&plan.source.dataset);
+    match (difference.kind.clone(), difference.column.clone()) {
+        (DifferenceKind::Exceeded { tolerance, percent, count }, column) => {
+            problem.with_kind(ProblemKind::ToleranceExceeded { tolerance, column, percent, count })
+        }
+        (DifferenceKind::OnlyNulls { separator }, Some(column)) => {
+            problem.with_kind(ProblemKind::OnlyNulls { column, has_other_separator: separator.is_some() })
+        }
+        _ => problem,
+    }
 }
 
 struct Sums<'a> {
@@ -293,17 +309,25 @@ fn rejects(plan: &Plan, evidence: &TableEvidence, totals: &RowCounts) -> Option<
     if found != rejected {
         return Some(count("rows rejected, against the rows in the table of rejects", rejected, found));
     }
-    exceeded("tolerance: percent of rows that break a rule", most, totals.rejected, totals.read)
+    exceeded(Tolerance::Rejected, most, totals.rejected, totals.read)
 }
 
-fn exceeded(what: &str, most: f64, rows: u64, all: u64) -> Option<Difference> {
+fn exceeded(tolerance: Tolerance, most: f64, count: u64, all: u64) -> Option<Difference> {
     #[allow(clippy::cast_precision_loss, reason = "a share is compared with a limit that people write")]
-    let share = rows as f64 * 100.0 / all.max(1) as f64;
-    (share > most).then(|| difference(what, &format!("at most {most} %"), &format!("{share:.3} % ({rows} rows)")))
+    let share = count as f64 * 100.0 / all.max(1) as f64;
+    let (unit, which) = match tolerance {
+        Tolerance::Removed => ("rows", "that cleaning removes"),
+        Tolerance::Filtered => ("rows", "that the filter removes"),
+        Tolerance::Rejected => ("rows", "that break a rule"),
+        Tolerance::InvalidUtf8 => ("strings", "with bytes that are no characters"),
+    };
+    (share > most).then(|| {
+        let percent = format!("{share:.3}");
+        let compared = format!("tolerance: percent of {unit} {which}");
+        let worded = difference(&compared, &format!("at most {most} %"), &format!("{percent} % ({count} {unit})"));
+        Difference { kind: DifferenceKind::Exceeded { tolerance, percent, count }, ..worded }
+    })
 }
-
-/// What is compared when a filter leaves nothing.
-const KEPT_BY_FILTER: &str = "rows that the filter keeps";
 
 /// A filter that keeps no row of a table that has some is a slip, unless the policy says that all rows may go. A round
 /// reads a part of the table, of which the filter may well keep nothing.
@@ -322,25 +346,26 @@ fn emptied(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
     if read == 0 || removed < read || wanted {
         return None;
     }
-    Some(difference(KEPT_BY_FILTER, &format!("at least one of {read} rows read for which {sql}"), "none"))
+    let expected = format!("at least one of {read} rows read for which {sql}");
+    Some(Difference {
+        kind: DifferenceKind::NothingKept,
+        ..difference("rows that the filter keeps", &expected, "none")
+    })
 }
 
 fn tolerances(checks: &PlannedChecks, totals: &RowCounts) -> Option<Difference> {
-    for (what, most, removed) in [
-        ("tolerance: percent of rows that the filter removes", checks.filtered_rows_percent, totals.filtered),
-        ("tolerance: percent of rows that cleaning removes", checks.removed_rows_percent, totals.cleaned),
+    for (tolerance, most, removed) in [
+        (Tolerance::Filtered, checks.filtered_rows_percent, totals.filtered),
+        (Tolerance::Removed, checks.removed_rows_percent, totals.cleaned),
     ] {
-        if let Some(difference) = most.and_then(|most| exceeded(what, most, removed, totals.read)) {
+        if let Some(difference) = most.and_then(|most| exceeded(tolerance, most, removed, totals.read)) {
             return Some(difference);
         }
     }
     let most = checks.invalid_utf8_percent?;
     totals.invalid_strings.iter().find_map(|(column, &(replaced, values))| {
-        #[allow(clippy::cast_precision_loss, reason = "a share is compared with a limit that people write")]
-        let share = replaced as f64 * 100.0 / values.max(1) as f64;
-        let what = "tolerance: percent of strings with bytes that are no characters";
-        let found = || difference(what, &format!("at most {most} %"), &format!("{share:.3} % ({replaced} strings)"));
-        (share > most).then(|| Difference { column: Some(column.clone()), ..found() })
+        let found = exceeded(Tolerance::InvalidUtf8, most, replaced, values)?;
+        Some(Difference { column: Some(column.clone()), ..found })
     })
 }
 
@@ -383,7 +408,8 @@ pub(crate) fn merge_columns(all: &mut Vec<ColumnEvidence>, batch: &[ColumnEviden
 }
 
 fn broken(rule: &RuleCheck) -> Difference {
-    difference(&format!("check {}: {}", rule.rule, rule.checked), "it holds", &rule.found)
+    let compared = format!("check {}: {}", rule.rule, rule.checked);
+    Difference { kind: DifferenceKind::Check, ..difference(&compared, "it holds", &rule.found) }
 }
 
 fn count(what: &str, expected: u64, found: u64) -> Difference {
@@ -397,5 +423,6 @@ fn difference(compared: &str, expected: &str, found: &str) -> Difference {
         compared: compared.to_owned(),
         expected: expected.to_owned(),
         found: found.to_owned(),
+        kind: DifferenceKind::Unequal,
     }
 }

@@ -3,15 +3,15 @@
 //! In: a plan, the table's evidence. Out: the difference that pauses the migration, and what people can do. A wrong type in a
 //! description looks like this: every row is there, every sum is right, and a column is empty.
 
-use crate::evidence::{ColumnEvidence, Difference, TableEvidence};
+use crate::evidence::{ColumnEvidence, Difference, DifferenceKind, TableEvidence};
 use crate::plan::{Origin, Plan, TargetColumn};
 use crate::shown;
 use crate::types::DataType;
 
 /// What is compared.
-pub(crate) const COMPARED: &str = "tolerance: a column that has values in the source's files has some in the table";
+const COMPARED: &str = "tolerance: a column that has values in the source's files has some in the table";
 /// Precedes the separator that the lines of a wrongly described text table have.
-pub const OTHER_SEPARATOR: &str = "the lines lack the described separator, and seem to be separated by ";
+const OTHER_SEPARATOR: &str = "the lines lack the described separator, and seem to be separated by ";
 /// Most columns that are named beside the first.
 const MAX_NAMED: usize = 20;
 
@@ -35,8 +35,8 @@ pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Differ
         all if all > MAX_NAMED => format!("; the same is true of {named} and {} more", all - MAX_NAMED),
         _ => format!("; the same is true of {named}"),
     };
-    let separator = other_separator(plan, evidence, first).map(|name| format!("; {OTHER_SEPARATOR}{name}"));
-    let more = more + &separator.unwrap_or_default();
+    let separator = other_separator(plan, evidence, first);
+    let more = more + &separator.as_ref().map(|name| format!("; {OTHER_SEPARATOR}{name}")).unwrap_or_default();
     Some(Difference {
         batch: None,
         column: Some(first.column.clone()),
@@ -47,6 +47,7 @@ pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Differ
             shown::number(reading.nulled),
             shown::number(reading.values())
         ),
+        kind: DifferenceKind::OnlyNulls { separator },
     })
 }
 
@@ -73,8 +74,8 @@ fn other_separator(plan: &Plan, evidence: &TableEvidence, lost: &ColumnEvidence)
 }
 
 /// What people can do about it.
-pub(crate) fn next(difference: &Difference, plan: &Plan) -> String {
-    if let Some((_, separator)) = difference.found.rsplit_once(OTHER_SEPARATOR) {
+pub(crate) fn next(difference: &Difference, separator: Option<&str>, plan: &Plan) -> String {
+    if let Some(separator) = separator {
         return format!("set the separator (field.delim) to {separator} where the table is described, then retry");
     }
     let column = difference.column.as_deref().and_then(|name| source_of(plan, name)).unwrap_or("COLUMN");
@@ -112,7 +113,7 @@ mod tests {
     use crate::evidence::{ColumnReading, RowSum};
     use crate::judge;
     use crate::planner::sample;
-    use crate::problem::Code;
+    use crate::problem::{Code, ProblemKind};
 
     /// What is judged of a column of ten rows in which `nulls` are null.
     fn judged(plan: &Plan, name: &str, nulls: u64, reading: ColumnReading) -> Option<Difference> {
@@ -135,6 +136,8 @@ mod tests {
         assert_eq!(difference.found, "only nulls: 1,200 of 1,200 values in the files are no int, for instance \"n/a\"");
         let problem = judge::problem(&difference, &plan);
         assert_eq!(problem.code, Code::ToleranceExceeded);
+        let kind = ProblemKind::OnlyNulls { column: "plays".to_owned(), has_other_separator: false };
+        assert_eq!(problem.stated_kind.as_deref(), Some(&kind));
         assert!(problem.next.contains("onlyNulls: [\"music.plays.i\"]"), "{}", problem.next);
     }
 

@@ -6,7 +6,7 @@ use crate::inspection::{Inspection, SourceColumn};
 use crate::partitioning::{PartitionField, Transform};
 use crate::plan::{Conversion, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
 pub(super) use crate::policy::rules::projection::same_name;
-use crate::policy::rules::projection::{ColumnValue, NotLowered, Projected, Projection};
+use crate::policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};
 use crate::policy::{self, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules};
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
@@ -57,7 +57,7 @@ impl Columns {
                 (Err(NotLowered::InDocument(column)), IfMissing::Skip) if !matches!(listed.key, "mask" | "drop") => {
                     columns.notes.push(format!("the rule {what} does nothing: column {column} has no fields"))
                 }
-                (Err(not), _) => columns.problems.push(problem(what, not)),
+                (Err(not), _) => columns.problems.push(problem(listed.key, listed.rule.column(), not)),
             }
         }
         let mut all = std::mem::take(&mut projection.columns);
@@ -104,7 +104,7 @@ impl Columns {
             Ok(target) => self.target.push(target),
             Err(not) => {
                 let rule = if column.cast.is_some() { "cast" } else { "the fields" };
-                self.problems.push(problem(format!("{rule} of {}", column.path), not));
+                self.problems.push(problem(rule, &column.path, not));
             }
         }
     }
@@ -190,9 +190,7 @@ impl Columns {
     fn check_unique(&mut self) {
         for (position, column) in self.target.iter().enumerate() {
             if self.target[..position].iter().any(|earlier| same_name(&earlier.name, &column.name)) {
-                let next = "rename or drop one of the two";
-                let why = "two columns of the target would have this name (case is ignored)";
-                self.problems.push(Problem::new(Code::ColumnExists, format!("column {}", column.name), why, next));
+                self.problems.push(Problem::duplicate_column(&column.name));
             }
         }
         if self.target.is_empty() && self.problems.is_empty() {
@@ -279,12 +277,7 @@ impl Columns {
                 DataType::Time | DataType::Uuid => "Skein does not partition by a time or a uuid".to_owned(),
                 other => format!("Iceberg has no such transform of {other}"),
             };
-            self.problems.push(Problem::new(
-                Code::RuleInapplicable,
-                format!("partitioning by {} of {}", field.transform, column.name),
-                why,
-                "choose another transform or column",
-            ));
+            self.problems.push(Problem::transform_does_not_fit(field.transform, &column.name, &why));
             return;
         }
         let name = field.field_name();
@@ -328,31 +321,23 @@ pub(super) fn term(order: &policy::OrderBy, column: &str) -> OrderBy {
     }
 }
 
-fn problem(what: String, not: NotLowered) -> Problem {
+fn problem(rule: &str, column: &str, not: NotLowered) -> Problem {
     match not {
-        NotLowered::Missing(why) => Problem {
-            what,
-            why: why.replace("there is no such column", "the dataset has no such column"),
-            ..missing("", "")
-        },
-        NotLowered::InDocument(column) => Problem::new(
-            Code::RuleInapplicable,
-            what,
-            format!("column {column} has no fields, but its values may be JSON that contains this one"),
-            format!("mask, drop or compute the whole column {column}, or describe it as a struct"),
+        NotLowered::Missing(Absent::Column) => missing(rule, column),
+        NotLowered::Missing(Absent::Other(why)) => Problem::rule_lacks_column(rule, column, &why),
+        NotLowered::InDocument(whole) => Problem::rule_does_not_fit(
+            rule,
+            column,
+            &format!("column {whole} has no fields, but its values may be JSON that contains this one"),
+            &format!("mask, drop or compute the whole column {whole}, or describe it as a struct"),
         ),
-        NotLowered::Unfit(objection) => Problem::new(Code::RuleInapplicable, what, objection.why, objection.next),
+        NotLowered::Unfit(objection) => Problem::rule_does_not_fit(rule, column, &objection.why, &objection.next),
         NotLowered::Refused(problem) => problem,
     }
 }
 
 fn missing(rule: &str, column: &str) -> Problem {
-    Problem::new(
-        Code::ColumnMissing,
-        format!("{rule} of {column}"),
-        "the dataset has no such column",
-        "correct the name, leave the dataset out, or let the rule skip such datasets (ifMissing: skip)",
-    )
+    Problem::rule_lacks_column(rule, column, "the dataset has no such column")
 }
 
 /// Iceberg's table of transforms and source types (table specification, "Partition transforms").

@@ -456,8 +456,7 @@ fn checks(policy: &Policy, dataset: &TableName, columns: &Columns) -> (PlannedCh
                 problems.push(Problem::new(Code::RuleInapplicable, what, objection.why, objection.next))
             }
             Err(NotPlanned::Columns(unknown)) => {
-                let next = "correct the check, or let it skip such datasets (ifMissing: skip)";
-                problems.push(Problem::new(Code::ColumnMissing, what, unknown.to_string(), next));
+                problems.push(Problem::check_lacks_column(&name, &unknown.to_string()));
             }
         }
         None

@@ -27,7 +27,7 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
         let id = format!("clean[{index}]");
         match rule {
             CleanRule::DropDuplicates(_) => rules.rules.push(PlannedRule { id, rule: Rule::DropExactDuplicates }),
-            CleanRule::KeepOne(keep) => rules.keep_one(id, keep, inspection),
+            CleanRule::KeepOne(keep) => rules.keep_one(id, index, keep, inspection),
         }
     }
     let orders = rules
@@ -100,19 +100,14 @@ impl Rules {
         }
     }
 
-    fn keep_one(&mut self, id: String, keep: &KeepOne, inspection: &Inspection) {
+    fn keep_one(&mut self, id: String, position: usize, keep: &KeepOne, inspection: &Inspection) {
         let named = keep.key.iter().chain(keep.order_by.iter().map(|order| &order.column));
         let missing: Vec<&String> = named.filter(|name| find(&inspection.columns, name).is_none()).collect();
         if !missing.is_empty() {
             let list = missing.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
             match keep.if_missing {
                 IfMissing::Skip => self.notes.push(format!("the rule {id} does nothing: there is no column {list}")),
-                IfMissing::Refuse => self.problems.push(Problem::new(
-                    Code::ColumnMissing,
-                    id,
-                    format!("the dataset has no column {list}"),
-                    "correct the rule, or let it skip such datasets (ifMissing: skip)",
-                )),
+                IfMissing::Refuse => self.problems.push(Problem::keep_one_lacks_column(position, &list)),
             }
             return;
         }

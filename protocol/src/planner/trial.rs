@@ -9,7 +9,7 @@ use crate::plan::change::ChangeMode;
 use crate::plan::trial::{ExampleRow, Trial, TrialResult};
 use crate::plan::{Conversion, Origin, Plan, Planned, Refusal, Rule, SparkRole};
 use crate::policy::{DefaultValue, Example, Policy};
-use crate::problem::{Code, Problem};
+use crate::problem::Problem;
 use crate::shown;
 
 /// Words of the note about sampled rows. Release 0.2 quoted a value in it.
@@ -30,15 +30,7 @@ fn example_row(plan: &Plan, number: usize, example: &Example) -> Result<ExampleR
     let resolved = |values: &BTreeMap<String, DefaultValue>, side: &str, names: Vec<&String>| {
         let one = |(name, value): (&String, &DefaultValue)| match names.iter().find(|known| same_name(known, name)) {
             Some(known) => Ok(((*known).clone(), value.text().map(str::to_owned))),
-            None => {
-                let next = "correct the name, or limit the example to some tables with `datasets`";
-                Err(Problem::new(
-                    Code::ColumnMissing,
-                    format!("examples[{number}]"),
-                    format!("the {side} has no column {name}"),
-                    next,
-                ))
-            }
+            None => Err(Problem::example_lacks_column(number, side, name)),
         };
         values.iter().map(one).collect::<Result<BTreeMap<_, _>, _>>()
     };
@@ -98,12 +90,8 @@ pub fn conclude(
             (Trial::Examples(rows), Ok(result)) => {
                 let numbers = examples(policy, &plan).map(|(number, _)| number);
                 problems.extend(numbers.zip(&result.examples).filter_map(|(number, difference)| {
-                    Some(Problem::new(
-                        Code::CheckFailed,
-                        format!("examples[{number}]"),
-                        difference.clone()?,
-                        "correct the rule, or the example",
-                    ))
+                    let mismatch = difference.as_ref()?;
+                    Some(Problem::example_fails(number, mismatch.column.clone(), &mismatch.why))
                 }));
                 let hold = result.examples.iter().filter(|difference| difference.is_none()).count();
                 notes.push(format!("{hold} of {} examples hold", rows.len()));

@@ -11,6 +11,7 @@ use crate::api::{
     VerificationStatus,
 };
 use crate::ids::{PolicyName, Run};
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::migration::{HistoryItem, Migration, Phase};
 use crate::ledger::policies::PolicyRecord;
 use crate::ledger::state::State;
@@ -172,12 +173,10 @@ fn moved(migration: &Migration, bytes: u64) -> Moved {
 fn differences(migration: &Migration, wanted: &Wanted) -> u64 {
     let within =
         |item: &&HistoryItem| item.at_millis < wanted.to && wanted.from.is_none_or(|from| item.at_millis >= from);
-    let found = |item: &&HistoryItem| {
-        if item.what.starts_with("compared: ") {
-            return item.phase == Phase::Quarantined;
-        }
-        let code = item.what.strip_prefix("paused: ").map(|rest| rest.split(':').next().unwrap_or(rest));
-        item.phase == Phase::Paused && code.is_some_and(|code| DIFFERENCES.iter().any(|known| known.as_str() == code))
+    let found = |item: &&HistoryItem| match item.event() {
+        Some(HistoryEvent::Compared { .. }) => item.phase == Phase::Quarantined,
+        Some(HistoryEvent::Paused { code, .. }) => item.phase == Phase::Paused && DIFFERENCES.contains(&code),
+        _ => false,
     };
     migration.history.iter().filter(within).filter(found).count() as u64
 }

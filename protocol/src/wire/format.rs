@@ -121,6 +121,8 @@ impl Format {
     pub const MISSING_DOCUMENTS: Self = Self(9);
     /// Followed tables move to nodes that have fewer of them.
     pub const SPREADING: Self = Self(9);
+    /// Problems are stored with their kinds, and entries of a history with their events.
+    pub const KINDS: Self = Self(9);
 }
 
 impl Format {

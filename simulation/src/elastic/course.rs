@@ -8,6 +8,7 @@ use skein_node::NodeHandle;
 use skein_node::config::{FleetConfig, ProviderConfig, ScalingConfig};
 use skein_protocol::ids::{NodeId, PolicyName};
 use skein_protocol::ledger::Phase;
+use skein_protocol::problem::ProblemKind;
 use skein_testing::scripted::{Recipe, World};
 
 use super::cloud::Cloud;
@@ -151,7 +152,7 @@ impl Course {
                 && let Some(why) = self.fleet.machines[machine].gave_up()
             {
                 self.tape.note(machine, &format!("gave up: {why}"));
-                if why.contains("token's limit") {
+                if self.fleet.machines[machine].refusal() == Some(ProblemKind::PoolFull) {
                     self.tape.mark("join refused at the limit");
                 }
                 self.switch_off(machine);

@@ -11,6 +11,7 @@ use skein_protocol::api::MAX_PAGE;
 use skein_protocol::ids::{MigrationId, PolicyName};
 use skein_protocol::ledger::{Migration, Standing, State};
 use skein_protocol::plan::change::ChangeMode;
+use skein_protocol::problem::ProblemKind;
 use skein_testing::scripted::{Arrival, Change, LEGACY, SPARK, Storm, Weather, World, spark_connection};
 
 use super::arrivals::Arrivals;
@@ -36,8 +37,6 @@ const SETTLED_WITHIN: Duration = Duration::from_secs(10);
 const COLLECTED_WITHIN: Duration = Duration::from_secs(60);
 /// A node that gave up is started again after this.
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
-/// What a refusal says of a token that will never be of use; after any other failure the same token is tried again.
-const UNUSABLE: [&str; 4] = ["was used by", "was revoked", "has expired", "is not known"];
 /// `node.smallTables` where tables are small: the default for two slots.
 const SMALL_TABLES: usize = 16;
 /// What costs time to look at is looked at this often, in milliseconds.
@@ -348,8 +347,9 @@ impl Course {
         }
         self.again.remove(&number);
         self.tape.mark("node gave up");
+        let refusal = self.fleet.machines[number].refusal();
         self.fleet.machines[number].crash();
-        if why.contains("does not enter the fleet") && UNUSABLE.iter().any(|said| why.contains(said)) {
+        if refusal == Some(ProblemKind::TokenUnusable) {
             self.arrivals.asks_again(number, now);
         } else {
             self.fleet.start(number);

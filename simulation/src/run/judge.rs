@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use skein_protocol::ids::TableName;
 use skein_protocol::invariant::{end, world};
+use skein_protocol::ledger::migration::history::HistoryEvent;
 use skein_protocol::ledger::tasks::Comparison;
 use skein_protocol::ledger::{Migration, Phase};
 use skein_testing::scripted::{Arrival, What};
@@ -194,7 +195,9 @@ impl Course {
                 *marks.entry(mark.to_owned()).or_default() += 1;
             }
         }
-        for (policy, _) in self.chosen(|one| one.history.iter().any(|item| item.what.starts_with("handed over"))) {
+        for (policy, _) in self
+            .chosen(|one| one.history.iter().any(|item| matches!(item.event(), Some(HistoryEvent::HandedOver { .. }))))
+        {
             let kind = match policy.arrival {
                 Arrival::Alone => None,
                 Arrival::Adopted => Some("adopt"),

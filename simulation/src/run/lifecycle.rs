@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
+use skein_protocol::ledger::migration::history::{HistoryEvent, TaskName};
 use skein_protocol::ledger::{Migration, Phase, State};
 
 use super::outside::Question;
@@ -70,7 +71,10 @@ pub(super) fn concern(table: &Migration, state: &State) -> Option<Question> {
         Some(handover) if handover.retired.is_some() => None,
         // Only a revert brings a removal over, so it follows if late changes are alerted again.
         Some(handover) if handover.late != 0 && is_over && table.task().is_none() => {
-            let was_tried = table.history.iter().any(|item| item.what.contains("late writes"));
+            let was_tried = table
+                .history
+                .iter()
+                .any(|item| matches!(item.event(), Some(HistoryEvent::TaskRequested { task: TaskName::LateCopy, .. })));
             post(if was_tried { "/v1/revert" } else { "/v1/late" }, ids)
         }
         None if table.left_out().is_some() && is_over => post("/v1/follow", ids),

@@ -7,6 +7,7 @@ use anyhow::Result;
 use skein_protocol::api::{ActionAnswer, Filter, MigrationDetail, MigrationRow, RefusedAction};
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::Phase;
+use skein_protocol::ledger::migration::history::HistoryEvent;
 use skein_protocol::problem::{Code, Problem};
 
 use super::lifecycle::outages::OutageNotices;
@@ -50,7 +51,8 @@ pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[M
         }
         let MigrationDetail { row, problem, history, .. } = detail(client, *id)?;
         let moved_on = || {
-            let refusal = history.iter().rev().find(|item| item.what.contains("not withdrawn"));
+            let refusal =
+                history.iter().rev().find(|item| matches!(item.event(), Some(HistoryEvent::NotWithdrawn { .. })));
             let refusal = refusal.map(|item| format!("; its history says: {}", item.what)).unwrap_or_default();
             Problem::new(
                 Code::WrongPhase,

@@ -13,7 +13,7 @@ use parquet::arrow::arrow_reader::{
     ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder,
 };
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
-use skein_model::evidence::{Difference, RowSum, Sum128};
+use skein_model::evidence::{Difference, DifferenceKind, RowSum, Sum128};
 
 use super::expected::Expected;
 use super::layout::Layout;
@@ -183,6 +183,7 @@ pub(crate) fn first_difference(
             compared: "the column's values, transformed against read back".to_owned(),
             expected: text(&expected[at]),
             found: text(&found[at]),
+            kind: DifferenceKind::Unequal,
         },
         None => Difference {
             batch: Some(work.request.batch),
@@ -192,6 +193,7 @@ pub(crate) fn first_difference(
                     .to_owned(),
             expected: "the same rows".to_owned(),
             found: "other rows".to_owned(),
+            kind: DifferenceKind::Unequal,
         },
     }))
 }

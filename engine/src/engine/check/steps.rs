@@ -92,6 +92,6 @@ impl Steps {
 
 /// A migration retries by itself; a check does not.
 fn without_retry(problem: &Problem) -> Problem {
-    let next = problem.next.trim_end_matches("; Skein retries automatically").to_owned();
+    let next = problem.advice_without_retry().to_owned();
     Problem { next, ..problem.clone() }
 }

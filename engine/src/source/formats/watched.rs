@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 
-use crate::files::Opened;
+use crate::files::{Archived, Opened};
 
 /// The file, and the error that it met.
 #[derive(Clone)]
@@ -71,9 +71,11 @@ impl Watched {
             match self.file.read_at(buffer, at) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) => {
-                    let copy = error
-                        .raw_os_error()
-                        .map_or_else(|| io::Error::new(error.kind(), error.to_string()), io::Error::from_raw_os_error);
+                    let copy = match error.raw_os_error() {
+                        Some(number) => io::Error::from_raw_os_error(number),
+                        None if Archived::caused(&error) => io::Error::new(error.kind(), Archived),
+                        None => io::Error::new(error.kind(), error.to_string()),
+                    };
                     *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = Some(copy);
                     return Err(error);
                 }

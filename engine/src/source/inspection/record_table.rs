@@ -6,7 +6,7 @@ use std::path::Path;
 
 use skein_model::connection::HiveVersion;
 use skein_model::inspection::{BinaryFormat, RecordFormat, SourceFormat};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::types::DataType;
 
 use super::seen_files::source_file;
@@ -111,7 +111,7 @@ impl Inspector<'_> {
                         "Hive 2 shows binary timestamps in {zone}, later versions as they are stored, and the connection names no version"
                     ),
                     "Set hiveVersion of the connection and plan again",
-                ));
+).with_kind(ProblemKind::UnreadableForSpark));
             }
             (Some(names), _, Some(zone)) => findings.note(format!(
                 "Timestamps are read as the wall clock in {zone}, the connection's writerTimeZone ({names})."

@@ -7,9 +7,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use skein_model::inspection::SourceFile;
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem, ProblemKind};
 
-use crate::files::ARCHIVED;
+use crate::files::Archived;
 use crate::source::findings::Findings;
 use crate::source::formats::kind::SelfDescribing;
 use crate::source::formats::magic::{self, Magic};
@@ -28,7 +28,7 @@ pub(crate) fn first_magic(places: &Places, listing: &Listing, findings: &mut Fin
         Ok(magic) => Some(magic),
         Err(error) => {
             findings.add(unreadable(&first.path, &error));
-            if error.to_string().contains(ARCHIVED) {
+            if Archived::caused(&error) {
                 count_archived(places, &listing.files[1..], findings);
             }
             None
@@ -148,11 +148,14 @@ fn refused(places: &Places, format: SelfDescribing, found: &Found, failure: Deco
         _ => None,
     };
     match (other, failure) {
-        (Some(other), _) => findings.problem(
-            Code::FormatUnsupported,
-            format!("{relative:?} holds {other}"),
-            format!("the table's files are {name}"),
-            "Rewrite the file in Hive, or move it out of the table's folder",
+        (Some(other), _) => findings.add(
+            Problem::new(
+                Code::FormatUnsupported,
+                format!("{relative:?} holds {other}"),
+                format!("the table's files are {name}"),
+                "Rewrite the file in Hive, or move it out of the table's folder",
+            )
+            .with_kind(ProblemKind::UnreadableForSpark),
         ),
         (None, DecodeFailure::Unsupported(why)) => findings.problem(
             Code::FormatUnsupported,

@@ -8,7 +8,7 @@ use skein_model::connection::HiveVersion;
 use skein_model::inspection::{
     DescribedBy, JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, SourceFormat, TextEncoding, TextFormat,
 };
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::types::DataType;
 
 use super::column_order::{self, Cut, Sample};
@@ -322,5 +322,6 @@ fn check_packing(places: &Places, found: &Found, findings: &mut Findings) {
             "Rewrite the table in Hive without this compression, or correct its description",
         ),
     };
-    findings.problem(Code::FormatUnsupported, format!("{:?} holds {other}", found.relative), why, next);
+    let problem = Problem::new(Code::FormatUnsupported, format!("{:?} holds {other}", found.relative), why, next);
+    findings.add(if other == magic::UTF_16 { problem.with_kind(ProblemKind::UnreadableForSpark) } else { problem });
 }

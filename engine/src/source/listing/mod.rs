@@ -23,7 +23,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use skein_model::lifecycle::{Partition, PartitionScope, Writer};
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
 
@@ -203,6 +203,12 @@ pub(super) fn list(
     walk.finish()
 }
 
+const MOVE_IT_OUT: &str = "Move it out of the table's folder, or correct the table description";
+
+fn misplaced(relative: &str, why: &str, next: &str) -> Problem {
+    Problem::new(Code::PartitionLayout, format!("{relative:?} does not fit the table's layout"), why, next)
+}
+
 struct Walk<'a> {
     root: &'a Path,
     /// What is below the folder that is walked.
@@ -335,12 +341,12 @@ impl Walk<'_> {
             Some(Ok(key_value)) => key_value,
             Some(Err(why)) => return self.layout(relative, &why),
             None => {
-                return self.findings.problem(
-                    Code::PartitionLayout,
-                    format!("{relative:?} does not fit the table's layout"),
+                let problem = misplaced(
+                    relative,
                     "a folder within a table must be a partition, key=value; Hive's versions do not agree on the rows of others",
                     "If its rows belong to the table, set subfolders in source.read of the policy; if not, move the folder elsewhere",
                 );
+                return self.findings.add(problem.with_kind(ProblemKind::Subfolder));
             }
         };
         let depth = values.len();
@@ -353,7 +359,10 @@ impl Walk<'_> {
             }
             // The first path that is walked to its end names the columns; all others must agree.
             None if open => self.listing.keys.push(key.to_lowercase()),
-            None => return self.layout(relative, "the table has no partition column for this folder; if its rows belong to the table, set subfolders in source.read of the policy"),
+            None => {
+                let why = "the table has no partition column for this folder; if its rows belong to the table, set subfolders in source.read of the policy";
+                return self.findings.add(misplaced(relative, why, MOVE_IT_OUT).with_kind(ProblemKind::Subfolder));
+            }
         }
         if let Partitions::Described { columns, .. } = self.partitions {
             let data_type = &columns[depth].1;
@@ -430,12 +439,7 @@ impl Walk<'_> {
     }
 
     fn layout(&mut self, relative: &str, why: &str) {
-        self.findings.problem(
-            Code::PartitionLayout,
-            format!("{relative:?} does not fit the table's layout"),
-            why,
-            "Move it out of the table's folder, or correct the table description",
-        );
+        self.findings.add(misplaced(relative, why, MOVE_IT_OUT));
     }
 
     fn finish(mut self) -> Listing {

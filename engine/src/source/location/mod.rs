@@ -16,9 +16,10 @@ use std::path::{Path, PathBuf};
 
 use skein_model::connection::{HiveFiles, HiveMetastore, Relocation, is_object};
 use skein_model::data_plane::Failure;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use crate::failure::is_outage;
+use crate::files::Archived;
 use crate::kerberos::KerberosError;
 use places::Places;
 
@@ -165,12 +166,13 @@ pub(super) fn unreadable(path: &Path, error: &io::Error) -> Problem {
         let next = "Check that the store can be reached; Skein retries automatically";
         return Problem::new(Code::Io, format!("{} cannot be read", path.display()), error.to_string(), next);
     }
-    Problem::new(
+    let problem = Problem::new(
         Code::SourceUnreadable,
         format!("{} cannot be read", path.display()),
         error.to_string(),
         "Check that it exists and that the node's user may read it",
-    )
+    );
+    if Archived::caused(error) { problem.with_kind(ProblemKind::Archived) } else { problem }
 }
 
 /// The advice for archived objects.
@@ -183,12 +185,7 @@ pub(super) fn failure(problem: Problem) -> Failure {
 
 /// A problem with a location outside the roots.
 pub(super) fn forbidden(path: &Path) -> Problem {
-    Problem::new(
-        Code::LocationForbidden,
-        format!("{} may not be read", path.display()),
-        "with links resolved it lies outside the connection's allowed roots",
-        "Add its folder to allowedRoots of the connection if the data there may be migrated",
-    )
+    Problem::outside_roots(&path.display())
 }
 
 #[cfg(test)]

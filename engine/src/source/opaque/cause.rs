@@ -1,17 +1,13 @@
 //! Decides which of the tables that Skein refuses are left to Spark.
 
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use crate::source::description::known::classes::{self, Input};
-use crate::source::description::known::keepers::{ManagedFormat, OWN_LOG};
+use crate::source::description::known::keepers::ManagedFormat;
 use crate::source::description::known::properties;
 use crate::source::description::metastore::Differs;
 use crate::source::description::{TableDescription, declared_format, projection, spark_source};
 use crate::source::formats::kind::Format;
-
-/// Parts of the reasons that Spark does not cure: a log that the metastore knows nothing of, a file of another format, UTF-16,
-/// and a setting that the connection lacks.
-const INCURABLE: [&str; 4] = [OWN_LOG, "the table's files are", "by single bytes", "the connection names no version"];
 
 /// The format whose own log decides the table's rows, if Spark may have a reader of it.
 pub(super) fn logged(table: &TableDescription) -> Option<ManagedFormat> {
@@ -42,7 +38,7 @@ pub(super) fn described(table: &TableDescription) -> Option<String> {
 /// Whether a problem of Skein's own inspection is only that it lacks a reader.
 pub(super) fn is_missing_reader(table: &TableDescription, problem: &Problem) -> bool {
     match problem.code {
-        Code::FormatUnsupported => logged(table).is_some() || !INCURABLE.iter().any(|why| problem.why.contains(why)),
+        Code::FormatUnsupported => logged(table).is_some() || problem.kind() != Some(ProblemKind::UnreadableForSpark),
         Code::SchemaConflict => table.placed.iter().flatten().any(|one| matches!(one.differs, Differs::Meaning(_))),
         _ => false,
     }

@@ -12,8 +12,7 @@ use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::{
-    DescribedBy, Inspection, LET_SPARK_READ, OpaqueFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat,
-    SparkReading,
+    DescribedBy, Inspection, OpaqueFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat, SparkReading,
 };
 use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::partitioning::{PartitionField, Transform};
@@ -98,7 +97,10 @@ impl HiveSource {
                 _ if !has_metastore => {
                     format!("{next}. From a metastore or Glue, spec.spark lets Spark read it (`skein docs spark`)")
                 }
-                (None, SparkReading::Never) => format!("{LET_SPARK_READ}. Without Spark: {next}"),
+                (None, SparkReading::Never) => {
+                    *problem = problem.for_spark();
+                    continue;
+                }
                 (None, _) => return Some(problem.clone()),
             };
         }

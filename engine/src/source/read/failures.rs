@@ -8,10 +8,10 @@ use std::path::Path;
 use skein_model::data_plane::{Failure, Service};
 use skein_model::ids::TableName;
 use skein_model::inspection::{SourceColumn, SourceFile};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use crate::failure::is_outage;
-use crate::files::{ARCHIVED, Opened};
+use crate::files::{Archived, Opened};
 use crate::kerberos::KerberosError;
 use crate::source::formats::text::TextError;
 use crate::source::location::RESTORE;
@@ -71,8 +71,9 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
             )
             .of(dataset),
         ),
-        _ if error.to_string().contains(ARCHIVED) => {
-            Failure::permanent(Problem::new(Code::SourceUnreadable, what, ARCHIVED, RESTORE).of(dataset))
+        _ if Archived::caused(error) => {
+            let problem = Problem::new(Code::SourceUnreadable, what, Archived.to_string(), RESTORE);
+            Failure::permanent(problem.with_kind(ProblemKind::Archived).of(dataset))
         }
         io::ErrorKind::PermissionDenied => Failure::permanent(
             Problem::new(Code::SourceUnreadable, what, error.to_string(), "Let the node's user read it").of(dataset),

@@ -28,8 +28,7 @@ pub(super) fn failing(sample: &Sample) -> Vec<Failing<'_>> {
     let all = sample.plan.target.columns.iter().filter_map(|target| {
         let source = find(columns, target.origin.source_column()?)?;
         let at = columns.iter().position(|one| one.name == source.name)?;
-        let named = format!("column {}: ", target.name);
-        let rows = sample.offenders().filter(|row| row.reason.as_ref().is_some_and(|why| why.starts_with(&named)));
+        let rows = sample.offenders().filter(|row| row.failing_column.as_ref() == Some(&target.name));
         let values: Vec<&str> = rows.filter_map(|row| row.before[at].as_deref()).collect();
         (!values.is_empty()).then_some(Failing { source, wanted: &target.data_type, values })
     });

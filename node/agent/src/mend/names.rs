@@ -5,7 +5,7 @@ use skein_protocol::expr::Expression;
 use skein_protocol::expr::nearest::nearest;
 use skein_protocol::inspection::SourceColumn;
 use skein_protocol::policy::{CleanRule, PolicyEdit};
-use skein_protocol::problem::Problem;
+use skein_protocol::problem::{Problem, ProblemKind};
 use skein_protocol::types::DataType;
 
 use super::alike::{contradict, have_synonyms, initials, is_other_spelling};
@@ -77,15 +77,17 @@ fn skip(rule: &str, column: &str) -> Fix {
 impl Evidence<'_> {
     pub(super) async fn missing(&self, problem: &Problem, columns: &[SourceColumn]) -> Result<Option<Cure>, Failure> {
         let spec = &self.policy.spec;
+        let kind = problem.kind();
         let checks = spec.validate.checks.iter().enumerate().map(|(index, check)| (check.label(index), &check.sql));
         let row_checks = spec.validate.rows.iter().enumerate().map(|(index, check)| (check.label(index), &check.sql));
-        if let Some((label, sql)) = checks.chain(row_checks).find(|(label, _)| problem.what == format!("check {label}"))
+        if let Some(ProblemKind::CheckLacksColumn { check }) = &kind
+            && let Some((label, sql)) = checks.chain(row_checks).find(|(label, _)| label == check)
         {
             let edit = PolicyEdit::SkipCheck { sql: sql.source().to_owned() };
             let fix = Fix::new(edit, format!("it lacks a column of the check {label}"));
             return Ok(Some(skip_or_ask(fix, &problem.what, &inputs(sql), columns)));
         }
-        if problem.what.starts_with("clean[") {
+        if matches!(kind, Some(ProblemKind::KeepOneLacksColumn { .. })) {
             let mut needed = Vec::new();
             for rule in &spec.clean {
                 if let CleanRule::KeepOne(rule) = rule {
@@ -96,21 +98,18 @@ impl Evidence<'_> {
             let fix = Fix::new(PolicyEdit::SkipKeepOne {}, "it lacks a column of keepOne, and keeps its duplicates");
             return Ok(Some(skip_or_ask(fix, "keepOne", &needed, columns)));
         }
-        Ok(match problem.what.split_once(" of ") {
-            Some((rule @ ("mask" | "drop"), column)) => Some(self.withheld(rule, column, columns).await?),
-            Some(("compute", column)) => {
-                self.rules().compute.iter().find(|rule| same_name(&rule.name, column)).map(|rule| {
-                    let fix = Fix {
-                        finding: format!("it has no column from which to compute {column}"),
-                        ..skip("compute", column)
-                    };
-                    let fix = fix.unless(format!("the new table has no computed column {column}"));
-                    skip_or_ask(fix, &problem.what, &inputs(&rule.sql), columns)
-                })
-            }
-            Some((rule @ ("rename" | "cast" | "describe" | "order"), column)) => {
-                Some(self.plain(rule, column, columns))
-            }
+        let Some(ProblemKind::RuleLacksColumn { rule, column }) = &kind else { return Ok(None) };
+        Ok(match rule.as_str() {
+            "mask" | "drop" => Some(self.withheld(rule, column, columns).await?),
+            "compute" => self.rules().compute.iter().find(|rule| same_name(&rule.name, column)).map(|rule| {
+                let fix = Fix {
+                    finding: format!("it has no column from which to compute {column}"),
+                    ..skip("compute", column)
+                };
+                let fix = fix.unless(format!("the new table has no computed column {column}"));
+                skip_or_ask(fix, &problem.what, &inputs(&rule.sql), columns)
+            }),
+            "rename" | "cast" | "describe" | "order" => Some(self.plain(rule, column, columns)),
             _ => None,
         })
     }

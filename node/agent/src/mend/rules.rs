@@ -1,4 +1,4 @@
-//! The fixes of common causes. They read a problem's words, and the verifier catches whatever they misread.
+//! The fixes of common causes. They go by a problem's kind, and the verifier checks each of them.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -8,8 +8,9 @@ use skein_protocol::data_plane::Failure;
 use skein_protocol::expr::{Expression, Kind, quote_identifier};
 use skein_protocol::inspection::SourceColumn;
 use skein_protocol::ledger::proposals::ProposalEffect;
+use skein_protocol::partitioning::Transform;
 use skein_protocol::policy::{IfMissing, Policy, PolicyEdit, RowCheck, SchemaRules, Tolerance};
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::{Code, Problem, ProblemKind};
 use skein_protocol::shown::number;
 use skein_protocol::types::DataType;
 
@@ -124,7 +125,7 @@ impl<'a> Evidence<'a> {
             (Code::ColumnMissing, _) => return self.missing(problem, columns).await,
             (Code::ColumnExists, _) => self.existing(problem, columns),
             (Code::RuleInapplicable, _) => self.no_time(problem).await?,
-            (Code::PartitionLayout, _) if problem.why.contains("a folder within a table") || problem.why.contains("subfolders") => Some(
+            (Code::PartitionLayout, _) if problem.kind() == Some(ProblemKind::Subfolder) => Some(
                 Fix::new(PolicyEdit::Subfolders {}, "it has folders that are no partitions")
                     .unless("the files in these folders are taken for rows of the table; Hive on Tez shows them, and other engines do not"),
             ),
@@ -137,12 +138,19 @@ impl<'a> Evidence<'a> {
     /// A column that must be a date, to be cast or partitioned by, and is a string or a number.
     async fn no_time(&mut self, problem: &Problem) -> Result<Option<Fix>, Failure> {
         let rules = self.rules();
-        let cast = rules.cast.iter().find(|rule| same_name(&problem.what, &format!("cast of {}", rule.column)));
-        let partitioned = problem.what.strip_prefix("partitioning by ").and_then(|rest| rest.split_once(" of "));
-        let (name, wanted) = match (cast, partitioned) {
+        let (cast, partitioned) = match problem.kind() {
+            Some(ProblemKind::RuleDoesNotFit { rule, column }) if rule == "cast" => {
+                (rules.cast.iter().find(|rule| same_name(&column, &rule.column)), None)
+            }
+            Some(ProblemKind::TransformDoesNotFit { transform, column }) => {
+                (None, transform.parse::<Transform>().ok().map(|transform| (transform, column)))
+            }
+            _ => return Ok(None),
+        };
+        let (name, wanted) = match (cast, &partitioned) {
             (Some(rule), _) if is_time(&rule.data_type) => (rule.column.as_str(), rule.data_type.clone()),
-            (_, Some(("year" | "month" | "day", name))) => (name, DataType::Date),
-            (_, Some(("hour", name))) => (name, DataType::Timestamp),
+            (_, Some((Transform::Year | Transform::Month | Transform::Day, name))) => (name.as_str(), DataType::Date),
+            (_, Some((Transform::Hour, name))) => (name.as_str(), DataType::Timestamp),
             _ => return Ok(None),
         };
         let name = rules
@@ -158,11 +166,14 @@ impl<'a> Evidence<'a> {
     }
 
     fn existing(&self, problem: &Problem, columns: &[SourceColumn]) -> Option<Fix> {
-        if let Some(column) = problem.what.strip_prefix("added column ") {
-            let edit = PolicyEdit::Skip { rule: "add".to_owned(), column: column.to_owned() };
-            return Some(Fix::new(edit, format!("it has a column {column} already, whose values stay")));
-        }
-        let column = find(columns, problem.what.strip_prefix("column ")?)?.name.clone();
+        let column = match problem.kind()? {
+            ProblemKind::AddedColumnExists { column } => {
+                let finding = format!("it has a column {column} already, whose values stay");
+                return Some(Fix::new(PolicyEdit::Skip { rule: "add".to_owned(), column }, finding));
+            }
+            ProblemKind::DuplicateColumn { column } => find(columns, &column)?.name.clone(),
+            _ => return None,
+        };
         let (to, finding) = (
             free_name(columns, &format!("{column}_source")),
             format!("it has a column {column}, and a rule gives that name to another"),
@@ -172,49 +183,29 @@ impl<'a> Evidence<'a> {
 
     /// The fix for a tolerance that the whole table exceeds.
     pub(super) async fn fix_by_counts(&self, problem: &Problem, sample: &Sample) -> Result<Option<Cure>, Failure> {
-        // Nulls in every column are no cure for a wrong separator, and the problem names the right one.
-        if problem.why.contains(skein_protocol::judge::OTHER_SEPARATOR) {
-            return Ok(None);
-        }
-        let Some((compared, found)) =
-            problem.why.rsplit_once(", found ").filter(|_| problem.code == Code::ToleranceExceeded)
-        else {
-            return Ok(None);
+        let target = |name: &str| sample.plan.target.columns.iter().find(|column| column.name == name);
+        let (of, column, share, count) = match problem.kind() {
+            // Nulls in every column are no cure for a wrong separator, and the problem names the right one.
+            Some(ProblemKind::OnlyNulls { column, has_other_separator: false }) => {
+                return Ok(target(&column).and_then(|column| column.origin.source_column()).map(allow_nulls));
+            }
+            Some(ProblemKind::ToleranceExceeded { tolerance, column, percent, count }) => {
+                (tolerance, column.as_deref().and_then(target), percent, count)
+            }
+            _ => return Ok(None),
         };
-        let column = sample
-            .plan
-            .target
-            .columns
-            .iter()
-            .find(|column| problem.why.contains(&format!(", column {}: ", column.name)));
-        if let Some(column) =
-            column.and_then(|column| column.origin.source_column()).filter(|_| problem.why.contains("found only nulls"))
-        {
-            let fix = Fix::new(
-                PolicyEdit::AllowNulls { column: column.to_owned() },
-                format!("no value of {column} in the files fits its type, so Hive shows only nulls"),
-            );
-            return Ok(Some(fix.unless("the values stay in the source's files alone; to migrate them, correct the type where the table is described").into()));
-        }
-        let kinds = [
-            ("cleaning removes", Tolerance::Removed, "count as duplicates"),
-            ("the filter removes", Tolerance::Filtered, "are removed by the filter"),
-            ("break a rule", Tolerance::Rejected, "break a rule"),
-            ("no characters", Tolerance::InvalidUtf8, "are not UTF-8"),
-        ];
-        let percent = found.split_once(" %").and_then(|(percent, _)| percent.parse::<f64>().ok());
-        let Some(((_, of, what), percent)) =
-            kinds.into_iter().find(|(words, ..)| compared.contains(words)).zip(percent)
-        else {
-            return Ok(None);
+        let Ok(percent) = share.parse::<f64>() else { return Ok(None) };
+        let what = match of {
+            Tolerance::Removed => "count as duplicates",
+            Tolerance::Filtered => "are removed by the filter",
+            Tolerance::Rejected => "break a rule",
+            Tolerance::InvalidUtf8 => {
+                let tolerate = Fix::tolerate(of, percent, format!("{share} % ({count} strings) are not UTF-8"));
+                let Some(column) = column else { return Ok(Some(tolerate.into())) };
+                return Ok(Some(self.encoding(&column.name, &tolerate.finding).await?.unwrap_or(tolerate).into()));
+            }
         };
-        if of == Tolerance::InvalidUtf8 {
-            let tolerate = Fix::tolerate(of, percent, format!("{found} are not UTF-8"));
-            let Some(column) = column else { return Ok(Some(tolerate.into())) };
-            return Ok(Some(self.encoding(&column.name, &tolerate.finding).await?.unwrap_or(tolerate).into()));
-        }
-        let rows = found.split_once('(').map_or(found, |(_, rows)| rows.trim_end_matches(')'));
-        let rows = if rows == "1 rows" { "1 row" } else { rows };
+        let rows = if count == 1 { "1 row".to_owned() } else { format!("{count} rows") };
         let lost = format!("{rows} ({percent} %)");
         let which = match (of, &self.policy.spec.filter) {
             (Tolerance::Filtered, Some(filter)) => format!("those for which {} is not true", filter.source()),
@@ -263,6 +254,16 @@ impl<'a> Evidence<'a> {
     }
 }
 
+fn allow_nulls(column: &str) -> Cure {
+    let fix = Fix::new(
+        PolicyEdit::AllowNulls { column: column.to_owned() },
+        format!("no value of {column} in the files fits its type, so Hive shows only nulls"),
+    );
+    let doubt =
+        "the values stay in the source's files alone; to migrate them, correct the type where the table is described";
+    fix.unless(doubt).into()
+}
+
 /// A table of rejects, if few rows break a rule.
 fn rejects(sample: &Sample) -> Option<Fix> {
     let (percent, result) = (sample.broken_percent(), &sample.result);
@@ -271,7 +272,7 @@ fn rejects(sample: &Sample) -> Option<Fix> {
 }
 
 fn ambiguous(problem: &Problem, columns: &[SourceColumn], rules: &SchemaRules) -> Option<Fix> {
-    let column: String = serde_json::from_str(problem.what.rsplit_once("has several columns called ")?.1).ok()?;
+    let ProblemKind::AmbiguousColumn { column } = problem.kind()? else { return None };
     let (to, finding) = (
         free_name(columns, &column.to_lowercase()),
         format!("its files have {column} and a column that differs from it only in case"),

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 use skein_protocol::inspection::SourceColumn;
 use skein_protocol::policy::Policy;
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::{Code, Problem, ProblemKind};
 use skein_protocol::shown::shortened;
 
 use crate::suggest::personal_sign;
@@ -38,17 +38,21 @@ pub(crate) struct Question<'a> {
 
 /// A problem in words that hold no value of any row. Messages about rows are rebuilt from names, and never filtered.
 pub(crate) fn without_values(problem: &Problem, columns: &[SourceColumn]) -> String {
-    let named =
-        |after: &str| columns.iter().find(|column| problem.why.starts_with(&format!("column {}{after}", column.name)));
-    let column =
-        named(": ").or(named(" is ")).map_or_else(|| "a column".to_owned(), |column| format!("column {}", column.name));
+    let kind = problem.kind();
+    let named = match &kind {
+        Some(ProblemKind::ColumnFails { column } | ProblemKind::ExampleFails { column: Some(column), .. }) => {
+            columns.iter().find(|known| known.name == *column)
+        }
+        _ => None,
+    };
+    let column = named.map_or_else(|| "a column".to_owned(), |column| format!("column {}", column.name));
     match problem.code {
         Code::PolicyInvalid | Code::ColumnMissing | Code::ColumnExists | Code::RuleInapplicable => {
             shortened(&format!("{}: {}", problem.what, problem.why), 600)
         }
         Code::CastFailed => format!("some values of {column} do not fit the type that it is cast to"),
         Code::ExpressionFailed => format!("the expression of {column} fails on some rows"),
-        Code::CheckFailed if problem.what.starts_with("examples[") => {
+        Code::CheckFailed if matches!(kind, Some(ProblemKind::ExampleFails { .. })) => {
             format!("the result contradicts the owner's example row in {column}")
         }
         Code::CheckFailed => "a row check is false for some rows".to_owned(),

@@ -104,6 +104,8 @@ pub(crate) struct Reading {
     pub(crate) two_notations: Option<String>,
     /// Whether some values become null.
     pub(crate) has_markers: bool,
+    /// Whether it reads times from digits that are as likely to be plain numbers.
+    pub(crate) could_be_numbers: bool,
 }
 
 impl Reading {
@@ -120,6 +122,7 @@ impl Reading {
             rewrites_separators: false,
             two_notations: None,
             has_markers: false,
+            could_be_numbers: false,
         }
     }
 

@@ -230,6 +230,7 @@ pub(super) fn read(text: &str, values: &[&str], wanted: &DataType, stated: Optio
         doubt: replaced.or_else(|| formats.iter().find_map(|format| format.doubt(values, wanted))),
         ambiguity: formats.iter().any(|format| format.opposite().is_some()).then_some(Ambiguity::DayAndMonth),
         is_contested,
+        could_be_numbers: names.last().is_some_and(|format| format.ends_with("yyyyMM")),
         ..Reading::new(in_iso_form(text, &names, data_type), data_type.clone(), what, &misfits)
     })
 }
@@ -265,6 +266,7 @@ fn since_1970(text: &str, values: &[&str], data_type: &DataType) -> Option<Readi
         let sql = format!("if({text} rlike '^[0-9]{{{least},{most}}}$', {time}, {text})");
         (misfits.len() * 2 < values.len()).then(|| Reading {
             doubt: Some(format!("the numbers are taken for {unit} since 1970, in UTC")),
+            could_be_numbers: true,
             ..Reading::new(sql, data_type.clone(), format!("{unit} since 1970"), &misfits)
         })
     })

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use skein_protocol::ids::TableName;
 use skein_protocol::inspection::SourceColumn;
 use skein_protocol::policy::{EditScope, PolicyChange, PolicyEdit};
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::{Code, Problem, ProblemKind};
 
 use crate::mend::sentence;
 use crate::model::{self, Question};
@@ -149,10 +149,12 @@ async fn verified(
             Ok(sample) => samples.push(sample),
             // A table that has this very problem now says nothing about the change. An example is never waived.
             Err(Setback::Obstacle(obstacle))
-                if !obstacle.problem.what.starts_with("examples[")
-                    && verify::check(bench, policy.policy.clone(), &focus)
-                        .await
-                        .is_err_and(|now| now.into_problem() == obstacle.problem) =>
+                if !matches!(
+                    obstacle.problem.kind(),
+                    Some(ProblemKind::ExampleFails { .. } | ProblemKind::ExampleLacksColumn { .. })
+                ) && verify::check(bench, policy.policy.clone(), &focus)
+                    .await
+                    .is_err_and(|now| now.into_problem() == obstacle.problem) =>
             {
                 stuck_anyway = Some(Setback::Obstacle(obstacle));
             }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_protocol::lifecycle::commit::GuestMarker;
 use skein_protocol::lifecycle::guest::{self, ChangeFit, MAX_REPLANS};
 use skein_protocol::lifecycle::{FileDelta, LocationKey, TargetFile, TargetHead};
@@ -88,8 +89,10 @@ impl Worker {
             None => "nothing of this change is visible. Pause these writers, then cancel the migration and retry it",
         };
         // A round that is resumed comes here again, and its table must not stay paused for ever.
-        let was_resumed =
-            migration.history.last().is_some_and(|item| item.run == migration.run && item.what.starts_with("resumed"));
+        let was_resumed = migration.history.last().is_some_and(|item| {
+            item.run == migration.run
+                && matches!(item.event(), Some(HistoryEvent::Requested { outcome: RequestOutcome::Resumed, .. }))
+        });
         if was_resumed && migration.round().is_some() {
             return Ok(self.replanned(why));
         }

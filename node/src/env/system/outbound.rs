@@ -13,8 +13,8 @@ use skein_trust::Authorities;
 
 use super::smtp;
 use crate::host::{
-    MAX_OUTBOUND_ANSWER_BYTES, Mail, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError, OutboundMethod,
-    Proxy,
+    MAX_OUTBOUND_ANSWER_BYTES, Mail, MailError, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError,
+    OutboundMethod, Proxy,
 };
 
 /// An HTTP client that trusts `authorities` and those that browsers trust. No redirects, no proxy, no cookies.
@@ -37,8 +37,8 @@ impl Outbound for SystemOutbound {
         within(call.timeout, request(call, self.0.as_ref())).await
     }
 
-    async fn mail(&self, server: &MailServer, mail: Mail) -> Result<(), OutboundError> {
-        within(mail.timeout, smtp::send(server, mail)).await
+    async fn mail(&self, server: &MailServer, mail: Mail) -> Result<(), MailError> {
+        within(mail.timeout, smtp::send(server, mail)).await?
     }
 }
 

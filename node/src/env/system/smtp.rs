@@ -11,9 +11,10 @@ use lettre::transport::smtp::extension::ClientId;
 use lettre::{AsyncSmtpTransport, AsyncTransport, Tokio1Executor};
 use skein_trust::Authorities;
 
-use crate::host::{LASTING_REFUSAL, Mail, MailServer, MailTls};
+use crate::host::{Mail, MailError, MailServer, MailTls};
 
-pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<()> {
+/// The inner error is the server's refusal.
+pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<Result<(), MailError>> {
     let from: Mailbox = server.from.parse()?;
     let domain = from.email.domain().to_owned();
     // RFC 3834: mailboxes send no out-of-office reply to it.
@@ -35,8 +36,8 @@ pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<()> {
         transport = transport.credentials(Credentials::new(user.clone(), password.clone()));
     }
     match transport.build::<Tokio1Executor>().send(message).await {
-        Ok(_) => Ok(()),
-        Err(error) if error.is_permanent() => Err(anyhow::Error::new(error).context(LASTING_REFUSAL)),
+        Ok(_) => Ok(Ok(())),
+        Err(error) if error.is_permanent() => Ok(Err(MailError::Refused(format!("{:#}", anyhow::Error::new(error))))),
         Err(error) => Err(error.into()),
     }
 }

@@ -15,6 +15,7 @@ use skein_protocol::lifecycle::{
     SourceEntry, backup_name, omissions,
 };
 use skein_protocol::plan::Plan;
+use skein_protocol::problem::ProblemKind;
 
 use super::FollowError;
 use super::published::{Published, read_files};
@@ -171,7 +172,7 @@ pub(crate) async fn facts_for_request(
     let written = tables.first().map(HandoverFacts::written_files).unwrap_or_default();
     if written.iter().map(|file| file.bytes).sum::<u64>() <= READ_BY_REQUEST_BYTES {
         read_new_table(core, &mut tables).await?;
-    } else if let Some(refusal) = refusal.filter(|one| one.what == retire::NOT_INTACT) {
+    } else if let Some(refusal) = refusal.filter(|one| one.kind() == Some(ProblemKind::TargetNotIntact)) {
         for target in tables.iter_mut().flat_map(|facts| &mut facts.target).filter(|target| target.damaged.is_empty()) {
             target.damaged.push(format!("the last `skein retire` found that {}", refusal.why));
         }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
 
-use skein_node::host::{Mail, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError};
+use skein_node::host::{Mail, MailError, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError};
 
 /// Notes every call. Clones are the same.
 #[derive(Debug, Clone, Default)]
@@ -77,7 +77,7 @@ impl Outbound for MemoryOutbound {
             .map_err(OutboundError)
     }
 
-    async fn mail(&self, _: &MailServer, mail: Mail) -> Result<(), OutboundError> {
+    async fn mail(&self, _: &MailServer, mail: Mail) -> Result<(), MailError> {
         let mut inner = self.inner();
         inner.reach(&mail.to)?;
         inner.mails.push(mail);

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
 use crate::ids::BatchId;
+use crate::problem::Tolerance;
 use testimonies::facts::Facts;
 use testimonies::testimony::Testimony;
 
@@ -294,6 +295,37 @@ pub struct Difference {
     pub expected: String,
     /// The value that was found.
     pub found: String,
+    /// The kind of comparison. It is not stored: a verdict is computed from the evidence whenever it is needed.
+    #[serde(skip)]
+    pub kind: DifferenceKind,
+}
+
+/// The kind of comparison that found a [`Difference`], which decides the code and the advice of its problem.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum DifferenceKind {
+    /// Counts, checksums or statistics that must be equal. The engine reports only this kind.
+    #[default]
+    Unequal,
+    /// A check of the policy, or a rule's own check.
+    Check,
+    /// The legacy engine computes something else.
+    Witness,
+    /// The filter keeps no row.
+    NothingKept,
+    /// No value of a column fits its type.
+    OnlyNulls {
+        /// The separator that the lines seem to have, in words, if it is not the described one.
+        separator: Option<String>,
+    },
+    /// A limit of the policy is exceeded.
+    Exceeded {
+        /// The limit.
+        tolerance: Tolerance,
+        /// The share that was found, as a decimal number.
+        percent: String,
+        /// The rows or strings that make up this share.
+        count: u64,
+    },
 }
 
 impl fmt::Display for Difference {

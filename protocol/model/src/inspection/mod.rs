@@ -33,7 +33,7 @@ pub use deletes::{DeletedRows, DeletionVector};
 pub use delta::DeltaFormat;
 pub use known::{InspectionPurpose, KnownColumns};
 pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
-pub use opaque::{LET_SPARK_READ, OpaqueFormat, SparkReading};
+pub use opaque::{OpaqueFormat, SparkReading};
 pub use plain::{CsvDialect, PlainFormat};
 pub use reading::{ReadOptions, column_notes, timestamp_notes};
 pub use records::{BinaryFormat, RecordFormat};
@@ -512,9 +512,6 @@ impl ViewDefinition {
         words.any(|word| word.eq_ignore_ascii_case(name))
     }
 }
-
-/// The subject of the problem of a source table that does not exist. For a folder its code is that of an unreadable one.
-pub const NO_SUCH_TABLE: &str = "There is no such table";
 
 /// What a plan depends on beside its source table and the name of its target.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -6,9 +6,6 @@ use serde::{Deserialize, Serialize};
 use super::{Inspection, SourceFormat};
 use crate::plan::PlanSource;
 
-/// The beginning of the advice for a refused table that Spark may be able to read.
-pub const LET_SPARK_READ: &str = "Set spec.spark in the policy, so that Spark reads it (`skein docs spark`)";
-
 /// A format that Skein does not decode.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -90,13 +90,17 @@ pub struct DamagedFile {
     pub partition: String,
     /// Its location, and what is wrong with it.
     pub why: String,
+    /// Its location, if it is a file of a table that Skein has written to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub location: Option<String>,
 }
 
 impl DamagedFile {
     /// A finding about `file`.
     #[must_use]
     pub fn of(file: &TargetFile, why: &str) -> Self {
-        Self { partition: file.partition.clone(), why: format!("{}: {why}", file.location) }
+        let why = format!("{}: {why}", file.location);
+        Self { partition: file.partition.clone(), why, location: Some(file.location.clone()) }
     }
 }
 

@@ -74,7 +74,7 @@ pub struct TrialResult {
     /// The rows that are shown, in the order of files and rows.
     pub rows: Vec<TrialRow>,
     /// For each example, how the result differs from it.
-    pub examples: Vec<Option<String>>,
+    pub examples: Vec<Option<ExampleMismatch>>,
     /// The counts of a change.
     pub touched: Option<Touched>,
     /// The cost of a batch.
@@ -82,6 +82,21 @@ pub struct TrialResult {
     /// The estimated number of the target's partitions.
     #[serde(default)]
     pub partitions: u64,
+}
+
+/// How the result of the rules differs from an example.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExampleMismatch {
+    /// The first target column that differs or fails, unless the whole row does.
+    pub column: Option<String>,
+    /// The difference, for people.
+    pub why: String,
+}
+
+impl From<String> for ExampleMismatch {
+    fn from(why: String) -> Self {
+        Self { column: None, why }
+    }
 }
 
 /// The cost of a batch, read-back included.
@@ -124,6 +139,9 @@ pub struct TrialRow {
     pub fate: RowFate,
     /// The rule that it breaks.
     pub reason: Option<String>,
+    /// The target column whose cast or expression fails on it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing_column: Option<String>,
 }
 
 /// A value of a transformed row.

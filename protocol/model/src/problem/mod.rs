@@ -4,14 +4,19 @@
 //! Holds: [`Problem`] and [`Code`]. Every code has a page under `docs/errors/`.
 
 mod cause;
+mod kind;
+mod sentences;
 mod shortening;
 
 use std::fmt;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
 
+use crate::wording;
 pub use cause::Cause;
+pub use kind::{ProblemKind, Tolerance};
 pub use shortening::shorten;
 
 macro_rules! codes {
@@ -119,6 +124,14 @@ codes! {
     /** No reachable node has a plan or evidence that the ledger refers to. */ DocumentMissing = "DOCUMENT_MISSING",
 }
 
+impl Code {
+    /// The code that is written as `text`.
+    #[must_use]
+    pub fn named(text: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|code| code.as_str() == text)
+    }
+}
+
 impl fmt::Display for Code {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())
@@ -126,7 +139,7 @@ impl fmt::Display for Code {
 }
 
 /// One problem, complete enough to act upon.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema, thiserror::Error)]
 #[error("{code}: {what}{}: {why}. {next}", .dataset.as_ref().map(|d| format!(" ({d})")).unwrap_or_default())]
 pub struct Problem {
     /// Stable code.
@@ -139,12 +152,49 @@ pub struct Problem {
     pub why: String,
     /// The next step.
     pub next: String,
+    /// What exactly went wrong, for programs. Many problems have only their code, as do all from before format 9.
+    // Decisions read `Problem::kind`, which also knows the problems of earlier releases.
+    #[serde(default, rename = "kind")]
+    #[schemars(skip_serializing_if = "Option::is_none")]
+    pub stated_kind: Option<Box<ProblemKind>>,
+}
+
+/// JSON leaves an absent kind out. A frame has no names, so it must have every field.
+impl Serialize for Problem {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { code, what, dataset, why, next, stated_kind } = self;
+        let has_kind = stated_kind.is_some() || !serializer.is_human_readable();
+        let mut fields = serializer.serialize_struct("Problem", 5 + usize::from(has_kind))?;
+        fields.serialize_field("code", code)?;
+        fields.serialize_field("what", what)?;
+        fields.serialize_field("dataset", dataset)?;
+        fields.serialize_field("why", why)?;
+        fields.serialize_field("next", next)?;
+        if has_kind {
+            fields.serialize_field("kind", stated_kind)?;
+        }
+        fields.end()
+    }
 }
 
 impl Problem {
     /// A problem that concerns no single dataset (yet; see [`Problem::of`]).
     pub fn new(code: Code, what: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
-        Self { code, what: what.into(), dataset: None, why: why.into(), next: next.into() }
+        Self {
+            code,
+            what: wording::sentence(what),
+            dataset: None,
+            why: wording::sentence(why),
+            next: wording::sentence(next),
+            stated_kind: None,
+        }
+    }
+
+    /// The same problem, with the facts that programs decide on.
+    #[must_use]
+    pub fn with_kind(mut self, kind: ProblemKind) -> Self {
+        self.stated_kind = Some(Box::new(kind));
+        self
     }
 
     /// The same problem, said of `dataset`.

@@ -21,8 +21,9 @@ pub fn shorten(text: &mut String) {
 impl Problem {
     /// Shortens each of its strings. Hide secrets and masked values first: a part of one would not be recognised.
     pub fn shorten(&mut self) {
-        let Self { code: _, what, dataset, why, next } = self;
-        [what, why, next].into_iter().chain(dataset).for_each(shorten);
+        let Self { code: _, what, dataset, why, next, stated_kind } = self;
+        let name = stated_kind.as_mut().and_then(|kind| kind.name_mut());
+        [what, why, next].into_iter().chain(dataset).chain(name).for_each(shorten);
     }
 }
 

@@ -12,7 +12,7 @@ mod spark_forms;
 mod spark_query;
 
 pub use crate::evidence::testimonies::facts::{ColumnFacts, Facts, found};
-pub use crate::evidence::testimonies::testimony::{Answer, COMPARED, Pair, Testimony, first_difference, pairs};
+pub use crate::evidence::testimonies::testimony::{Answer, Pair, Testimony, first_difference, pairs};
 pub use crate::evidence::testimonies::value::{MAX_SHOWN, Value, has_bounds, has_sum, scale_of};
 pub use crate::plan::witness_scope::{Column, Place, Rows, Scope, Witnessed};
 pub use dialect::has_hive_text;

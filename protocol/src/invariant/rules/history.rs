@@ -38,7 +38,7 @@ pub(crate) fn changes_are_told(step: &AppliedChange<'_>) -> Verdict {
         }
         _ => "",
     };
-    ensure(step.told.last().is_none_or(|line| line.what.contains(reason)), || {
+    ensure(step.told.last().is_none_or(|line| reason.is_empty() || line.has_reason(reason)), || {
         format!("the reason {reason:?} of {} is not told", short(step.entry))
     })
 }

@@ -5,6 +5,7 @@ use crate::data_plane::{Class, StagedTable};
 use crate::hash::Hash256;
 use crate::ids::{Attempt, Epoch, MigrationId, Run, TableUuid};
 use crate::ledger::entry::{Answer, AppliedPolicy, Entry, PlanSummary, Request, TransferReason, Work};
+use crate::ledger::migration::history::{HistoryEvent, RequestOutcome};
 use crate::ledger::migration::{Phase, WithdrawReason};
 use crate::ledger::scenario::{NODE, Scenario, opened, opened_by};
 use crate::problem::{Code, Problem};
@@ -437,7 +438,14 @@ fn a_change_without_its_line_actor_or_reason_is_seen() {
     };
     paused().breaks("changes-told", |scene| scene.told.clear());
     paused().breaks("changes-told", |scene| scene.told[0].actor = "nobody".to_owned());
-    paused().breaks("changes-told", |scene| scene.told[0].what = "paused by request".to_owned());
+    paused().breaks("changes-told", |scene| {
+        scene.told[0].what = "paused by request".to_owned();
+        scene.told[0].stated_event = None;
+    });
+    paused().breaks("changes-told", |scene| {
+        let event = HistoryEvent::Requested { outcome: RequestOutcome::Paused, reason: String::new() };
+        scene.told[0].stated_event = Some(Box::new(event));
+    });
     paused().breaks("changes-told", |scene| scene.after.history -= 1);
     paused().breaks("changes-told", |scene| scene.told[0].phase = Phase::Ready);
 }

@@ -3,6 +3,7 @@
 use super::{Stamp, quarantine, wrong_phase};
 use crate::ledger::entry::{Answer, AppliedPolicy, Fence};
 use crate::ledger::migration::Phase;
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::state::State;
 use crate::ledger::tasks::Verified;
 use crate::problem::{Code, Problem};
@@ -25,7 +26,7 @@ pub(super) fn ended(
         }
         migration.uncollected = migration.stages.len() > 1;
         migration.compared = Some(Box::new(verified.clone()));
-        Some(format!("compared: {}", verified.summary))
+        Some(HistoryEvent::Compared { summary: verified.summary.clone() })
     });
     Ok(Answer::Applied)
 }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::requests::with_reason;
 use super::{Stamp, rounds, tasks, unknown, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
 use crate::ids::MigrationId;
 use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::ledger::entry::Answer;
+use crate::ledger::migration::history::{HistoryEvent, with_reason};
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::ledger::tasks::{Depth, Task};
@@ -97,7 +97,7 @@ pub(super) fn requested(
             earlier.extend(migration.following.get_or_insert_default().cutover.replace(number));
             None
         });
-        state.tell(id, stamp, with_reason(&format!("cut-over {number} is requested"), reason));
+        state.tell(id, stamp, HistoryEvent::CutoverRequested { number, reason: reason.to_owned() });
     }
     // The histories of its tables tell of a cut-over that is nobody's last one.
     for old in earlier {
@@ -125,14 +125,23 @@ pub(super) fn decided(
 ) -> Applied {
     let mut cutover = named(state, number, tables)?;
     cutover.allows(decision, stamp.actor)?;
-    let (said, to) = match (decision, cutover.step) {
-        (CutoverDecision::Approve, _) => ("is approved", None),
-        (CutoverDecision::Abort, _) => ("is given up", Some(cutover.way_out())),
-        (CutoverDecision::Confirm, CutoverStep::Stop) => ("has its writers stopped", Some(CutoverStep::LastRound)),
-        (CutoverDecision::Confirm, CutoverStep::Switch) => ("has its writers started", Some(CutoverStep::Done)),
-        (CutoverDecision::Confirm, _) => ("has its writers started", Some(CutoverStep::Aborted)),
+    let given = reason.to_owned();
+    let (event, to) = match (decision, cutover.step) {
+        (CutoverDecision::Approve, _) => (HistoryEvent::CutoverApproved { number, reason: given }, None),
+        (CutoverDecision::Abort, _) => {
+            (HistoryEvent::CutoverGivenUp { number, reason: given }, Some(cutover.way_out()))
+        }
+        (CutoverDecision::Confirm, CutoverStep::Stop) => {
+            (HistoryEvent::WritersStopped { number, reason: given }, Some(CutoverStep::LastRound))
+        }
+        (CutoverDecision::Confirm, CutoverStep::Switch) => {
+            (HistoryEvent::WritersStarted { number, reason: given }, Some(CutoverStep::Done))
+        }
+        (CutoverDecision::Confirm, _) => {
+            (HistoryEvent::WritersStarted { number, reason: given }, Some(CutoverStep::Aborted))
+        }
     };
-    tables.iter().for_each(|id| state.tell(*id, stamp, with_reason(&format!("cut-over {number} {said}"), reason)));
+    tables.iter().for_each(|id| state.tell(*id, stamp, event.clone()));
     let Some(to) = to else {
         cutover.approved_by.push(stamp.actor.to_owned());
         state.cutovers.insert(number, cutover);
@@ -205,7 +214,7 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
     }
     (cutover.step, cutover.turn, cutover.rounds) = (to, cutover.turn + 1, cutover.rounds_now(state));
     let because = cutover.problem.as_ref().filter(|_| gives_up).map_or("", |problem| &problem.why);
-    let said = with_reason(&format!("cut-over {number}: {}", to.name()), because);
+    let event = HistoryEvent::CutoverStepBegan { number, step: to, why: because.to_owned() };
     state.cutovers.insert(number, cutover);
     for id in tables {
         let is_part = |table: &&Migration| {
@@ -240,7 +249,7 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
             None
         });
         if is_first {
-            state.tell(id, stamp, said.clone());
+            state.tell(id, stamp, event.clone());
         }
         rounds::open_if_requested(state, stamp, id);
     }

@@ -5,6 +5,7 @@ use crate::ids::{MigrationId, TableName};
 use crate::ledger::entry::AppliedPolicy;
 use crate::ledger::fold::Fold;
 use crate::ledger::migration::Migration;
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::policies::PolicyRecord;
 use crate::ledger::state::State;
 use crate::policy::Policy;
@@ -70,5 +71,6 @@ pub(super) fn join(state: &mut State, stamp: Stamp<'_>, id: MigrationId, tables:
         }
         None
     });
-    state.tell(id, stamp, format!("the merge gets {}", crate::shown::shortened(&names.join(", "), 400)));
+    let tables = crate::shown::shortened(&names.join(", "), 400);
+    state.tell(id, stamp, HistoryEvent::MergeJoined { tables });
 }

@@ -25,6 +25,7 @@ use super::entry::{Answer, Entry, Fence};
 use super::exports::{self, Milestone};
 use super::fold::{Fold, Proposal};
 use super::following::EarlierRun;
+use super::migration::history::HistoryEvent;
 use super::migration::{HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
 use super::outbox;
 use super::state::{Claim, State};
@@ -32,7 +33,7 @@ use super::tally::Part;
 use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ids::{Epoch, MigrationId, Run};
-use crate::problem::{Code, Problem};
+use crate::problem::{Code, Problem, ProblemKind};
 use crate::wire::Format;
 pub use joins::Joining;
 pub use kept::Kept;
@@ -70,6 +71,14 @@ struct Stamp<'a> {
     actor: &'a str,
     /// The fleet's format before the entry.
     format: Format,
+}
+
+impl Stamp<'_> {
+    /// Gives a kind to a problem that the fold makes, if the fleet's snapshots have room for it. Otherwise a node that
+    /// starts from a snapshot would lack what the others have.
+    fn with_kind(self, problem: Problem, kind: ProblemKind) -> Problem {
+        if self.format >= Format::KINDS { problem.with_kind(kind) } else { problem }
+    }
 }
 
 /// Folds one entry in, and leaves a record of it if somebody changed something.
@@ -340,7 +349,12 @@ impl State {
 
     /// Changes one migration and keeps indexes, times and history in step. The closure says what happened; `None`
     /// leaves no line in the history.
-    fn change(&mut self, id: MigrationId, stamp: Stamp<'_>, change: impl FnOnce(&mut Migration) -> Option<String>) {
+    fn change(
+        &mut self,
+        id: MigrationId,
+        stamp: Stamp<'_>,
+        change: impl FnOnce(&mut Migration) -> Option<HistoryEvent>,
+    ) {
         let Some(migration) = self.migrations.get_mut(&id) else { return };
         let (before, place, part) = (migration.phase, Place::owned(migration), Part::of(migration));
         let had_round = migration.round().is_some();
@@ -363,8 +377,8 @@ impl State {
         }
         self.due.moved(place, Place::owned(migration));
         self.tally.changed(migration, part, Part::of(migration));
-        if let Some(what) = said {
-            remember(migration, stamp, what);
+        if let Some(event) = said {
+            remember(migration, stamp, event);
         }
         if before != after && !migration.claims_target() {
             let key = Claim::of(&migration.target_connection, &migration.target);
@@ -381,7 +395,7 @@ impl State {
 /// A history of more lines than this grows as lists do, by doubling.
 const LONG_HISTORY: usize = 16;
 
-fn remember(migration: &mut Migration, stamp: Stamp<'_>, what: String) {
+fn remember(migration: &mut Migration, stamp: Stamp<'_>, event: HistoryEvent) {
     if migration.history.len() >= HISTORY_LIMIT {
         migration.history.remove(0);
     }
@@ -391,7 +405,9 @@ fn remember(migration: &mut Migration, stamp: Stamp<'_>, what: String) {
         actor: if defects::is(Defect::HistoryWithoutActor) { String::new() } else { stamp.actor.to_owned() },
         run: migration.run,
         phase: migration.phase,
-        what,
+        what: event.sentence(),
+        // Snapshots of earlier formats have no room for it, and must hold the whole state.
+        stated_event: (stamp.format >= Format::KINDS).then(|| Box::new(event)),
     };
     if migration.history.len() < LONG_HISTORY {
         // Most have a handful of lines, and there may be a million of them.

@@ -6,6 +6,7 @@ use crate::ids::{MigrationId, NodeId, SessionNo};
 use crate::ledger::cutover::CutoverStep;
 use crate::ledger::due::Place;
 use crate::ledger::entry::{Answer, Fence, TransferReason};
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::placement::{SeatLoad, place};
 use crate::ledger::state::State;
@@ -43,9 +44,7 @@ pub(super) fn taken_up(state: &mut State, stamp: Stamp<'_>, node: NodeId, sessio
     let owned: Vec<MigrationId> = owned.map(|migration| migration.id).collect();
     let owned = if defects::is(Defect::SessionKeepsEpoch) { Vec::new() } else { owned };
     for id in owned {
-        state.change(id, stamp, |migration| {
-            adopt(migration, &Death::none(), || format!("taken up again in session {session} of its node"))
-        });
+        state.change(id, stamp, |migration| adopt(migration, &Death::none(), HistoryEvent::TakenUp { session }));
     }
 }
 
@@ -72,7 +71,7 @@ pub(super) fn rehome(state: &mut State, stamp: Stamp<'_>, death: &Death) {
         state.change(id, stamp, |migration| {
             let from = migration.owner;
             migration.owner = to;
-            adopt(migration, death, || format!("adopted by node {to} from node {from}"))
+            adopt(migration, death, HistoryEvent::Adopted { from, to })
         });
     }
 }
@@ -150,11 +149,11 @@ fn transfer(
     let from = migration.owner;
     state.change(fence.migration, stamp, |migration| {
         migration.owner = to;
-        let verb = match reason {
-            TransferReason::Steal => "stolen",
-            TransferReason::Drain | TransferReason::Spread => "taken over",
+        let event = match reason {
+            TransferReason::Steal => HistoryEvent::Stolen { from, to },
+            TransferReason::Drain | TransferReason::Spread => HistoryEvent::TakenOver { from, to },
         };
-        adopt(migration, &Death::none(), || format!("{verb} by node {to} from node {from}"))
+        adopt(migration, &Death::none(), event)
     });
     Ok(())
 }
@@ -212,14 +211,13 @@ fn close_run_by(state: &mut State, stamp: Stamp<'_>, death: &Death) {
                 }
             }
             migration.uncollected = true;
-            poisoned(migration)
-                .or_else(|| Some(format!("{lost} open batches are over: the node that ran them is gone")))
+            poisoned(migration).or(Some(HistoryEvent::BatchesLost { batches: lost }))
         });
     }
 }
 
 /// A higher epoch: what the old one had begun is over; what it recorded stays.
-fn adopt(migration: &mut Migration, death: &Death, said: impl FnOnce() -> String) -> Option<String> {
+fn adopt(migration: &mut Migration, death: &Death, event: HistoryEvent) -> Option<HistoryEvent> {
     migration.epoch = if defects::is(Defect::AdoptionKeepsEpoch) { migration.epoch } else { migration.epoch.next() };
     if defects::is(Defect::AdoptionDropsIntent) && migration.phase == Phase::Commit {
         migration.intent = None;
@@ -238,11 +236,11 @@ fn adopt(migration: &mut Migration, death: &Death, said: impl FnOnce() -> String
         }
     }
     migration.uncollected |= matches!(migration.step(), Phase::Validation | Phase::RollingBack);
-    poisoned(migration).or_else(|| migration.phase.is_active().then(said))
+    poisoned(migration).or_else(|| migration.phase.is_active().then_some(event))
 }
 
 /// Quarantines a migration one of whose batches takes its nodes down.
-fn poisoned(migration: &mut Migration) -> Option<String> {
+fn poisoned(migration: &mut Migration) -> Option<HistoryEvent> {
     if !matches!(migration.step(), Phase::Ready | Phase::Execution) || defects::is(Defect::PoisonNeverSeen) {
         return None;
     }
@@ -267,5 +265,5 @@ fn poisoned(migration: &mut Migration) -> Option<String> {
         "look at the nodes' logs and memory limits, then retry the migration",
     );
     quarantine(migration, problem);
-    Some("quarantined: a batch took its nodes down again and again".to_owned())
+    Some(HistoryEvent::Poisoned)
 }

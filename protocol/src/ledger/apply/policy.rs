@@ -8,6 +8,7 @@ use crate::hash::Hash256;
 use crate::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
 use crate::ledger::due::Place;
 use crate::ledger::entry::{Answer, AppliedPolicy, RequestKey};
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::migration::{Migration, Phase, WorkState};
 use crate::ledger::policies::PolicyRecord;
 use crate::ledger::proposals::Acceptance;
@@ -212,12 +213,10 @@ fn supersede(
                     rounds::discard(migration);
                 }
                 Some(match why {
-                    Kept::Settled => {
-                        format!("kept: generation {generation} of its policy found its target published or about to be")
-                    }
+                    Kept::Settled => HistoryEvent::Kept { generation },
                     Kept::Unchanged => {
                         (migration.priority, migration.attempts) = (policy.priority, policy.attempts);
-                        format!("left as it is: generation {generation} of its policy changes nothing for it")
+                        HistoryEvent::LeftUnchanged { generation }
                     }
                 })
             });
@@ -226,7 +225,7 @@ fn supersede(
         superseded.push(*id);
         state.change(*id, stamp, |migration| {
             end_unpublished(migration, Phase::Cancelled);
-            Some(format!("superseded by generation {generation} of its policy"))
+            Some(HistoryEvent::Superseded { generation })
         });
     }
     (superseded, kept)
@@ -308,7 +307,7 @@ fn create(
             state.claims.insert(key, id);
         }
     }
-    remember(&mut migration, stamp, format!("created by generation {generation} of policy {}", policy.name));
+    remember(&mut migration, stamp, HistoryEvent::Created { generation, policy: policy.name.clone() });
     state.by_phase.entry(migration.phase).or_default().insert(id);
     state.due.moved(None, Place::owned(&migration));
     state.migrations.insert(migration);

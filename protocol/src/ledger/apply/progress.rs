@@ -9,9 +9,10 @@ use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, NodeId};
 use crate::ledger::entry::KeptBatch;
 use crate::ledger::entry::{Answer, BatchTotals, Fence, PlanSummary, Work};
+use crate::ledger::migration::history::{ApprovalNeed, HistoryEvent};
 use crate::ledger::migration::{BatchState, Migration, Phase};
 use crate::ledger::state::State;
-use crate::problem::{Code, Problem};
+use crate::problem::{Code, Problem, ProblemKind};
 
 type Applied = Result<Answer, Problem>;
 
@@ -60,23 +61,22 @@ pub(super) fn planned(
                 migration.approved_rules.as_deref() == Some(&rules.key),
             ),
         };
-        let mut name = format!("plan {}", plan.hash.short());
-        if !kept.is_empty() {
-            name += &format!(", which keeps {} finished batches,", kept.len());
-        }
+        let planned = |approval, question| {
+            Some(HistoryEvent::Planned { plan: plan.hash, kept_batches: kept.len(), approval, question })
+        };
         migration.plan = Some(Box::new(plan.clone()));
         if required && !approved && !defects::is(Defect::ApprovalForgotten) {
             migration.phase = Phase::Approval;
-            let question = plan.rules.as_ref().and_then(|rules| rules.question.as_ref());
-            let why = question.map(|question| format!(": {question}")).unwrap_or_default();
-            return Some(format!("{name} waits for approval{why}"));
+            let question = plan.rules.as_ref().and_then(|rules| rules.question.clone());
+            return planned(ApprovalNeed::Awaited, question);
         }
         begin(migration);
-        Some(match (required, &plan.rules) {
-            (true, None) => format!("{name} is the one that was approved before"),
-            (true, Some(_)) => format!("{name} has the rules that were approved before"),
-            (false, _) => format!("{name} needs no approval"),
-        })
+        let approval = match (required, &plan.rules) {
+            (true, None) => ApprovalNeed::SamePlan,
+            (true, Some(_)) => ApprovalNeed::SameRules,
+            (false, _) => ApprovalNeed::NotRequired,
+        };
+        planned(approval, None)
     });
     Ok(Answer::Applied)
 }
@@ -102,7 +102,7 @@ pub(super) fn replanned(
     }
     state.change(fence.migration, stamp, |migration| {
         next_run_keeping(migration);
-        Some(format!("it is planned again: {why}"))
+        Some(HistoryEvent::Replanned { why: why.to_owned() })
     });
     Ok(Answer::Applied)
 }
@@ -115,7 +115,7 @@ pub(super) fn postponed(state: &mut State, stamp: Stamp<'_>, fence: Fence, until
     state.change(fence.migration, stamp, |migration| {
         migration.outage = None;
         let is_first = std::mem::replace(&mut migration.work.not_before, until) == 0;
-        is_first.then(|| why.to_owned())
+        is_first.then(|| HistoryEvent::Postponed { why: why.to_owned() })
     });
     Ok(Answer::Applied)
 }
@@ -143,7 +143,7 @@ pub(super) fn refused(
     state.change(fence.migration, stamp, |migration| {
         migration.refusal = Some(refusal);
         quarantine(migration, problem.clone());
-        Some(format!("refused: {}", problem.code))
+        Some(HistoryEvent::Refused { code: problem.code })
     });
     Ok(Answer::Applied)
 }
@@ -172,7 +172,7 @@ pub(super) fn batch_started(
         migration.set_step(Phase::Execution);
         let batch = batch_mut(migration, id);
         (batch.running, batch.runner, batch.started_at) = (Some(attempt), Some(runner), stamp.at_millis);
-        first.then(|| "execution began".to_owned())
+        first.then_some(HistoryEvent::ExecutionBegan)
     });
     Ok(Answer::Applied)
 }
@@ -232,7 +232,7 @@ pub(super) fn batch_done(
         }
         migration.executed_at = stamp.at_millis;
         enter(migration, Phase::Validation);
-        Some(format!("all {} batches are done", migration.batch_counts().1))
+        Some(HistoryEvent::BatchesDone { batches: migration.batch_counts().1 })
     });
     Ok(Answer::Applied)
 }
@@ -266,20 +266,18 @@ pub(super) fn batch_failed(
         let failures = batch.failures;
         if problem.code == Code::SourceChanged {
             pause(migration, problem.clone());
-            return Some(format!("paused: {}", problem.code));
+            return Some(HistoryEvent::Paused { code: problem.code, why: None });
         }
         Some(match class {
             Class::Permanent => {
                 quarantine(migration, problem.clone());
-                format!("quarantined: batch {id} failed for good: {}", problem.code)
+                HistoryEvent::BatchFailed { batch: id, code: problem.code }
             }
             Class::Transient if failures >= attempts => {
                 quarantine(migration, exhausted(stamp, problem, &format!("batch {id}"), failures));
-                format!("quarantined: batch {id} failed {failures} times, last with {}", problem.code)
+                HistoryEvent::BatchExhausted { batch: id, code: problem.code, failures }
             }
-            Class::Transient => {
-                format!("batch {id} failed with {} ({failures} of {attempts}); it will be tried again", problem.code)
-            }
+            Class::Transient => HistoryEvent::BatchRetried { batch: id, code: problem.code, failures, attempts },
         })
     });
     Ok(Answer::Applied)
@@ -307,10 +305,7 @@ pub(super) fn work_failed(
         migration.next_attempt = migration.next_attempt.next();
         let (failures, attempts) = (migration.work.failures, migration.attempts);
         if class == Class::Transient && failures < attempts {
-            return Some(format!(
-                "{} failed with {} ({failures} of {attempts}); it will be tried again",
-                migration.phase, problem.code
-            ));
+            return Some(HistoryEvent::WorkRetried { phase: migration.phase, code: problem.code, failures, attempts });
         }
         let phase = migration.step();
         let problem = match class {
@@ -320,10 +315,10 @@ pub(super) fn work_failed(
         // With an open intent the table may become visible at any time: a run like that can wait, but not end.
         if migration.intent.is_some() && !defects::is(Defect::UnknownAsFailure) {
             pause(migration, problem);
-            Some(format!("paused: {phase} failed"))
+            Some(HistoryEvent::WorkPaused { phase })
         } else {
             quarantine(migration, problem);
-            Some(format!("quarantined: {phase} failed"))
+            Some(HistoryEvent::WorkQuarantined { phase })
         }
     });
     Ok(Answer::Applied)
@@ -358,7 +353,7 @@ pub(super) fn differs(
         }
         close_batches(migration);
         pause(migration, problem.clone());
-        Some(format!("paused: {}: {}", problem.code, problem.why))
+        Some(HistoryEvent::paused_by(problem))
     });
     Ok(Answer::Applied)
 }
@@ -367,14 +362,15 @@ fn exhausted(stamp: Stamp<'_>, last: &Problem, what: &str, failures: u32) -> Pro
     // Nodes of earlier releases must fold the same text.
     let advice = match stamp.format < crate::wire::Format::PROGRAMME {
         true => &last.next,
-        false => last.next.trim_end_matches("; Skein retries automatically"),
+        false => last.advice_without_retry(),
     };
-    Problem::new(
+    let problem = Problem::new(
         Code::AttemptsExhausted,
         what,
         format!("it failed {failures} times, the last time with {}: {}", last.code, last.why),
         format!("{advice}; then retry the migration"),
-    )
+    );
+    stamp.with_kind(problem, ProblemKind::Exhausted { last: last.code })
 }
 
 pub(super) fn batch_mut(migration: &mut Migration, id: BatchId) -> &mut BatchState {

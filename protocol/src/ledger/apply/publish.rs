@@ -6,6 +6,7 @@ use crate::hash::Hash256;
 use crate::ids::TableUuid;
 use crate::ledger::documents::{self, DocumentCheck};
 use crate::ledger::entry::{Answer, Fence};
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::migration::{Intent, Phase, Tombstone, WithdrawReason};
 use crate::ledger::state::State;
 use crate::ledger::tasks::Task;
@@ -32,7 +33,7 @@ pub(super) fn intent(
     }
     state.change(fence.migration, stamp, |migration| {
         let at_millis = stamp.at_millis;
-        let said = format!("validated; {} rows in {} files are going to be published", table.rows, table.files);
+        let said = HistoryEvent::Validated { rows: table.rows, files: table.files };
         let table = table.clone();
         migration.intent = Some(Box::new(Intent { run: migration.run, plan, table, evidence, at_millis }));
         enter(migration, Phase::Commit);
@@ -58,7 +59,7 @@ pub(super) fn committed(state: &mut State, stamp: Stamp<'_>, fence: Fence, locat
         migration.tombstone = None;
         // The table refers to what the last stage wrote; what the earlier ones found out has served its purpose.
         migration.uncollected |= migration.stages.len() > 1;
-        Some(format!("published as {}", migration.target))
+        Some(HistoryEvent::Published { target: migration.target.clone() })
     });
     Ok(Answer::Applied)
 }
@@ -95,7 +96,7 @@ pub(super) fn withdrawn(state: &mut State, stamp: Stamp<'_>, fence: Fence, tombs
         migration.uncollected = true;
         migration.committed_at = None;
         migration.following.iter_mut().for_each(|following| following.round = None);
-        Some(format!("{} is withdrawn; the source was never touched", migration.target))
+        Some(HistoryEvent::Withdrawn { target: migration.target.clone() })
     });
     Ok(Answer::Applied)
 }
@@ -114,7 +115,7 @@ pub(super) fn withdraw_refused(state: &mut State, stamp: Stamp<'_>, fence: Fence
         if migration.round().is_some() {
             enter(migration, Phase::Commit);
         }
-        Some(format!("not withdrawn: {}", problem.code))
+        Some(HistoryEvent::NotWithdrawn { code: problem.code })
     });
     Ok(Answer::Applied)
 }
@@ -127,7 +128,7 @@ pub(super) fn tombstone_released(state: &mut State, stamp: Stamp<'_>, fence: Fen
     state.change(fence.migration, stamp, |migration| {
         migration.tombstone = None;
         migration.outage = None;
-        Some("the name is free again".to_owned())
+        Some(HistoryEvent::NameFreed)
     });
     Ok(Answer::Applied)
 }
@@ -149,7 +150,7 @@ pub(super) fn collected(state: &mut State, stamp: Stamp<'_>, fence: Fence, files
         migration.uncollected = false;
         migration.outage = None;
         let is_news = files > 0 && migration.first_publication().is_none();
-        is_news.then(|| format!("removed {files} staged files of {bytes} bytes that nothing refers to"))
+        is_news.then_some(HistoryEvent::Collected { files, bytes })
     });
     rounds::open_if_requested(state, stamp, fence.migration);
     Ok(Answer::Applied)

@@ -8,6 +8,7 @@ use crate::hash::Hash256;
 use crate::ids::{MigrationId, PolicyName};
 use crate::ledger::access::Approval as Given;
 use crate::ledger::entry::{Answer, Request};
+use crate::ledger::migration::history::{HistoryEvent, RequestOutcome, with_reason};
 use crate::ledger::migration::{Migration, Phase, WithdrawReason};
 use crate::ledger::state::{Claim, State};
 use crate::ledger::tasks::Task;
@@ -38,17 +39,13 @@ pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
             state.access.approvals.remove(id);
         }
         state.change(*id, stamp, |migration| {
-            let mut what = format!("plan {} was approved", hash.short());
-            if wanted > 1 {
-                what += &format!(" ({given} of {wanted})");
-            }
             if given >= wanted {
                 migration.approved = Some(Box::new((*hash, stamp.actor.to_owned(), stamp.at_millis)));
                 let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
                 migration.approved_rules = rules.map(|rules| Box::new(rules.key));
                 progress::begin(migration);
             }
-            Some(with_reason(&what, reason))
+            Some(HistoryEvent::Approved { plan: *hash, given, wanted, reason: reason.to_owned() })
         });
         Ok(())
     })
@@ -65,14 +62,14 @@ pub(super) fn rejected(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
         state.allows_rejection(migration, hash)?;
         state.access.approvals.remove(id);
         state.change(*id, stamp, |migration| {
-            let what = with_reason(&format!("plan {} was rejected", hash.short()), reason);
+            let event = HistoryEvent::Rejected { plan: *hash, reason: reason.to_owned() };
             if migration.is_published() {
                 let next = "change the source or the policy, then retry; the published table stays as it is";
-                pause(migration, Problem::new(Code::ByRequest, "the round", what.clone(), next));
+                pause(migration, Problem::new(Code::ByRequest, "the round", event.sentence(), next));
             } else {
                 end_unpublished(migration, Phase::Cancelled);
             }
-            Some(what)
+            Some(event)
         });
         Ok(())
     })
@@ -93,7 +90,7 @@ pub(super) fn requested(
             state.claims.insert(key, *id);
         }
         state.change(*id, stamp, |migration| {
-            let said = match request {
+            let outcome = match request {
                 Request::Pause => {
                     let problem = Problem::new(
                         Code::ByRequest,
@@ -102,20 +99,20 @@ pub(super) fn requested(
                         "resume it",
                     );
                     pause(migration, problem);
-                    "paused by request"
+                    RequestOutcome::Paused
                 }
                 Request::Resume if migration.phase == Phase::Committed || is_held_back(migration) => {
                     if migration.phase == Phase::Paused {
                         rounds::discard(migration);
                     }
                     tasks::begin(migration, stamp, Task::Release);
-                    "the partitions that were rolled back are copied again"
+                    RequestOutcome::HeldReleased
                 }
                 Request::Resume => resume(migration),
                 Request::Cancel => cancel(migration),
                 Request::Retry if migration.is_published() => {
                     rounds::discard(migration);
-                    "the round is planned again"
+                    RequestOutcome::RoundRetried
                 }
                 Request::Retry
                     if stamp.format >= Format::KEPT_BATCHES
@@ -123,18 +120,19 @@ pub(super) fn requested(
                         && !migration.compares =>
                 {
                     next_run_keeping(migration);
-                    "the next run begins"
+                    RequestOutcome::Retried
                 }
                 Request::Retry => {
                     next_run(migration);
-                    "the next run begins"
+                    RequestOutcome::Retried
                 }
                 Request::Rollback => {
                     withdraw(migration, WithdrawReason::Rollback);
-                    "rollback begins"
+                    RequestOutcome::RollbackBegan
                 }
             };
-            (!defects::is(Defect::HistoryWithoutRequests)).then(|| with_reason(said, reason))
+            (!defects::is(Defect::HistoryWithoutRequests))
+                .then(|| HistoryEvent::Requested { outcome, reason: reason.to_owned() })
         });
         rounds::open_if_requested(state, stamp, *id);
         Ok(())
@@ -162,7 +160,7 @@ fn is_held_back(migration: &Migration) -> bool {
     migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::Lagging)
 }
 
-fn resume(migration: &mut Migration) -> &'static str {
+fn resume(migration: &mut Migration) -> RequestOutcome {
     let from = migration.from.take().unwrap_or(Phase::Queued);
     migration.problem = None;
     // A round that was found to differ after its intent must not be sent, so its commit needs to know.
@@ -175,23 +173,23 @@ fn resume(migration: &mut Migration) -> &'static str {
     for batch in migration.stages.iter_mut().flatten() {
         batch.not_before = 0;
     }
-    "resumed"
+    RequestOutcome::Resumed
 }
 
-fn cancel(migration: &mut Migration) -> &'static str {
+fn cancel(migration: &mut Migration) -> RequestOutcome {
     if migration.is_published() {
         if migration.open_task().is_some() || migration.phase != Phase::Committed {
             rounds::discard(migration);
         }
         tasks::give_up(migration, "it was cancelled");
         migration.following.iter_mut().for_each(|following| following.syncs_answered = following.syncs_requested);
-        "the round is cancelled; the published table stays as it is"
+        RequestOutcome::RoundCancelled
     } else if migration.intent.is_some() && !defects::is(Defect::CancelLeavesTable) {
         withdraw(migration, WithdrawReason::Cancel);
-        "cancelled: the target is taken back first"
+        RequestOutcome::CancelledAfterIntent
     } else {
         end_unpublished(migration, Phase::Cancelled);
-        "cancelled"
+        RequestOutcome::Cancelled
     }
 }
 
@@ -210,10 +208,6 @@ fn withdraw(migration: &mut Migration, reason: WithdrawReason) {
         return;
     }
     enter(migration, Phase::RollingBack);
-}
-
-pub(super) fn with_reason(said: &str, reason: &str) -> String {
-    if reason.is_empty() { said.to_owned() } else { format!("{said}: {reason}") }
 }
 
 /// Does something for each of many; what is refused for one does not hold up the others.

@@ -6,6 +6,7 @@ use crate::hash::Hash256;
 use crate::ids::MigrationId;
 use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
+use crate::ledger::migration::history::{HistoryEvent, TaskName};
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::ledger::tasks::Task;
@@ -147,7 +148,7 @@ pub(super) fn closed(
         None
     });
     if let Some(task) = task.filter(|_| recorded.is_some()) {
-        state.tell(fence.migration, stamp, format!("the {} is done", task.name()));
+        state.tell(fence.migration, stamp, HistoryEvent::TaskDone { task: TaskName::from(&task) });
     }
     open_if_requested(state, stamp, fence.migration);
     Ok(Answer::Applied)

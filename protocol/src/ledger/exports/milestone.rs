@@ -6,6 +6,7 @@ use crate::hash::Hash256;
 use crate::ids::{MigrationId, Run};
 use crate::ledger::fold::Fold;
 use crate::ledger::migration::WithdrawReason;
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::tasks::TaskEnd;
 use crate::ledger::{Entry, Migration, Phase, State};
 use crate::problem::Code;
@@ -120,7 +121,8 @@ impl Milestone {
     pub fn all_of(migration: &Migration) -> Vec<Self> {
         let of = |kind, at_millis| Self::of(migration, kind, at_millis);
         let is_rolled_back = migration.phase == Phase::RolledBack;
-        let first_commit = || migration.history.iter().rfind(|item| item.what.starts_with("published as"));
+        let first_commit =
+            || migration.history.iter().rfind(|item| matches!(item.event(), Some(HistoryEvent::Published { .. })));
         let committed_at =
             migration.committed_at.or_else(|| Some(first_commit().filter(|_| is_rolled_back)?.at_millis));
         let published = committed_at.and_then(|at| of(MilestoneKind::Published, at));

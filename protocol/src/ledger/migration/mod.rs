@@ -1,6 +1,7 @@
 //! One migration as the ledger keeps it.
 
 pub mod following;
+pub mod history;
 pub mod late_files;
 pub mod outage;
 pub mod tasks;
@@ -206,7 +207,7 @@ pub struct Tombstone {
 }
 
 /// One line of a migration's history.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct HistoryItem {
     /// Index of the entry.
     pub index: u64,
@@ -220,6 +221,11 @@ pub struct HistoryItem {
     pub phase: Phase,
     /// The event, in a sentence.
     pub what: String,
+    /// The event, for programs. Entries from before format 9 have none.
+    // Decisions read `HistoryItem::event`, which also knows the entries of earlier releases.
+    #[serde(default, rename = "event")]
+    #[schemars(skip_serializing_if = "Option::is_none")]
+    pub stated_event: Option<Box<history::HistoryEvent>>,
 }
 
 /// One dataset under one policy generation.

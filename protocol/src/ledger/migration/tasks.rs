@@ -4,14 +4,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Migration;
+use super::history::{HistoryEvent, TaskName};
 use super::late_files::LateFiles;
 use crate::hash::Hash256;
 use crate::ids::TableName;
 use crate::lifecycle::TargetVersion;
 use crate::problem::Problem;
-
-/// The line of a history that records a revert.
-pub(crate) const REVERTED: &str = "the hand-over is reverted: the source counts again";
 
 /// Work on a published table other than copying what has changed. A table has one at a time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,19 +62,7 @@ impl Task {
     /// Its name in messages.
     #[must_use]
     pub fn name(&self) -> &'static str {
-        match self {
-            Self::Verify { .. } => "verification",
-            Self::Repair(_) => "repair",
-            Self::Restore(_) => "partial rollback",
-            Self::Release => "release of held partitions",
-            Self::Detach => "detachment",
-            Self::CopyLate(_) => "copy of late writes",
-            Self::Unfollow => "end of following",
-            Self::Follow => "return to following",
-            Self::HandOver => "hand-over",
-            Self::Revert => "revert",
-            Self::Retire | Self::DropEntry => "retirement",
-        }
+        TaskName::from(self).as_str()
     }
 }
 
@@ -248,8 +234,10 @@ impl Migration {
     /// When its retirement was last requested. The tables of one request share this time, whenever their tasks run.
     #[must_use]
     pub fn retirement_requested_at(&self) -> u64 {
-        // The texts of the history are replicated state, and never change.
-        let request = self.history.iter().rfind(|item| item.what.starts_with("retirement of the table is requested"));
+        let request = self
+            .history
+            .iter()
+            .rfind(|item| matches!(item.event(), Some(HistoryEvent::TaskRequested { task: TaskName::Retirement, .. })));
         request.map_or(self.changed_at, |item| item.at_millis)
     }
 

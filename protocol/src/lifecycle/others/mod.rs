@@ -14,8 +14,7 @@ use super::{
     TableIndex, TargetFile,
 };
 use crate::evidence::Sum128;
-use crate::ids::{MigrationId, Run, TableName};
-use crate::problem::{Code, Problem};
+use crate::ids::{MigrationId, Run};
 use rewrite::Rewrite;
 
 /// An output of a migration, and who else may write it.
@@ -320,17 +319,6 @@ struct RepairEffect<'a> {
     kept: Vec<&'a TargetFile>,
     /// Whether the other files may have rows of others too.
     is_harmful: bool,
-}
-
-/// The reason of [`modified`] for a table that has left its catalog.
-pub const DROPPED: &str = "it was dropped";
-
-/// The problem of a table that another writer has changed.
-#[must_use]
-pub fn modified(target: &TableName, why: &str) -> Problem {
-    let next = "Skein overwrites nothing. Undo that commit (in Spark: CALL system.rollback_to_snapshot), then resume; or let \
-        `skein verify --repair` undo it. To keep it, leave the table paused, or remove spec.follow from the policy";
-    Problem::new(Code::TargetModified, format!("target {target} was changed by somebody else"), why, next)
 }
 
 /// Whether a table of rejects that differs from the index has the commit of a round that was then given up. `number` is that

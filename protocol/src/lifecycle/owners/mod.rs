@@ -4,7 +4,7 @@
 use super::{HANDOVER_REVERTED, HANDOVER_TAG, Ownership, handover_property};
 use crate::ids::{Run, TableName};
 use crate::ledger::cutover::CutoverStep;
-use crate::ledger::tasks::REVERTED;
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::{Migration, State};
 use crate::problem::{Code, Problem};
 
@@ -13,7 +13,8 @@ use crate::problem::{Code, Problem};
 pub fn forgotten_handover(state: &State, migration: &Migration, table: &Ownership) -> Option<Problem> {
     let handed_over = table.handed_over(migration.as_guest())?;
     // Nodes before format 8 recorded a revert in the ledger alone, and no run with their tag.
-    let is_reverted = migration.history.iter().any(|item| item.what == REVERTED && item.run >= handed_over);
+    let is_reverted =
+        migration.history.iter().any(|item| item.run >= handed_over && item.event() == Some(HistoryEvent::Reverted));
     let had_handover = state.cutover_of(migration).is_some_and(|last| last.began.contains_key(&CutoverStep::HandOver));
     if migration.is_handed_over() || is_reverted || (handed_over == Run(0) && had_handover) {
         return None;

@@ -17,7 +17,8 @@ fn a_handover_counts_until_the_ledger_has_a_later_revert() {
     ] {
         let mut migration = scenario.migration(id).clone();
         let line = migration.history[0].clone();
-        migration.history.extend(reverted.map(|run| HistoryItem { run: Run(run), what: REVERTED.into(), ..line }));
+        let stated_event = Some(Box::new(HistoryEvent::Reverted));
+        migration.history.extend(reverted.map(|run| HistoryItem { run: Run(run), stated_event, ..line }));
         let properties = handed_over.map(|run: u32| (handover_property(None), run.to_string())).into_iter().collect();
         let table = Ownership { properties, ..Ownership::default() };
         let problem = forgotten_handover(&scenario.state, &migration, &table);

@@ -10,11 +10,8 @@ use crate::lifecycle::{
     TableIndex, TargetFile,
 };
 use crate::omission::is_known_marker;
-use crate::problem::{Code, Problem};
+use crate::problem::Problem;
 use crate::transactional::Folder;
-
-/// The subject of a [`HandoverFacts::target_problem`].
-pub const NOT_INTACT: &str = "the table that was handed over is not intact";
 
 const STREAMING_LOG: &str = "_spark_metadata/";
 
@@ -79,8 +76,7 @@ impl HandoverFacts {
             Some(table) if table.damaged.is_empty() => return None,
             Some(table) => format!("the new table {name} has missing or damaged files: {}", listed(&table.damaged)),
         };
-        let next = "keep the old table, which may be the only copy. Restore the new table, then resume";
-        let problem = Problem::new(Code::TargetModified, NOT_INTACT, why, next);
+        let problem = Problem::target_not_intact(&why);
         Some(problem.of(&self.index.rules.source.dataset))
     }
 

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use super::{FileId, LocationKey, SourceEntry, SourceFolder};
 use crate::api::{RemovalStatements, Retirement};
 use crate::shown;
-pub use facts::{EntryNaming, HandoverFacts, NOT_INTACT};
+pub use facts::{EntryNaming, HandoverFacts};
 pub use inventory::{Inventory, Overlap};
 pub use merge::{advice_for_all, facts_of_merge};
 pub use probation::{alert, new_strays, vanished_partitions};

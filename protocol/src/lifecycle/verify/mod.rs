@@ -175,7 +175,8 @@ impl Findings {
         self.suspects.rejects_version = Some(version);
         for group in self.live_groups(Output::Rejects, survey) {
             let mut flaws = readings.as_ref().map(|readings| integrity::flaws([&group], readings)).unwrap_or_default();
-            let is_own = |flaw: &&DamagedFile| group.files.iter().any(|file| flaw.why.starts_with(&file.location));
+            let is_own =
+                |flaw: &&DamagedFile| group.files.iter().any(|file| flaw.location.as_ref() == Some(&file.location));
             flaws.extend(survey.damaged.iter().filter(is_own).cloned());
             if let Some(flaw) = flaws.first() {
                 self.suspects.sources.extend(group.sources.iter().map(|source| source.partition.clone()));

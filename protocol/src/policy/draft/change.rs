@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::edit::path_of;
 use super::exceptions::column_key;
 use super::mapping::{EXCEPTIONS, GENERAL_RULES, pattern, patterns};
 use super::{Draft, Part, PolicyEdit, patch};
@@ -318,8 +319,8 @@ impl Editor<'_> {
             }
             PolicyEdit::Tolerate { of, percent } => {
                 let number = |text: &str| text.parse::<f64>().ok();
-                if self.draft.text(of.path()).and_then(number) < number(percent) {
-                    self.draft.put(of.path(), Some(bare(percent)));
+                if self.draft.text(path_of(*of)).and_then(number) < number(percent) {
+                    self.draft.put(path_of(*of), Some(bare(percent)));
                 }
             }
             PolicyEdit::AllowNulls { column } => {

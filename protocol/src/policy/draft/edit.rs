@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::policy::MaskWith;
+pub use crate::problem::Tolerance;
 
 /// One edit of a policy. An empty string is a key that is left out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -76,28 +77,13 @@ pub enum PolicyEdit {
     ExtendKey { key: Vec<String>, with: Vec<String> },
 }
 
-/// A limit in percent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum Tolerance {
-    /// Rows that are removed as duplicates.
-    Removed,
-    /// Rows that the filter removes.
-    Filtered,
-    /// Rows that go to the table of rejects.
-    Rejected,
-    /// Strings with bytes that are no characters.
-    InvalidUtf8,
-}
-
-impl Tolerance {
-    pub(super) fn path(self) -> &'static str {
-        match self {
-            Self::Removed => "spec.validate.tolerances.removedRowsPercent",
-            Self::Filtered => "spec.validate.tolerances.filteredRowsPercent",
-            Self::Rejected => "spec.rejects.maxPercent",
-            Self::InvalidUtf8 => "spec.validate.tolerances.invalidUtf8Percent",
-        }
+/// The key of a policy that sets a tolerance.
+pub(super) fn path_of(tolerance: Tolerance) -> &'static str {
+    match tolerance {
+        Tolerance::Removed => "spec.validate.tolerances.removedRowsPercent",
+        Tolerance::Filtered => "spec.validate.tolerances.filteredRowsPercent",
+        Tolerance::Rejected => "spec.rejects.maxPercent",
+        Tolerance::InvalidUtf8 => "spec.validate.tolerances.invalidUtf8Percent",
     }
 }
 

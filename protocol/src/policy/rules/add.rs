@@ -4,7 +4,7 @@ use super::projection::{ColumnValue, NotLowered, Projected, Projection};
 use super::{ColumnRule, DefaultValue, IfExists, IfMissing, RuleKind, prose, target_type};
 use crate::expr::{Expression, Kind};
 use crate::policy::yaml::keys::keys;
-use crate::problem::{Code, Problem};
+use crate::problem::Problem;
 use crate::types::DataType;
 use crate::wire::Format;
 
@@ -59,12 +59,7 @@ impl ColumnRule for AddColumn {
                 columns.notes.push(note);
                 return Ok(());
             }
-            return Err(NotLowered::Refused(Problem::new(
-                Code::ColumnExists,
-                format!("added column {}", self.name),
-                "the source has a column of that name",
-                "rename one of the two, or let the rule skip such datasets (ifExists: skip)",
-            )));
+            return Err(NotLowered::Refused(Problem::added_column_exists(&self.name)));
         }
         let value = self.default.text().map(str::to_owned);
         let shown = value.as_deref().map_or_else(|| "null".to_owned(), |text| format!("{text:?}"));

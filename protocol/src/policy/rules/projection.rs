@@ -24,13 +24,24 @@ fn first_step<'p, 'n>(path: &'p str, names: impl Iterator<Item = &'n str> + Clon
 #[derive(Debug)]
 pub(crate) enum NotLowered {
     /// The table lacks a column, so `ifMissing` decides.
-    Missing(String),
+    Missing(Absent),
     /// The rule names a field of a string or binary column, whose values may be documents that have the field.
     InDocument(String),
     /// The rule has no certain meaning over its columns.
     Unfit(Objection),
     /// A problem in the rule's own words.
     Refused(Problem),
+}
+
+/// The thing that a rule needs and a table lacks.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Absent {
+    /// The column that the rule is about.
+    #[error("there is no such column")]
+    Column,
+    /// A field, or a column that an expression reads.
+    #[error("{0}")]
+    Other(String),
 }
 
 impl NotLowered {
@@ -139,11 +150,11 @@ impl Projected {
             (DataType::String | DataType::Varchar { .. } | DataType::Char { .. } | DataType::Binary, _) => {
                 return Err(NotLowered::InDocument(self.path.clone()));
             }
-            _ => return Err(NotLowered::Missing(format!("column {} has no fields", self.path))),
+            _ => return Err(NotLowered::Missing(Absent::Other(format!("column {} has no fields", self.path)))),
         };
         let Some((position, rest)) = first_step(path, fields.iter().map(|field| field.name.as_str())) else {
             let name = path.split('.').next().unwrap_or(path);
-            return Err(NotLowered::Missing(format!("column {} has no field {name}", self.path)));
+            return Err(NotLowered::Missing(Absent::Other(format!("column {} has no field {name}", self.path))));
         };
         if self.fields.is_empty() {
             let fields = fields.iter().map(|field| {
@@ -189,7 +200,7 @@ impl<'a> Projection<'a> {
     /// The column that a rule names.
     pub(crate) fn column(&mut self, name: &str) -> Result<&mut Projected, NotLowered> {
         let found = self.columns.iter_mut().find(|column| same_name(&column.path, name));
-        found.ok_or_else(|| NotLowered::Missing("there is no such column".to_owned()))
+        found.ok_or(NotLowered::Missing(Absent::Column))
     }
 
     /// The column that a rule names, or else the field of a struct.
@@ -204,7 +215,7 @@ impl<'a> Projection<'a> {
     pub(crate) fn typed(&self, expression: &Expression) -> Result<(String, Option<DataType>), NotLowered> {
         let columns: Vec<_> = self.source.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
         expression.planned_value(&columns).map_err(|error| match error {
-            NotPlanned::Columns(unknown) => NotLowered::Missing(unknown.to_string()),
+            NotPlanned::Columns(unknown) => NotLowered::Missing(Absent::Other(unknown.to_string())),
             NotPlanned::Meaning(objection) => NotLowered::Unfit(objection),
         })
     }

@@ -11,6 +11,11 @@ use super::{Mismatch, wrong};
 /// Codes of problems are added all the time. An older node shows a new one as this; the problem's words say the rest.
 const SHOWN_INSTEAD: (&str, &str) = ("Code", "INTERNAL");
 
+/// An older format gets a problem without its kind, and its readers recover that from the problem's words.
+const RECOVERABLE: (&str, &str) = ("Problem", "kind");
+/// Only in these frames, which say something for the first time. Copies of the log and of the state must all be equal.
+const FIRST_HAND: [&str; 2] = ["Proposal", "Refusal"];
+
 /// Appends the converted payload of a frame to `out`, and returns how many bytes of `payload` it has read.
 pub(in crate::wire) fn convert(
     frame: &str,
@@ -19,7 +24,7 @@ pub(in crate::wire) fn convert(
     target: &Layout,
     out: &mut Vec<u8>,
 ) -> Result<usize, Mismatch> {
-    let mut converter = Converter { source, target, rest: payload, out };
+    let mut converter = Converter { source, target, rest: payload, out, is_first_hand: FIRST_HAND.contains(&frame) };
     converter.value(source.frame(frame)?, target.frame(frame)?)?;
     Ok(payload.len() - converter.rest.len())
 }
@@ -29,6 +34,7 @@ struct Converter<'a> {
     target: &'a Layout,
     rest: &'a [u8],
     out: &'a mut Vec<u8>,
+    is_first_hand: bool,
 }
 
 type Variants = BTreeMap<u32, Named<Content>>;
@@ -136,6 +142,8 @@ impl<'a> Converter<'a> {
                 unwritten = &unwritten[position + 1..];
             } else if to.iter().any(|other| other.name == field.name) {
                 return wrong(format!("{of}.{} has another position in the other format", field.name));
+            } else if self.is_first_hand && (of, field.name.as_str()) == RECOVERABLE {
+                self.skip(&field.value)?;
             } else if !self.skip_empty(&field.value)? {
                 return Err(Mismatch::Unknown(format!("{of}.{}", field.name)));
             }
@@ -149,6 +157,21 @@ impl<'a> Converter<'a> {
             self.out.resize(self.out.len() + length, 0);
         }
         Ok(())
+    }
+
+    /// Reads the next value, and writes nothing.
+    fn skip(&mut self, shape: &Shape) -> Result<(), Mismatch> {
+        let mut unused = Vec::new();
+        let mut reader = Converter {
+            source: self.source,
+            target: self.source,
+            rest: self.rest,
+            out: &mut unused,
+            is_first_hand: false,
+        };
+        reader.value(shape, shape)?;
+        let length = self.rest.len() - reader.rest.len();
+        self.take(length).map(drop)
     }
 
     /// Returns false if the next value is not empty.

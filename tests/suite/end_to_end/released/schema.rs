@@ -275,6 +275,8 @@ const LEFT_OUT_IF_UNKNOWN: &[&str] = &[
     "Rule", "SparkReading", "TextEncoding",
     // Parts of proposals, which are neither shown for acceptance nor written to files then.
     "EditScope", "MaskWith", "PolicyEdit", "Tolerance",
+    // The kinds of problems and the events of a history. Their codes and sentences stay.
+    "ApprovalNeed", "HistoryEvent", "ProblemKind", "RequestOutcome", "TaskName",
     // The actions of the audit log are read as strings.
     "Action2",
 ];

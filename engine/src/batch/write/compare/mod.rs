@@ -127,7 +127,7 @@ fn wrong_partition(
             let name = file.path.rsplit('/').next().unwrap_or(&file.path);
             let why =
                 format!("the table lists {name} in this partition, and its rows have other values of {}", field.column);
-            return Ok(Some(DamagedFile { partition: format!("{}={listed}", field.name), why }));
+            return Ok(Some(DamagedFile { partition: format!("{}={listed}", field.name), why, location: None }));
         }
     }
     Ok(None)

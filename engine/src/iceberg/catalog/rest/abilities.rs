@@ -1,10 +1,10 @@
 //! Asks a REST catalog what it can do, with requests that change no table: a staged creation, and a commit without updates.
 
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 use skein_model::connection::{Ability, CatalogAbilities};
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::TableName;
+use skein_model::problem::ProblemKind;
 
 use super::RestCatalog;
 use super::client::{Answer, Client, Effect};
@@ -111,8 +111,10 @@ pub(super) fn impossible_commit(client: &Client, name: &TableName, effect: Effec
 
 /// Only a missing right is certain. Any other failure may be about the probe itself.
 fn of_failure(failure: Failure) -> Ability {
-    let why = failure.problem.why;
-    if why.contains(&StatusCode::FORBIDDEN.to_string()) { Ability::Missing(why) } else { Ability::Unknown(why) }
+    match failure.problem.kind() {
+        Some(ProblemKind::CatalogForbids) => Ability::Missing(failure.problem.why),
+        _ => Ability::Unknown(failure.problem.why),
+    }
 }
 
 #[cfg(test)]

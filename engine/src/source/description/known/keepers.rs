@@ -3,7 +3,7 @@
 //!
 //! In: properties, classes, names in a folder. Out: [`ManagedFormat`], and the refusal with what to do instead.
 
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use super::classes::short;
 use crate::source::description::properties::Properties;
@@ -33,7 +33,7 @@ pub(crate) enum ManagedFormat {
 pub(crate) const COPY_TO_PLAIN: &str = "In Hive, INSERT its rows INTO an external table, and migrate that one";
 
 /// Why the files of a table format cannot be read as a plain table.
-pub(crate) const OWN_LOG: &str =
+const OWN_LOG: &str =
     "only that format's own log says which files are current; the others hold deleted or outdated rows";
 
 /// Properties whose value names a format.
@@ -182,7 +182,11 @@ impl ManagedFormat {
                 (Code::FormatUnsupported, format!("The table's format is {}", kept.name()), OWN_LOG, kept.instead())
             }
         };
-        findings.problem(code, what, format!("{told}; {why}"), next);
+        let problem = Problem::new(code, what, format!("{told}; {why}"), next);
+        findings.add(match self {
+            Self::Transactions | Self::InsertOnly => problem,
+            _ => problem.with_kind(ProblemKind::UnreadableForSpark),
+        });
     }
 
     /// Its name.

@@ -147,12 +147,7 @@ pub(crate) fn check(
                     let why = check_column(column, group, first, reading.within(), &mut differences, findings);
                     unreadable.extend(why.map(|why| Unreadable { column: number, files: group.files.clone(), why }));
                 }
-                _ => findings.problem(
-                    Code::ColumnAmbiguous,
-                    format!("{first:?} has several columns called {name:?}"),
-                    "they differ only in case, which Hive ignores",
-                    "Rewrite the file with one of them renamed",
-                ),
+                _ => findings.add(Problem::ambiguous_column(first, name)),
             }
         }
         let with_rows = group.files.iter().find(|file| tails[**file].rows > 0);
@@ -272,12 +267,7 @@ pub(crate) fn from_tails(
                 continue;
             }
             if group.schema().positions(field.name()).first() != Some(&position) {
-                findings.problem(
-                    Code::ColumnAmbiguous,
-                    format!("{first:?} has several columns called {:?}", field.name()),
-                    "they differ only in case, which Hive ignores",
-                    "Rewrite the file with one of them renamed",
-                );
+                findings.add(Problem::ambiguous_column(first, field.name()));
                 continue;
             }
             let data_type = match format {

@@ -9,7 +9,6 @@ use skein_protocol::ids::TableUuid;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
 use skein_protocol::ledger::migration::Tombstone;
-use skein_protocol::lifecycle::others::modified;
 use skein_protocol::lifecycle::owners;
 use skein_protocol::machine::publishing::{
     WithdrawVerdict, may_be_ours, tombstone_until, unreadable, withdraw_verdict,
@@ -133,7 +132,7 @@ impl Worker {
             index.has_rows_of_others().then(|| "it has rows of other writers, or of another migration".to_owned());
         let next = "the table stays; undo the later commits, or drop it yourself".to_owned();
         Ok(match accepted.refusal.or(shared) {
-            Some(why) => WithdrawVerdict::Modified(Problem { next, ..modified(&published.name, &why) }),
+            Some(why) => WithdrawVerdict::Modified(Problem { next, ..Problem::target_modified(&published.name, &why) }),
             None => WithdrawVerdict::Replace { expected: head.metadata_location },
         })
     }

@@ -1,7 +1,6 @@
 //! The round that copies late writes into a table that is handed over. The decisions are in `skein_protocol::lifecycle::late`.
 
 use skein_protocol::ledger::{Entry, Migration};
-use skein_protocol::lifecycle::others::modified;
 use skein_protocol::lifecycle::{FileDelta, PartitionScope, PlannedRound, RoundPlanning, late};
 use skein_protocol::plan::Planned;
 use skein_protocol::problem::Problem;
@@ -18,7 +17,7 @@ impl Worker {
     ) -> Result<Entry, WorkError> {
         let mut planner = match self.planner(migration, published).await? {
             Ok(planner) => planner,
-            Err(why) => return Ok(self.task_refused(modified(&published.name, &why))),
+            Err(problem) => return Ok(self.task_refused(problem)),
         };
         // The index may learn of compactions, but not of the writers' rows: they must stay recognisable as theirs.
         let mut compacted = planner.clone();

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Migration;
 use skein_protocol::ledger::tasks::Depth;
-use skein_protocol::lifecycle::others::modified;
 use skein_protocol::lifecycle::verify::{self, Verification};
 use skein_protocol::lifecycle::{GroupChange, Output, RoundPlanner, Settled, Survey};
 use skein_protocol::plan::change::ChangeMode;
@@ -25,8 +24,10 @@ impl Others {
     /// The problem of changes that were not accepted.
     pub(super) fn problem(&self, planner: &RoundPlanner) -> Option<Problem> {
         let rules = &planner.index.rules;
-        let of_target = self.target.accepted.refusal.as_ref().map(|why| modified(&rules.target.name, why));
-        of_target.or_else(|| Some(modified(&rules.table(Output::Rejects)?.name, self.rejects.refusal()?)))
+        let of_target =
+            self.target.accepted.refusal.as_ref().map(|why| Problem::target_modified(&rules.target.name, why));
+        of_target
+            .or_else(|| Some(Problem::target_modified(&rules.table(Output::Rejects)?.name, self.rejects.refusal()?)))
     }
 }
 
@@ -36,7 +37,7 @@ impl Worker {
         &self,
         migration: &Migration,
         published: &Published,
-    ) -> Result<Result<RoundPlanner, String>, WorkError> {
+    ) -> Result<Result<RoundPlanner, Problem>, WorkError> {
         let core = &self.core;
         let policy = core.ledger.read(|state| core.policy_of(state.migration(migration.id)?, state));
         let (Some(policy), Some(following), Some(round)) = (policy, migration.following.as_deref(), migration.round())
@@ -55,9 +56,10 @@ impl Worker {
         let base = match base {
             Some(base) if base.uuid == published.uuid => base,
             Some(other) => {
-                return Ok(Err(format!("another table has its name, with metadata {}", other.metadata_location)));
+                let why = format!("another table has its name, with metadata {}", other.metadata_location);
+                return Ok(Err(Problem::target_modified(&published.name, &why)));
             }
-            None => return Ok(Err(skein_protocol::lifecycle::others::DROPPED.to_owned())),
+            None => return Ok(Err(Problem::table_dropped(&published.name))),
         };
         let settled = match round.settled {
             Some(blob) => {

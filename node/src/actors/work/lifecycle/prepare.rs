@@ -7,10 +7,9 @@ use skein_protocol::inspection::InspectionPurpose;
 use skein_protocol::ledger::following::Lag;
 use skein_protocol::ledger::tasks::Task;
 use skein_protocol::ledger::{Entry, Migration};
-use skein_protocol::lifecycle::others::modified;
 use skein_protocol::lifecycle::{PartitionScope, RoundPlanner, RoundPlanning, SourceListing};
 use skein_protocol::plan::Planned;
-use skein_protocol::problem::{Code, Problem};
+use skein_protocol::problem::{Code, Problem, ProblemKind};
 
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
@@ -21,7 +20,7 @@ impl Worker {
         let task = migration.open_task();
         let mut planner = match self.planner(migration, published).await? {
             Ok(planner) => planner,
-            Err(why) => return Ok(self.paused(modified(&published.name, &why))),
+            Err(problem) => return Ok(self.paused(problem)),
         };
         if let Some(problem) = published.forgotten_handover(&self.core, &planner.base) {
             return Ok(if task.is_some() { self.task_refused(problem) } else { self.paused(problem) });
@@ -104,7 +103,7 @@ impl Worker {
     fn awaits_source(&self, migration: &Migration, failure: &Failure) -> bool {
         let is_polled = migration.round().is_some_and(|round| round.settled.is_some());
         let is_missing = failure.code() == Code::NotFound
-            || failure.problem.what == skein_protocol::inspection::NO_SUCH_TABLE
+            || failure.problem.kind() == Some(ProblemKind::NoSuchTable)
             || is_polled && failure.code() == Code::SourceUnreadable;
         is_missing && migration.open_task().is_none() && self.core.ledger.read(|state| state.follows(migration))
     }

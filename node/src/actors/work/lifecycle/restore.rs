@@ -2,7 +2,6 @@
 
 use skein_protocol::ledger::tasks::Restore;
 use skein_protocol::ledger::{Entry, Migration};
-use skein_protocol::lifecycle::others::modified;
 use skein_protocol::lifecycle::{FileReadings, Output, PlannedRound};
 use skein_protocol::plan::Planned;
 use skein_protocol::problem::{Code, Problem};
@@ -21,7 +20,7 @@ impl Worker {
         let core = &self.core;
         let mut planner = match self.planner(migration, published).await? {
             Ok(planner) => planner,
-            Err(why) => return Ok(self.task_refused(modified(&published.name, &why))),
+            Err(problem) => return Ok(self.task_refused(problem)),
         };
         if let Some(problem) = published.forgotten_handover(core, &planner.base) {
             return Ok(self.task_refused(problem));

@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 use super::facts::{ColumnFacts, Facts};
 use super::value::decimal;
 use crate::connection::LegacyEngine;
-use crate::evidence::{Difference, SignedSum};
+use crate::evidence::{Difference, DifferenceKind, SignedSum};
 use crate::ids::ConnectionName;
 use crate::plan::witness_scope::{Rows, Scope};
 use crate::problem::Problem;
 
 /// What every comparison with the legacy engine is called by.
-pub const COMPARED: &str = "what the legacy engine computes, against";
+const COMPARED: &str = "what the legacy engine computes, against";
 
 /// The evidence of a witness.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -131,6 +131,7 @@ pub fn first_difference(testimony: &Testimony) -> Option<Difference> {
         compared: format!("{COMPARED} {}: {}", testimony.against(), pair.what),
         expected: pair.expected,
         found: pair.found,
+        kind: DifferenceKind::Witness,
     };
     if expected.rows != found.rows {
         let pair = Pair { what: "rows", expected: expected.rows.to_string(), found: found.rows.to_string() };

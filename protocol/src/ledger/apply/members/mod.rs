@@ -10,7 +10,7 @@ use crate::ledger::fold::Fold;
 use crate::ledger::members::pool::PoolLimits;
 use crate::ledger::members::{JoinToken, Member, Seat, Standing};
 use crate::ledger::state::State;
-use crate::problem::{Code, Problem};
+use crate::problem::{Code, Problem, ProblemKind};
 
 /// Members that are kept, removed ones included: gossip carries no more identities, and a fleet of a thousand nodes
 /// that are all replaced once fits. The oldest removed one makes room.
@@ -109,17 +109,18 @@ pub(super) fn admitted(state: &mut State, stamp: Stamp<'_>, node: NodeId, token:
         let next = "make a new one with `skein fleet token`, and use it once before it expires";
         Problem::new(Code::JoinRefused, "the join token", why, next)
     };
-    let Some(known) = state.join_tokens.get(&token) else { return Err(refused("it is not known")) };
+    let unusable = |why: &str| Err(stamp.with_kind(refused(why), ProblemKind::TokenUnusable));
+    let Some(known) = state.join_tokens.get(&token) else { return unusable("it is not known") };
     match known.used_by {
         Some(by) if by == node => return Ok(Answer::Unchanged),
-        Some(by) => return Err(refused(&format!("it was used by node {by}"))),
+        Some(by) => return unusable(&format!("it was used by node {by}")),
         None => {}
     }
     if known.revoked {
-        return Err(refused("it was revoked"));
+        return unusable("it was revoked");
     }
     if known.expires_at <= stamp.at_millis {
-        return Err(refused("it has expired"));
+        return unusable("it has expired");
     }
     if let Some(most) = known.pool.as_ref().map(|limits| limits.nodes) {
         return admitted_to_pool(state, stamp, node, most, address);
@@ -151,6 +152,7 @@ fn admitted_to_pool(state: &mut State, stamp: Stamp<'_>, node: NodeId, most: u32
         Some(_) => refused(format!("node {node} is or was a member already"), "start it with an empty data folder"),
         None if state.pool_size() >= most => {
             refused(format!("the pool is at this token's limit of {most}"), "retry when a node has been removed")
+                .map_err(|problem| stamp.with_kind(problem, ProblemKind::PoolFull))
         }
         None => {
             insert(state, stamp, node, address, "started by scaling".to_owned());

@@ -10,6 +10,7 @@ use super::{Stamp, wrong_phase};
 use crate::ids::MigrationId;
 use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::migration::Migration;
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::outage::{BlockedJob, Outage, OutageCause, OutageChange, OutageSpell, Resource};
 use crate::ledger::state::State;
 use crate::problem::Problem;
@@ -77,12 +78,12 @@ fn postpone(migration: &mut Migration, stamp: Stamp<'_>, job: BlockedJob, cause:
 }
 
 /// Notes the outage, and returns the line for the history. A published table gets none: it can meet outages for years.
-fn wait(migration: &mut Migration, stamp: Stamp<'_>, job: BlockedJob, cause: &OutageCause) -> Option<String> {
+fn wait(migration: &mut Migration, stamp: Stamp<'_>, job: BlockedJob, cause: &OutageCause) -> Option<HistoryEvent> {
     let known = migration.outage.take().filter(|known| known.is_continued_by(job, &cause.resource));
     let since = known.as_ref().map_or(stamp.at_millis, |known| known.since);
     migration.outage = Some(Box::new(Outage { cause: cause.clone(), since }));
     let is_news = known.is_none() && !migration.is_published();
-    is_news.then(|| format!("it waits for {}, which failed with {}", cause.resource, cause.problem.code))
+    is_news.then(|| HistoryEvent::AwaitsOutage { resource: cause.resource.to_string(), code: cause.problem.code })
 }
 
 /// The resource that a migration's record names.

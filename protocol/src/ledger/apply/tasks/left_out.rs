@@ -1,11 +1,11 @@
 //! A published table leaves the care of its policy, and returns to it. Its rows stay as they are.
 
 use crate::ids::MigrationId;
-use crate::ledger::apply::requests::with_reason;
 use crate::ledger::apply::{Stamp, rounds, tasks};
 use crate::ledger::entry::AppliedPolicy;
 use crate::ledger::following::LeftOut;
 use crate::ledger::migration::Migration;
+use crate::ledger::migration::history::HistoryEvent;
 use crate::ledger::state::State;
 use crate::policy::Policy;
 use crate::wire::Format;
@@ -31,15 +31,15 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, id: MigrationId, reason
         mark(migration, migration.left_out().unwrap_or(LeftOut::ByRequest));
         None
     });
-    state.tell(id, stamp, with_reason("no longer followed; the published table stays as it is", reason));
+    state.tell(id, stamp, HistoryEvent::Unfollowed { reason: reason.to_owned() });
 }
 
-pub(super) fn come_back(state: &mut State, stamp: Stamp<'_>, id: MigrationId, reason: &str) {
+pub(super) fn come_back(state: &mut State, stamp: Stamp<'_>, id: MigrationId, event: HistoryEvent) {
     state.change(id, stamp, |migration| {
         migration.following.get_or_insert_default().left_out = None;
         None
     });
-    state.tell(id, stamp, with_reason("no longer left out", reason));
+    state.tell(id, stamp, event);
 }
 
 fn mark(migration: &mut Migration, why: LeftOut) {
@@ -69,11 +69,11 @@ pub(in crate::ledger::apply) fn by_selection(
         let is_selected = table.datasets().any(|dataset| spec.source.selects(dataset));
         let is_excluded = table.left_out() == Some(LeftOut::Excluded);
         if is_selected && is_excluded {
-            come_back(state, stamp, *id, "its policy selects it again");
+            come_back(state, stamp, *id, HistoryEvent::SelectedAgain);
         } else if !is_selected && !is_excluded && !table.is_handed_over() {
             state.change(*id, stamp, |migration| {
                 mark(migration, LeftOut::Excluded);
-                Some("left out: its policy no longer selects it".to_owned())
+                Some(HistoryEvent::Excluded)
             });
         }
     }

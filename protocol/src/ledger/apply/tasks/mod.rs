@@ -2,16 +2,17 @@
 
 pub(super) mod left_out;
 
-use super::requests::{each, with_reason};
+use super::requests::each;
 use super::{Stamp, pause, remember, rounds, unknown, wrong_phase};
 use crate::ids::MigrationId;
 use crate::ledger::cutover::CutoverStep;
 use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::following::{Lag, LeftOut};
 use crate::ledger::late_files::LateFiles;
+use crate::ledger::migration::history::{HistoryEvent, TaskName};
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
-use crate::ledger::tasks::{Comparison, Depth, Handover, REVERTED, Task, TaskEnd};
+use crate::ledger::tasks::{Comparison, Depth, Handover, Task, TaskEnd};
 use crate::problem::{Code, Problem};
 use crate::shown;
 use crate::wire::Format;
@@ -119,9 +120,9 @@ impl State {
     }
 
     /// Adds a line to a history, also while a round is open.
-    pub(super) fn tell(&mut self, id: MigrationId, stamp: Stamp<'_>, what: String) {
+    pub(super) fn tell(&mut self, id: MigrationId, stamp: Stamp<'_>, event: HistoryEvent) {
         if let Some(migration) = self.migrations.get_mut(&id) {
-            remember(migration, stamp, what);
+            remember(migration, stamp, event);
         }
     }
 }
@@ -142,7 +143,9 @@ pub(super) fn requested(
         state.allows_task(state.migrations.get(id).ok_or_else(|| unknown(*id))?, task, stamp.at_millis)?;
         match task {
             Task::Unfollow => left_out::leave(state, stamp, *id, reason),
-            Task::Follow => left_out::come_back(state, stamp, *id, reason),
+            Task::Follow => {
+                left_out::come_back(state, stamp, *id, HistoryEvent::FollowedAgain { reason: reason.to_owned() })
+            }
             _ => request_round(state, stamp, *id, task, reason),
         }
         Ok(())
@@ -161,14 +164,14 @@ fn request_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId, task: &Ta
         }
         None
     });
-    let what = match task {
+    let part = match task {
         Task::Restore(restore) => {
-            restore.round.map_or_else(|| restore.partitions.join(", "), |round| format!("round {round}"))
+            let part = restore.round.map_or_else(|| restore.partitions.join(", "), |round| format!("round {round}"));
+            Some(shown::shortened(&part, 200))
         }
-        _ => "the table".to_owned(),
+        _ => None,
     };
-    let said = format!("{} of {} is requested", task.name(), shown::shortened(&what, 200));
-    state.tell(id, stamp, with_reason(&said, reason));
+    state.tell(id, stamp, HistoryEvent::TaskRequested { task: TaskName::from(task), part, reason: reason.to_owned() });
     rounds::open_if_requested(state, stamp, id);
 }
 
@@ -191,6 +194,7 @@ pub(super) fn give_up(migration: &mut Migration, why: &str) {
 pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &TaskEnd) -> Applied {
     let migration = state.fenced(fence)?;
     let task = migration.open_task().filter(|_| matches!(migration.step(), Phase::Preparation | Phase::Validation));
+    let Some(name) = task.map(TaskName::from) else { return Err(wrong_phase(migration, "end of a task")) };
     let next = match (task, end) {
         (Some(Task::Verify { depth, repair }), TaskEnd::Verified(verified, _)) => (*repair
             && matches!(verified.result, Comparison::Behind | Comparison::Differs))
@@ -202,13 +206,13 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
         | (Some(Task::DropEntry), TaskEnd::Dropped) => None,
         _ => return Err(wrong_phase(migration, "end of a task")),
     };
-    let (name, mut said) = (task.map_or("", Task::name), String::new());
+    let mut event = None;
     let settings = state.cutover_of(migration).map(|cutover| cutover.settings).unwrap_or_default();
     state.change(fence.migration, stamp, |migration| {
         rounds::discard(migration);
         let following = migration.following.get_or_insert_default();
         following.task = next;
-        said = match end {
+        event = Some(match end {
             TaskEnd::Verified(verified, problem) => {
                 following.verified = Some(verified.clone());
                 match verified.result {
@@ -219,14 +223,14 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
                 match problem.as_ref().filter(|_| following.task.is_none()) {
                     Some(problem) => {
                         pause(migration, problem.clone());
-                        format!("paused: {}: {}", problem.code, problem.why)
+                        HistoryEvent::paused_by(problem)
                     }
-                    None => format!("verified: {}", verified.summary),
+                    None => HistoryEvent::Verified { summary: verified.summary.clone() },
                 }
             }
             TaskEnd::Refused(problem) => {
                 following.task_problem = Some(Box::new(problem.clone()));
-                format!("the {name} was refused: {}", problem.why)
+                HistoryEvent::TaskRefused { task: name, why: problem.why.clone() }
             }
             TaskEnd::HandedOver => {
                 following.handover = Some(Handover {
@@ -239,27 +243,30 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
                     is_dropped: false,
                     late_files: (stamp.format >= Format::WHOLE_SOURCE).then(Box::default),
                 });
-                format!("handed over as {}", if settings.rename { &migration.dataset } else { &migration.target })
+                let name = if settings.rename { &migration.dataset } else { &migration.target };
+                HistoryEvent::HandedOver { name: name.clone() }
             }
             TaskEnd::Reverted => {
                 following.handover = None;
-                REVERTED.to_owned()
+                HistoryEvent::Reverted
             }
             TaskEnd::Retired { document, .. } => {
                 following
                     .handover
                     .iter_mut()
                     .for_each(|handover| handover.retired = Some((stamp.at_millis, *document)));
-                "retired: its source is no longer watched".to_owned()
+                HistoryEvent::Retired
             }
             TaskEnd::Dropped => {
                 following.handover.iter_mut().for_each(|handover| handover.is_dropped = true);
-                "the source's entry is dropped; its files stay".to_owned()
+                HistoryEvent::EntryDropped
             }
-        };
+        });
         None
     });
-    state.tell(fence.migration, stamp, said);
+    if let Some(event) = event {
+        state.tell(fence.migration, stamp, event);
+    }
     rounds::open_if_requested(state, stamp, fence.migration);
     Ok(Answer::Applied)
 }
@@ -290,7 +297,7 @@ pub(super) fn written_late(
             }
         }
         pause(migration, problem.clone());
-        Some(format!("paused: {}: {}", problem.code, problem.why))
+        Some(HistoryEvent::paused_by(problem))
     });
     Ok(Answer::Applied)
 }
@@ -300,16 +307,16 @@ pub(super) fn late_files_listed(state: &mut State, stamp: Stamp<'_>, fence: Fenc
     if migration.handover().is_none() {
         return Err(wrong_phase(migration, "listing of late files"));
     }
-    let said = match (migration.late_files().is_some(), files.is_empty()) {
-        (false, false) => Some("rows are missing: the old table has late files that were not copied"),
-        (true, true) => Some("the old table no longer has late files that were not copied"),
+    let event = match (migration.late_files().is_some(), files.is_empty()) {
+        (false, false) => Some(HistoryEvent::RowsMissing),
+        (true, true) => Some(HistoryEvent::NoRowsMissing),
         _ => None,
     };
     state.change(fence.migration, stamp, |migration| {
         if let Some(handover) = &mut migration.following.get_or_insert_default().handover {
             handover.late_files = Some(Box::new(files.clone()));
         }
-        said.map(str::to_owned)
+        event
     });
     Ok(Answer::Applied)
 }

@@ -13,7 +13,7 @@ use serde_json::Value;
 use skein_model::connection::{CloudLogin, RestCatalog as Config, StorageOptions};
 use skein_model::data_plane::{Failure, Service};
 use skein_model::outgoing::destination;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_trust::Authorities;
 
 use super::endpoints::{Endpoint, Offered};
@@ -262,7 +262,12 @@ impl Client {
                 renewals += 1;
                 continue;
             }
-            return self.meaning(what, status, body, effect);
+            return self.meaning(what, status, body, effect).map_err(|failure| match status {
+                StatusCode::FORBIDDEN => {
+                    Failure { problem: failure.problem.with_kind(ProblemKind::CatalogForbids), ..failure }
+                }
+                _ => failure,
+            });
         }
     }
 

@@ -1,0 +1,108 @@
+//! Events and kinds in the ledger and the API, at the last closed format and at the one that stores them.
+
+use serde_json::json;
+
+use super::*;
+use crate::api::compatibility;
+use crate::data_plane::Class;
+use crate::ledger::entry::{Entry, Request, Work};
+use crate::ledger::fold::Proposal;
+use crate::ledger::scenario::{Scenario, opened};
+use crate::problem::ProblemKind;
+use crate::wire::{self, Format, Kind};
+
+const CLOSED: Format = Format(8);
+
+/// A migration that was paused and resumed, and has then used up its attempts.
+fn exhausted(format: Format) -> Scenario {
+    let mut scenario = Scenario::default();
+    scenario.fact(opened(1));
+    scenario.state.raised_to = Some(format);
+    let id = scenario.policy("p", &["t"], |policy| policy.attempts = 1)[0];
+    scenario.request(id, Request::Pause);
+    scenario.request(id, Request::Resume);
+    let fence = scenario.fence(id);
+    scenario.fact(Entry::PreparationStarted(vec![fence]));
+    let problem = Problem::new(Code::Io, "the listing", "the store is away", "wait");
+    scenario.fact(Entry::WorkFailed { fence, work: Work::Prepare, problem, class: Class::Transient, retry_at: 0 });
+    scenario
+}
+
+#[test]
+fn the_state_has_the_same_facts_at_either_format_and_nothing_that_its_snapshot_would_lack() {
+    for format in [CLOSED, Format::KINDS] {
+        let state = exhausted(format).state;
+        let migration = state.migrations().values().next().unwrap();
+        let problem = migration.problem.as_ref().unwrap();
+        assert_eq!(problem.kind(), Some(ProblemKind::Exhausted { last: Code::Io }));
+        assert!(matches!(
+            migration.history[2].event(),
+            Some(HistoryEvent::Requested { outcome: RequestOutcome::Resumed, .. })
+        ));
+
+        // A node that starts from a snapshot must have the state of one that folded the log.
+        let is_stated = format >= Format::KINDS;
+        assert_eq!(problem.stated_kind.is_some(), is_stated);
+        assert!(migration.history.iter().all(|item| item.stated_event.is_some() == is_stated));
+    }
+}
+
+#[test]
+fn sentences_do_not_depend_on_the_format() {
+    for format in [CLOSED, Format::KINDS] {
+        let state = exhausted(format).state;
+        let history = &state.migrations().values().next().unwrap().history;
+        assert_eq!(history[0].what, "created by generation 1 of policy p");
+        assert_eq!(history[3].what, "quarantined: preparation failed");
+    }
+}
+
+#[test]
+fn a_proposal_loses_the_kind_of_its_problem_at_the_closed_format_and_is_not_refused() {
+    let mut scenario = Scenario::default();
+    let id = scenario.policy("p", &["t"], |_| ())[0];
+    let plain = Problem::new(Code::CastFailed, "a cast", "it fails", "retry");
+    let typed = plain.clone().with_kind(ProblemKind::ColumnFails { column: "born".to_owned() });
+    let proposal = |problem: &Problem| Proposal {
+        session: 1,
+        sequence: 2,
+        at_millis: 3,
+        actor: "node".to_owned(),
+        entry: Entry::Differs { fence: scenario.fence(id), batch: None, problem: problem.clone(), evidence: None },
+    };
+    for (format, kept) in [(CLOSED, &plain), (Format::KINDS, &typed)] {
+        let (_, read_back) = format.check_storable(Kind::Proposal, &proposal(&typed)).unwrap();
+        assert_eq!(read_back, proposal(kept));
+        let refusal = format.encode(Kind::Refusal, &typed).unwrap();
+        assert_eq!(&wire::decode::<Problem>(Kind::Refusal, &refusal).unwrap(), kept);
+    }
+}
+
+#[test]
+fn json_has_events_and_kinds_only_where_they_are_stated() {
+    for (format, event) in
+        [(CLOSED, None), (Format::KINDS, Some(json!({ "workQuarantined": { "phase": "preparation" } })))]
+    {
+        let state = exhausted(format).state;
+        let migration = state.migrations().values().next().unwrap();
+        let item = serde_json::to_value(&migration.history[3]).unwrap();
+        assert_eq!(item.get("event"), event.as_ref());
+        assert_eq!(serde_json::from_value::<HistoryItem>(item).unwrap(), migration.history[3]);
+        let problem = serde_json::to_value(&migration.problem).unwrap();
+        assert_eq!(problem.get("kind"), event.map(|_| json!({ "exhausted": { "last": "IO" } })).as_ref());
+    }
+}
+
+#[test]
+fn a_client_keeps_the_sentences_of_an_event_or_a_kind_that_it_does_not_know() {
+    for unknown in [json!("melted"), json!({ "melted": { "degrees": 90 } })] {
+        let item = json!({ "index": 1, "at_millis": 2, "actor": "node", "run": 1, "phase": "paused", "what": "hot", "event": unknown });
+        let item = compatibility::read::<HistoryItem>(&item.to_string()).unwrap().document.unwrap();
+        assert_eq!((item.what.as_str(), item.event()), ("hot", None));
+
+        let problem =
+            json!({ "code": "IO", "what": "a disk", "dataset": null, "why": "hot", "next": "wait", "kind": unknown });
+        let problem = compatibility::read::<Problem>(&problem.to_string()).unwrap().document.unwrap();
+        assert_eq!(problem, Problem::new(Code::Io, "a disk", "hot", "wait"));
+    }
+}
