@@ -10,6 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 use skein_protocol::data_plane::Reservation;
 use skein_protocol::ids::{ConnectionName, TableName};
+use skein_protocol::inspection::Inspection;
 use tokio::time::Instant;
 
 use super::faults::fault::Call;
@@ -87,6 +88,9 @@ pub(super) struct Inner {
     trace: Vec<String>,
     /// Rows of a staged file, at most.
     pub(super) rows_per_file: usize,
+    /// Changes that tests make to the inspections of sources.
+    pub(super) amendments: BTreeMap<TableName, fn(&mut Inspection)>,
+    pub(super) allows_scans: bool,
 }
 
 impl Inner {
@@ -112,6 +116,8 @@ impl Inner {
             calls: BTreeMap::new(),
             trace: Vec::new(),
             rows_per_file: usize::MAX,
+            amendments: BTreeMap::new(),
+            allows_scans: false,
         }
     }
 

@@ -349,6 +349,7 @@ impl BatchRunner for ScriptedPlane {
             Trial::Touched if plan.strategy.spark_role() == Some(SparkRole::Reads) => Ok(TrialResult::default()),
             Trial::Touched => Ok(TrialResult { touched: existing::touched(inner, &plan)?, ..TrialResult::default() }),
             Trial::Sample { shown: 0 } => Ok(TrialResult::default()),
+            Trial::Scan(_) if inner.allows_scans => Ok(TrialResult::default()),
             _ => unscripted("a trial that shows rows"),
         };
         self.call(Call::Inspect, Some(&plan.source.dataset), answer).await

@@ -70,7 +70,13 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
     };
     match (existing, source) {
         (Some(table), _) => Ok(existing::inspect(table, &scope, inspection)),
-        (None, Some(source)) => Ok(Inspection { format: Some(source.format(reading.spark)?), ..inspection }),
+        (None, Some(source)) => {
+            let mut inspection = Inspection { format: Some(source.format(reading.spark)?), ..inspection };
+            if let Some(amend) = inner.amendments.get(&inspection.dataset) {
+                amend(&mut inspection);
+            }
+            Ok(inspection)
+        }
         (None, None) => Err(refuse(Code::SourceUnreadable, "the table", "there is none")),
     }
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use skein_protocol::connection::{Connection, Connections, HiveFiles, IcebergTarget};
 use skein_protocol::ids::{ConnectionName, TableName, TableUuid};
+use skein_protocol::inspection::Inspection;
 
 use super::data::recipe::{Contents, Recipe};
 use super::expectations::{Arrival, Expectation};
@@ -88,6 +89,16 @@ impl World {
     /// From now on staged files have at most so many rows.
     pub fn rows_per_file(&self, rows: usize) {
         self.lock().rows_per_file = rows.max(1);
+    }
+
+    /// From now on `amend` changes every inspection of a source, for example to add what real files would show.
+    pub fn amend_inspections(&self, table: &TableName, amend: fn(&mut Inspection)) {
+        self.lock().amendments.insert(table.clone(), amend);
+    }
+
+    /// From now on the agent can scan a source. Its sample has no rows, so it can mend only what a plan shows.
+    pub fn allow_scans(&self) {
+        self.lock().allows_scans = true;
     }
 
     /// From now on the catalog chooses the locations of tables, and registers nothing under a free name.

@@ -5,3 +5,4 @@ mod programme;
 pub(crate) mod rounds;
 mod spread;
 mod tasks;
+mod wording;
