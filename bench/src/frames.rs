@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
 use serde_json::json;
-use skein_protocol::ledger::State;
-use skein_protocol::ledger::fold::Folded;
-use skein_protocol::wire::{self, Format, Kind};
+use skein_ledger::State;
+use skein_ledger::fold::Folded;
+use skein_wire::{Format, Kind};
 
 const SNAPSHOT: TableDefinition<'_, u32, &[u8]> = TableDefinition::new("snapshot");
 /// Each is repeated for so long.
@@ -27,11 +27,11 @@ pub(crate) fn run(arguments: &Frames) -> Result<()> {
     for piece in database.begin_read()?.open_table(SNAPSHOT)?.iter()? {
         stored.extend_from_slice(piece?.1.value());
     }
-    let folded: Folded<State> = wire::decode(Kind::Snapshot, &stored)?;
+    let folded: Folded<State> = skein_wire::decode(Kind::Snapshot, &stored)?;
     for format in [Format::OLDEST, Format::NEWEST] {
         let frame = format.encode(Kind::Snapshot, &folded)?;
         let write = micros(|| format.encode(Kind::Snapshot, &folded).is_ok());
-        let read = micros(|| wire::decode::<Folded<State>>(Kind::Snapshot, &frame).is_ok());
+        let read = micros(|| skein_wire::decode::<Folded<State>>(Kind::Snapshot, &frame).is_ok());
         let migrations = folded.state().migrations().len();
         let line = json!({
             "format": format.0, "migrations": migrations, "bytes": frame.len(), "writeMicros": write, "readMicros": read,

@@ -14,7 +14,7 @@ use arrow::array::{
     ArrayRef, Float64Builder, Int32Builder, Int64Builder, RecordBatch, StringBuilder, TimestampMicrosecondBuilder,
 };
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef, TimeUnit};
-use skein_protocol::time::civil::date_parts;
+use skein_model::time::civil::date_parts;
 
 use crate::random::Random;
 use crate::shape::Shape;

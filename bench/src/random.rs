@@ -5,7 +5,7 @@
 //! Holds: any row can be made without the rows before it, so a copy of a row is made from its number alone.
 //! Not here: secrets; this is no cryptography.
 
-use skein_protocol::random::{self, STEP};
+use skein_model::random::{self, STEP};
 
 /// SplitMix64: a counter and a mixer; passes the usual statistical tests, needs no table.
 pub(crate) struct Random {

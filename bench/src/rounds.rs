@@ -3,15 +3,15 @@
 //! Every table gets a round with one batch each hour. The entries are applied to the real fold; documents are only their hashes.
 
 use anyhow::{Context, Result, bail};
-use skein_protocol::data_plane::StagedTable;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{BatchId, BatchNo, MigrationId, NodeId, SessionNo, StageNo, TableName, TableUuid};
-use skein_protocol::ledger::entry::{AppliedPolicy, BatchTotals, PlanSummary, RulesApproval};
-use skein_protocol::ledger::fold::{Fold, Proposal};
-use skein_protocol::ledger::following::{Lag, RecordedRound, TableState};
-use skein_protocol::ledger::{Answer, Entry, Migration, Seat, State};
-use skein_protocol::policy;
-use skein_protocol::wire::{self, Format, Kind};
+use skein_ledger::entry::{AppliedPolicy, PlanSummary, RulesApproval};
+use skein_ledger::fold::{Fold, Proposal};
+use skein_ledger::following::{Lag, RecordedRound, TableState};
+use skein_ledger::{Answer, Entry, Migration, Seat, State};
+use skein_model::data_plane::StagedTable;
+use skein_model::hash::Hash256;
+use skein_model::ids::{BatchId, BatchNo, MigrationId, NodeId, SessionNo, StageNo, TableName, TableUuid};
+use skein_model::plan::BatchTotals;
+use skein_wire::{Format, Kind};
 
 const POLICY: &str = "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: { name: bench, owner: bench }\nspec:\n  \
     source: { connection: legacy, include: ['*.*'] }\n  target: { connection: lake }\n  approval: { required: false }\n  \
@@ -109,7 +109,7 @@ pub(crate) fn run(arguments: &Rounds) -> Result<()> {
     let mut ledger = Ledger { state: State::default(), index: 0, now: 1_767_225_600_000 };
     let seat = Seat { slots: 2, version: Seat::version_of("bench", Format::NEWEST), ..Seat::default() };
     ledger.record(Entry::SessionOpened { node: NODE, session: SessionNo(1), seat })?;
-    let Ok(parsed) = policy::parse(POLICY) else { bail!("the policy is not valid") };
+    let Ok(parsed) = skein_policy::parse(POLICY) else { bail!("the policy is not valid") };
     let names = (0..arguments.tables).map(|table| TableName::new("bench", format!("t{table:04}")));
     let policy = AppliedPolicy::of(&parsed, 1 << 28, names.map(|name| (name.clone(), name)).collect())?;
     ledger.record(Entry::PolicyApplied { policy, owner: NODE, key: None, reason: String::new(), accepts: None })?;
@@ -126,7 +126,7 @@ pub(crate) fn run(arguments: &Rounds) -> Result<()> {
         }
         if SHOWN_DAYS.contains(&day) || day == arguments.days {
             let documents = ledger.state.migrations().values().flat_map(Migration::documents).count();
-            let bytes = wire::encode(Kind::Snapshot, &ledger.state)?.len();
+            let bytes = skein_wire::encode(Kind::Snapshot, &ledger.state)?.len();
             println!("| {day} | {} | {} | {bytes} | {documents} |", day * 24 * arguments.tables, ledger.index);
         }
     }

@@ -8,7 +8,7 @@ use anyhow::Result;
 /// When there is none of this name, or this program carries none.
 #[cfg(debug_assertions)]
 pub fn choose(name: &str) -> Result<()> {
-    skein_protocol::defects::choose(name)?;
+    skein_model::defects::choose(name)?;
     Ok(())
 }
 

@@ -8,15 +8,18 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use skein_node::env::Env;
-use skein_node::fleet::PEERS_FILE;
-use skein_node::founding;
-use skein_node::host::FileMode;
-use skein_node::ledger::Boot;
-use skein_node::pki::{self, JoinToken};
+use skein_model::problem::ProblemKind;
+use skein_node::founding::{self, FoundingError};
+use skein_node_cluster::env::Env;
+use skein_node_cluster::fabric::CallError;
+use skein_node_cluster::fabric::quic::JoinError;
+use skein_node_cluster::host::FileMode;
+use skein_node_cluster::ledger::Boot;
+use skein_node_cluster::pki::{self, JoinToken};
+use skein_node_runtime::fleet::PEERS_FILE;
 use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
-use skein_protocol::wire::{self, Kind};
 use skein_testing::memory::MemoryFabric;
+use skein_wire::Kind;
 
 use crate::net::Net;
 
@@ -31,6 +34,16 @@ pub(crate) async fn join(env: &Env, net: &Net, (from, to): (SocketAddr, SocketAd
             founding::join(env, to, &token.parse()?, from).await?;
             Ok(())
         }
+    }
+}
+
+/// Why the fleet has refused a machine, if that is the error of [`join`].
+pub(crate) fn refusal(error: &anyhow::Error) -> Option<ProblemKind> {
+    match (error.downcast_ref(), error.downcast_ref()) {
+        (Some(CallError::Refused(problem)), _) | (_, Some(FoundingError::Join(JoinError::Refused(problem)))) => {
+            problem.kind()
+        }
+        _ => None,
     }
 }
 
@@ -49,10 +62,10 @@ async fn over_messages(
     let node = boot.node;
     let csr = pki::prepare_key(files)?.request()?;
     let request = JoinRequest { secret: token.secret, node, csr, address: from.to_string() };
-    let frame = wire::encode(Kind::Join, &request)?;
+    let frame = skein_wire::encode(Kind::Join, &request)?;
     let answer =
         fabric.call_as_stranger(from, to, frame, JOIN_DEADLINE).await.context("the fleet does not let it in")?;
-    let joined: Joined = wire::decode(Kind::Answer, &answer)?;
+    let joined: Joined = skein_wire::decode(Kind::Answer, &answer)?;
     let mut peers: Vec<String> = joined.members.iter().map(|(_, address)| address.clone()).collect();
     peers.push(to.to_string());
     files.write(PEERS_FILE, (peers.join("\n") + "\n").as_bytes(), FileMode::Shared)?;

@@ -30,13 +30,13 @@ mod machine;
 pub mod marks;
 mod net;
 mod plan;
-#[cfg(test)]
-mod rehearsal;
+mod process;
 mod run;
 pub mod scale;
 mod shim;
 mod tape;
 mod traced;
+pub mod trial;
 
 pub use plan::Without;
 pub use run::{Disks, Outcome, Summary, run};

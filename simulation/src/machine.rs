@@ -9,13 +9,14 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use skein_node::config::{Config, FleetConfig};
-use skein_node::env::Env;
-use skein_node::fabric::Fabrics;
-use skein_node::fabric::quic::QuicFabrics;
-use skein_node::host::{Network, Provider};
-use skein_node::ledger::{LEDGER_NAME, Notice};
+use skein_model::problem::ProblemKind;
 use skein_node::{Node, NodeHandle, founding};
+use skein_node_cluster::env::Env;
+use skein_node_cluster::fabric::Fabrics;
+use skein_node_cluster::fabric::quic::QuicFabrics;
+use skein_node_cluster::host::{Network, Provider};
+use skein_node_cluster::ledger::{LEDGER_NAME, Notice};
+use skein_node_runtime::config::{Config, FleetConfig};
 use skein_testing::memory::MemoryHost;
 use skein_testing::scripted::{ScriptedPlane, World, connections};
 use tokio::runtime::{Builder, RngSeed, Runtime};
@@ -38,7 +39,11 @@ const FIRST_TOKEN_MILLIS: u64 = 60 * 60 * 1000;
 
 /// What the node of a machine came to.
 #[derive(Debug, Default)]
-struct Fate(Mutex<Option<String>>);
+struct Fate {
+    why: Mutex<Option<String>>,
+    /// Why the fleet did not let it in.
+    refusal: Mutex<Option<ProblemKind>>,
+}
 
 /// One start of a node.
 struct Running {
@@ -84,14 +89,15 @@ impl Machine {
             host.fabric = fabric.clone();
         }
         // By the seed itself: a draw would change every plan that is pinned.
-        let agent = skein_node::config::AgentConfig { background: seed % 4 == 3, model: None };
-        let data_catalogs = Vec::from_iter(matches!(seed % 16, 13 | 14).then(|| skein_node::config::DataCatalog {
-            name: "lineage".to_owned(),
-            url: skein_protocol::secret::Secret::new("https://lineage.example"),
-            token: None,
-            authorities: None,
-            kind: skein_node::config::DataCatalogKind::OpenLineage(Default::default()),
-        }));
+        let agent = skein_node_runtime::config::AgentConfig { background: seed % 4 == 3, model: None };
+        let data_catalogs =
+            Vec::from_iter(matches!(seed % 16, 13 | 14).then(|| skein_node_runtime::config::DataCatalog {
+                name: "lineage".to_owned(),
+                url: skein_model::secret::Secret::new("https://lineage.example"),
+                token: None,
+                authorities: None,
+                kind: skein_node_runtime::config::DataCatalogKind::OpenLineage(Default::default()),
+            }));
         let fleet = FleetConfig {
             listen: at,
             voters,
@@ -150,8 +156,8 @@ impl Machine {
         }
         let ends = fate.clone();
         runtime.spawn(async move {
-            let why = live(life).await;
-            *ends.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(why);
+            let why = live(life, &ends).await;
+            *ends.why.lock().unwrap_or_else(PoisonError::into_inner) = Some(why);
         });
         self.running = Some(Running { runtime, env, node, fate });
     }
@@ -302,7 +308,12 @@ impl Machine {
 
     /// Why the node gave up, if it did.
     pub(crate) fn gave_up(&self) -> Option<String> {
-        self.running.as_ref()?.fate.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.running.as_ref()?.fate.why.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Why the fleet did not let the node in, if it gave up for that.
+    pub(crate) fn refusal(&self) -> Option<ProblemKind> {
+        self.running.as_ref()?.fate.refusal.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Lets a task run on this machine; it dies with its node.
@@ -340,7 +351,7 @@ struct Life {
 }
 
 /// Runs a node until it gives up; why it does.
-async fn live(life: Life) -> String {
+async fn live(life: Life, fate: &Fate) -> String {
     let Life { machine, at, config, env, net, invitation, tape, node } = life;
     let entered = match &invitation {
         Some((to, token)) => entering::join(&env, &net, (at, *to), token).await,
@@ -350,6 +361,7 @@ async fn live(life: Life) -> String {
         },
     };
     if let Err(error) = entered {
+        *fate.refusal.lock().unwrap_or_else(PoisonError::into_inner) = entering::refusal(&error);
         return format!("it does not enter the fleet: {error:#}");
     }
     let handle = match Node::start(config, env).await {

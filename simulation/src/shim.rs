@@ -1,6 +1,6 @@
 //! Four functions of libc, replaced: time and randomness that follow from the seed, on the simulation's thread.
 //!
-//! In: a seed, the virtual time. Out: what libraries get that ask the machine instead of [`skein_node::env::Env`]:
+//! In: a seed, the virtual time. Out: what libraries get that ask the machine instead of [`skein_node_cluster::env::Env`]:
 //! keys of hash maps, generators of gossip and consensus, signatures, `Instant`. Holds: the one sequence of random
 //! numbers and the one clock of the process. Not here: the clocks and the entropy of nodes (their `Env`).
 //!

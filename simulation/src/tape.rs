@@ -1,18 +1,18 @@
 //! The tape: what happened, line by line, and a hash over all of it.
 //!
 //! In: lines, applied entries. Out: the hash, the lines, what contradicts itself, which invariants do not hold. Holds: [`Tape`];
-//! clones are the same tape. Not here: what is worth a line, the invariants (`skein_protocol::invariant`).
+//! clones are the same tape. Not here: what is worth a line, the invariants (`skein_invariants`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skein_node::ledger::Applied;
-use skein_protocol::hash::Hash256;
-use skein_protocol::invariant::{Fed, Follower, Violation};
-use skein_protocol::ledger::tasks::TaskEnd;
-use skein_protocol::ledger::{Entry, State};
-use skein_protocol::problem::Code;
+use skein_invariants::{Fed, Follower, Violation};
+use skein_ledger::tasks::TaskEnd;
+use skein_ledger::{Entry, State};
+use skein_model::hash::Hash256;
+use skein_model::problem::Code;
+use skein_node_cluster::ledger::Applied;
 use tokio::time::Instant;
 
 use crate::marks;

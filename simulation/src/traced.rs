@@ -11,10 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_node::fabric::{Answering, CallError, Fabric, FabricSetup, Fabrics};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::NodeId;
-use skein_protocol::wire;
+use skein_model::hash::Hash256;
+use skein_model::ids::NodeId;
+use skein_node_cluster::fabric::{Answering, CallError, Fabric, FabricSetup, Fabrics};
 use skein_testing::memory::{Links, MemoryStorage};
 
 use crate::tape::Tape;
@@ -49,7 +48,7 @@ struct Traced {
 
 /// A frame in a few words.
 fn describe(frame: &[u8]) -> String {
-    let kind = wire::kind_of(frame).map_or_else(|_| "?".to_owned(), |kind| format!("{kind:?}"));
+    let kind = skein_wire::kind_of(frame).map_or_else(|_| "?".to_owned(), |kind| format!("{kind:?}"));
     format!("{kind} {} {}", frame.len(), Hash256::of(frame).short())
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use skein_protocol::types::DataType;
+use skein_model::types::DataType;
 
 use crate::values;
 

@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, RecordBatch, StringArray};
 use serde_json::json;
-use skein_engine::transform::Transform;
-use skein_protocol::ids::{Generation, MigrationId};
-use skein_protocol::inspection::Inspection;
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::random::Random;
-use skein_protocol::{planner, policy};
+use skein_engine_rows::transform::Transform;
+use skein_model::ids::{Generation, MigrationId};
+use skein_model::inspection::Inspection;
+use skein_model::plan::{Plan, Planned};
+use skein_model::random::Random;
 
 use crate::hive::Hive;
 use crate::table::Order;
@@ -124,7 +123,7 @@ fn plan(sql: &str) -> Plan {
         "source": { "connection": "a", "include": ["a.b"] }, "target": { "connection": "b" },
         "schema": { "compute": [{ "name": "value", "sql": sql }] },
     } });
-    let policy = policy::parse(&document.to_string()).unwrap_or_else(|errors| panic!("{sql}: {errors:?}"));
+    let policy = skein_policy::parse(&document.to_string()).unwrap_or_else(|errors| panic!("{sql}: {errors:?}"));
     let columns = COLUMNS.map(|(name, kind)| json!({ "name": name, "type": kind, "partition": false }));
     let inspection: Inspection = serde_json::from_value(json!({
         "dataset": "a.b", "connection": "a", "location": "/a", "describedBy": "description", "format": { "kind": "parquet" },
@@ -132,7 +131,7 @@ fn plan(sql: &str) -> Plan {
     }))
     .expect("it is an inspection");
     let id = MigrationId::derive(&policy.metadata.name, Generation(1), &inspection.dataset);
-    match planner::plan(&policy, id, Generation(1), &inspection.dataset, &inspection) {
+    match skein_planner::plan(&policy, id, Generation(1), &inspection.dataset, &inspection) {
         Planned::Ready(plan) => *plan,
         Planned::Refused(refusal) => panic!("{sql}: {:?}", refusal.problems),
     }

@@ -18,7 +18,7 @@ mod values;
 
 use std::sync::{LazyLock, Mutex, PoisonError};
 
-use skein_protocol::random::Random;
+use skein_model::random::Random;
 
 use arrow_writer::ArrowWriter;
 use findings::Findings;

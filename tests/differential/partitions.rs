@@ -1,6 +1,6 @@
 //! Tables of text whose partitions have columns and properties of their own, as a metastore tells of them.
 
-use skein_protocol::random::Random;
+use skein_model::random::Random;
 
 use crate::findings::{Findings, general, kind};
 use crate::generators::text::{self, Text, any_type};

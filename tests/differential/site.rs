@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use skein_protocol::types::DataType;
+use skein_model::types::DataType;
 use tempfile::TempDir;
 
 use crate::hive::{Hive, Shown};

@@ -4,23 +4,22 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use serde_json::json;
-use skein_engine::files::Files;
-use skein_engine::source::{DEFAULT_BATCH_ROWS, HiveSource, read_input};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::{Generation, MigrationId, TableName};
-use skein_protocol::inspection::TargetState;
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::policy::Policy;
-use skein_protocol::problem::Problem;
-use skein_protocol::types::DataType;
-use skein_protocol::{planner, policy};
+use skein_engine_sources::{DEFAULT_BATCH_ROWS, HiveSource, read_input};
+use skein_engine_storage::files::Files;
+use skein_model::data_plane::Failure;
+use skein_model::ids::{Generation, MigrationId, TableName};
+use skein_model::inspection::TargetState;
+use skein_model::plan::{Plan, Planned};
+use skein_model::problem::Problem;
+use skein_model::types::DataType;
+use skein_policy::Policy;
 
 use crate::values;
 
 static POLICY: LazyLock<Policy> = LazyLock::new(|| {
     let text = "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: { name: differential, owner: tests }\nspec:\n  \
         source: { connection: legacy, include: [\"*.*\"] }\n  target: { connection: lake }\n";
-    policy::parse(text).expect("it is a policy")
+    skein_policy::parse(text).expect("it is a policy")
 });
 
 /// What Skein reads of a table.
@@ -108,7 +107,7 @@ fn plan(source: &HiveSource) -> Result<Plan, String> {
     let target = TargetState { location: "/nowhere".to_owned(), occupied_by: None };
     let inspection = source.inspect(&dataset, target).map_err(failed)?;
     let migration = MigrationId::derive(&POLICY.metadata.name, Generation(1), &dataset);
-    match planner::plan(&POLICY, migration, Generation(1), &dataset, &inspection) {
+    match skein_planner::plan(&POLICY, migration, Generation(1), &dataset, &inspection) {
         Planned::Ready(plan) => Ok(*plan),
         Planned::Refused(refusal) => Err(refusal.problems.iter().map(said).collect::<Vec<_>>().join("; ")),
     }

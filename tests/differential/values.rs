@@ -7,8 +7,8 @@ use arrow::datatypes::{
     DataType as ArrowType, Date32Type, Decimal128Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
     Int64Type, TimestampMicrosecondType,
 };
-use skein_protocol::time::civil::date_parts;
-use skein_protocol::types::DataType;
+use skein_model::time::civil::date_parts;
+use skein_model::types::DataType;
 
 /// Appends the value at `row` of `array`.
 pub(crate) fn write(array: &dyn Array, row: usize, out: &mut Vec<u8>) {

@@ -240,7 +240,7 @@ fn relative_links_in_documents_lead_somewhere() {
 
 #[test]
 fn every_problem_code_has_its_page() {
-    for code in skein_protocol::problem::Code::ALL {
+    for code in skein_model::problem::Code::ALL {
         let page = root().join(format!("docs/errors/{code}.md"));
         let text = std::fs::read_to_string(&page).unwrap_or_else(|e| panic!("{}: {e}", page.display()));
         assert!(text.starts_with(&format!("# {code}\n")), "{} begins with its code", page.display());

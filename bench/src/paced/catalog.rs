@@ -10,7 +10,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use skein_protocol::ids::TableName;
+use skein_model::ids::TableName;
 
 /// Who changes names holds a lock on this file.
 const LOCK: &str = ".lock";

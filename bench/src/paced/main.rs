@@ -16,8 +16,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::{Result, bail};
-use skein_node::config::Config;
-use skein_protocol::connection::Connection;
+use skein_model::connection::Connection;
+use skein_node_runtime::config::Config;
 
 use crate::plane::PacedPlane;
 

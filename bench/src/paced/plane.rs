@@ -11,30 +11,30 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use skein_protocol::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
-use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
-    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
-    SourceReader, SparkRequest, StageRequest, StagedFile, StagedKind, StagedTable, StagingScope, TableReading,
-    TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
+use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
+use skein_model::data_plane::{
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CollectRequest, Collected, CommitRequest,
+    Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest,
+    ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
+    SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedFile, StagedKind, StagedRound,
+    StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
+    WitnessRequest,
 };
-use skein_protocol::evidence::RuleCheck;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{ConnectionName, MigrationId, TableName, TableUuid};
-use skein_protocol::inspection::{
-    DescribedBy, Documentation, Inspection, SourceColumn, SourceFile, SourceFormat, TargetState,
+use skein_model::evidence::RuleCheck;
+use skein_model::hash::Hash256;
+use skein_model::ids::{ConnectionName, MigrationId, TableName, TableUuid};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::lifecycle::{
+    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
+    SourceViews, TableFootprint, TagRequest, TargetHead,
 };
-use skein_protocol::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
-    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
-};
-use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
-use skein_protocol::plan::trial::{Trial, TrialResult};
-use skein_protocol::plan::{Plan, PlanTarget, SqlCheck};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::types::DataType;
-use skein_protocol::witness::Answer;
+use skein_model::plan::change::{ExistingRequest, ExistingTable};
+use skein_model::plan::trial::{Trial, TrialResult};
+use skein_model::plan::{Plan, PlanTarget, SqlCheck};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::{DescribedBy, Documentation, SourceColumn, SourceFile, SourceFormat};
+use skein_model::types::DataType;
+use skein_model::witness::Answer;
 
 use crate::catalog::Catalog;
 use crate::rows::{self, Row};
@@ -155,7 +155,7 @@ impl Parts {
             partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             problems: Vec::new(),
-            notes: Vec::new(),
+            notes: Default::default(),
             omissions: Default::default(),
             target: TargetState {
                 location: format!("{}/{}/{}", self.lake, target.database, target.table),

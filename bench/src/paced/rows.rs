@@ -7,9 +7,10 @@
 
 use std::fmt::Write;
 
-use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, RowSum, SparkSum, Sum128};
-use skein_protocol::hash::Hash256;
-use skein_protocol::plan::Plan;
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, SparkSum};
+use skein_model::hash::Hash256;
+use skein_model::plan::Plan;
+use skein_model::sums::{RowSum, Sum128};
 
 /// A number, and where it was read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

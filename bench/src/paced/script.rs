@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::SourceFile;
+use skein_model::ids::TableName;
+use skein_model::source::SourceFile;
 
 use crate::rows::Row;
 

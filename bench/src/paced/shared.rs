@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 
 /// What must never happen and did.
 const VIOLATIONS: &str = "violations.log";

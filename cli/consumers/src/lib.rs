@@ -14,21 +14,24 @@ macro_rules! pattern {
 mod code;
 pub mod delivery;
 mod edit;
-mod host;
+mod languages;
+mod lexer;
 mod mentions;
 mod model;
 mod names;
+mod reader;
 pub mod report;
 mod repository;
 mod scan;
-mod shell;
+mod sharing;
 mod sql;
+mod surroundings;
 pub mod verify;
 pub mod views;
 
 use std::collections::BTreeMap;
 
-use skein_protocol::connection::LegacyEngine;
+use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::Mapping;
 
 pub use repository::files::{File, Files};

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use skein_protocol::consumers::{RewriteQuestion, RewriteReply};
 
 use crate::code::{Code, indentation};
-use crate::edit::Edit;
+use crate::edit::{COMMENT, Edit};
+use crate::lexer::Span;
 use crate::names::Tables;
-use crate::repository::reader::Unit;
-use crate::scan::COMMENT;
+use crate::reader::Unit;
 use crate::sql::{self, Session};
 
 pub(crate) type Ask<'a> = &'a dyn Fn(&RewriteQuestion) -> anyhow::Result<RewriteReply>;
@@ -44,7 +44,7 @@ pub(crate) fn consult(tables: &Tables<'_>, text: &str, unit: &mut Unit<'_>, ask:
         match &verdict {
             Ok(()) => (one.changes, one.obstacles) = (["a model rewrote the statement".to_owned()].into(), [].into()),
             Err(why) if !one.obstacles.is_empty() => {
-                one.refuse(format!("the model has no rewrite either: {}", skein_protocol::shown::shortened(why, 150)))
+                one.refuse(format!("the model has no rewrite either: {}", skein_model::shown::shortened(why, 150)))
             }
             Err(_) => {}
         }
@@ -63,7 +63,7 @@ fn check_reply(tables: &Tables<'_>, old: &str, new: &str) -> Result<(), String> 
         code.mask_templates(0..sql.len());
         sql::alone(tables, (&code.text, &Session::default()), |site, statement| {
             let uses = site.rewrite(statement).uses;
-            let is_own = |name: &sql::lexer::Span| uses.iter().any(|one| one.range == site.bytes(name));
+            let is_own = |name: &Span| uses.iter().any(|one| one.range == site.bytes(name));
             let others = statement
                 .targets
                 .iter()

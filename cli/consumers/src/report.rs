@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use serde_json::{Value, json};
-use skein_protocol::consumers::{Consumer, ConsumerState, MAX_TEXT_CHARS, ProofLevel, PullRequest, RepositoryScan};
-use skein_protocol::shown::shortened;
+use skein_ledger::consumers::{Consumer, ConsumerState, MAX_TEXT_CHARS, ProofLevel, PullRequest, RepositoryScan};
+use skein_model::shown::shortened;
 
 use crate::{File, Files, Finding, Scan};
 
@@ -144,7 +144,7 @@ pub fn changed<'a>(old: &'a Files, new: &'a Files) -> impl Iterator<Item = (&'a 
 pub fn diff(old: &Files, new: &Files) -> String {
     let one = |(old, new): (&File, &File)| {
         let (before, after) = (String::from_utf8_lossy(&old.bytes), String::from_utf8_lossy(&new.bytes));
-        let diff = skein_protocol::diff::lines(&before, &after);
+        let diff = skein_model::diff::lines(&before, &after);
         diff.unified_diff().header(&format!("a/{}", old.name), &format!("b/{}", new.name)).to_string()
     };
     changed(old, new).map(one).collect()

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use serde::Serialize;
-use skein_protocol::consumers::{Consumer, ConsumerState, ProofLevel, TableMapping, ViewMapping, view_file};
-use skein_protocol::ids::TableName;
+use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, view_file};
+use skein_model::ids::TableName;
+use skein_protocol::consumers::{TableMapping, ViewMapping};
 
 use crate::Options;
 use crate::edit::{Edit, applied_to_text};

@@ -1,9 +1,9 @@
 //! What an edit can do to the data, for all rows and not only for a sample. Whatever cannot be shown to be lossless is not.
 
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::ledger::proposals::ProposalEffect::{self, ChangesValues, Loses, Lossless};
-use skein_protocol::policy::{PolicyEdit, SchemaRules};
-use skein_protocol::types::DataType;
+use skein_ledger::proposals::ProposalEffect::{self, ChangesValues, Loses, Lossless};
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
+use skein_policy::{PolicyEdit, SchemaRules};
 
 use crate::values::{find, is_string, is_time, same_name};
 

@@ -14,14 +14,14 @@ mod wish;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use skein_ledger::proposals::ProposalEffect;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::plan::trial::{Trial, TrialResult};
+use skein_model::plan::{Plan, Planned};
+use skein_model::source::SourceColumn;
+use skein_policy::{Draft, Policy};
 use skein_protocol::api::ProposalBody;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::ledger::proposals::ProposalEffect;
-use skein_protocol::plan::trial::{Trial, TrialResult};
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::policy::{Draft, Policy};
 
 pub use mend::{Stuck, advise, is_mendable, mend, mend_with, mend_with_model};
 pub use model::{Endpoint, HttpAnswer, HttpRequest, Model, ModelApi, ModelSettings};

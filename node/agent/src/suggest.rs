@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::plan::Origin;
-use skein_protocol::policy::{EditScope, MaskWith, Partitioning, PartitioningMode, Policy, PolicyChange, PolicyEdit};
-use skein_protocol::problem::Problem;
-use skein_protocol::shown::{bytes, number};
-use skein_protocol::types::DataType;
+use skein_model::ids::TableName;
+use skein_model::plan::Origin;
+use skein_model::problem::Problem;
+use skein_model::shown::{bytes, number};
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
+use skein_policy::{EditScope, MaskWith, Partitioning, PartitioningMode, Policy, PolicyChange, PolicyEdit};
 
 use crate::mend::sentence;
+use crate::values::personal::personal_sign;
 use crate::values::{self, find, free_name, in_sql, is_string, is_time, same_name};
 use crate::verify::{self, Focus, Sample, Setback};
 use crate::{Advice, PolicyText, Tables, Workbench};
@@ -23,24 +24,6 @@ const MANY_PARTITIONS: usize = 20;
 const SMALL_PARTITION_BYTES: u64 = 8 << 20;
 /// Most suggestions for one table.
 const MAX_SUGGESTIONS: usize = 20;
-const PERSONAL_WORDS: [&str; 16] = [
-    "ssn",
-    "email",
-    "mail",
-    "phone",
-    "mobile",
-    "iban",
-    "passport",
-    "birthdate",
-    "birthday",
-    "dob",
-    "firstname",
-    "lastname",
-    "surname",
-    "fullname",
-    "creditcard",
-    "cardnumber",
-];
 
 struct Idea {
     edits: Vec<PolicyEdit>,
@@ -124,27 +107,6 @@ fn ideas(policy: &Policy, table: &TableName, sample: &Sample) -> Vec<Idea> {
     all
 }
 
-/// Why a column probably holds personal data.
-pub(crate) fn personal_sign(name: &str, values: &[&str]) -> Option<&'static str> {
-    let is_mail = |value: &str| {
-        value
-            .split_once('@')
-            .is_some_and(|(user, host)| !user.is_empty() && host.contains('.') && !value.trim().contains(' '))
-    };
-    let is_ssn = |value: &str| skein_protocol::shown::form(value) == "999-99-9999";
-    let mostly = |test: &dyn Fn(&str) -> bool| values.iter().filter(|value| test(value)).count() * 2 > values.len();
-    let lower = name.to_lowercase();
-    let words: Vec<&str> = lower.split(|c: char| !c.is_alphanumeric()).collect();
-    let mut names = words.iter().map(|word| (*word).to_owned()).chain(words.windows(2).map(<[&str]>::concat));
-    if mostly(&is_mail) {
-        Some("holds e-mail addresses")
-    } else if mostly(&is_ssn) {
-        Some("holds values in the form of social security numbers")
-    } else {
-        names.any(|word| PERSONAL_WORDS.contains(&word.as_str())).then_some("has the name of personal data")
-    }
-}
-
 fn personal(column: &SourceColumn, sample: &Sample) -> Option<Idea> {
     let sign =
         personal_sign(&column.name, &sample.values(&column.name)).filter(|_| column.data_type != DataType::Boolean)?;
@@ -165,8 +127,8 @@ fn typed(column: &SourceColumn, sample: &Sample) -> Option<Idea> {
     // Postal codes and account numbers begin with zeros, which a number would lose.
     let is_code = all.iter().any(|value| value.starts_with('+') || values::spelling::has_leading_zero(value));
     let fits = |reading: &values::Reading| reading.misfits.is_empty() && reading.two_notations.is_none();
-    let time = values::read(column, &all, &DataType::Date, None)
-        .filter(|reading| fits(reading) && !reading.what.contains("since 1970") && !reading.what.ends_with("yyyyMM"));
+    let time =
+        values::read(column, &all, &DataType::Date, None).filter(|reading| fits(reading) && !reading.could_be_numbers);
     let reading = time
         .or_else(|| values::read(column, &all, &DataType::BigInt, None).filter(|reading| fits(reading) && !is_code))?;
     let finding =

@@ -3,20 +3,20 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use skein_protocol::data_plane::{Class, Failure};
-use skein_protocol::expr::{Expression, Kind};
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::ledger::proposals::ProposalEffect;
-use skein_protocol::plan::trial::{RowFate, Scan, Trial, TrialResult, TrialRow};
-use skein_protocol::plan::{Origin, Plan, Planned};
-use skein_protocol::planner::trial;
-use skein_protocol::policy::{
+use skein_ledger::proposals::ProposalEffect;
+use skein_model::data_plane::{Class, Failure};
+use skein_model::expr::{Expression, Kind};
+use skein_model::ids::TableName;
+use skein_model::plan::trial::{RowFate, Scan, Trial, TrialResult, TrialRow};
+use skein_model::plan::{Origin, Plan, Planned};
+use skein_model::problem::{Code, Problem};
+use skein_model::shown::number;
+use skein_model::source::SourceColumn;
+use skein_planner::trial;
+use skein_policy::{
     ChangedPolicy, IfMissing, Partitioning, PartitioningMode, Policy, PolicyChange, PolicyEdit, PolicyError,
     SchemaRules, Strategy,
 };
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::shown::number;
 
 use crate::values::same_name;
 use crate::{Advice, PolicyText, Workbench, effect};

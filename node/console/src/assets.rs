@@ -8,7 +8,7 @@ use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
-use skein_protocol::hash::Hash256;
+use skein_model::hash::Hash256;
 
 /// A part of each file's name that tells its content apart from earlier ones.
 const MARK_CHARS: usize = 12;

@@ -17,14 +17,14 @@ use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::routing::get;
 use maud::Markup;
-use skein_protocol::access::{Permission, Rights};
+use skein_ledger::access::{Permission, Rights};
+use skein_node_api::error::ApiError;
+use skein_node_api::request::auth::Caller;
+use skein_node_api::routes::{Media, Route};
+use skein_node_api::{Api, Frontend};
 
 use parts::page::ErrorPage;
 pub use place::{Needs, Place};
-use skein_node::api::error::ApiError;
-use skein_node::api::request::auth::Caller;
-use skein_node::api::routes::{Media, Route};
-use skein_node::api::{Api, Frontend};
 
 /// A person who is signed in.
 #[derive(Debug, Clone)]

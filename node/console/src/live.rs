@@ -14,16 +14,16 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use maud::{Markup, html};
 use serde::Deserialize;
+use skein_model::ids::{MigrationId, PolicyName};
+use skein_node_api::Api;
+use skein_node_api::handlers::events;
+use skein_node_api::request::extract::Params;
+use skein_node_api::server::serve::Hangup;
+use skein_node_api::streaming::{self, StreamContent, Wanted};
 use skein_protocol::api::EventFilter;
-use skein_protocol::ids::{MigrationId, PolicyName};
 
 use super::parts::page::{ErrorPage, encoded};
 use super::{Visitor, session};
-use skein_node::api::Api;
-use skein_node::api::handlers::events;
-use skein_node::api::request::extract::Params;
-use skein_node::api::server::serve::Hangup;
-use skein_node::api::streaming::{self, StreamContent, Wanted};
 
 /// What a live part is about: it is made anew only when something of that happened.
 #[derive(Debug, Clone, Copy)]

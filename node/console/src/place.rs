@@ -1,7 +1,7 @@
 //! A route of the console, and the permission that it needs.
 
 use axum::http::Method;
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
 
 /// Who may ask.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

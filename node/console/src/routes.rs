@@ -10,7 +10,9 @@ use axum::extract::DefaultBodyLimit;
 use axum::http::{Method, Uri};
 use axum::response::Redirect;
 use axum::routing::{MethodRouter, get, post};
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
 
 use super::bundle::pages;
 use super::pages::fleet::{self, node};
@@ -23,8 +25,6 @@ use super::pages::{
 use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
 use super::{Visitor, assets, live, session};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
 
 pub(super) type Handler = MethodRouter<Arc<Api>>;
 

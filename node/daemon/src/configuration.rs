@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, anyhow};
-use skein_engine::files::{CredentialsFault, check_credentials};
-use skein_node::config::{Config, Reference, parse};
-use skein_protocol::connection::Connection;
+use skein_engine_storage::files::{CredentialsFault, check_credentials};
+use skein_model::connection::Connection;
+use skein_node_runtime::config::{Config, Reference, parse};
 use skein_terminal::{one_line, tell};
 
 use crate::output;
@@ -16,7 +16,7 @@ use crate::output;
 pub(crate) fn read(file: &Path) -> Result<Config> {
     let bytes = std::fs::read(file)
         .with_context(|| format!("the configuration {} cannot be read (name it with --config)", file.display()))?;
-    let text = skein_protocol::text::decode(&bytes).with_context(|| format!("the configuration {}", file.display()))?;
+    let text = skein_model::text::decode(&bytes).with_context(|| format!("the configuration {}", file.display()))?;
     parse(&text, cores(), &lookup).map_err(|errors| refusal(file, &errors))
 }
 
@@ -112,8 +112,10 @@ fn lookup(reference: &Reference) -> Result<String, String> {
         Reference::OptionalFile(path) => {
             match std::fs::read(path) {
                 // Comments in Latin-1 are no reason to refuse a file.
-                Ok(bytes) => Ok(skein_protocol::text::decode(&bytes)
-                    .unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned())),
+                Ok(bytes) => {
+                    Ok(skein_model::text::decode(&bytes)
+                        .unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned()))
+                }
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
                 Err(error) => Err(format!("{path} cannot be read: {error}")),
             }

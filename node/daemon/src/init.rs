@@ -8,11 +8,11 @@ use std::sync::Arc;
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use serde_json::json;
-use skein_node::config::parse;
-use skein_node::env::NoDataPlane;
-use skein_node::env::system::SystemEnv;
 use skein_node::founding::{Founded, found};
-use skein_node::pki::AUTHORITY;
+use skein_node_cluster::env::NoDataPlane;
+use skein_node_cluster::env::system::SystemEnv;
+use skein_node_cluster::pki::AUTHORITY;
+use skein_node_runtime::config::parse;
 
 /// The configuration's name in the folder.
 const CONFIG: &str = "skein-node.yaml";

@@ -24,8 +24,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use skein_node::config::Config;
-use skein_protocol::data_plane::DataPlane;
+use skein_model::data_plane::DataPlane;
+use skein_node_runtime::config::Config;
 use skein_terminal::Stream;
 
 pub use worker::worker_program;
@@ -179,7 +179,7 @@ fn locations(uris: &str, include: &[String]) -> anyhow::Result<()> {
     let config =
         serde_json::from_value(serde_json::json!({ "uris": uris.split(',').collect::<Vec<_>>(), "allowedRoots": [] }))?;
     let include: Vec<_> = serde_json::from_value(include.into())?;
-    output::json(&serde_json::to_string(&skein_engine::source::table_locations(config, &include)?)?)
+    output::json(&serde_json::to_string(&skein_engine_sources::table_locations(config, &include)?)?)
 }
 
 /// Writes a page for the program and for each of its commands, in the section of daemons.

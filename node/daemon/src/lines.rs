@@ -10,10 +10,10 @@ use std::fmt::{Debug, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Instant, SystemTime};
 
-use skein_node::host::LogLines;
-use skein_protocol::ids::MigrationId;
+use skein_model::ids::MigrationId;
+use skein_model::shown;
+use skein_node_cluster::host::LogLines;
 use skein_protocol::rpc::calls::{LogLevel, LogLine};
-use skein_protocol::shown;
 use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
@@ -207,7 +207,7 @@ mod tests {
     fn the_oldest_lines_make_room() {
         let (lines, id) = (
             Lines::default(),
-            MigrationId::derive(&"p".into(), skein_protocol::ids::Generation(1), &"a.b".parse().unwrap()),
+            MigrationId::derive(&"p".into(), skein_model::ids::Generation(1), &"a.b".parse().unwrap()),
         );
         for number in 0..=LINES_KEPT {
             lines.keep(id, LogLevel::Info, &number.to_string());

@@ -6,7 +6,7 @@ use std::process::{ExitStatus, Stdio};
 use anyhow::{Context, Result, bail, ensure};
 use async_trait::async_trait;
 use rustix::process::{Pid, Signal, kill_process_group};
-use skein_node::host::{ProgramCall, Programs};
+use skein_node_cluster::host::{ProgramCall, Programs};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 

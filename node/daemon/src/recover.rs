@@ -4,9 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Result, bail};
-use skein_node::env::NoDataPlane;
-use skein_node::env::system::SystemEnv;
 use skein_node::recovery::{self, Recovered};
+use skein_node_cluster::env::NoDataPlane;
+use skein_node_cluster::env::system::SystemEnv;
 
 use crate::output;
 

@@ -6,14 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use skein_node::config::Config;
-use skein_node::env::Env;
-use skein_node::env::system::SystemEnv;
-use skein_node::founding;
-use skein_node::host::Provider;
-use skein_node::pki::JoinToken;
-use skein_node::{Node, NodeError};
-use skein_protocol::data_plane::DataPlane;
+use skein_model::data_plane::DataPlane;
+use skein_node::{Node, NodeError, founding};
+use skein_node_cluster::env::Env;
+use skein_node_cluster::env::system::SystemEnv;
+use skein_node_cluster::host::Provider;
+use skein_node_cluster::pki::JoinToken;
+use skein_node_runtime::config::Config;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::Targets;
@@ -129,7 +128,7 @@ async fn serve(
         log: Arc::new(kept),
         provider: provider.clone(),
         programs: Some(Arc::new(crate::programs::System)),
-        outbound: Arc::new(skein_node::env::system::SystemOutbound(config.outgoing_proxy.clone())),
+        outbound: Arc::new(skein_node_cluster::env::system::SystemOutbound(config.outgoing_proxy.clone())),
         ..system.env(plane)
     };
     if let (Some(joining), Some(part)) = (joining, &config.fleet) {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use serde_json::json;
-use skein_engine::SqlSession;
+use skein_engine_batches::SqlSession;
 
 use crate::output;
 

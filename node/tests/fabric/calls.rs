@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use skein_node::fabric::{CallError, Fabric};
-use skein_protocol::ids::NodeId;
-use skein_protocol::wire::{self, Kind};
+use skein_model::ids::NodeId;
+use skein_node_cluster::fabric::{CallError, Fabric};
+use skein_wire::Kind;
 
 use crate::site::{DEADLINE, LOOPBACK, Site, question};
 
@@ -44,9 +44,9 @@ async fn long_frames_travel_both_ways() {
     let site = Site::new(4);
     let (one, two) = (site.node(1).await, site.node(2).await);
     for blob in [vec![7_u8; 40 << 20], (0..6_000_000_u32).flat_map(u32::to_le_bytes).collect()] {
-        let frame = wire::encode(Kind::BlobPut, &blob).unwrap();
+        let frame = skein_wire::encode(Kind::BlobPut, &blob).unwrap();
         let answer = one.fabric.call(two.at(), Some(two.id), frame, DEADLINE).await.unwrap();
-        assert!(wire::decode::<Vec<u8>>(Kind::Answer, &answer).unwrap() == blob);
+        assert!(skein_wire::decode::<Vec<u8>>(Kind::Answer, &answer).unwrap() == blob);
     }
     assert_eq!(two.fabric.held().frames_kib, 0, "nothing is held when all is answered");
 }
@@ -86,7 +86,7 @@ async fn a_call_to_nobody_surely_did_not_happen() {
 async fn a_frame_that_is_none_is_not_sent() {
     let site = Site::new(8);
     let (one, two) = (site.node(1).await, site.node(2).await);
-    let stored = wire::encode(Kind::LogEntry, &1_u8).unwrap();
+    let stored = skein_wire::encode(Kind::LogEntry, &1_u8).unwrap();
     for frame in [vec![], vec![1, 2, 3], stored, vec![0; 100 << 20]] {
         let result = one.fabric.call(two.at(), None, frame, DEADLINE).await;
         assert!(matches!(result, Err(CallError::Unreachable { .. })), "{result:?}");
@@ -129,7 +129,7 @@ async fn casts_are_heard_and_never_pile_up() {
     let (one, mut two) = (site.node(1).await, site.node(2).await);
     let nobody = "127.0.0.1:9".parse().unwrap();
     for number in 0..10_000_u64 {
-        let frame = wire::encode(Kind::Gossip, &number).unwrap();
+        let frame = skein_wire::encode(Kind::Gossip, &number).unwrap();
         one.fabric.cast(nobody, frame.clone());
         one.fabric.cast(two.at(), frame);
     }

@@ -1,9 +1,9 @@
 //! Who is let in: nodes of the fleet with certificates that are valid now, and nobody else.
 
-use skein_node::fabric::{CallError, Fabric};
-use skein_node::pki::Credentials;
-use skein_protocol::ids::NodeId;
-use skein_protocol::wire::Kind;
+use skein_model::ids::NodeId;
+use skein_node_cluster::fabric::{CallError, Fabric};
+use skein_node_cluster::pki::Credentials;
+use skein_wire::Kind;
 
 use crate::site::{DAY, LOOPBACK, Rogue, Site, call_bytes, question};
 
@@ -125,16 +125,18 @@ async fn a_peer_without_a_certificate_cannot_cast() {
 async fn credentials_of_another_node_do_not_open_a_fabric() {
     let site = Site::new(10);
     let env = &site.env;
-    let fabrics = skein_node::fabric::quic::QuicFabrics::new(
+    let fabrics = skein_node_cluster::fabric::quic::QuicFabrics::new(
         env.network.clone(),
         env.blocking.clone(),
         env.entropy.clone(),
         env.clock.clone(),
     );
     let answering = site.node(5).await.answering;
-    for identity in [skein_node::pki::Identity::absent(), skein_node::pki::Identity::new(site.credentials(2))] {
+    for identity in
+        [skein_node_cluster::pki::Identity::absent(), skein_node_cluster::pki::Identity::new(site.credentials(2))]
+    {
         let identity = std::sync::Arc::new(identity);
-        let setup = skein_node::fabric::FabricSetup { node: NodeId(1), listen: LOOPBACK, identity };
+        let setup = skein_node_cluster::fabric::FabricSetup { node: NodeId(1), listen: LOOPBACK, identity };
         let refused = fabrics.open_quic(setup, answering.clone()).await.unwrap_err();
         assert_eq!(refused.kind(), std::io::ErrorKind::InvalidInput, "{refused}");
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::FutureExt;
-use skein_protocol::wire::{self, Format, Kind, VERSION};
+use skein_wire::{Format, Kind, VERSION};
 
 use crate::site::{DEADLINE, Rogue, Site, call_bytes, question};
 
@@ -115,7 +115,7 @@ async fn a_frame_that_comes_too_slowly_is_cut() {
     let one = site.node(1).await;
     let rogue = Rogue::new(&site, Some(site.credentials(2))).await;
     let connection = rogue.connect(&one).await;
-    let frame = wire::encode(Kind::BlobPut, &vec![0_u8; 1000]).unwrap();
+    let frame = skein_wire::encode(Kind::BlobPut, &vec![0_u8; 1000]).unwrap();
     let (mut send, _receive) = connection.open_bi().await.unwrap();
     send.write_all(&framed(&frame)[..100]).await.unwrap();
     let trickle = async {

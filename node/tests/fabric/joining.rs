@@ -1,11 +1,11 @@
 //! Joining: a token lets one node in, and shows it whom it talks to.
 
-use skein_node::fabric::quic::{JoinError, join};
-use skein_node::pki::{self, JoinToken};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::NodeId;
-use skein_protocol::problem::Code;
-use skein_protocol::wire::Kind;
+use skein_model::hash::Hash256;
+use skein_model::ids::NodeId;
+use skein_model::problem::Code;
+use skein_node_cluster::fabric::quic::{JoinError, join};
+use skein_node_cluster::pki::{self, JoinToken};
+use skein_wire::Kind;
 
 use crate::site::{LOOPBACK, Node, Site};
 
@@ -29,8 +29,9 @@ async fn a_token_makes_a_stranger_a_node() {
     let token = issued(&site, &one);
     // The joiner's own files, and nothing but the token of the fleet.
     let joiner = Site::new(2);
-    joiner.clock.set_wall_millis(skein_node::host::Clock::wall_millis(&*site.clock));
-    let files = skein_testing::memory::MemoryHost::new(3).env(std::sync::Arc::new(skein_node::env::NoDataPlane)).files;
+    joiner.clock.set_wall_millis(skein_node_cluster::host::Clock::wall_millis(&*site.clock));
+    let files =
+        skein_testing::memory::MemoryHost::new(3).env(std::sync::Arc::new(skein_node_cluster::env::NoDataPlane)).files;
     let csr = pki::prepare_key(&*files).unwrap().request().unwrap();
     let at = "10.1.2.3:7401".parse().unwrap();
     let joined = join(&joiner.env, one.at(), &token, JOINER, csr, at).await.unwrap();

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::NodeId;
-
-use skein_node::env::{Env, NoDataPlane};
-use skein_node::host::FileMode;
-use skein_node::pki::*;
+use skein_model::hash::Hash256;
+use skein_model::ids::NodeId;
+use skein_node_cluster::env::{Env, NoDataPlane};
+use skein_node_cluster::host::FileMode;
+use skein_node_cluster::pki::*;
 use skein_testing::memory::MemoryHost;
 
 const NOW: u64 = 1_800_000_000_000;

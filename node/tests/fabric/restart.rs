@@ -9,8 +9,8 @@ use std::task::{Context, Poll};
 use async_trait::async_trait;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
-use skein_node::fabric::CallError;
-use skein_node::host::{Network, StreamListener};
+use skein_node_cluster::fabric::CallError;
+use skein_node_cluster::host::{Network, StreamListener};
 
 use crate::site::Site;
 
@@ -95,7 +95,7 @@ async fn callers_hear_at_once_that_a_dead_node_was_started_again() {
     assert_eq!(one.ask(&two, 7).await, Ok(8));
     cable.pull();
     let kept = two.identity.present().unwrap();
-    let same = skein_node::pki::Credentials {
+    let same = skein_node_cluster::pki::Credentials {
         authorities: kept.authorities.clone(),
         chain: kept.chain.clone(),
         key: kept.key.clone_key(),

@@ -9,17 +9,17 @@ use async_trait::async_trait;
 use quinn::Runtime;
 use quinn::crypto::rustls::QuicClientConfig;
 use rustls::crypto::ring;
-use skein_node::env::system::SystemEnv;
-use skein_node::env::{Env, NoDataPlane};
-use skein_node::fabric::quic::{QuicFabric, QuicFabrics};
-use skein_node::fabric::{Answering, CallError, Fabric, FabricSetup, Peer};
-use skein_node::host::Clock;
-use skein_node::pki::{self, Authority, Credentials, Identity, JoinToken};
-use skein_protocol::ids::NodeId;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::ids::NodeId;
+use skein_model::problem::{Code, Problem};
+use skein_node_cluster::env::system::SystemEnv;
+use skein_node_cluster::env::{Env, NoDataPlane};
+use skein_node_cluster::fabric::quic::{QuicFabric, QuicFabrics};
+use skein_node_cluster::fabric::{Answering, CallError, Fabric, FabricSetup, Peer};
+use skein_node_cluster::host::Clock;
+use skein_node_cluster::pki::{self, Authority, Credentials, Identity, JoinToken};
 use skein_protocol::rpc::peer::{JoinRequest, Joined};
-use skein_protocol::wire::{self, Kind};
 use skein_testing::memory::{ManualClock, MemoryHost};
+use skein_wire::Kind;
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 
@@ -103,7 +103,7 @@ impl Node {
     /// Asks another for the number after `number`.
     pub(crate) async fn ask(&self, other: &Node, number: u64) -> Result<u64, CallError> {
         let answer = self.fabric.call(other.at(), Some(other.id), question(number), DEADLINE).await?;
-        Ok(wire::decode(Kind::Answer, &answer).unwrap())
+        Ok(skein_wire::decode(Kind::Answer, &answer).unwrap())
     }
 
     pub(crate) fn asked(&self) -> Vec<(Peer, Kind)> {
@@ -112,7 +112,7 @@ impl Node {
 }
 
 pub(crate) fn question(number: u64) -> Vec<u8> {
-    wire::encode(Kind::ReadIndex, &number).unwrap()
+    skein_wire::encode(Kind::ReadIndex, &number).unwrap()
 }
 
 /// Answers a number with the one after it, refuses 0, and never answers the largest; keeps blobs' lengths; lets those
@@ -129,7 +129,7 @@ pub(crate) struct Numbers {
 
 impl Numbers {
     fn join(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-        let request: JoinRequest = wire::decode(Kind::Join, frame).unwrap();
+        let request: JoinRequest = skein_wire::decode(Kind::Join, frame).unwrap();
         request.check().unwrap();
         let mut tokens = self.tokens.lock().unwrap();
         let Some(at) = tokens.iter().position(|token| token.hash() == request.secret.hash()) else {
@@ -144,7 +144,7 @@ impl Numbers {
         let now = self.env.clock.wall_millis();
         let signed = self.authority.sign(&request.csr, request.node, &*self.env.entropy, now).unwrap();
         let joined = Joined { chain: signed.chain, ca: signed.ca, members: vec![(request.node, request.address)] };
-        Ok(wire::encode(Kind::Answer, &joined).unwrap())
+        Ok(skein_wire::encode(Kind::Answer, &joined).unwrap())
     }
 }
 
@@ -154,19 +154,21 @@ impl Answering for Numbers {
         let kind = Kind::from_byte(frame[1]).unwrap();
         self.asked.lock().unwrap().push((from, kind));
         match kind {
-            Kind::ReadIndex => match wire::decode::<u64>(Kind::ReadIndex, &frame).unwrap() {
+            Kind::ReadIndex => match skein_wire::decode::<u64>(Kind::ReadIndex, &frame).unwrap() {
                 0 => Err(Problem::new(Code::RequestInvalid, "zero", "it follows nothing", "ask for another")),
                 u64::MAX => std::future::pending().await,
-                number => Ok(wire::encode(Kind::Answer, &(number + 1)).unwrap()),
+                number => Ok(skein_wire::encode(Kind::Answer, &(number + 1)).unwrap()),
             },
-            Kind::BlobPut => Ok(wire::encode(Kind::Answer, &wire::decode::<Vec<u8>>(kind, &frame).unwrap()).unwrap()),
+            Kind::BlobPut => {
+                Ok(skein_wire::encode(Kind::Answer, &skein_wire::decode::<Vec<u8>>(kind, &frame).unwrap()).unwrap())
+            }
             Kind::Join => self.join(&frame),
             other => panic!("nobody asks for {other:?}"),
         }
     }
 
     fn heard(&self, from: Peer, frame: Vec<u8>) {
-        let _ = self.heard.send((from, wire::decode(Kind::Gossip, &frame).unwrap()));
+        let _ = self.heard.send((from, skein_wire::decode(Kind::Gossip, &frame).unwrap()));
     }
 
     fn admits(&self, node: NodeId) -> bool {

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use skein_node::config::{AlertConfig, Secret};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Code;
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::problem::Code;
+use skein_node_runtime::config::{AlertConfig, Secret};
 use skein_testing::memory::MemoryOutbound;
 use skein_testing::scripted::{Call, Effect, Fault};
 use tokio::time::sleep;
@@ -104,8 +104,8 @@ fn a_webhook_that_refuses_is_tried_again_until_it_takes_the_message() {
         noted(&site, 1, 0).await;
         let calls = ground.host.outbound.calls();
         assert_eq!(told(&ground.host.outbound), vec![event("opened"); 4]);
-        let delivery = |call: &skein_node::host::OutboundCall| {
-            let found = call.headers.iter().find(|(name, _)| name == skein_node::alert::DELIVERY_HEADER);
+        let delivery = |call: &skein_node_cluster::host::OutboundCall| {
+            let found = call.headers.iter().find(|(name, _)| name == skein_node_runtime::alert::DELIVERY_HEADER);
             found.map(|(_, id)| id.clone()).unwrap()
         };
         assert!(calls.iter().all(|call| delivery(call) == delivery(&calls[0])), "receivers can tell repetitions");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 use tokio::time::timeout;
 
 use crate::support::site::{DAWN, Ground, Site, add_tables, policy, runtime, table};

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use skein_node::config::{Config, parse};
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
+use skein_node_runtime::config::{Config, parse};
 use skein_testing::memory::MemoryOutbound;
 use skein_testing::scripted::Call;
 use tokio::time::sleep;

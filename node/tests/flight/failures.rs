@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::json;
-use skein_node::env::Env;
-use skein_node::host::Entropy;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::{Code, Problem};
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
+use skein_node_cluster::env::Env;
+use skein_node_cluster::host::Entropy;
 use skein_testing::scripted::{Call, Change, Effect, Fault};
 
 use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
@@ -56,7 +56,7 @@ fn the_status_begins_with_what_keeps_batches_from_their_end() {
         let full = Failure::transient(problem(Code::DiskFull));
         site.world.fault(Fault::always(Call::RunBatch, Effect::Fail(full)));
         site.apply(&policy("  run: { attempts: 100 }")).await;
-        let failed = |state: &skein_protocol::ledger::State| {
+        let failed = |state: &skein_ledger::State| {
             let batches = state.migrations().values().flat_map(|migration| migration.stages.iter().flatten());
             batches.clone().any(|batch| batch.failures > 0 && batch.running.is_none())
         };

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use axum::http::{Method, StatusCode};
 use serde_json::{Value, json};
-use skein_node::config::{Config, parse};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::{Phase, Standing};
-use skein_protocol::problem::Code;
+use skein_ledger::{Phase, Standing};
+use skein_model::data_plane::Failure;
+use skein_model::problem::Code;
+use skein_node_runtime::config::{Config, parse};
 use skein_testing::memory::MemoryOutbound;
 use skein_testing::scripted::{Call, Change, Effect, Fault, World};
 use tokio::time::sleep;
@@ -208,12 +208,8 @@ fn teams_gets_a_card_and_google_chat_gets_no_field_but_its_text() {
 messages: { receivers: [{ name: a, msTeams: 'https://teams.example/x' }, { name: b, googleChat: 'https://google.example/x' }] }";
         ground.config.messages = parse(text, 1, &|_| Err(String::new())).unwrap().messages;
         add_tables(&ground.world, &["a"], 1, 1);
-        let hostile = skein_protocol::problem::Problem::new(
-            Code::CastFailed,
-            "it",
-            "<users/all> [x](https://evil.example)",
-            "look",
-        );
+        let hostile =
+            skein_model::problem::Problem::new(Code::CastFailed, "it", "<users/all> [x](https://evil.example)", "look");
         ground.world.fault(Fault::once(Call::RunBatch, Effect::Fail(Failure::permanent(hostile))));
         let site = ground.start(DAWN).await.unwrap();
         site.apply(&policy("")).await;

@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use axum::http::Method;
 use serde_json::{Value, json};
-use skein_node::config::Config;
+use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
+use skein_ledger::cutover::CutoverStep;
+use skein_ledger::following::Lag;
+use skein_ledger::{Answer, Entry, Phase, State};
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
 use skein_node::recovery::recover;
-use skein_protocol::access::tables::{ConnectionRules, CutoverRights};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::TableName;
-use skein_protocol::ledger::cutover::CutoverStep;
-use skein_protocol::ledger::following::Lag;
-use skein_protocol::ledger::{Answer, Entry, Phase, State};
-use skein_protocol::wire::Format;
+use skein_node_runtime::config::Config;
 use skein_testing::scripted::{Call, Change, LEGACY, connections};
+use skein_wire::Format;
 use tokio::time::sleep;
 
 use crate::support::company::Company;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableUuid;
-use skein_protocol::ledger::Phase;
-use skein_protocol::machine::publishing::TOMBSTONE_MILLIS;
-use skein_protocol::problem::Code;
+use skein_decisions::machine::publishing::TOMBSTONE_MILLIS;
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableUuid;
+use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;
@@ -59,7 +59,7 @@ fn a_strangers_table_under_the_name_stays_and_the_migration_waits() {
         let mut hold = site.world.hold(Call::Register, None);
         site.apply(&policy("")).await;
         hold.entered(1).await;
-        let stranger = TableUuid::tombstone(site.id("a"), skein_protocol::ids::Run(99));
+        let stranger = TableUuid::tombstone(site.id("a"), skein_model::ids::Run(99));
         site.world.point(&table("a"), stranger, "/lake/stranger.json");
         site.world.heal();
         hold.release();

@@ -1,8 +1,8 @@
 //! What people ask for while work is under way.
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Code;
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;

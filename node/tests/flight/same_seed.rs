@@ -3,10 +3,10 @@
 use std::fmt::Write as _;
 use std::process::Command;
 
-use skein_node::ledger::Notice;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Code;
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::problem::Code;
+use skein_node_cluster::ledger::Notice;
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::plan::SparkRole;
-use skein_protocol::problem::Code;
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::plan::SparkRole;
+use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Change, Effect, Fault, SPARK, spark_connection};
 use tokio::time::sleep;
 

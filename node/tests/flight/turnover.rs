@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::following::Lag;
-use skein_protocol::ledger::{Answer, Entry, Phase, State};
-use skein_protocol::lifecycle::Settled;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::wire::Format;
+use skein_decisions::lifecycle::Settled;
+use skein_ledger::following::Lag;
+use skein_ledger::{Answer, Entry, Phase, State};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 use skein_testing::scripted::{Call, Effect, Fault};
+use skein_wire::Format;
 use tokio::time::{sleep, timeout};
 
 use crate::support::company::{Company, at};

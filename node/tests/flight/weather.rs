@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 use skein_testing::scripted::{Change, Poison, Recipe, Storm, Weather};
 
 use crate::support::site::{DAWN, Ground, Site, policy, simulate, table};

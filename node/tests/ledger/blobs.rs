@@ -1,7 +1,7 @@
 //! Blobs: hashes, durability, sharing of commits, limits.
 
-use skein_node::ledger::{LedgerError, MAX_BLOB_BYTES};
-use skein_protocol::hash::Hash256;
+use skein_model::hash::Hash256;
+use skein_node_cluster::ledger::{LedgerError, MAX_BLOB_BYTES};
 use skein_testing::memory::MemoryHost;
 
 use crate::support::{open, run};

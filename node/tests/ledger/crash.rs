@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_protocol::hash::Hash256;
+use skein_model::hash::Hash256;
 use skein_testing::memory::MemoryHost;
 
 use crate::support::{Registry, open, propose_all, run};

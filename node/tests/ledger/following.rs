@@ -1,6 +1,6 @@
 //! Following the ledger: the index, the applied proposals, and falling behind.
 
-use skein_node::ledger::Notice;
+use skein_node_cluster::ledger::Notice;
 use skein_testing::memory::MemoryHost;
 
 use crate::support::{open, propose_all, run};

@@ -4,11 +4,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skein_node::host::{Blocking, Work};
-use skein_node::ledger::{Ledger, LedgerConfig, LedgerError};
-use skein_protocol::data_plane::Outcome;
-use skein_protocol::wire::Kind;
+use skein_model::data_plane::Outcome;
+use skein_node_cluster::host::{Blocking, Work};
+use skein_node_cluster::ledger::{Ledger, LedgerConfig, LedgerError};
 use skein_testing::memory::MemoryHost;
+use skein_wire::Kind;
 
 use crate::support::{Registry, env, open, propose_all, run};
 

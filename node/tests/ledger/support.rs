@@ -5,9 +5,9 @@ use std::future::Future;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use skein_node::env::{Env, NoDataPlane};
-use skein_node::ledger::{Ledger, LedgerConfig, LedgerError};
-use skein_protocol::ledger::fold::{Fold, Proposal};
+use skein_ledger::fold::{Fold, Proposal};
+use skein_node_cluster::env::{Env, NoDataPlane};
+use skein_node_cluster::ledger::{Ledger, LedgerConfig, LedgerError};
 use skein_testing::memory::MemoryHost;
 
 /// Remembers under which indexes each text was applied, and in which session.

@@ -1,7 +1,7 @@
 //! One seed, one history: every disk operation with its bytes, and every applied proposal.
 
-use skein_node::ledger::Notice;
-use skein_protocol::hash::Hash256;
+use skein_model::hash::Hash256;
+use skein_node_cluster::ledger::Notice;
 use skein_testing::memory::MemoryHost;
 
 use crate::support::{open, propose_all, run};

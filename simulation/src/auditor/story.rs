@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{MigrationId, Run, TableUuid};
+use skein_model::hash::Hash256;
+use skein_model::ids::{MigrationId, Run, TableUuid};
 
 use super::request::{Action, Asked, Listed, Request, Seen, names};
 use super::{ASKED, ENDS, KEPT, ROWS};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{Generation, MigrationId, Run, TableName, TableUuid};
+use skein_model::hash::Hash256;
+use skein_model::ids::{Generation, MigrationId, Run, TableName, TableUuid};
 
 use super::{Action, Answer, Auditor, Listed, Request, Seen};
 

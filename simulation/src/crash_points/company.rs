@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
-use skein_protocol::ids::TableName;
-use skein_protocol::ledger::{Phase, Standing};
+use skein_ledger::{Phase, Standing};
+use skein_model::ids::TableName;
 use skein_testing::scripted::{Call, Hold, World};
 
 use super::asking::Asking;

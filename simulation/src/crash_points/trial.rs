@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
 use skein_testing::memory::MemoryHost;
 use skein_testing::scripted::{Call, Effect, Fault, Recipe, World};
 use tokio::runtime::{Builder, RngSeed, Runtime};
@@ -166,7 +166,7 @@ impl Trial {
         seed: u64,
         (host, world, trip): (&MemoryHost, &World, &Trip),
         crashed: &mut bool,
-    ) -> anyhow::Result<(skein_protocol::ledger::Phase, bool)> {
+    ) -> anyhow::Result<(skein_ledger::Phase, bool)> {
         let (policy, storm) = (policy(&recipe()), |world: &World| self.fault.strike(world, LATE));
         let mut client = Client {
             scenario: self.scenario,

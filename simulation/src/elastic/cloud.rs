@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use async_trait::async_trait;
-use skein_node::host::{Invitation, Provider};
-use skein_protocol::scaling::Order;
+use skein_decisions::scaling::Order;
+use skein_node_cluster::host::{Invitation, Provider};
 
 use super::plan::{Chances, Plan};
 use crate::plan::Draw;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use skein_protocol::ids::TableName;
-use skein_protocol::scaling::Settings;
+use skein_decisions::scaling::Settings;
+use skein_model::ids::TableName;
 
 use crate::plan::Draw;
 

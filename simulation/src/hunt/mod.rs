@@ -1,14 +1,13 @@
 //! The hunt: for each known-bad variant of the nodes, how many seeds it takes until one of them catches it.
 //!
 //! In: which defects, how many seeds, how many beginnings. Out: a table, and the seeds that the tests pin. Holds: the order
-//! of it. Not here: the defects (`skein_protocol::defects`), what a seed is; this drives whole processes, each of which
+//! of it. Not here: the defects (`skein_model::defects`), what a seed is; this drives whole processes, each of which
 //! replays one seed with one defect, and knows nothing of them but how they end.
 
 mod log;
 mod pins;
 mod pursuit;
 mod table;
-mod trial;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -16,9 +15,8 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::Args;
 
+use crate::trial::Subject;
 pub use pins::{Pin, pins};
-pub use table::{Found, results};
-pub use trial::{End, Subject, Trial};
 
 /// What to hunt, and how long.
 #[derive(Debug, Clone, Args)]
@@ -59,12 +57,12 @@ struct Known {
 
 #[cfg(debug_assertions)]
 fn known() -> Vec<Known> {
-    let known = |defect: &skein_protocol::defects::Defect| Known {
+    let known = |defect: &skein_model::defects::Defect| Known {
         name: defect.name(),
         sentence: defect.sentence(),
         seen_by: defect.seen_by(),
     };
-    skein_protocol::defects::Defect::ALL.iter().map(known).collect()
+    skein_model::defects::Defect::ALL.iter().map(known).collect()
 }
 
 #[cfg(not(debug_assertions))]

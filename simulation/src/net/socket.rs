@@ -13,8 +13,8 @@ use std::task::{Context, Poll};
 use async_trait::async_trait;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
-use skein_node::host::{Network, StreamListener};
-use skein_protocol::hash::Hash256;
+use skein_model::hash::Hash256;
+use skein_node_cluster::host::{Network, StreamListener};
 use skein_testing::memory::{MemoryNetwork, MemoryStorage};
 use tokio::time::{Sleep, sleep_until};
 

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use skein_protocol::ids::TableName;
-use skein_protocol::plan::change::ChangeMode;
+use skein_model::ids::TableName;
+use skein_model::plan::change::ChangeMode;
 use skein_testing::scripted::{Arrival, ForeignCommit, Recipe, Weather};
 
 use super::{Draw, Fault, Order, Plan, Planned, PolicyPlan, SourceChange, Wish, live};

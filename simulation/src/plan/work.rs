@@ -5,8 +5,8 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use skein_protocol::ids::TableName;
-use skein_protocol::plan::change::ChangeMode;
+use skein_model::ids::TableName;
+use skein_model::plan::change::ChangeMode;
 use skein_testing::scripted::{Arrival, Poison, Recipe, SPARK};
 
 use super::{Draw, Profile};

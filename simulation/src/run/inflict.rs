@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use skein_node::config::Config;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{Generation, MigrationId, PolicyName, Run, TableName, TableUuid};
-use skein_protocol::wire::Format;
+use skein_model::hash::Hash256;
+use skein_model::ids::{Generation, MigrationId, PolicyName, Run, TableName, TableUuid};
+use skein_node_runtime::config::Config;
 use skein_testing::memory::Weather as LinkWeather;
 use skein_testing::scripted::{Change, ForeignCommit, Storm, World};
+use skein_wire::Format;
 
 use super::arrivals::Arrivals;
 use crate::fleet::Fleet;

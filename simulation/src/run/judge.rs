@@ -1,14 +1,15 @@
 //! What must be true of a seed in the end, and what came up in it.
 //!
 //! In: the course, when it is over. Out: failures, counts, marks. Holds: which checks there are. Not here: the invariants
-//! (`skein_protocol::invariant`), the auditor's rules.
+//! (`skein_invariants`), the auditor's rules.
 
 use std::collections::BTreeMap;
 
-use skein_protocol::ids::TableName;
-use skein_protocol::invariant::{end, world};
-use skein_protocol::ledger::tasks::Comparison;
-use skein_protocol::ledger::{Migration, Phase};
+use skein_invariants::{check_world, end};
+use skein_ledger::migration::history::HistoryEvent;
+use skein_ledger::tasks::Comparison;
+use skein_ledger::{Migration, Phase};
+use skein_model::ids::TableName;
 use skein_testing::scripted::{Arrival, What};
 
 use super::course::Course;
@@ -52,7 +53,7 @@ impl Course {
                 ("drained-owns-nothing", end::drained_own_nothing(state)),
             ];
             let found = found.into_iter().filter_map(|(name, verdict)| Some(format!("{name}: {}", verdict.err()?)));
-            let world = world::check(&survey::view(&self.world, &self.plan, state));
+            let world = check_world(&survey::view(&self.world, &self.plan, state));
             found.chain(world.into_iter().map(|violation| violation.to_string())).collect()
         })
     }
@@ -194,7 +195,9 @@ impl Course {
                 *marks.entry(mark.to_owned()).or_default() += 1;
             }
         }
-        for (policy, _) in self.chosen(|one| one.history.iter().any(|item| item.what.starts_with("handed over"))) {
+        for (policy, _) in self
+            .chosen(|one| one.history.iter().any(|item| matches!(item.event(), Some(HistoryEvent::HandedOver { .. }))))
+        {
             let kind = match policy.arrival {
                 Arrival::Alone => None,
                 Arrival::Adopted => Some("adopt"),

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{MigrationId, TableName};
+use skein_model::hash::Hash256;
+use skein_model::ids::{MigrationId, TableName};
 use skein_testing::scripted::{Change, What, World};
 
 use crate::auditor::{Action, Answer, Auditor, Listed, Request, Seen, line};

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::json;
-use skein_protocol::ids::MigrationId;
-use skein_protocol::ledger::entry::Request;
-use skein_protocol::ledger::{Migration, Phase, State};
-use skein_protocol::problem::Code;
+use skein_ledger::entry::Request;
+use skein_ledger::{Migration, Phase, State};
+use skein_model::ids::MigrationId;
+use skein_model::problem::Code;
 
 use super::lifecycle;
 use super::outside::{Outside, Question};

@@ -1,14 +1,14 @@
 //! The world as it is when everything has ended, in the words of the invariants.
 //!
-//! In: the data world, the plan, the ledger's state. Out: a view for `skein_protocol::invariant::world`. Holds: what is left out:
+//! In: the data world, the plan, the ledger's state. Out: a view for `skein_invariants::world`. Holds: what is left out:
 //! tables of strangers, and sources that somebody else changed (the data world judges those when they are published). Not here:
 //! the sentences.
 
 use std::collections::BTreeSet;
 
-use skein_protocol::ids::TableName;
-use skein_protocol::invariant::world::{Holder, NameChange, SourceView, TargetView, Visible, WorldView};
-use skein_protocol::ledger::State;
+use skein_invariants::world::{Holder, NameChange, SourceView, TargetView, Visible, WorldView};
+use skein_ledger::State;
+use skein_model::ids::TableName;
 use skein_testing::scripted::{What, World};
 
 use super::inflict::is_strange;

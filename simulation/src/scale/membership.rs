@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use skein_protocol::fleet::expiry::{self, MassDeath, SessionView};
-use skein_protocol::ids::{BatchId, MigrationId, NodeId, SessionNo};
-use skein_protocol::ledger::{Entry, Phase};
+use skein_decisions::fleet::expiry::{self, MassDeath, SessionView};
+use skein_ledger::{Entry, Phase};
+use skein_model::ids::{BatchId, MigrationId, NodeId, SessionNo};
 
 use super::log::ELECTION_MICROS;
 use super::model::{Event, Model, Then};
@@ -67,9 +67,8 @@ impl Model<'_> {
         let leads = self.leader() == Some(index);
         let node = &mut self.nodes[index];
         node.died_at = Some(self.now);
-        node.running = skein_protocol::schedule::Running::default();
-        self.measured.working -= u64::from(node.working);
-        (node.working, node.reserved) = (0, 0);
+        node.running = skein_decisions::schedule::Running::default();
+        node.reserved = 0;
         let node = u32::try_from(index).unwrap_or(u32::MAX);
         self.killings.push(Killing { millis: self.now / 1000, node });
         if leads {
@@ -132,11 +131,10 @@ impl Model<'_> {
         self.measured.expired += dead.len() as u64;
         for Hurt { owner, runner, id, batch } in hurt {
             if self.nodes[*owner].lives() {
-                self.nodes[*owner].leave(*id, Job::Batch(*batch, skein_protocol::ids::Attempt(0)));
+                self.nodes[*owner].leave(*id, Job::Batch(*batch, skein_model::ids::Attempt(0)));
             }
-            if self.nodes[*runner].lives() && self.nodes[*runner].see_off(*id, *batch) {
-                self.nodes[*runner].working -= 1;
-                self.measured.working -= 1;
+            if self.nodes[*runner].lives() {
+                self.nodes[*runner].see_off(*id, *batch);
             }
         }
         self.wake_all();

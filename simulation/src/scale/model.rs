@@ -9,15 +9,15 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use anyhow::{Result, bail};
-use skein_protocol::fleet::expiry::MassDeath;
-use skein_protocol::fleet::load::PeerLoad;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{MigrationId, NodeId, SessionNo};
-use skein_protocol::invariant::{Violation, Watch};
-use skein_protocol::ledger::fold::{Fold, Proposal};
-use skein_protocol::ledger::{Answer, Entry, Phase, Seat, State};
-use skein_protocol::plan::Plan;
-use skein_protocol::wire::Format;
+use skein_decisions::fleet::expiry::MassDeath;
+use skein_decisions::fleet::load::PeerLoad;
+use skein_invariants::{Violation, Watch};
+use skein_ledger::fold::{Fold, Proposal};
+use skein_ledger::{Answer, Entry, Phase, Seat, State};
+use skein_model::hash::Hash256;
+use skein_model::ids::{MigrationId, NodeId, SessionNo};
+use skein_model::plan::Plan;
+use skein_wire::Format;
 
 use super::agenda::Agenda;
 use super::elastic::Pool;
@@ -25,10 +25,10 @@ use super::log::Log;
 use super::membership::Killing;
 use super::node::Node;
 use super::outcome::{Measured, Outcome};
-use super::process;
 use super::setting::Setting;
 use super::warehouse::Warehouse;
 use super::work::{Piece, Start};
+use crate::process;
 
 /// The wall clock of all nodes at the beginning, milliseconds since 1970.
 const WALL_START_MILLIS: u64 = 1_800_000_000_000;
@@ -38,7 +38,7 @@ const APPROVAL_MICROS: u64 = 5_000_000;
 const SPREAD_MICROS: u64 = 5_000;
 /// A fleet that takes so many times the bound has stopped working.
 const MOST_TIMES_THE_BOUND: u64 = 20;
-/// How often the numbers of the picture are taken.
+/// The interval of modelled time at which the model considers measuring its memory.
 const SAMPLE_MICROS: u64 = 1_000_000;
 /// Samples between two looks at the process's memory.
 const SAMPLES_PER_LOOK: u64 = 32;
@@ -356,11 +356,9 @@ impl<'a> Model<'a> {
         self.agenda.at(self.now + APPROVAL_MICROS, Event::Approve);
     }
 
-    /// Takes the numbers of the picture for all moments before `at`.
+    /// Takes the measurements of memory that are due before `at`.
     fn sample(&mut self, at: u64) {
         while self.next_sample <= at {
-            let dead = self.nodes.iter().filter(|node| !node.lives()).count() as u64 * u64::from(self.setting.slots);
-            self.measured.sample(dead);
             let looks = self.next_sample / SAMPLE_MICROS;
             if looks.is_multiple_of(SAMPLES_PER_LOOK) {
                 self.measured.rss_peak = self.measured.rss_peak.max(process::resident_bytes());
@@ -393,13 +391,13 @@ fn plan_bytes(plan: &Plan) -> usize {
     let inputs: usize = plan.stages.iter().flat_map(|stage| &stage.batches).map(|batch| batch.inputs.len()).sum();
     size_of::<Plan>()
         + plan.script.len()
-        + plan.source.files.len() * (size_of::<skein_protocol::inspection::SourceFile>() + 96)
-        + batches * size_of::<skein_protocol::plan::Batch>()
-        + inputs * size_of::<skein_protocol::plan::BatchInput>()
+        + plan.source.files.len() * (size_of::<skein_model::source::SourceFile>() + 96)
+        + batches * size_of::<skein_model::plan::Batch>()
+        + inputs * size_of::<skein_model::plan::BatchInput>()
 }
 
-fn running_bytes(running: &skein_protocol::schedule::Running) -> usize {
+fn running_bytes(running: &skein_decisions::schedule::Running) -> usize {
     let pairs = running.batches.capacity() + running.lent.capacity() + running.borrowed.capacity();
     let ids = running.preparing.capacity() + running.finishing.capacity();
-    pairs * size_of::<(MigrationId, skein_protocol::ids::BatchId)>() + ids * size_of::<MigrationId>()
+    pairs * size_of::<(MigrationId, skein_model::ids::BatchId)>() + ids * size_of::<MigrationId>()
 }

@@ -1,7 +1,7 @@
 //! Randomness that depends on what it is for and on nothing else: no generator is passed round, so that the order in which
 //! things are asked for does not matter.
 
-use skein_protocol::random::mix;
+use skein_model::random::mix;
 
 /// A number for `what`, spread over all 64 bits (SplitMix64's last step over the words, one after the other).
 pub(super) fn mixed(words: &[u64]) -> u64 {

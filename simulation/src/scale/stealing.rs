@@ -1,9 +1,9 @@
 //! Stealing as the nodes do it: by what gossip says, with questions and answers that take their time.
 
-use skein_protocol::fleet::load::{PeerLoad, load};
-use skein_protocol::fleet::stealing::{choose_victim, consent, lend, wants};
-use skein_protocol::ledger::entry::TransferReason;
-use skein_protocol::ledger::{Answer, Entry, Migration};
+use skein_decisions::fleet::load::{PeerLoad, load};
+use skein_decisions::fleet::stealing::{choose_victim, consent, lend, wants};
+use skein_ledger::entry::TransferReason;
+use skein_ledger::{Answer, Entry, Migration};
 
 use super::log::NET_MICROS;
 use super::model::{Event, Model, Then};

@@ -5,19 +5,18 @@
 //! judgement accepts. Not here: who does what when.
 
 use anyhow::{Context, Result, bail};
-use skein_protocol::data_plane::{BatchResult, StagedFile, StagedKind, StagedTable, TableReading};
-use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, Removed, RowSum, Sum128};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{BatchId, MigrationId, TableName, TableUuid};
-use skein_protocol::inspection::{
-    DescribedBy, Documentation, Inspection, SourceColumn, SourceFile, SourceFormat, TargetState,
-};
-use skein_protocol::ledger::Migration;
-use skein_protocol::ledger::entry::AppliedPolicy;
-use skein_protocol::plan::{Plan, Planned, StageKind};
-use skein_protocol::planner;
-use skein_protocol::policy::{self, Policy};
-use skein_protocol::types::DataType;
+use skein_ledger::Migration;
+use skein_ledger::entry::AppliedPolicy;
+use skein_model::data_plane::{BatchResult, StagedFile, StagedKind, StagedTable, TableReading};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, Removed};
+use skein_model::hash::Hash256;
+use skein_model::ids::{BatchId, MigrationId, TableName, TableUuid};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::plan::{Plan, Planned, StageKind};
+use skein_model::source::{DescribedBy, Documentation, SourceColumn, SourceFile, SourceFormat};
+use skein_model::sums::{RowSum, Sum128};
+use skein_model::types::DataType;
+use skein_policy::Policy;
 
 use super::random::{about, mixed, normal};
 use super::setting::Setting;
@@ -94,13 +93,13 @@ impl Warehouse {
             .filter(|dataset| dataset % self.setting.policies == number)
             .map(|dataset| self.name(dataset))
             .collect();
-        let selected = planner::selected(policy, &all);
+        let selected = skein_planner::selected(policy, &all);
         if selected.len() != all.len() {
             bail!("policy {number} selects {} of its {} datasets", selected.len(), all.len());
         }
         let datasets = selected
             .into_iter()
-            .map(|dataset| Ok((dataset.clone(), planner::target_name(policy, &dataset)?)))
+            .map(|dataset| Ok((dataset.clone(), skein_planner::target_name(policy, &dataset)?)))
             .collect::<Result<Vec<_>>>()?;
         Ok(AppliedPolicy::of(policy, BATCH_MEMORY_BYTES, datasets)?)
     }
@@ -198,7 +197,7 @@ impl Warehouse {
             partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             problems: Vec::new(),
-            notes: Vec::new(),
+            notes: Default::default(),
             omissions: Default::default(),
             target: TargetState {
                 location: format!("/lake/{}/{}", migration.target.database, migration.target.table),
@@ -213,7 +212,7 @@ impl Warehouse {
     pub(super) fn plan(&self, migration: &Migration) -> Planned {
         let number = Self::number(&migration.dataset) % self.setting.policies;
         let policy = &self.policies[number as usize];
-        planner::plan(policy, migration.id, migration.generation, &migration.target, &self.inspect(migration))
+        skein_planner::plan(policy, migration.id, migration.generation, &migration.target, &self.inspect(migration))
     }
 
     /// The name of the blob that holds a plan: the model keeps no blobs, and a plan is a function of its migration.
@@ -351,7 +350,7 @@ spec:
         team = number % TEAMS,
         approval = setting.approval,
     );
-    policy::parse(&text).map_err(|errors| {
+    skein_policy::parse(&text).map_err(|errors| {
         let all: Vec<String> = errors.iter().map(ToString::to_string).collect();
         anyhow::anyhow!("policy {number}: {}", all.join("; "))
     })

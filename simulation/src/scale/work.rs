@@ -5,16 +5,16 @@
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use skein_protocol::data_plane::LoadedTable;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{Attempt, BatchId, BatchNo, MigrationId, StageNo};
-use skein_protocol::judge;
-use skein_protocol::ledger::entry::Fence;
-use skein_protocol::ledger::{Answer, Entry, Migration, Phase};
-use skein_protocol::machine::publishing::{PublishVerdict, publish_verdict};
-use skein_protocol::machine::{Precondition, Step, outcome};
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::schedule::{Dispatch, Limits, decide};
+use skein_decisions::judge;
+use skein_decisions::machine::publishing::{PublishVerdict, publish_verdict};
+use skein_decisions::machine::{Precondition, Step, outcome};
+use skein_decisions::schedule::{Dispatch, Limits, decide};
+use skein_ledger::entry::Fence;
+use skein_ledger::{Answer, Entry, Migration, Phase};
+use skein_model::data_plane::LoadedTable;
+use skein_model::hash::Hash256;
+use skein_model::ids::{Attempt, BatchId, BatchNo, MigrationId, StageNo};
+use skein_model::plan::{Plan, Planned};
 
 use super::model::{Event, Executing, Model, Then};
 use super::node::id_of;
@@ -131,16 +131,7 @@ impl Model<'_> {
 
     /// Something happens now, and is over when its time has passed.
     fn act(&mut self, piece: Piece) {
-        if piece.job.takes_a_slot() {
-            self.nodes[piece.runner].working += 1;
-            self.measured.working += 1;
-        }
         self.agenda.at(self.now + piece.micros, Event::Over(Box::new(piece)));
-    }
-
-    fn stops(&mut self, runner: usize) {
-        self.nodes[runner].working -= 1;
-        self.measured.working -= 1;
     }
 
     fn executing(&mut self, id: MigrationId) -> &mut Executing {
@@ -251,13 +242,10 @@ impl Model<'_> {
             return self.lost(&piece, died_at.saturating_sub(piece.began));
         }
         let lent = owner != runner;
-        if let (true, Job::Batch(batch, _)) = (lent, piece.job) {
-            if !self.nodes[runner].see_off(id, batch) {
-                return self.lost(&piece, piece.micros);
-            }
-            self.stops(runner);
-        } else if piece.job.takes_a_slot() {
-            self.stops(runner);
+        if let (true, Job::Batch(batch, _)) = (lent, piece.job)
+            && !self.nodes[runner].see_off(id, batch)
+        {
+            return self.lost(&piece, piece.micros);
         }
         let wanted = self.state.migration(id).is_some_and(|migration| piece.precondition.holds(migration));
         if !wanted || !self.nodes[owner].lives() {

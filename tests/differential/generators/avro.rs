@@ -1,8 +1,8 @@
 //! Schemas of Avro for Hive's types, and values in Avro's JSON form.
 
 use serde_json::{Value as Json, json};
-use skein_protocol::random::Random;
-use skein_protocol::types::DataType;
+use skein_model::random::Random;
+use skein_model::types::DataType;
 
 use super::value::Value;
 

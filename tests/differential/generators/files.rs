@@ -2,8 +2,8 @@
 //! in another order, under another name, of another type, or not at all.
 
 use serde_json::{Value as Json, json};
-use skein_protocol::random::Random;
-use skein_protocol::types::DataType;
+use skein_model::random::Random;
+use skein_model::types::DataType;
 
 use super::avro;
 use super::text::{any_type, fields_of, odd_value};

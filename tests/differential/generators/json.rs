@@ -1,6 +1,6 @@
 //! Tables of JSON lines: objects whose values fit their columns, nearly fit, or do not.
 
-use skein_protocol::random::Random;
+use skein_model::random::Random;
 
 use super::text::{Text, any_type, fields_of, odd_value};
 use crate::table::{JSON, Table};

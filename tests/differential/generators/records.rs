@@ -1,8 +1,8 @@
 //! Tables of SequenceFile and RCFile: every SerDe and codec, with columns that were added, dropped or widened after Hive wrote the file.
 
 use serde_json::Value as Json;
-use skein_protocol::random::Random;
-use skein_protocol::types::DataType;
+use skein_model::random::Random;
+use skein_model::types::DataType;
 
 use super::files::{self, Made, Writer, Written};
 use super::json;

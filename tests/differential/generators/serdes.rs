@@ -1,7 +1,7 @@
 //! Lines for RegexSerDe and MultiDelimitSerDe, in other encodings, and with timestamps in a table's own forms.
 
-use skein_protocol::random::Random;
-use skein_protocol::time::pattern::TimePattern;
+use skein_model::random::Random;
+use skein_model::time::pattern::TimePattern;
 
 use super::text::{Text, any_type, odd_value};
 use crate::table::{Classes, LAZY, Table};

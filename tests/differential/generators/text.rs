@@ -2,7 +2,7 @@
 //!
 //! In: random numbers. Out: a table's description and its lines. Not here: what the lines mean.
 
-use skein_protocol::random::Random;
+use skein_model::random::Random;
 
 use crate::table::{CSV, LAZY, Table};
 

@@ -3,8 +3,8 @@
 //! In: a type, random numbers. Out: [`Value`]: as bytes (`values`) for Hive's writers, as JSON for pyarrow and Avro.
 
 use serde_json::{Value as Json, json};
-use skein_protocol::random::Random;
-use skein_protocol::types::DataType;
+use skein_model::random::Random;
+use skein_model::types::DataType;
 
 use crate::values::hex;
 

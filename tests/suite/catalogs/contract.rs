@@ -1,7 +1,7 @@
 //! The clauses of the contract: what every pair of a catalog and a place for tables must keep.
 
-use skein_protocol::data_plane::{Outcome, Registered, Replaced};
-use skein_protocol::problem::Code;
+use skein_model::data_plane::{Outcome, Registered, Replaced};
+use skein_model::problem::Code;
 
 use crate::cut::Cut;
 use crate::lake::Lake;

@@ -5,18 +5,15 @@ use std::sync::Arc;
 
 use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
-use skein_protocol::connection::{Connection, HiveFiles, IcebergTarget};
-use skein_protocol::data_plane::{
+use skein_model::connection::{Connection, HiveFiles, IcebergTarget};
+use skein_model::data_plane::{
     BatchRequest, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, ReadRequest,
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest, StagedFile,
     StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
 };
-use skein_protocol::ids::{
-    Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName, TableUuid,
-};
-use skein_protocol::inspection::SourceFile;
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::{planner, policy};
+use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName, TableUuid};
+use skein_model::plan::{Plan, Planned};
+use skein_model::source::SourceFile;
 use skein_tests::policy as policy_of;
 use tokio::runtime::{Builder, Runtime};
 
@@ -77,16 +74,16 @@ impl Lake {
         };
         let seen = done(runtime.block_on(engine.inspect(inspect)));
         let text = policy_of("contract", &format!("{}.*", name.database), "");
-        let policy = policy::parse(&text).unwrap_or_else(|errors| panic!("{errors:?}"));
+        let policy = skein_policy::parse(&text).unwrap_or_else(|errors| panic!("{errors:?}"));
         let migration = MigrationId::derive(&policy.metadata.name, Generation(1), &dataset);
-        let plan = match planner::plan(&policy, migration, Generation(1), &name, &seen) {
+        let plan = match skein_planner::plan(&policy, migration, Generation(1), &name, &seen) {
             Planned::Ready(plan) => Arc::new(*plan),
             Planned::Refused(refusal) => panic!("{refusal:?}"),
         };
         Self { engine, runtime, plan, name, target }
     }
 
-    pub(crate) fn files(&self) -> &skein_engine::files::Files {
+    pub(crate) fn files(&self) -> &skein_engine_storage::files::Files {
         self.engine.files()
     }
 
@@ -104,7 +101,7 @@ impl Lake {
     #[track_caller]
     pub(crate) fn listed_files(&self) -> usize {
         let listed = done(self.list_again());
-        assert_eq!(skein_protocol::plan::source_changes::changes(&self.plan, &listed), None);
+        assert_eq!(skein_model::plan::source_changes::changes(&self.plan, &listed), None);
         listed.len()
     }
 

@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use serde_json::{Value, json};
-use skein_protocol::connection::{Connection, IcebergTarget, PostgresCatalog, StorageOptions};
-use skein_protocol::secret::Secret;
+use skein_model::connection::{Connection, IcebergTarget, PostgresCatalog, StorageOptions};
+use skein_model::secret::Secret;
 use skein_tests::{Service, Store, World, without_clouds};
 
 use crate::cut::Cut;

@@ -6,7 +6,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 use serde_json::{Value, json};
-use skein_protocol::data_plane::{Registered, Replaced};
+use skein_model::data_plane::{Registered, Replaced};
 use skein_tests::{World, policy, spark, without_clouds};
 
 use crate::lake::Lake;

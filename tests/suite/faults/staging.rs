@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use skein_protocol::problem::Code;
+use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Effect};
 use skein_tests::{World, contents, policy};
 

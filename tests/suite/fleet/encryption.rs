@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use skein_node::env::system::SystemEnv;
-use skein_node::env::{Env, NoDataPlane};
-use skein_node::pki::{ApiNames, Authority, api_request};
+use skein_node_cluster::env::system::SystemEnv;
+use skein_node_cluster::env::{Env, NoDataPlane};
+use skein_node_cluster::pki::{ApiNames, Authority, api_request};
 use skein_testing::memory::MemoryHost;
 use skein_tests::{Answer, Cli, Program, until};
 

@@ -62,7 +62,7 @@ fn a_released_fleet_is_upgraded_and_taken_back_under_load_and_loses_and_doubles_
             assert_eq!(client.count(&format!("round-{earlier}"), "committed"), u64::from(datasets), "nothing is lost");
         }
     }
-    assert_eq!(fleet.client().fleet()["format"], skein_protocol::wire::VERSION, "all nodes read it now");
+    assert_eq!(fleet.client().fleet()["format"], skein_wire::VERSION, "all nodes read it now");
 
     // The release has published these tables.
     fleet.nodes[0].cli().run(&["verify", "--policy", "round-1"]).ended_with(0);
@@ -120,7 +120,7 @@ fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_i
     }
     run_released("cutover", "leaving", "--confirm").ended_with(0);
     until("all nodes read the newest format", || {
-        (fleet.client().fleet()["format"] == skein_protocol::wire::VERSION).then_some(())
+        (fleet.client().fleet()["format"] == skein_wire::VERSION).then_some(())
     });
     for name in ["merged", "upserted", "rejecting"] {
         run("verify", name, &[]).ended_with(0);

@@ -1,7 +1,7 @@
 //! Spark judges merges and changes of existing tables: by the plans' scripts, and by SQL that Skein has not written.
 
 use serde_json::{Value, json};
-use skein_protocol::plan::PlanTarget;
+use skein_model::plan::PlanTarget;
 use skein_tests::{Node, Options, World, sized, until};
 
 use crate::scripts::{add_catalogs, compare, run};

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use skein_protocol::expr::quote_identifier;
-use skein_protocol::plan::PlanTarget;
-use skein_protocol::witness::spark_comparable;
+use skein_model::expr::quote_identifier;
+use skein_model::plan::PlanTarget;
+use skein_model::witness::spark_comparable;
 use skein_tests::{Node, Options, World};
 
 use crate::site::Metastore;

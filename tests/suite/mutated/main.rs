@@ -14,13 +14,14 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use skein_model::problem::Code;
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+
 use formats::Format;
 use mutator::{Random, mutated};
 use report::Tally;
 use site::{Outcome, Seen, Site};
-use skein_protocol::problem::Code;
-use tokio::sync::Semaphore;
-use tokio::task::JoinSet;
 
 /// Formats that are tried beside each other.
 const BESIDE: usize = 4;

@@ -21,11 +21,11 @@ const HUGE: [u64; 10] = [
 ];
 
 /// Draws places in a file.
-pub(crate) struct Random(skein_protocol::random::Random);
+pub(crate) struct Random(skein_model::random::Random);
 
 impl Random {
     pub(crate) fn new(seed: u64) -> Self {
-        Self(skein_protocol::random::Random(seed))
+        Self(skein_model::random::Random(seed))
     }
 
     /// A number below `end`; 0 if there is none.

@@ -8,18 +8,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use skein_decisions::judge;
 use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
 use skein_engine::worker::WorkerProgram;
-use skein_protocol::connection::{Connection, Connections};
-use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, Class, Failure, InspectRequest, SourceReader,
-};
-use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
-use skein_protocol::inspection::Inspection;
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::problem::Code;
-use skein_protocol::{judge, planner, policy};
+use skein_model::connection::{Connection, Connections};
+use skein_model::data_plane::{BatchRequest, BatchResult, BatchRunner, Class, Failure, InspectRequest, SourceReader};
+use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
+use skein_model::inspection::Inspection;
+use skein_model::plan::{Plan, Planned};
+use skein_model::problem::Code;
 use skein_tests::{NO_CLOUDS, Program};
 use tempfile::TempDir;
 
@@ -182,9 +180,9 @@ fn plan(dataset: &TableName, inspection: &Inspection) -> Plan {
     let text = format!(
         "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: mutated, owner: tests }}\nspec:\n  source: {{ connection: legacy, include: [\"{DATABASE}.*\"] }}\n  target: {{ connection: lake }}\n"
     );
-    let policy = policy::parse(&text).unwrap_or_else(|errors| panic!("{errors:#?}"));
+    let policy = skein_policy::parse(&text).unwrap_or_else(|errors| panic!("{errors:#?}"));
     let migration = MigrationId::derive(&policy.metadata.name, Generation(1), dataset);
-    match planner::plan(&policy, migration, Generation(1), dataset, inspection) {
+    match skein_planner::plan(&policy, migration, Generation(1), dataset, inspection) {
         Planned::Ready(plan) => *plan,
         Planned::Refused(refusal) => panic!("{refusal:#?}"),
     }

@@ -5,8 +5,8 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context, Result, bail};
 use base64::Engine;
 use serde_json::{Value, json};
-use skein_protocol::consumers::{PullRequest, PullState};
-use skein_protocol::shown::shortened;
+use skein_ledger::consumers::{PullRequest, PullState};
+use skein_model::shown::shortened;
 use ureq::http::Response;
 
 /// Gitea cannot filter by branch, so this many pages of its newest pull requests are searched. It refuses a second open one itself.

@@ -6,7 +6,7 @@ mod git;
 
 use anyhow::{Result, anyhow, bail};
 use serde::Serialize;
-use skein_protocol::consumers::{ProofLevel, PullRequest, PullState};
+use skein_ledger::consumers::{ProofLevel, PullRequest, PullState};
 
 use crate::{Files, Scan, report};
 use commit::OwnCommit;

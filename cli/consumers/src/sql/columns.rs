@@ -2,17 +2,17 @@
 
 use std::ops::ControlFlow;
 
-use skein_protocol::connection::LegacyEngine;
+use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, OldColumn};
 use sqlparser::ast::{
     AccessExpr, BinaryOperator as Op, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Query, Visit,
     Visitor,
 };
 
-use super::lexer::{Cursor, Kind};
 use super::parse::token_of;
 use super::scopes::{Column, Walker};
 use crate::edit::{Edit, Nesting};
+use crate::lexer::{Cursor, Kind};
 use crate::names::{Legacy, quoted};
 
 /// Columns that tell where a row is stored.

@@ -5,7 +5,7 @@ use sqlparser::dialect::SparkSqlDialect;
 use sqlparser::parser::{Parser, ParserOptions};
 use sqlparser::tokenizer::{Location, Span as TreeSpan, Token as T, TokenWithSpan};
 
-use super::lexer::{Cursor, Kind, Span, Token};
+use crate::lexer::{Cursor, Kind, Span, Token};
 
 /// Deepest nesting of queries and expressions.
 const MAX_DEPTH: usize = 200;
@@ -42,8 +42,7 @@ pub(super) fn query(tokens: &[Token<'_>], pieces: &[Piece]) -> Result<Box<Query>
         let said = error.to_string();
         let named = said.rsplit_once("Column: ").and_then(|(_, column)| column.parse::<usize>().ok());
         let token = tokens.get(named.map_or(tokens.len(), |column| column - 1));
-        let found =
-            token.map_or_else(|| "the end".to_owned(), |token| skein_protocol::shown::shortened(token.text, 40));
+        let found = token.map_or_else(|| "the end".to_owned(), |token| skein_model::shown::shortened(token.text, 40));
         (token.or(tokens.last()).map_or(0, |token| token.start), format!("its SQL cannot be parsed at {found}"))
     })
 }

@@ -5,18 +5,18 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use skein_protocol::connection::LegacyEngine;
+use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::OldColumn;
 use sqlparser::ast::{
     Expr, JoinConstraint, JoinOperator, ObjectName, OrderBy, OrderByKind, Query, Select, SelectItem,
     SelectItemQualifiedWildcardKind, SetExpr, TableAlias, TableFactor, TableWithJoins, WildcardAdditionalOptions,
 };
 
-use super::lexer::{Cursor, Span};
 use super::parse::token_of;
 use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::edit::{Edit, Nesting};
+use crate::lexer::{Cursor, Span};
 use crate::names::{Legacy, has_same_shape, lost_columns, old_shape, quoted};
 
 /// A column that a part of a query sees.

@@ -2,8 +2,8 @@
 
 use sqlparser::ast::Query;
 
-use super::lexer::{Cursor, Span, Token};
 use super::parse::{self, Piece, Unparsed};
+use crate::lexer::{Cursor, Span, Token};
 
 /// Longest statement. Walking its tree takes stack for each `AND` and `UNION`.
 const MAX_TOKENS: usize = 200_000;
@@ -86,7 +86,7 @@ impl Reader<'_> {
     fn unknown(&self) -> Unparsed {
         let tokens = self.cursor.tokens;
         let words: Vec<&str> = tokens.iter().skip(self.statement.verb_at).take(2).map(|token| token.text).collect();
-        let words = skein_protocol::shown::shortened(&words.join(" "), 40);
+        let words = skein_model::shown::shortened(&words.join(" "), 40);
         (
             tokens.get(self.cursor.at).unwrap_or(&tokens[0]).start,
             format!("the statement that begins with {words} is not known"),

@@ -8,8 +8,8 @@ mod steps;
 mod writers;
 
 use anyhow::Result;
-use skein_protocol::connection::LegacyEngine;
-use skein_protocol::consumers::{ConsumerState, ProofLevel};
+use skein_ledger::consumers::{ConsumerState, ProofLevel};
+use skein_model::connection::LegacyEngine;
 
 use crate::names::Tables;
 use crate::{Options, Scan};

@@ -1,12 +1,12 @@
 //! Compares the results of two queries by columns, types, counts and sums of row hashes. No row leaves the engine.
 
 use anyhow::Result;
-use skein_protocol::connection::LegacyEngine;
-use skein_protocol::consumers::ProofLevel;
-use skein_protocol::expr::quote_identifier;
+use skein_ledger::consumers::ProofLevel;
+use skein_model::connection::LegacyEngine;
+use skein_model::expr::quote_identifier;
 
 use super::{EngineSession, Sessions, Verdict};
-use crate::sql::lexer::{self, Kind};
+use crate::lexer::{self, Kind};
 
 /// Functions that give another value each time.
 const NONDETERMINISTIC: &str = "rand|randn|random|uuid|shuffle|now|current_timestamp|monotonically_increasing_id|tablesample|input_file_name|spark_partition_id";

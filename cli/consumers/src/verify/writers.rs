@@ -2,7 +2,8 @@
 //! after one with empty input.
 
 use anyhow::{Result, anyhow};
-use skein_protocol::consumers::{ProofLevel, TableMapping};
+use skein_ledger::consumers::ProofLevel;
+use skein_protocol::consumers::TableMapping;
 
 use super::results::{Digest, digest, digest_query, nondeterminism};
 use super::steps::{SCRATCH, Write};

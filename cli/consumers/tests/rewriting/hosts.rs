@@ -1,6 +1,6 @@
 //! SQL in shell scripts, workflows, notebooks and format strings, and the programs that run it.
 
-use skein_protocol::consumers::ConsumerState;
+use skein_ledger::consumers::ConsumerState;
 
 use crate::{MODE, OVERWRITE, becomes, options, rewrite_with};
 

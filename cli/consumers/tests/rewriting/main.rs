@@ -5,8 +5,8 @@ mod mentions;
 
 use serde_json::json;
 use skein_consumers::{File, Files, Options, Scan};
-use skein_protocol::consumers::ConsumerState;
-use skein_protocol::random::Random;
+use skein_ledger::consumers::ConsumerState;
+use skein_model::random::Random;
 
 /// `music.plays` has `song` renamed and a column added, `music.towns` keeps its columns, and `music.people` loses `ssn`.
 fn options() -> Options {

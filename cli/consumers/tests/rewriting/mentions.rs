@@ -1,7 +1,7 @@
 //! Every mention of a table is a use, certainly something else, or listed.
 
 use skein_consumers::Scan;
-use skein_protocol::random::Random;
+use skein_model::random::Random;
 
 use crate::{files, options};
 

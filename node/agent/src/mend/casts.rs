@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::ledger::proposals::ProposalEffect;
-use skein_protocol::policy::PolicyEdit;
-use skein_protocol::shown::number;
-use skein_protocol::types::DataType;
+use skein_ledger::proposals::ProposalEffect;
+use skein_model::data_plane::Failure;
+use skein_model::shown::number;
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
+use skein_policy::PolicyEdit;
 
 use super::rules::{Evidence, Fix};
-use crate::ambiguity::Ambiguity;
+use crate::values::ambiguity::Ambiguity;
 use crate::values::{self, Reading, find, same_name};
 use crate::verify::Sample;
 
@@ -28,8 +28,7 @@ pub(super) fn failing(sample: &Sample) -> Vec<Failing<'_>> {
     let all = sample.plan.target.columns.iter().filter_map(|target| {
         let source = find(columns, target.origin.source_column()?)?;
         let at = columns.iter().position(|one| one.name == source.name)?;
-        let named = format!("column {}: ", target.name);
-        let rows = sample.offenders().filter(|row| row.reason.as_ref().is_some_and(|why| why.starts_with(&named)));
+        let rows = sample.offenders().filter(|row| row.failing_column.as_ref() == Some(&target.name));
         let values: Vec<&str> = rows.filter_map(|row| row.before[at].as_deref()).collect();
         (!values.is_empty()).then_some(Failing { source, wanted: &target.data_type, values })
     });

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use skein_protocol::ledger::proposals::ProposalEffect;
-use skein_protocol::plan::trial::{RowFate, TrialRow};
-use skein_protocol::policy::{CleanRule, KeepOne, Policy, PolicyEdit};
+use skein_ledger::proposals::ProposalEffect;
+use skein_model::plan::trial::{RowFate, TrialRow};
+use skein_policy::{CleanRule, KeepOne, Policy, PolicyEdit};
 
 use super::risks::{places, some_of};
 use super::rules::{Cure, FEW_PERCENT, Fix};

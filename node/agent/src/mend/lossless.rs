@@ -5,10 +5,10 @@
 
 use std::sync::Arc;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::policy::{ChangedPolicy, PolicyChange, PolicyEdit};
-use skein_protocol::shown::bytes;
-use skein_protocol::types::DataType;
+use skein_model::data_plane::Failure;
+use skein_model::shown::bytes;
+use skein_model::types::DataType;
+use skein_policy::{ChangedPolicy, PolicyChange, PolicyEdit};
 
 use super::risks::places;
 use crate::values::{find, spelling};

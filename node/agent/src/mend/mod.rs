@@ -13,11 +13,11 @@ mod rules;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::ledger::proposals::ProposalEffect;
-use skein_protocol::policy::{ChangedPolicy, EditScope, PolicyChange, PolicyEdit};
-use skein_protocol::problem::{Code, Problem};
+use skein_ledger::proposals::ProposalEffect;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
+use skein_policy::{ChangedPolicy, EditScope, PolicyChange, PolicyEdit};
 
 use crate::model::{Question, without_values};
 use crate::values::same_name;

@@ -1,7 +1,7 @@
 //! Who must do what, where a change of the policy does not help.
 
-use skein_protocol::policy::Policy;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem};
+use skein_policy::Policy;
 
 use crate::Advice;
 

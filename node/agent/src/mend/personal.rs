@@ -1,7 +1,7 @@
 //! Decides from a column's values whether it could hold the data that a mask is meant for, under a name in any language.
 
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::types::DataType;
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
 
 use crate::values::{self, is_among, is_time, words};
 

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use skein_protocol::plan::trial::TrialRow;
-use skein_protocol::policy::PolicyEdit;
-use skein_protocol::shown::{form, number};
+use skein_model::plan::trial::TrialRow;
+use skein_model::shown::{form, number};
+use skein_policy::PolicyEdit;
 
 use super::casts::failing;
 use crate::values::{is_among, words};

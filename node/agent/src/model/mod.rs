@@ -4,11 +4,11 @@ mod client;
 mod consumers;
 mod prompt;
 
+use skein_model::expr::{Expression, Kind};
+use skein_model::problem::{Code, Problem};
+use skein_model::shown::shortened;
+use skein_policy::{Policy, PolicyEdit, SchemaRules};
 use skein_protocol::api::ModelExchange;
-use skein_protocol::expr::{Expression, Kind};
-use skein_protocol::policy::{Policy, PolicyEdit, SchemaRules};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::shown::shortened;
 
 use crate::Advice;
 use crate::values::same_name;

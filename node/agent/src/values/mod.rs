@@ -1,6 +1,8 @@
 //! Finds out from sample values what a column of strings holds: times in some format, numbers in some notation, or booleans.
 
+pub(crate) mod ambiguity;
 mod numbers;
+pub(crate) mod personal;
 pub(crate) mod spelling;
 #[cfg(test)]
 mod tests;
@@ -8,12 +10,12 @@ mod times;
 
 use std::collections::BTreeSet;
 
-use skein_protocol::expr::{quote_identifier, quote_text};
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::policy::PolicyEdit;
-use skein_protocol::types::DataType;
+use skein_model::expr::{quote_identifier, quote_text};
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
+use skein_policy::PolicyEdit;
 
-use crate::ambiguity::Ambiguity;
+use ambiguity::Ambiguity;
 
 /// Words for a missing value, in lower case and without punctuation: `na` stands for `N/A`, `#N/A` and `n.a.`.
 const MARKERS: &str = "na nan nat nd ka null nul none nil unknown unk undefined missing empty blank void tbd nodata novalue \
@@ -47,7 +49,7 @@ pub(crate) fn free_name(columns: &[SourceColumn], name: &str) -> String {
 
 /// A column in SQL, in backticks only where it needs them.
 pub(crate) fn in_sql(column: &str) -> String {
-    let expression = skein_protocol::expr::Expression::parse(column, skein_protocol::expr::Kind::Row);
+    let expression = skein_model::expr::Expression::parse(column, skein_model::expr::Kind::Row);
     let is_plain = column.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
         && expression.is_ok_and(|one| one.columns().len() == 1);
     if is_plain { column.to_owned() } else { quote_identifier(column) }
@@ -104,6 +106,8 @@ pub(crate) struct Reading {
     pub(crate) two_notations: Option<String>,
     /// Whether some values become null.
     pub(crate) has_markers: bool,
+    /// Whether it reads times from digits that are as likely to be plain numbers.
+    pub(crate) could_be_numbers: bool,
 }
 
 impl Reading {
@@ -120,6 +124,7 @@ impl Reading {
             rewrites_separators: false,
             two_notations: None,
             has_markers: false,
+            could_be_numbers: false,
         }
     }
 

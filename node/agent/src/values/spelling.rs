@@ -3,11 +3,11 @@
 //! A plain cast reads `0123` and `123`, or `2.1` and `2.10`, as the same number. The strict form refuses all spellings but one, so
 //! source values that differ stay different in every row that passes, including rows that arrive later.
 
-use skein_protocol::expr::quote_text;
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::policy::PolicyEdit;
-use skein_protocol::time::pattern::{TimeLibrary, TimePattern};
-use skein_protocol::types::DataType;
+use skein_model::expr::quote_text;
+use skein_model::source::SourceColumn;
+use skein_model::time::pattern::{TimeLibrary, TimePattern};
+use skein_model::types::DataType;
+use skein_policy::PolicyEdit;
 
 use super::string_of;
 

@@ -1,8 +1,8 @@
 //! The set phrases of wishes. A wish is understood whole or not at all: no word is skipped, and no column is guessed.
 
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::policy::{MaskWith, PolicyEdit, SchemaRules};
-use skein_protocol::types::DataType;
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
+use skein_policy::{MaskWith, PolicyEdit, SchemaRules};
 
 use crate::values::{in_sql, is_time, same_name};
 

@@ -7,7 +7,7 @@ use std::io;
 
 use flate2::write::GzEncoder;
 use flate2::{Compression, GzBuilder};
-use skein_protocol::hash::Hash256;
+use skein_model::hash::Hash256;
 use tar::{Builder, EntryType, Header};
 
 /// The file with all sums, in the form of `sha256sum`.

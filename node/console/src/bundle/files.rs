@@ -3,20 +3,20 @@
 //! In: a migration as the ledger has it. Out: files. Documents go in as they were stored, byte for byte, so their SHA-256 is the
 //! name under which people approved them.
 
+use skein_ledger::{Migration, Phase};
+use skein_model::evidence::TableEvidence;
+use skein_model::hash::Hash256;
+use skein_model::ids::{BatchId, BatchNo, StageNo};
+use skein_model::plan::Plan;
+use skein_node_api::handlers::reports;
+use skein_node_api::report::report;
+use skein_node_api::rows::migration_detail;
+use skein_node_runtime::core::{Core, DocumentError};
 use skein_protocol::api::{Report, Summary};
-use skein_protocol::evidence::TableEvidence;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{BatchId, BatchNo, StageNo};
-use skein_protocol::ledger::{Migration, Phase};
-use skein_protocol::plan::Plan;
 use skein_protocol::report::proofs::Adding;
 
 use super::archive::File;
 use super::pages::{filed_migration, filed_summary, style};
-use skein_node::api::handlers::reports;
-use skein_node::api::report::report;
-use skein_node::api::rows::migration_detail;
-use skein_node::core::{Core, DocumentError};
 
 /// Characters of a table's name in the name of its folder; the migration's id follows.
 const NAME_CHARS: usize = 80;

@@ -16,21 +16,21 @@ use axum::extract::{Path, State};
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use futures::stream;
-use skein_protocol::access::Rights;
+use skein_ledger::Migration;
+use skein_ledger::access::Rights;
+use skein_ledger::policies::PolicyRecord;
+use skein_model::ids::PolicyName;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::{migrations, reports};
+use skein_node_api::request::auth::Caller;
+use skein_node_api::request::visibility::sees_policy;
+use skein_node_runtime::core::Core;
 use skein_protocol::api::Summary;
-use skein_protocol::ids::PolicyName;
-use skein_protocol::ledger::Migration;
-use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::report::proofs::Adding;
 use skein_protocol::report::summary::{Wanted, summary};
 
 use archive::{Archive, File};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::{migrations, reports};
-use skein_node::api::request::auth::Caller;
-use skein_node::api::request::visibility::sees_policy;
-use skein_node::core::Core;
 
 /// The media type of an archive.
 pub(crate) const ARCHIVE: &str = "application/gzip";

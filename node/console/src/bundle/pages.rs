@@ -9,16 +9,17 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use maud::{DOCTYPE, Markup, html};
+use skein_model::evidence::{RuleCheck, TableEvidence};
+use skein_model::ids::PolicyName;
+use skein_model::shown;
+use skein_model::sums::RowSum;
+use skein_node_api::Api;
 use skein_protocol::api::{Report, Summary};
-use skein_protocol::evidence::{RowSum, RuleCheck, TableEvidence};
-use skein_protocol::ids::PolicyName;
-use skein_protocol::shown;
 
 use crate::pages::{migration, reports};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, badge, explained, facts, time};
 use crate::{Visitor, assets, bundle};
-use skein_node::api::Api;
 
 /// The stylesheet that filed pages load.
 pub(crate) fn style() -> &'static str {

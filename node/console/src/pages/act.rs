@@ -7,12 +7,16 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
+use skein_model::hash::Hash256;
+use skein_model::ids::{MigrationId, PolicyName};
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::tasks::request as request_task;
+use skein_node_api::handlers::migrations::{actions, bulk};
 use skein_protocol::api::{
     ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision, PreviewRequest, SyncRequest,
 };
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{MigrationId, PolicyName};
 
 use super::bulk::{Words, words};
 use super::lifecycle::whole_policy::PolicyTables;
@@ -25,9 +29,6 @@ use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::{Done, empty_until};
 use crate::parts::page::{ErrorPage, explained, inside};
 use crate::session::check_form;
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::{actions, bulk, tasks::request as request_task};
 
 /// A form about migrations.
 #[derive(Debug, Default)]
@@ -183,7 +184,7 @@ fn outcome(name: &str, asked: &Asked, answer: &ActionAnswer) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use skein_protocol::ids::{Generation, TableName};
+    use skein_model::ids::{Generation, TableName};
 
     use super::*;
 

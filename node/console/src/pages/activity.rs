@@ -5,15 +5,15 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::State;
 use maud::{Markup, html};
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::events;
+use skein_node_api::request::extract::Params;
 use skein_protocol::api::{Event, EventFilter, EventKind, EventPage};
-use skein_protocol::shown;
 
 use crate::live::{About, live};
 use crate::parts::page::{ErrorPage, badge, encoded, inside, time};
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::api::handlers::events;
-use skein_node::api::request::extract::Params;
 
 /// Where it stands in the navigation.
 const AT: &str = "/console/activity";

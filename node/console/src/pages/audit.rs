@@ -8,15 +8,15 @@ use axum::http::HeaderValue;
 use axum::http::header::CONTENT_DISPOSITION;
 use axum::response::Response;
 use maud::{Markup, html};
+use skein_ledger::audit::{Action, Head, Record};
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::audit::{self, Wanted};
+use skein_node_api::request::extract::Params;
 use skein_protocol::api::{AuditFilter, AuditPage};
-use skein_protocol::audit::{Action, Head, Record};
-use skein_protocol::shown;
 
 use crate::parts::page::{ErrorPage, encoded, inside, local_time};
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::api::handlers::audit::{self, Wanted};
-use skein_node::api::request::extract::Params;
 
 /// Where the page is.
 const PLACE: &str = "/console/audit";

@@ -11,12 +11,16 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
+use skein_ledger::Phase;
+use skein_model::hash::Hash256;
+use skein_model::ids::{MigrationId, Run, TableName};
+use skein_model::problem::Problem;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::bulk;
+use skein_node_api::handlers::views;
 use skein_protocol::api::{ActionAnswer, BulkAction, Preview, PreviewRequest, Refusals, RefusedAction, Seen};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{MigrationId, Run, TableName};
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Problem;
-use skein_protocol::shown;
 
 use super::lifecycle::missing_rows;
 use crate::parts::back::{self, BACK};
@@ -25,10 +29,6 @@ use crate::parts::notice::{Done, empty_until};
 use crate::parts::page::{ErrorPage, badge, code, encoded, inside};
 use crate::session::check_form;
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::bulk;
-use skein_node::api::handlers::views;
 
 /// Longest form: a hundred thousand migrations, each with its plan.
 pub(crate) const MAX_FORM_BYTES: usize = 12 << 20;
@@ -286,7 +286,7 @@ fn read(text: &str) -> Option<Vec<Seen>> {
 
 #[cfg(test)]
 mod tests {
-    use skein_protocol::ids::Generation;
+    use skein_model::ids::Generation;
 
     use super::*;
 

@@ -7,12 +7,12 @@ use axum::http::HeaderMap;
 use maud::{Markup, PreEscaped, html};
 use pulldown_cmark::html::push_html;
 use pulldown_cmark::{Event, HeadingLevel, Parser, Tag, TagEnd};
-use skein_protocol::problem::Code;
+use skein_model::problem::Code;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
 
 use crate::parts::page::{self, ErrorPage, inside, outside};
 use crate::{Page, session};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
 
 /// Where the pages are.
 const AT: &str = "/console/errors";
@@ -51,7 +51,7 @@ fn framed(api: &Api, headers: &HeaderMap, title: &str, content: Markup) -> Marku
 }
 
 fn page(code: Code) -> &'static str {
-    const PAGES: &[&str] = skein_protocol::error_pages!("../../../../docs/errors");
+    const PAGES: &[&str] = skein_model::error_pages!("../../../../docs/errors");
     PAGES[code as usize]
 }
 

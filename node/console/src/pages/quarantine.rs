@@ -8,13 +8,18 @@ use axum::extract::State;
 use axum::http::Uri;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
+use skein_ledger::entry::Request;
+use skein_model::ids::MigrationId;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::quarantine;
+use skein_node_api::lists::in_phase::InPhase;
+use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
     ActionAnswer, BulkAction, CauseRow, Page as Rows, QuarantineFilter, QuarantineRequest, QuarantineRow,
 };
-use skein_protocol::ids::MigrationId;
-use skein_protocol::ledger::entry::Request;
-use skein_protocol::shown;
 
 use super::bulk::words;
 use crate::parts::back::{self, BACK};
@@ -25,11 +30,6 @@ use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, code, encoded, explained, inside, time};
 use crate::session::check_form;
 use crate::{Page, Visitor, place};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::quarantine;
-use skein_node::api::lists::in_phase::InPhase;
-use skein_node::api::request::extract::Params;
 
 /// Where the page stands in the navigation.
 pub(crate) const AT: &str = place::QUARANTINE;
@@ -287,7 +287,7 @@ fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
     if all {
         let given = |name| Some(fields.one(name).to_owned()).filter(|value: &String| !value.is_empty());
         let filter = QuarantineFilter {
-            policy: given("policy").map(skein_protocol::ids::PolicyName),
+            policy: given("policy").map(skein_model::ids::PolicyName),
             code: given("code"),
             cause: Some(given("cause").ok_or_else(|| invalid("it names no cause".to_owned()))?),
             label: given("label"),

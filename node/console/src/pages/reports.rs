@@ -8,19 +8,19 @@ use axum::extract::State;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
-use skein_protocol::access::Rights;
+use skein_ledger::Phase;
+use skein_ledger::access::Rights;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::reports;
+use skein_node_api::request::extract::Params;
+use skein_node_api::request::visibility::sees_policy;
 use skein_protocol::api::{DatasetLine, Failures, OverTime, Proofs, ReportQuery, Summary, Totals};
-use skein_protocol::ledger::Phase;
-use skein_protocol::shown;
 
 use super::programme;
 use crate::parts::chart::{self, Axes, Part};
 use crate::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::api::handlers::reports;
-use skein_node::api::request::extract::Params;
-use skein_node::api::request::visibility::sees_policy;
 
 /// Where reports stand in the navigation.
 const AT: &str = "/console/reports";

@@ -8,7 +8,11 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use maud::{Markup, html};
-use skein_protocol::access::{Permission, Role};
+use skein_ledger::access::{Permission, Role};
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::tokens;
+use skein_node_api::request::extract::Params;
 use skein_protocol::api::{AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, RevokeQuery};
 
 use crate::parts::confirm::{CONFIRMED, Question};
@@ -17,10 +21,6 @@ use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, explained, inside, time};
 use crate::session::check_form;
 use crate::{Page, Visitor, check};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::tokens;
-use skein_node::api::request::extract::Params;
 
 /// Where the page stands in the navigation.
 const AT: &str = "/console/tokens";

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use skein_protocol::ledger::Phase;
-use skein_protocol::shown;
+use skein_ledger::Phase;
+use skein_model::shown;
 
 use super::page::{local_time, look};
 

@@ -1,8 +1,7 @@
 //! What a browser's form says, field by field. A name may come several times, which the usual decoders do not give.
 
 use maud::{Markup, html};
-
-use skein_node::api::error::ApiError;
+use skein_node_api::error::ApiError;
 
 /// The fields of a form, in their order.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! The header of every page: where one can go, how much waits there, and who is signed in.
 
 use maud::{Markup, html};
-use skein_protocol::access::Permission::{self, Administer, Operate, Read};
+use skein_ledger::access::Permission::{self, Administer, Operate, Read};
 
 use super::page::MOST_COUNTED;
 use crate::{Visitor, place};

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use skein_protocol::ids::NodeId;
-
-use skein_node::api::Api;
+use skein_model::ids::NodeId;
+use skein_node_api::Api;
 
 /// The names of the fleet's members.
 pub(crate) struct NodeNames(BTreeMap<NodeId, String>);

@@ -2,17 +2,17 @@
 
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
+use skein_ledger::Phase;
+use skein_model::problem::{Code, Problem};
+use skein_model::shown;
+use skein_node_api::error::ApiError;
 use skein_protocol::api::MigrationRow;
-pub(crate) use skein_protocol::api::encoded;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::programme::{ReadinessItem, ReadinessState};
-use skein_protocol::shown;
+use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
 use super::navigation;
 use super::notice::Notice;
 use crate::{Visitor, assets};
-use skein_node::api::error::ApiError;
+pub(crate) use skein_protocol::api::encoded;
 
 /// What waits for a visitor is counted up to this number: beyond it nobody asks how many more there are.
 pub(crate) const MOST_COUNTED: usize = 1000;

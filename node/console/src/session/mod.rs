@@ -15,22 +15,22 @@ use axum::http::header::{ACCEPT, HOST, ORIGIN};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Redirect, Response};
+use skein_ledger::Phase;
+use skein_ledger::access::SessionKind;
+use skein_model::hash::Hash256;
+use skein_model::problem::{Code, Problem};
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::approvals;
+use skein_node_api::request::auth::Caller;
+use skein_node_api::request::visibility::sees;
 use skein_protocol::api::encoded;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ledger::Phase;
-use skein_protocol::ledger::access::SessionKind;
-use skein_protocol::problem::{Code, Problem};
 
 use super::parts::page::{ErrorPage, MOST_COUNTED};
 use super::{Needs, Place, Visitor, Waiting};
 use cookie::SESSION;
 use sign_in::{HOME, go_on, local};
 pub(super) use sign_in::{ask, sign_in, sign_out};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::approvals;
-use skein_node::api::request::auth::Caller;
-use skein_node::api::request::visibility::sees;
 
 /// What a browser says of where a request comes from; scripts cannot set it.
 const FETCH_SITE: &str = "sec-fetch-site";

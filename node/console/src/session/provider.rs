@@ -10,19 +10,19 @@ use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Deserialize;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::shown;
+use skein_model::problem::{Code, Problem};
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::sign_in::code_flow;
+use skein_node_api::handlers::sign_in::provider::SHOWN_CHARS;
+use skein_node_api::request::attempts::address;
+use skein_node_api::request::auth;
+use skein_node_api::request::extract::Params;
+use skein_node_api::server::serve::Peer;
 
 use super::cookie::{ATTEMPT, SESSION};
 use super::sign_in::{Next, go_on, local, refusal};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::sign_in::code_flow;
-use skein_node::api::handlers::sign_in::provider::SHOWN_CHARS;
-use skein_node::api::request::attempts::address;
-use skein_node::api::request::auth;
-use skein_node::api::request::extract::Params;
-use skein_node::api::server::serve::Peer;
 
 /// How long a person may take at the provider.
 const ATTEMPT_SECONDS: u64 = 600;

@@ -9,23 +9,23 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
+use skein_ledger::Entry;
+use skein_model::hash::Hash256;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::sign_in::end_own;
+use skein_node_api::request::attempts::{WINDOW_MILLIS, address};
+use skein_node_api::request::auth;
+use skein_node_api::request::extract::Params;
+use skein_node_api::server::serve::{Encrypted, Peer};
+use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::encoded;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ledger::Entry;
 
 use super::cookie::SESSION;
 use super::{check_form, origin};
 use crate::Visitor;
 use crate::parts::back::is_local;
 use crate::parts::page::{self, ErrorPage};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::sign_in::end_own;
-use skein_node::api::request::attempts::{WINDOW_MILLIS, address};
-use skein_node::api::request::auth;
-use skein_node::api::request::extract::Params;
-use skein_node::api::server::serve::{Encrypted, Peer};
-use skein_node::fleet::view::source;
 
 /// How long one stays signed in with a token: a working day.
 const SESSION_MILLIS: u64 = 12 * 60 * 60 * 1000;

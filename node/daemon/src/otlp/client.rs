@@ -10,7 +10,7 @@ use async_trait::async_trait;
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
 use reqwest::Url;
 use reqwest::blocking::{Client, ClientBuilder};
-use skein_node::env::system::http_client;
+use skein_node_cluster::env::system::http_client;
 use skein_trust::Authorities;
 
 /// One try of a call takes no longer; two fit into what a call has.

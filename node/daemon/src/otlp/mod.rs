@@ -19,7 +19,7 @@ use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig, WithHttpConfi
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{BatchConfigBuilder, BatchSpanProcessor, SpanData, SpanProcessor};
 use reqwest::Url;
-use skein_protocol::outgoing::{Unfit, destination};
+use skein_model::outgoing::{Unfit, destination};
 use skein_trust::Authorities;
 use tracing::level_filters::LevelFilter;
 use tracing::{Metadata, Subscriber};

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::thread::JoinHandle;
 
-use skein_protocol::ids::{Generation, MigrationId, PolicyName, TableName};
+use skein_model::ids::{Generation, MigrationId, PolicyName, TableName};
 use tracing_subscriber::layer::SubscriberExt;
 
 use super::layer::{batch_span_id, trace_id};

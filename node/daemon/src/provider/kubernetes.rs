@@ -12,10 +12,10 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
-use skein_node::config::KubernetesConfig;
-use skein_node::env::system::http_client;
-use skein_node::host::{Invitation, Provider};
-use skein_protocol::scaling::Order;
+use skein_decisions::scaling::Order;
+use skein_node_cluster::env::system::http_client;
+use skein_node_cluster::host::{Invitation, Provider};
+use skein_node_runtime::config::KubernetesConfig;
 use skein_trust::Authorities;
 
 const IN_CLUSTER: &str = "https://kubernetes.default.svc";

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use skein_node::host::Clock;
+use skein_node_cluster::host::Clock;
 
 /// Noon of the first day of 2026: within the validity of any certificate that a test makes.
 const START_MILLIS: u64 = 1_767_268_800_000;

@@ -4,8 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-
-use skein_node::host::Entropy;
+use skein_node_cluster::host::Entropy;
 
 /// Random bytes that a seed repeats.
 #[derive(Debug)]

@@ -6,11 +6,11 @@ use std::io;
 use std::sync::Arc;
 
 use redb::StorageBackend;
+use skein_node_cluster::host::files::{check_length, check_name};
+use skein_node_cluster::host::{FileMode, LedgerDisk, NodeFiles};
 
 use super::storage::{Core, MemoryStorage, gone};
 use super::undo::Disk;
-use skein_node::host::files::{check_length, check_name};
-use skein_node::host::{FileMode, LedgerDisk, NodeFiles};
 
 /// The storage as one start of the node sees it.
 #[derive(Debug)]

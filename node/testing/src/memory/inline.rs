@@ -2,10 +2,10 @@
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use skein_node_cluster::host::{Blocking, Work};
 use tokio::time::sleep_until;
 
 use super::storage::MemoryStorage;
-use skein_node::host::{Blocking, Work};
 
 /// Runs blocking work in place.
 #[derive(Debug, Clone, Copy, Default)]

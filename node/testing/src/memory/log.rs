@@ -2,10 +2,9 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use skein_protocol::ids::MigrationId;
+use skein_model::ids::MigrationId;
+use skein_node_cluster::host::LogLines;
 use skein_protocol::rpc::calls::LogLine;
-
-use skein_node::host::LogLines;
 
 /// Log lines in memory. Clones are the same log.
 #[derive(Debug, Clone, Default)]

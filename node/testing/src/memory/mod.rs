@@ -22,7 +22,8 @@ mod weather;
 
 use std::sync::Arc;
 
-use skein_protocol::data_plane::DataPlane;
+use skein_model::data_plane::DataPlane;
+use skein_node_cluster::env::Env;
 
 pub use clock::ManualClock;
 pub use entropy::SeededEntropy;
@@ -35,7 +36,6 @@ pub use links::{Links, Trip};
 pub use log::MemoryLog;
 pub use network::MemoryNetwork;
 pub use outbound::MemoryOutbound;
-use skein_node::env::Env;
 pub use storage::MemoryStorage;
 pub use weather::Weather;
 

@@ -6,10 +6,9 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
+use skein_node_cluster::host::{ByteStream, Network, StreamListener};
 use tokio::io::DuplexStream;
 use tokio::sync::mpsc;
-
-use skein_node::host::{ByteStream, Network, StreamListener};
 
 /// Bytes in flight in each direction of a connection before its writer waits.
 const STREAM_BYTES: usize = 64 << 10;

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-use skein_protocol::hash::Hash256;
+use skein_model::hash::Hash256;
 
 use super::disk_faults::DiskFaults;
 use super::handle::Handle;

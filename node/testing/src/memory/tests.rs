@@ -1,6 +1,7 @@
+use skein_node_cluster::env::NoDataPlane;
+use skein_node_cluster::host::{FileMode, LedgerDisk, NodeFiles};
+
 use super::*;
-use skein_node::env::NoDataPlane;
-use skein_node::host::{FileMode, LedgerDisk, NodeFiles};
 
 fn disk(storage: &MemoryStorage) -> Box<dyn redb::StorageBackend> {
     let handle = storage.handle();
@@ -143,7 +144,7 @@ fn node_files_are_listed_replaced_and_removed() {
 
 #[test]
 fn a_seed_repeats_its_randomness() {
-    use skein_node::host::Entropy;
+    use skein_node_cluster::host::Entropy;
     let numbers = |seed| {
         let entropy = SeededEntropy::new(seed);
         let entropy: &dyn Entropy = &entropy;
@@ -155,9 +156,8 @@ fn a_seed_repeats_its_randomness() {
 
 #[tokio::test]
 async fn streams_in_memory_carry_bytes_both_ways() {
+    use skein_node_cluster::host::Network;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-
-    use skein_node::host::Network;
     let network = MemoryNetwork::default();
     let mut listener = network.listen("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let at = listener.local_addr().unwrap();
@@ -177,7 +177,7 @@ async fn streams_in_memory_carry_bytes_both_ways() {
 
 #[tokio::test]
 async fn a_panic_in_blocking_work_is_an_error_with_its_text() {
-    use skein_node::host::{Blocking, BlockingError};
+    use skein_node_cluster::host::{Blocking, BlockingError};
     let blocking: Arc<dyn Blocking> = Arc::new(InlineBlocking);
     assert_eq!(blocking.call(|| 7).await, Ok(7));
     let panicked = blocking.call(|| -> u8 { panic!("goose {}", 3) }).await;

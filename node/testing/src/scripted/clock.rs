@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
+use skein_node_cluster::host::Clock;
 use tokio::time::Instant;
-
-use skein_node::host::Clock;
 
 /// Follows tokio's time from a given wall time on.
 #[derive(Debug)]

@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_protocol::ids::TableName;
-use skein_protocol::lifecycle::{HANDOVER_REVERTED, handover_property};
-use skein_protocol::plan::change::{ChangeMode, marker_property};
+use skein_model::ids::TableName;
+use skein_model::lifecycle::{HANDOVER_REVERTED, handover_property};
+use skein_model::plan::change::{ChangeMode, marker_property};
 
 use super::data::cells::{self, Cell};
 use super::data::recipe::{Contents, Recipe};

@@ -10,34 +10,47 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_protocol::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
-use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
-    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
-    SourceReader, SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TargetCatalog, TargetStore,
-    TombstoneRequest, WitnessRequest,
+use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
+use skein_model::data_plane::{
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CollectRequest, Collected, CommitRequest,
+    DataPlane, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable, ProbeRequest,
+    ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced,
+    ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound,
+    StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
+    WitnessRequest,
 };
-use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
-use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
-use skein_protocol::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
-    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+use skein_model::ids::{ConnectionName, MigrationId, TableName};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::lifecycle::{
+    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
+    SourceViews, TableFootprint, TagRequest, TargetHead,
 };
-use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
-use skein_protocol::plan::trial::{Trial, TrialResult};
-use skein_protocol::plan::{Plan, PlanTarget};
-use skein_protocol::witness::Answer;
+use skein_model::plan::change::{ExistingRequest, ExistingTable};
+use skein_model::plan::trial::{Trial, TrialResult};
+use skein_model::plan::{Plan, PlanTarget};
+use skein_model::source::{Documentation, SourceFile};
+use skein_model::witness::Answer;
 use tokio::time::{Instant, sleep};
 
 use super::faults::fault::{Call, Effect, Fault, Hold};
 use super::faults::weather::Storm;
 use super::faults::{Faults, Strike};
 
+/// Sees the calls that reach the plane within a [`Faulty`]. It can stop a call by never returning, as a loss of power would.
+#[async_trait]
+pub trait CallWatcher: Send + Sync {
+    /// Runs before a call does anything. Returns a number for the call, if the watcher wants to see its end.
+    async fn before(&self, call: Call) -> Option<usize>;
+
+    /// Runs after the call with this number has done everything, and before its caller gets the answer.
+    async fn after(&self, number: usize);
+}
+
 /// A data plane with faults round it. Clones share plane and faults.
 pub struct Faulty<P> {
     inner: Arc<P>,
     shared: Arc<Shared>,
+    watcher: Option<Arc<dyn CallWatcher>>,
 }
 
 struct Shared {
@@ -47,7 +60,7 @@ struct Shared {
 
 impl<P> Clone for Faulty<P> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone(), shared: self.shared.clone() }
+        Self { inner: self.inner.clone(), shared: self.shared.clone(), watcher: self.watcher.clone() }
     }
 }
 
@@ -68,7 +81,13 @@ impl<P: DataPlane> Faulty<P> {
     #[must_use]
     pub fn new(inner: P, seed: u64) -> Self {
         let shared = Shared { began: Instant::now(), faults: Mutex::new(Faults::new(seed)) };
-        Self { inner: Arc::new(inner), shared: Arc::new(shared) }
+        Self { inner: Arc::new(inner), shared: Arc::new(shared), watcher: None }
+    }
+
+    /// Shows the calls to a watcher.
+    #[must_use]
+    pub fn watched_by(self, watcher: Arc<dyn CallWatcher>) -> Self {
+        Self { watcher: Some(watcher), ..self }
     }
 
     /// Lets something go wrong.
@@ -127,6 +146,17 @@ impl<P: DataPlane> Faulty<P> {
         Ok(strike)
     }
 
+    /// Passes a call on to the inner plane, in sight of the watcher.
+    async fn forward<T>(&self, call: Call, act: impl Future<Output = T> + Send) -> T {
+        let Some(watcher) = &self.watcher else { return act.await };
+        let number = watcher.before(call).await;
+        let outcome = act.await;
+        if let Some(number) = number {
+            watcher.after(number).await;
+        }
+        outcome
+    }
+
     /// Makes a call with whatever goes wrong with any.
     async fn call<T>(
         &self,
@@ -135,7 +165,7 @@ impl<P: DataPlane> Faulty<P> {
         act: impl Future<Output = Result<T, Failure>> + Send,
     ) -> Result<(T, Option<Strike>), Failure> {
         let strike = self.enter(call, table).await?;
-        let answer = act.await?;
+        let answer = self.forward(call, act).await?;
         match strike {
             Some(Strike { effect: Effect::FailAfter(failure) | Effect::HalfWay(failure), name }) => {
                 self.count(name);
@@ -361,7 +391,7 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
     }
 
     async fn reserve(&self, request: ReserveRequest) -> Result<(), Failure> {
-        self.inner.reserve(request).await
+        self.forward(Call::Register, self.inner.reserve(request)).await
     }
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
@@ -380,7 +410,7 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
         if let Some(answer) = self.changed(strike.as_ref(), || Registered::NameTaken, late) {
             return answer;
         }
-        let answer = self.inner.register(request).await?;
+        let answer = self.forward(Call::Register, self.inner.register(request)).await?;
         self.after(strike, answer)
     }
 
@@ -402,7 +432,7 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
         if let Some(answer) = self.changed(strike.as_ref(), refused, late) {
             return answer;
         }
-        let answer = self.inner.replace(request).await?;
+        let answer = self.forward(Call::Replace, self.inner.replace(request)).await?;
         self.after(strike, answer)
     }
 
@@ -421,7 +451,7 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
         if let Some(answer) = self.changed(strike.as_ref(), || (), late) {
             return answer;
         }
-        self.inner.commit_round(request).await?;
+        self.forward(Call::Replace, self.inner.commit_round(request)).await?;
         self.after(strike, ())
     }
 

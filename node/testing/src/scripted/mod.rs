@@ -1,7 +1,7 @@
 //! A data plane in memory that follows a script: sources that others change, an object store and a catalog, honest until a
 //! fault or the weather says otherwise.
 //!
-//! In: tables of numbers, changes, faults, weather. Out: a [`DataPlane`](skein_protocol::data_plane::DataPlane). Holds:
+//! In: tables of numbers, changes, faults, weather. Out: a [`DataPlane`](skein_model::data_plane::DataPlane). Holds:
 //! [`World`], which outlives the starts of nodes, writes down everything that happens, and sees what a node must never do
 //! ([`World::violations`]). Not here: the node's own environment (`testing::memory`).
 //!
@@ -32,7 +32,7 @@ pub use expectations::Arrival;
 pub use faults::fault::{Call, Effect, Fault, Hold};
 pub use faults::outage::Outage;
 pub use faults::weather::{Storm, Weather};
-pub use faulty::Faulty;
+pub use faulty::{CallWatcher, Faulty};
 pub use lifecycle::owners::ForeignCommit;
 pub use outside::{Author, Happening, Seen, What};
 pub use plane::ScriptedPlane;

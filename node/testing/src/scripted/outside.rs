@@ -6,7 +6,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use skein_protocol::ids::{Attempt, Epoch, MigrationId, Run, TableName};
+use skein_model::ids::{Attempt, Epoch, MigrationId, Run, TableName};
 
 /// Whose work something is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,25 +8,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_protocol::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
-use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
-    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
-    SourceReader, SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TargetCatalog, TargetStore,
-    TombstoneRequest, WitnessRequest,
+use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
+use skein_model::data_plane::{
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CollectRequest, Collected, CommitRequest,
+    Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest,
+    ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
+    SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound, StagedTable, StagingScope,
+    Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
-use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
-use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
-use skein_protocol::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
-    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+use skein_model::ids::{ConnectionName, MigrationId, TableName};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::lifecycle::{
+    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
+    SourceViews, TableFootprint, TagRequest, TargetHead,
 };
-use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
-use skein_protocol::plan::trial::{Trial, TrialResult};
-use skein_protocol::plan::{Plan, PlanTarget, SparkRole};
-use skein_protocol::problem::Code;
-use skein_protocol::witness::Answer;
+use skein_model::plan::change::{ExistingRequest, ExistingTable};
+use skein_model::plan::trial::{Trial, TrialResult};
+use skein_model::plan::{Plan, PlanTarget, SparkRole};
+use skein_model::problem::Code;
+use skein_model::source::{Documentation, SourceFile};
+use skein_model::witness::Answer;
 use tokio::time::sleep;
 
 use super::data::rows::refuse;
@@ -349,6 +350,7 @@ impl BatchRunner for ScriptedPlane {
             Trial::Touched if plan.strategy.spark_role() == Some(SparkRole::Reads) => Ok(TrialResult::default()),
             Trial::Touched => Ok(TrialResult { touched: existing::touched(inner, &plan)?, ..TrialResult::default() }),
             Trial::Sample { shown: 0 } => Ok(TrialResult::default()),
+            Trial::Scan(_) if inner.allows_scans => Ok(TrialResult::default()),
             _ => unscripted("a trial that shows rows"),
         };
         self.call(Call::Inspect, Some(&plan.source.dataset), answer).await

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::{OpaqueFormat, SourceFile, SourceFormat, SparkReading};
-use skein_protocol::problem::Code;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::problem::Code;
+use skein_model::source::{OpaqueFormat, SourceFile, SourceFormat, SparkReading};
 
 use super::data::cells::{self, Cell};
 use super::data::rows::{Row, refuse};

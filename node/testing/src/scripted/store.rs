@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_protocol::data_plane::StagedFile;
-use skein_protocol::evidence::Sum128;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{TableName, TableUuid};
-use skein_protocol::lifecycle::{Partition, TargetFile, TargetVersion};
+use skein_model::data_plane::StagedFile;
+use skein_model::hash::Hash256;
+use skein_model::ids::{TableName, TableUuid};
+use skein_model::lifecycle::{Partition, TargetFile, TargetVersion};
+use skein_model::sums::Sum128;
 
 use super::data::cells::{self, Cell};
 use super::data::rows::Row;

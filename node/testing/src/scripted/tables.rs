@@ -2,19 +2,20 @@
 //!
 //! In: requests. Out: answers, each in one step. Holds: nothing. Not here: when they happen and what goes wrong (`plane`).
 
-use skein_protocol::data_plane::{
-    CollectRequest, Collected, Failure, InspectRequest, LoadedTable, Placement, ReadRequest, RegisterRequest,
-    ReserveRequest, StageRequest, StagedFile, StagedTable, TableReading, TombstoneRequest, placed_location,
+use skein_model::data_plane::{
+    CheckAnswer, CheckRequest, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, Placement, ReadRequest,
+    RegisterRequest, ReserveRequest, StageRequest, StageRoundRequest, StagedFile, StagedTable, TableReading,
+    TombstoneRequest, placed_location,
 };
-use skein_protocol::evidence::{RuleCheck, Sum128};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{Attempt, Epoch, TableName, TableUuid};
-use skein_protocol::inspection::{DescribedBy, Documentation, Inspection, SourceFile, SourceFormat, TargetState};
-use skein_protocol::lifecycle::{CheckAnswer, CheckRequest, StageRoundRequest};
-use skein_protocol::plan::rejects::PlannedRejects;
-use skein_protocol::plan::source_changes;
-use skein_protocol::plan::{Plan, SqlCheck};
-use skein_protocol::problem::Code;
+use skein_model::evidence::RuleCheck;
+use skein_model::hash::Hash256;
+use skein_model::ids::{Attempt, Epoch, TableName, TableUuid};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::plan::rejects::PlannedRejects;
+use skein_model::plan::{Plan, PlanKind, SqlCheck, source_changes};
+use skein_model::problem::Code;
+use skein_model::source::{DescribedBy, Documentation, SourceFile, SourceFormat};
+use skein_model::sums::Sum128;
 
 use super::data::cells;
 use super::data::rows::refuse;
@@ -44,11 +45,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
     let existing = inner.table(&(connection.clone(), dataset.clone()));
     let source = inner.source(&dataset);
     let inspection = Inspection {
-        location: format!(
-            "/legacy/{}.db/{}",
-            dataset.database,
-            skein_protocol::lifecycle::original_name(&dataset).table
-        ),
+        location: format!("/legacy/{}.db/{}", dataset.database, skein_model::lifecycle::original_name(&dataset).table),
         connection,
         described_by: DescribedBy::Description,
         format: Some(SourceFormat::Parquet(Default::default())),
@@ -60,7 +57,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         partitioned_columns: Default::default(),
         documentation: Documentation::default(),
         problems: Vec::new(),
-        notes: Vec::new(),
+        notes: Default::default(),
         omissions: Default::default(),
         target: target_state(inner, &(target_connection, target)),
         dataset,
@@ -70,7 +67,13 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
     };
     match (existing, source) {
         (Some(table), _) => Ok(existing::inspect(table, &scope, inspection)),
-        (None, Some(source)) => Ok(Inspection { format: Some(source.format(reading.spark)?), ..inspection }),
+        (None, Some(source)) => {
+            let mut inspection = Inspection { format: Some(source.format(reading.spark)?), ..inspection };
+            if let Some(amend) = inner.amendments.get(&inspection.dataset) {
+                amend(&mut inspection);
+            }
+            Ok(inspection)
+        }
         (None, None) => Err(refuse(Code::SourceUnreadable, "the table", "there is none")),
     }
 }
@@ -128,7 +131,10 @@ pub(super) fn stage(
         source: Some((dataset.clone(), version)),
         history: History {
             is_followed: plan.follow.is_some(),
-            held: plan.round().map(|round| (round.held.clone(), round.restored.is_some())).unwrap_or_default(),
+            held: (
+                plan.round().map(|round| round.held.clone()).unwrap_or_default(),
+                matches!(plan.kind(), PlanKind::Rollback { .. }),
+            ),
             properties,
             last_writer: Some(plan.migration.to_string()),
             has_checks: !plan.checks.sql.is_empty(),

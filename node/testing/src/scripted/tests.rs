@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use skein_protocol::data_plane::{
+use skein_model::data_plane::{
     BatchRequest, BatchRunner, CollectRequest, InspectRequest, ReadRequest, RegisterRequest, Registered,
     ReplaceRequest, SourceReader, StageRequest, StagedFile, StagedTable, TargetCatalog, TargetStore, TombstoneRequest,
 };
-use skein_protocol::ids::{
+use skein_model::ids::{
     Attempt, BatchId, BatchNo, ConnectionName, Epoch, Generation, MigrationId, Run, StageNo, TableName, TableUuid,
 };
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::{planner, policy};
+use skein_model::plan::{Plan, Planned};
 use tokio::runtime::Builder;
 
 use super::{Change, LAKE, LEGACY, Recipe, ScriptedPlane, What, World};
@@ -139,7 +138,7 @@ async fn plan(plane: &ScriptedPlane, recipe: &Recipe) -> Arc<Plan> {
          {LEGACY}, include: [\"db.*\"] }}\n  target: {{ connection: {LAKE} }}\n{}",
         recipe.spec()
     );
-    let policy = policy::parse(&text).unwrap_or_else(|errors| panic!("{text}\n{errors:#?}"));
+    let policy = skein_policy::parse(&text).unwrap_or_else(|errors| panic!("{text}\n{errors:#?}"));
     let request = InspectRequest {
         connection: ConnectionName::from(LEGACY),
         dataset: name(),
@@ -150,7 +149,7 @@ async fn plan(plane: &ScriptedPlane, recipe: &Recipe) -> Arc<Plan> {
     };
     let inspection = plane.inspect(request).await.unwrap();
     let id = MigrationId::derive(&policy.metadata.name, Generation(1), &name());
-    match planner::plan(&policy, id, Generation(1), &name(), &inspection) {
+    match skein_planner::plan(&policy, id, Generation(1), &name(), &inspection) {
         Planned::Ready(plan) => Arc::new(*plan),
         Planned::Refused(refusal) => panic!("{refusal:#?}"),
     }

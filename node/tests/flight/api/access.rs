@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
-use skein_protocol::access::{Permission, Role};
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
+use skein_ledger::access::{Permission, Role};
 
 use crate::support::site::{Site, named_policy, policy, simulate};
 

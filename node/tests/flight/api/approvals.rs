@@ -2,9 +2,9 @@
 
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Code;
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;

@@ -3,9 +3,8 @@
 use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
-use skein_protocol::audit::{Head, Record, follows};
-use skein_protocol::ledger::Phase;
-use skein_protocol::ledger::audit::{KEPT, SEALED_AT_ONCE};
+use skein_ledger::Phase;
+use skein_ledger::audit::{Head, KEPT, Record, SEALED_AT_ONCE, follows};
 
 use crate::support::browser::{Browser, token};
 use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, policy, simulate};

@@ -2,9 +2,9 @@
 
 use axum::http::StatusCode;
 use serde_json::json;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::{Code, Problem};
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::support::browser::{Answer, Browser, HOST, token};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::http::{Method, StatusCode};
 use serde_json::{Value, json};
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 use skein_protocol::rpc::calls::{LogLevel, LogLine};
 use tokio::time::sleep;
 

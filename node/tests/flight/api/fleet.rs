@@ -3,8 +3,8 @@
 use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::json;
-use skein_protocol::ledger::Phase;
-use skein_protocol::wire::Format;
+use skein_ledger::Phase;
+use skein_wire::Format;
 use tower::ServiceExt;
 
 use crate::support::company::Company;

@@ -2,10 +2,10 @@
 
 use axum::http::{Method, StatusCode};
 use serde_json::{Value, json};
+use skein_ledger::Phase;
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{Facets, Filter, SortKey};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::{Code, Problem};
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::support::browser::{Browser, HOST, token};

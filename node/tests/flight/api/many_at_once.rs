@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use serde_json::json;
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 
 use super::lists::company;
 use crate::support::browser::{Browser, HOST, token};

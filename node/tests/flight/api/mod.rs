@@ -19,14 +19,14 @@ use std::net::SocketAddr;
 use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
-use skein_node::config::NamedToken;
-use skein_protocol::access::{Rights, Role};
+use skein_ledger::Phase;
+use skein_ledger::access::{Rights, Role};
+use skein_model::data_plane::Failure;
+use skein_model::hash::Hash256;
+use skein_model::plan::Planned;
+use skein_model::problem::Code;
+use skein_node_runtime::config::NamedToken;
 use skein_protocol::api::ProblemDocument;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ledger::Phase;
-use skein_protocol::plan::Planned;
-use skein_protocol::problem::Code;
 use skein_testing::scripted::{Call, Effect, Fault};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -126,7 +126,7 @@ fn lint_tells_every_error_and_apply_refuses_with_the_same() {
             assert_eq!(document.errors.len(), 2);
             assert!(document.errors[0].line > 0);
         }
-        let json = serde_json::to_string(&skein_protocol::policy::parse(&policy("")).unwrap()).unwrap();
+        let json = serde_json::to_string(&skein_policy::parse(&policy("")).unwrap()).unwrap();
         assert_eq!(site.post("/v1/lint", json).await["policy"], "p", "JSON is YAML");
     });
 }
@@ -135,7 +135,7 @@ fn lint_tells_every_error_and_apply_refuses_with_the_same() {
 fn a_policy_that_cannot_be_applied_here_is_refused_by_name() {
     simulate(async {
         let site = Site::with_tables(&["a", "b"], 1, 1).await;
-        site.world.add_table(&skein_protocol::ids::TableName::new("db2", "a"), &[vec![1]]);
+        site.world.add_table(&skein_model::ids::TableName::new("db2", "a"), &[vec![1]]);
         let unprocessable = StatusCode::UNPROCESSABLE_ENTITY;
         let with = |from: &str, to: &str| policy("").replace(from, to);
         let collision = with("db.*", "*.a").replace("connection: lake", "connection: lake, name: \"x.{table}\"");
@@ -411,7 +411,7 @@ fn policies_are_listed_and_shown_with_their_defaults() {
         assert_eq!((&row["name"], &row["phases"]), (&json!("p"), &json!({ "committed": 2 })));
         let detail = site.get("/v1/policies/p").await;
         assert_eq!(detail["document"]["spec"]["run"]["attempts"], 5);
-        let again = skein_protocol::policy::parse(&detail["document"].to_string()).unwrap();
+        let again = skein_policy::parse(&detail["document"].to_string()).unwrap();
         assert_eq!(serde_json::to_value(&again).unwrap(), detail["document"], "the applied document reads back");
         let status = site.get("/v1/status?policy=p").await;
         assert_eq!(status["phases"], json!({ "committed": 2 }));
@@ -478,7 +478,7 @@ fn the_openapi_document_covers_every_route_and_every_reference_leads_somewhere()
         let parameters = &document["paths"]["/v1/migrations"]["get"]["parameters"];
         assert!(parameters.as_array().unwrap().iter().any(|one| one["name"] == "cursor"), "{parameters}");
         let schema = site.get("/v1/policy-schema.json").await;
-        assert_eq!(schema, skein_protocol::policy::json_schema());
+        assert_eq!(schema, skein_policy::json_schema());
     });
 }
 

@@ -8,8 +8,8 @@ use axum::body::{Body, to_bytes};
 use axum::http::{Method, Request, StatusCode};
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
+use skein_model::hash::Hash256;
 
 use crate::support::browser::{Browser, token};
 use crate::support::site::{Site, named_policy, policy, simulate};

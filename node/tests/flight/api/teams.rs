@@ -4,9 +4,9 @@ use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 use skein_console::{Needs, places};
-use skein_protocol::access::Role;
-use skein_protocol::access::tables::ConnectionRules;
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
+use skein_ledger::access::Role;
+use skein_ledger::access::tables::ConnectionRules;
 
 use crate::support::browser::{Answer, Browser, HOST, answer, token};
 use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, simulate};

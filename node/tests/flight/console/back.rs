@@ -1,7 +1,7 @@
 //! After an action one is back where one was, and is told once what it did.
 
 use axum::http::StatusCode;
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 
 use crate::support::browser::{Answer, Browser, HOST};
 use crate::support::markup::{Form, Markup};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use serde_json::json;
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 
 use crate::support::browser::{Browser, HOST, token};
 use crate::support::site::{Site, named_policy, policy, simulate};

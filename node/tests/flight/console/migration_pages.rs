@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use serde_json::Value;
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::support::browser::{Browser, token};

@@ -9,7 +9,7 @@ mod tokens;
 mod wizard;
 
 use axum::http::{Method, StatusCode};
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 
 use crate::support::browser::{Browser, HOST, token};
 use crate::support::site::{Site, named_policy, policy, simulate};

@@ -2,8 +2,8 @@
 
 use axum::http::{HeaderMap, Method, StatusCode};
 use skein_console::{Needs, Place, places};
-use skein_protocol::access::Role;
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
+use skein_ledger::access::Role;
 
 use crate::support::browser::{Answer, Browser, HOST, token};
 use crate::support::site::{Site, policy, simulate};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use serde_json::json;
-use skein_protocol::ledger::Phase;
-use skein_protocol::policy::{ReadinessKey, parse};
+use skein_ledger::Phase;
+use skein_policy::{ReadinessKey, parse};
 
 use crate::support::browser::{Browser, HOST, token};
 use crate::support::markup::{Form, Markup};

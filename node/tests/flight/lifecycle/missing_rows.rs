@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 use skein_testing::scripted::Change;
 use tokio::time::sleep;
 

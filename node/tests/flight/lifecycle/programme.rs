@@ -5,8 +5,8 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::Request;
 use serde_json::{Value, json};
-use skein_protocol::ledger::Phase;
-use skein_protocol::ledger::cutover::CutoverStep;
+use skein_ledger::Phase;
+use skein_ledger::cutover::CutoverStep;
 use skein_testing::scripted::Change;
 use tokio::time::sleep;
 

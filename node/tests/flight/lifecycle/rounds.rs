@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use axum::http::Method;
 use serde_json::{Value, json};
-use skein_protocol::connection::{Connection, HiveFiles};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Code;
+use skein_ledger::Phase;
+use skein_model::connection::{Connection, HiveFiles};
+use skein_model::data_plane::Failure;
+use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Change, Effect, Fault, ForeignCommit};
 use tokio::time::sleep;
 

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use serde_json::json;
-use skein_protocol::ids::{Epoch, NodeId};
-use skein_protocol::ledger::cutover::CutoverStep;
-use skein_protocol::ledger::{Phase, State};
+use skein_ledger::cutover::CutoverStep;
+use skein_ledger::{Phase, State};
+use skein_model::ids::{Epoch, NodeId};
 use skein_testing::scripted::{Call, Change, Effect, Fault};
 use tokio::time::sleep;
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use skein_protocol::ledger::Phase;
-use skein_protocol::ledger::cutover::CutoverStep;
+use skein_ledger::Phase;
+use skein_ledger::cutover::CutoverStep;
 use skein_testing::scripted::{Call, Change, Effect, Fault, ForeignCommit};
 use tokio::time::sleep;
 

@@ -5,10 +5,10 @@ mod month;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use skein_node::config::{AlertConfig, Secret};
-use skein_protocol::data_plane::{Failure, Service};
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Code;
+use skein_ledger::Phase;
+use skein_model::data_plane::{Failure, Service};
+use skein_model::problem::Code;
+use skein_node_runtime::config::{AlertConfig, Secret};
 use skein_testing::memory::MemoryOutbound;
 use skein_testing::scripted::{Call, Change, Effect, Fault, Outage};
 use tokio::time::sleep;

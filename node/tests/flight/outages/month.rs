@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 use skein_testing::scripted::{Change, Outage};
 use tokio::time::{Instant, sleep};
 

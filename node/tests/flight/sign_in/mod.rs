@@ -11,8 +11,8 @@ use ring::hmac;
 use ring::signature::KeyPair;
 use serde_json::{Value, json};
 use skein_console::{Needs, places};
-use skein_protocol::access::{Permission, Role};
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
+use skein_ledger::access::{Permission, Role};
 use tokio::time::sleep;
 
 use crate::support::browser::{Browser, HOST};

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use skein_node::config::{Config, FleetConfig};
-use skein_node::env::Env;
-use skein_node::fleet::PEERS_FILE;
 use skein_node::founding;
-use skein_node::host::{Clock, FileMode};
-use skein_node::ledger::Boot;
-use skein_node::pki::{self, JoinToken};
+use skein_node_cluster::env::Env;
+use skein_node_cluster::host::{Clock, FileMode};
+use skein_node_cluster::ledger::Boot;
+use skein_node_cluster::pki::{self, JoinToken};
+use skein_node_runtime::config::{Config, FleetConfig};
+use skein_node_runtime::fleet::PEERS_FILE;
 use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
-use skein_protocol::wire::{self, Kind};
 use skein_testing::memory::{MemoryFabric, MemoryHost};
 use skein_testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
+use skein_wire::Kind;
 
 use super::site::{DAWN, Ground, LONG, Site};
 
@@ -149,9 +149,9 @@ async fn join(env: &Env, fabric: &MemoryFabric, from: SocketAddr, token: &str) {
     let boot = Boot::identify(env).unwrap();
     let csr = pki::prepare_key(files).unwrap().request().unwrap();
     let request = JoinRequest { secret: token.secret, node: boot.node, csr, address: from.to_string() };
-    let frame = wire::encode(Kind::Join, &request).unwrap();
+    let frame = skein_wire::encode(Kind::Join, &request).unwrap();
     let answer = fabric.call_as_stranger(from, at(0), frame, JOIN_DEADLINE).await.unwrap();
-    let joined: Joined = wire::decode(Kind::Answer, &answer).unwrap();
+    let joined: Joined = skein_wire::decode(Kind::Answer, &answer).unwrap();
     files.write(PEERS_FILE, format!("{}\n", at(0)).as_bytes(), FileMode::Shared).unwrap();
     let boot = boot.join(env).unwrap();
     let signed = Signed { chain: joined.chain, ca: joined.ca };

@@ -1,7 +1,7 @@
 //! Places a partition in time, by its keys.
 
-use crate::inspection::SourceColumn;
 use crate::lifecycle::Partition;
+use crate::source::SourceColumn;
 use crate::time::civil::{date_parts, days_of};
 
 const YEAR: &[&str] = &["year", "yyyy", "yr", "y"];

@@ -4,26 +4,41 @@
 //! files create new names only (`run`, `epoch`, `batch`, `attempt` are part of the name).
 
 mod availability;
+mod checks;
+mod delta;
 mod placed;
+mod reading;
+mod sketch;
 mod spark;
+mod target;
 mod traits;
+mod verify;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::{BatchEvidence, RowCounts, RuleCheck};
+use crate::evidence::{BatchEvidence, RuleCheck};
 use crate::glob::DatabaseScope;
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
-use crate::lifecycle::{FileShare, Partition, PartitionScope, VerifiedBatch};
+use crate::lifecycle::{FileShare, Partition, PartitionScope};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
+use crate::sums::RowCounts;
 pub use availability::{ProbeRequest, Service};
+pub use checks::{Aggregates, CheckAnswer, CheckPart, CheckRequest};
+pub use delta::FileDelta;
 pub use placed::{Placement, Reservation, ReserveRequest, is_placed, placed_location};
+pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest};
+pub use sketch::RowSketch;
 pub use spark::{SparkExport, SparkRequest, StagingId, StagingScope, StagingTable};
+pub use target::{
+    CommitRequest, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey, SurveyRequest,
+};
 pub use traits::{BatchRunner, DataPlane, SourceReader, TargetCatalog, TargetStore};
+pub use verify::{DamagedFile, PartitionSum, RowDetails, TimeSums, VerifiedBatch};
 
 /// Whether an effect that failed may have happened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,7 +133,7 @@ pub struct InspectRequest {
     /// The partitions to inspect.
     pub scope: PartitionScope,
     /// How its files are read.
-    pub reading: crate::inspection::ReadOptions,
+    pub reading: crate::source::ReadOptions,
 }
 
 /// What one hand-out of a batch is about.
@@ -171,7 +186,7 @@ pub struct StagedFile {
     /// Length in bytes.
     pub bytes: u64,
     /// XXH3-128 of all bytes, 32 hexadecimal digits.
-    pub content: crate::evidence::Sum128,
+    pub content: crate::sums::Sum128,
     /// Iceberg partition values in the order of the plan's partition fields (Iceberg's JSON single-value form); data files only.
     pub partition: Vec<serde_json::Value>,
     /// Present if it is a file of the source. Its `content` is 0 then: its identity in the plan vouches for it.
@@ -197,7 +212,7 @@ pub struct BatchResult {
     pub verified: Option<Box<VerifiedBatch>>,
     /// The sum of the rows' hashes of each adopted file, by location. Empty without checksums.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub adopted_sums: BTreeMap<String, crate::evidence::Sum128>,
+    pub adopted_sums: BTreeMap<String, crate::sums::Sum128>,
     /// Data files of the table of rejects.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rejects: Vec<StagedFile>,

@@ -10,17 +10,21 @@ use super::{
     StageRequest, StagedTable, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
 };
 use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
+use crate::data_plane::{
+    CheckAnswer, CheckRequest, CommitRequest, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest,
+    ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest,
+};
 use crate::evidence::testimonies::testimony::Answer;
 use crate::ids::{ConnectionName, MigrationId, TableName};
-use crate::inspection::{Documentation, Inspection, SourceFile, TargetState};
+use crate::inspection::{Inspection, TargetState};
 use crate::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
-    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
+    SourceViews, TableFootprint, TagRequest, TargetHead,
 };
 use crate::plan::change::{ExistingRequest, ExistingTable};
 use crate::plan::trial::{Trial, TrialResult};
 use crate::plan::{Plan, PlanTarget};
+use crate::source::{Documentation, SourceFile};
 
 /// Moves bytes. Implemented by the engine; scripted in tests and simulations.
 pub trait DataPlane: SourceReader + BatchRunner + TargetStore + TargetCatalog {}

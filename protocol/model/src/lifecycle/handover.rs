@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{ConnectionName, MigrationId, TableName, TableUuid};
-use crate::inspection::ViewDefinition;
+use crate::source::ViewDefinition;
 
 /// The tag of the snapshot that was handed over.
 pub const HANDOVER_TAG: &str = "skein-handover";

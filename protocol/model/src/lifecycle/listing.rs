@@ -7,8 +7,9 @@ use sha2::{Digest, Sha256};
 
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
-use crate::inspection::{HIVE_NULL_PARTITION, SourceColumn, SourceFile};
-use crate::transactional::{AcidSnapshot, Folder, ValidIds};
+use crate::source::AcidSnapshot;
+use crate::source::{HIVE_NULL_PARTITION, SourceColumn, SourceFile};
+use crate::transactional::{Folder, ValidIds};
 
 /// The values of a source's partition columns. A table without such columns is one partition, with no values.
 ///
@@ -76,13 +77,13 @@ pub struct ListRequest {
     /// Whether a table without its folder counts as empty. Once it has had files, that is a failure.
     pub may_be_missing: bool,
     /// How its files are read.
-    pub reading: crate::inspection::ReadOptions,
+    pub reading: crate::source::ReadOptions,
 }
 
 impl ListRequest {
     /// Asks for all partitions of a table, which may have no folder yet.
     #[must_use]
-    pub fn all(connection: ConnectionName, dataset: TableName, reading: crate::inspection::ReadOptions) -> Self {
+    pub fn all(connection: ConnectionName, dataset: TableName, reading: crate::source::ReadOptions) -> Self {
         Self { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true, reading }
     }
 }

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Batch, BatchInput, Conversion, Origin, Plan, PlanSource, PlannedRule, Rule, Stage, StageKind};
 use crate::ids::{BatchId, ConnectionName, MigrationId, TableName};
-use crate::inspection::SourceFormat;
 use crate::lifecycle::{TargetFile, TargetHead};
 use crate::partitioning::PartitionField;
+use crate::source::SourceFormat;
 use crate::types::DataType;
 
 /// How rows get into a table that exists.

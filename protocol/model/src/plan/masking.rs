@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Origin, Plan, PlanSource};
 use crate::hash::Hash256;
-use crate::inspection::SourceFormat;
 use crate::lifecycle::split_label;
 use crate::problem::Problem;
 use crate::shown;
+use crate::source::SourceFormat;
 
 /// The part of a plan that keeps values secret.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{Plan, PlanSource};
 use crate::ids::TableName;
-use crate::inspection::{SourceColumn, SourceFile};
 use crate::lifecycle::{Partition, PartitionFiles};
+use crate::source::{SourceColumn, SourceFile};
 
 /// Where the union's partition columns are among those of one table.
 #[must_use]
@@ -82,7 +82,7 @@ impl Plan {
             stages: Vec::new(),
             grants: Vec::new(),
             checks: self.checks.clone(),
-            notes: Vec::new(),
+            notes: Default::default(),
             omissions: Default::default(),
             script: String::new(),
             undo: String::new(),

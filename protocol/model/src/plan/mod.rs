@@ -7,6 +7,7 @@ pub mod change;
 pub mod comparison;
 mod dialect;
 pub mod difference;
+mod kind;
 mod masking;
 pub mod merge;
 pub mod pack;
@@ -25,15 +26,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
 use crate::ids::{BatchId, ConnectionName, Generation, MigrationId, PolicyName, StageNo, TableName};
-use crate::inspection::{DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat};
 use crate::lifecycle::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
+use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
+use crate::source::{DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat};
 use crate::types::DataType;
 pub use dialect::Dialect;
+pub use kind::{BatchKind, ComparedSide, PlanKind, VerifiedSide};
 pub use masking::Masking;
-pub use stage::{Batch, BatchInput, Stage, StageKind};
+pub use stage::{Batch, BatchInput, BatchTotals, KeptBatch, Stage, StageKind};
 pub use strategy::{PlannedSpark, SparkRole, Strategy, StrategyKind};
 use witness_scope::Witnessed;
 
@@ -69,8 +72,9 @@ pub struct Plan {
     /// The SQL dialect of its rules and checks.
     #[serde(default, skip_serializing_if = "Dialect::is_data_fusion")]
     pub dialect: Dialect,
-    /// Every loss, widening and assumption, as sentences.
-    pub notes: Vec<String>,
+    /// Every loss, widening and assumption.
+    #[serde(flatten)]
+    pub notes: Notes,
     /// What the target will lack of the source, as far as it is known before the rows are read. The notes have a sentence
     /// for each entry.
     #[serde(default, skip_serializing_if = "Omissions::is_empty")]
@@ -99,10 +103,10 @@ pub struct Plan {
     pub comparison: Option<Box<comparison::PlannedComparison>>,
     /// Present if its partitions are scored against the table's history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub anomalies: Option<crate::anomaly::PlannedAnomalies>,
+    pub anomalies: Option<PlannedAnomalies>,
     /// The source's grants in its metastore. Skein gives none on the target.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub grants: Vec<crate::inspection::Grant>,
+    pub grants: Vec<crate::source::Grant>,
 }
 
 /// The source as planned.
@@ -431,7 +435,8 @@ pub struct Refusal {
     /// The reasons; never empty.
     pub problems: Vec<Problem>,
     /// Further observations.
-    pub notes: Vec<String>,
+    #[serde(flatten)]
+    pub notes: Notes,
 }
 
 /// The outcome of planning one dataset.
@@ -455,12 +460,6 @@ impl Plan {
     #[must_use]
     pub fn round(&self) -> Option<&PlannedRound> {
         self.follow.as_ref()?.round.as_deref()
-    }
-
-    /// What it compares, if it is the plan of a verification.
-    #[must_use]
-    pub fn verification(&self) -> Option<&crate::lifecycle::PlannedVerification> {
-        self.round()?.verification.as_ref()
     }
 
     /// The source's files by partition.
@@ -568,4 +567,14 @@ impl Plan {
         })
         .collect()
     }
+}
+
+/// The part of a plan that has its partitions profiled and scored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlannedAnomalies {
+    /// Whether a finding holds the table or the round.
+    pub pauses: bool,
+    /// Earlier partitions are not profiled. Days since 1970.
+    pub from_day: i64,
 }

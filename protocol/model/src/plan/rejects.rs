@@ -7,9 +7,6 @@ use uuid::Uuid;
 use super::{Plan, PlanTarget};
 use crate::ids::TableUuid;
 
-/// The name under which evidence counts rejected rows, beside those of the rules.
-pub const REJECTS: &str = "rejects";
-
 /// Where rejected rows go, and how many may.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -1,6 +1,8 @@
+use std::collections::BTreeMap;
+
 use super::*;
 use crate::hash::Hash256;
-use crate::inspection::DescribedBy;
+use crate::source::DescribedBy;
 
 fn ids(high_water_mark: u64, open: &[u64], aborted: &[u64]) -> ValidIds {
     ValidIds { high_water_mark, open: open.iter().copied().collect(), aborted: aborted.iter().copied().collect() }
@@ -89,7 +91,11 @@ fn a_node_that_does_not_know_transactions_cannot_decode_their_plan() {
     }
     let decodes = |now: DescribedBy| serde_json::from_str::<Released>(&serde_json::to_string(&now).unwrap()).is_ok();
     let said = Hash256::of(b"");
-    let snapshot = AcidSnapshot { state: AcidState::default(), delete_files: Vec::new(), deletions: BTreeMap::new() };
+    let snapshot = crate::source::AcidSnapshot {
+        state: AcidState::default(),
+        delete_files: Vec::new(),
+        deletions: BTreeMap::new(),
+    };
     assert!(decodes(DescribedBy::Metastore { said }));
     assert!(!decodes(DescribedBy::TransactionalMetastore { said, snapshot: Box::new(snapshot) }));
 }

@@ -6,9 +6,9 @@
 
 use super::spark_forms::{Times, hashable};
 use crate::connection::LegacyEngine;
-use crate::evidence::SignedSum;
 use crate::evidence::testimonies::facts::ColumnFacts;
 use crate::evidence::testimonies::value::{Value, has_bounds, has_sum, scale_of, unscaled};
+use crate::sums::SignedSum;
 use crate::types::DataType;
 
 /// Characters of least and greatest texts that are asked for: enough for what is compared, in whatever units an engine counts.

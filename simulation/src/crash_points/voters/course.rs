@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
+use skein_ledger::{Entry, Phase, State};
+use skein_model::hash::Hash256;
+use skein_model::ids::{NodeId, PolicyName, TableName};
 use skein_node::NodeHandle;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{NodeId, PolicyName, TableName};
-use skein_protocol::ledger::{Entry, Phase, State};
-use skein_protocol::wire::Format;
 use skein_testing::scripted::World;
+use skein_wire::Format;
 
 use super::holdings::Holdings;
 use super::{Cause, VotersTrial};

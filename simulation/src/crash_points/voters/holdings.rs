@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
 use futures::FutureExt;
+use skein_ledger::State;
+use skein_model::hash::Hash256;
+use skein_model::ids::NodeId;
 use skein_node::NodeHandle;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::NodeId;
-use skein_protocol::ledger::State;
 
 use crate::fleet::Fleet;
 

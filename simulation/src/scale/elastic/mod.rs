@@ -5,12 +5,12 @@ pub(super) mod comparison;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::SessionNo;
-use skein_protocol::ledger::entry::TransferReason;
-use skein_protocol::ledger::members::pool::PoolLimits;
-use skein_protocol::ledger::{Entry, Phase, Seat};
-use skein_protocol::scaling::{Scaler, Settings};
+use skein_decisions::scaling::{Scaler, Settings};
+use skein_ledger::entry::TransferReason;
+use skein_ledger::members::pool::PoolLimits;
+use skein_ledger::{Entry, Phase, Seat};
+use skein_model::hash::Hash256;
+use skein_model::ids::SessionNo;
 
 use super::model::{Event, Model};
 use super::node::{Node, id_of, index_of};

@@ -10,12 +10,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use schema::{Comparison, Written};
 use serde_json::{Value, json};
+use skein_ledger::{Entry, Standing};
 use skein_protocol::api::compatibility::ApiVersion;
-use skein_protocol::ledger::{Entry, Standing};
 use skein_tests::{Cli, Node, Options, Program, World, free_address, until};
 use tempfile::TempDir;
+
+use schema::{Comparison, Written};
 
 /// Release 0.1.
 const FIRST: &str = "b38120a";
@@ -144,7 +145,7 @@ fn every_plan_that_a_release_stored_is_understood() {
             // An index and a round's record hold a plan too.
             let places = [&document, &document["follow"], &document["rules"]];
             for plan in places.into_iter().filter(|plan| plan.get("script").is_some()) {
-                let read = skein_protocol::planner::format::read(plan.to_string().as_bytes());
+                let read = skein_planner::format::read(plan.to_string().as_bytes());
                 assert_eq!(read.err(), None, "{release}");
                 plans += 1;
             }

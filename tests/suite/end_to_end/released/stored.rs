@@ -5,9 +5,9 @@ use std::path::Path;
 
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
 use serde::Deserialize;
-use skein_protocol::ledger::fold::{Folded, Proposal};
-use skein_protocol::ledger::{Entry, State};
-use skein_protocol::wire::{self, Kind};
+use skein_ledger::fold::{Folded, Proposal};
+use skein_ledger::{Entry, State};
+use skein_wire::Kind;
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const BLOBS: TableDefinition<'_, [u8; 32], &[u8]> = TableDefinition::new("blobs");
@@ -44,12 +44,12 @@ pub(super) fn read(data: &Path) -> (Folded<State>, Vec<Proposal<Entry>>) {
     for piece in snapshot.iter().expect("it can be read") {
         frame.extend_from_slice(piece.expect("it can be read").1.value());
     }
-    let folded = wire::decode(Kind::Snapshot, &frame).expect("the snapshot is of a format that this build reads");
+    let folded = skein_wire::decode(Kind::Snapshot, &frame).expect("the snapshot is of a format that this build reads");
     let mut proposals = Vec::new();
     for entry in log.iter().expect("it can be read") {
         let frame = entry.expect("it can be read").1.value().to_vec();
         let entry: LogEntry =
-            wire::decode(Kind::LogEntry, &frame).expect("the entry is of a format that this build reads");
+            skein_wire::decode(Kind::LogEntry, &frame).expect("the entry is of a format that this build reads");
         if let Payload::Normal(batches) = entry.payload {
             proposals.extend(batches.into_iter().flat_map(|batch| batch.proposals));
         }

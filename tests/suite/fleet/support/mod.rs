@@ -15,7 +15,7 @@ pub(crate) use namespaces::{Networks, in_a_world_of_its_own};
 pub(crate) use node::{Config, Node};
 pub(crate) use paced::{Call, Group, PacedWorld};
 pub(crate) use scratch::Scratch;
-pub(crate) use skein_protocol::random::Random;
+pub(crate) use skein_model::random::Random;
 
 /// A number from the environment, for longer runs of the same tests.
 pub(crate) fn number(variable: &str, usual: u32) -> u32 {

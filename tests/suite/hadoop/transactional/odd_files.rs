@@ -4,7 +4,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use skein_protocol::plan::Plan;
+use skein_model::plan::Plan;
 use skein_tests::Readers;
 
 use super::hive::Hive;

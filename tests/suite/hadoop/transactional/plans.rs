@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::util::display::array_value_to_string;
-use skein_engine::files::Files;
-use skein_engine::source::{HiveSource, read_input};
-use skein_protocol::ids::{Generation, MigrationId, TableName};
-use skein_protocol::inspection::TargetState;
-use skein_protocol::plan::{BatchInput, Plan, Planned};
-use skein_protocol::{planner, policy};
+use skein_engine_sources::{HiveSource, read_input};
+use skein_engine_storage::files::Files;
+use skein_model::ids::{Generation, MigrationId, TableName};
+use skein_model::inspection::TargetState;
+use skein_model::plan::{BatchInput, Plan, Planned};
 
 use super::hive::Hive;
 
@@ -19,12 +18,12 @@ pub(super) fn source(connection: serde_json::Value) -> HiveSource {
 
 /// The plan of a table, or the reasons of its refusal.
 pub(super) fn plan(hive: &Hive, table: &str) -> Result<Plan, String> {
-    let policy = policy::parse(&skein_tests::policy("one", "*.*", "")).unwrap();
+    let policy = skein_policy::parse(&skein_tests::policy("one", "*.*", "")).unwrap();
     let dataset = TableName::new("default", table);
     let target = TargetState { location: "/nowhere".to_owned(), occupied_by: None };
     let inspection = source(hive.connection()).inspect(&dataset, target).unwrap();
     let migration = MigrationId::derive(&policy.metadata.name, Generation(1), &dataset);
-    match planner::plan(&policy, migration, Generation(1), &dataset, &inspection) {
+    match skein_planner::plan(&policy, migration, Generation(1), &dataset, &inspection) {
         Planned::Ready(plan) => Ok(*plan),
         Planned::Refused(refusal) => Err(format!("{:?}", refusal.problems)),
     }

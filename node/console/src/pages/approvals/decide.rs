@@ -9,13 +9,17 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::Migration;
+use skein_ledger::access::Permission;
+use skein_model::hash::Hash256;
+use skein_model::ids::PolicyName;
+use skein_model::problem::{Code, Problem};
+use skein_model::shown;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::actions;
+use skein_node_api::handlers::migrations::approvals::{Waiting, waiting};
+use skein_node_api::{Api, MAX_ITEMS};
 use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PlanDecision};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::PolicyName;
-use skein_protocol::ledger::Migration;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::shown;
 
 use super::AT;
 use crate::Visitor;
@@ -26,10 +30,6 @@ use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, explained, inside};
 use crate::session::check_form;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::actions;
-use skein_node::api::handlers::migrations::approvals::{Waiting, waiting};
-use skein_node::api::{Api, MAX_ITEMS};
 
 /// Refusals that an outcome names.
 const SHOWN_REFUSALS: usize = 20;

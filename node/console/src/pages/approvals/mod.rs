@@ -10,13 +10,18 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
+use skein_model::hash::Hash256;
+use skein_model::ids::PolicyName;
+use skein_model::plan::Plan;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::approvals::{self, waiting};
+use skein_node_api::request::extract::Params;
+use skein_node_runtime::lifecycle::drift;
+use skein_policy::{Approval, Approver};
 use skein_protocol::api::{ApprovalFilter, ApprovalRow};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::PolicyName;
-use skein_protocol::plan::Plan;
-use skein_protocol::policy::{Approval, Approver};
-use skein_protocol::shown;
 
 use super::migration::{Subject, changes, whole};
 use crate::parts::back;
@@ -26,10 +31,6 @@ use crate::parts::page::{ErrorPage, encoded, inside, time, warnings};
 use crate::{Page, Visitor, place};
 pub(crate) use decide::decide;
 use decide::{hash_of, items, next_plan};
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::approvals::{self, waiting};
-use skein_node::api::request::extract::Params;
-use skein_node::api::{Api, drift};
 
 /// Where the page stands in the navigation.
 pub(crate) const AT: &str = place::APPROVALS;

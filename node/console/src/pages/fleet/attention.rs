@@ -1,11 +1,11 @@
 //! The troubles of the fleet itself.
 
 use maud::{Markup, html};
-use skein_protocol::access::{Permission, Rights};
+use skein_ledger::access::{Permission, Rights};
+use skein_node_api::Api;
+use skein_node_runtime::fleet::view::source;
 
 use crate::parts::nodes::NodeNames;
-use skein_node::api::Api;
-use skein_node::fleet::view::source;
 
 /// Empty if the fleet is well.
 pub(crate) fn alarms(api: &Api) -> Markup {

@@ -1,8 +1,8 @@
 //! The card of a fleet that scales: the nodes that it wants, beside those that it has.
 
 use maud::{Markup, html};
+use skein_ledger::members::pool::SizePoint;
 use skein_protocol::api::{FleetDemand, HistorySpan};
-use skein_protocol::ledger::members::pool::SizePoint;
 
 use crate::parts::chart::{self, Axes, Line};
 

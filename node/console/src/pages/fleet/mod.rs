@@ -11,10 +11,14 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::State;
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
+use skein_ledger::{Phase, Standing};
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::overview;
+use skein_node_api::request::extract::Params;
+use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{FleetHistory, FleetView, HistoryQuery, HistorySpan, NodeRow, Status, Usage};
-use skein_protocol::ledger::{Phase, Standing};
-use skein_protocol::shown;
 
 use crate::live::{About, live};
 use crate::parts::chart::{self, Axes, Line};
@@ -22,10 +26,6 @@ use crate::parts::nodes::NodeNames;
 use crate::parts::page::{ErrorPage, badge, inside, local_time, progress};
 use crate::{Page, Visitor};
 use moves::moves;
-use skein_node::api::Api;
-use skein_node::api::handlers::overview;
-use skein_node::api::request::extract::Params;
-use skein_node::fleet::view::source;
 
 pub(crate) const AT: &str = "/console/fleet";
 

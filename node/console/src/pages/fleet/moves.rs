@@ -5,18 +5,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
-use skein_protocol::access::Rights;
+use skein_ledger::access::Rights;
+use skein_model::ids::NodeId;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::events;
 use skein_protocol::api::{Event, EventFilter, EventKind, MAX_PAGE, TransferCause};
 use skein_protocol::events::Selection;
-use skein_protocol::ids::NodeId;
-use skein_protocol::shown;
 
 use crate::parts::chart::{self, Part};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::local_time;
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::events;
 
 /// Nodes that a table has room for; of more, the pairs with the most work are shown.
 const MAX_IN_TABLE: usize = 10;

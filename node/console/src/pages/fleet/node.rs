@@ -7,10 +7,12 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::Standing;
+use skein_ledger::access::Permission;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::fleet;
 use skein_protocol::api::{DrainRequest, MigrationRow, NodeDetail, NodeRow};
-use skein_protocol::ledger::Standing;
-use skein_protocol::shown;
 
 use crate::live::{About, live};
 use crate::parts::back::{self, BACK};
@@ -22,8 +24,6 @@ use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, badge, facts, inside, progress, time};
 use crate::session::check_form;
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::api::handlers::fleet;
 
 /// Where a node stands, with a sign and a colour that mean the same.
 pub(crate) fn standing(row: &NodeRow) -> Markup {

@@ -1,12 +1,12 @@
 //! The first page of somebody who sees no policy yet: what to do first, as far as their roles let them.
 
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
+use skein_node_api::Api;
+use skein_node_api::handlers::connections;
 
 use crate::Visitor;
 use crate::parts::steps::{Progress, Step, steps};
-use skein_node::api::Api;
-use skein_node::api::handlers::connections;
 
 pub(crate) fn welcome(api: &Api, visitor: &Visitor) -> Markup {
     html! {

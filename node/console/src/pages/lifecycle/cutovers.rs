@@ -7,12 +7,12 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::cutovers;
+use skein_ledger::cutover::{CutoverDecision, CutoverStep};
+use skein_model::ids::MigrationId;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::cutovers;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverView};
-use skein_protocol::ids::MigrationId;
-use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
 
 use crate::live::{About, live};
 use crate::parts::confirm::{CONFIRMED, Question};

@@ -7,11 +7,12 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::html;
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::tasks;
-use skein_protocol::api::{RollbackRequest, partitions};
-use skein_protocol::ledger::tasks::{Depth, Task};
+use skein_ledger::tasks::{Depth, Task};
+use skein_model::shown::partitions;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::tasks;
+use skein_protocol::api::RollbackRequest;
 
 use crate::Visitor;
 use crate::pages::migration::Subject;

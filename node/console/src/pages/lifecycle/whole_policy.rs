@@ -1,10 +1,10 @@
 //! The tables that a policy's buttons act on, and those that the buttons skip.
 
 use maud::{Markup, html};
-use skein_node::api::Api;
-use skein_node::api::request::visibility::sees_policy;
-use skein_protocol::ids::{MigrationId, PolicyName, TableName};
-use skein_protocol::ledger::{Migration, Phase};
+use skein_ledger::{Migration, Phase};
+use skein_model::ids::{MigrationId, PolicyName, TableName};
+use skein_node_api::Api;
+use skein_node_api::request::visibility::sees_policy;
 
 use crate::Visitor;
 

@@ -7,9 +7,9 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::Redirect;
 use maud::{Markup, html};
-use skein_node::api::Api;
-use skein_node::api::handlers::migrations::anomalies as handlers;
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
+use skein_node_api::Api;
+use skein_node_api::handlers::migrations::anomalies as handlers;
 use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest};
 
 use super::{AT, Subject};

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
-use skein_node::api::Api;
-use skein_node::api::handlers::migrations::consumers as handlers;
-use skein_protocol::consumers::{ProofLevel, ScannedRepository};
+use skein_ledger::consumers::{ProofLevel, ScannedRepository};
+use skein_node_api::Api;
+use skein_node_api::handlers::migrations::consumers as handlers;
 
 use super::Subject;
 use crate::parts::page::{ErrorPage, counted, local_time};

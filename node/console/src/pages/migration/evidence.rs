@@ -6,19 +6,21 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck, TableEvidence};
+use skein_model::hash::Hash256;
+use skein_model::shown;
+use skein_model::sums::RowSum;
+use skein_model::witness::{Pair, Testimony, pairs};
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations;
+use skein_node_api::{Api, report};
 use skein_protocol::api::{MigrationDetail, Report};
-use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, Difference, RowSum, RuleCheck, TableEvidence};
-use skein_protocol::hash::Hash256;
-use skein_protocol::witness::{Pair, Testimony, pairs};
-use skein_protocol::{report as sentences, shown};
+use skein_protocol::report as sentences;
 
 use super::Subject;
 use crate::parts::highlight;
 use crate::parts::page::ErrorPage;
 use crate::{Page, Visitor};
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations;
-use skein_node::api::{Api, report};
 
 pub(crate) async fn report(
     State(api): State<Arc<Api>>,
@@ -196,7 +198,7 @@ fn verdict(difference: Option<&str>) -> Markup {
 }
 
 /// Where the rows of the source went.
-fn accounts(rows: &sentences::EvidenceRows) -> Markup {
+fn accounts(rows: &skein_protocol::api::EvidenceRows) -> Markup {
     html! {
         h3 { "Where the rows went" }
         dl.facts {
@@ -304,7 +306,7 @@ fn batches(report: &Report) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use skein_protocol::evidence::Sum128;
+    use skein_model::sums::Sum128;
 
     use super::*;
 

@@ -1,11 +1,11 @@
 //! The head of a migration's pages: where it is, what it waits for, what one can do.
 
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::Phase;
+use skein_ledger::access::Permission;
+use skein_model::problem::Code;
+use skein_model::shown;
 use skein_protocol::api::{Action, FollowStatus, MigrationDetail};
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Code;
-use skein_protocol::shown;
 
 use super::Subject;
 use crate::Visitor;

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::html;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_runtime::fleet;
 use skein_protocol::api::DEFAULT_LOG_LINES;
-use skein_protocol::shown;
 
 use super::Subject;
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::{ErrorPage, local_time};
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::fleet;
 
 pub(crate) async fn log(
     State(api): State<Arc<Api>>,

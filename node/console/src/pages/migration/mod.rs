@@ -20,11 +20,14 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::Phase;
+use skein_ledger::access::Permission;
+use skein_ledger::migration::HistoryItem;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::{self, approvals};
 use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail};
-use skein_protocol::ledger::Phase;
-use skein_protocol::ledger::migration::HistoryItem;
-use skein_protocol::shown;
 
 use crate::live::{About, live};
 use crate::parts::nodes::NodeNames;
@@ -33,9 +36,6 @@ use crate::{Page, Visitor};
 pub(crate) use plan::{changes, whole};
 pub(crate) use raw::{blob, document};
 pub(crate) use sample::{SHOWN, sample, sample_rows};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::{self, approvals};
 
 /// Where migrations stand in the navigation.
 const AT: &str = "/console/migrations";

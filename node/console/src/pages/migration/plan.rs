@@ -5,18 +5,19 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
-use skein_protocol::plan::difference::{Fate, PlanChange, PlanDifference, PlanSize, ScriptLine};
-use skein_protocol::plan::{Plan, Planned, Refusal};
-use skein_protocol::shown;
+use skein_ledger::access::Permission;
+use skein_model::plan::difference::{Fate, PlanChange, PlanDifference, PlanSize, ScriptLine};
+use skein_model::plan::{Plan, Planned, Refusal};
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::migrations::{self, approvals, documents};
+use skein_node_runtime::lifecycle::drift;
 
 use super::{Subject, schema};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, explained, facts};
 use crate::{Page, Visitor};
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::{self, approvals, documents};
-use skein_node::api::{Api, drift};
 
 /// Changed partitions that a page names.
 const NAMED_PARTITIONS: usize = 100;
@@ -53,7 +54,7 @@ pub(crate) async fn plan(
         Planned::Refused(refusal) => html! {
             p { "There is no plan: the dataset cannot be migrated as the policy says." }
             @for problem in &refusal.problems { (explained(problem)) }
-            @if !refusal.notes.is_empty() { h2 { "Notes" } ul { @for note in &refusal.notes { li { (note) } } } }
+            @if !refusal.notes.is_empty() { h2 { "Notes" } ul { @for note in refusal.notes.iter() { li { (note) } } } }
         },
     };
     Ok(subject.page(&visitor, "/plan", content))

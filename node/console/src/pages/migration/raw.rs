@@ -8,16 +8,16 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use maud::html;
 use serde::Serialize;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem};
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::{migrations, overview};
+use skein_node_api::request::auth::Caller;
 
 use super::{AT, Subject};
 use crate::parts::highlight;
 use crate::parts::page::ErrorPage;
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::{migrations, overview};
-use skein_node::api::request::auth::Caller;
 
 /// Longest part of a document that a page shows; all of it is behind a link.
 const SHOWN_BYTES: usize = 100_000;

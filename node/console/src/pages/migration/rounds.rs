@@ -5,11 +5,11 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
-use skein_node::api::Api;
-use skein_node::api::handlers::migrations::rounds::newest;
-use skein_protocol::access::Permission;
-use skein_protocol::ids::MigrationId;
-use skein_protocol::shown;
+use skein_ledger::access::Permission;
+use skein_model::ids::MigrationId;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::migrations::rounds::newest;
 
 use super::Subject;
 use crate::parts::page::{ErrorPage, local_time};

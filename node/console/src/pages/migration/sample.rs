@@ -5,11 +5,11 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::preview;
+use skein_model::plan::trial::{RowFate, TrialRow};
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::preview;
 use skein_protocol::api::{PreviewColumn, PreviewQuery, RowsPreview};
-use skein_protocol::plan::trial::{RowFate, TrialRow};
 
 use super::Subject;
 use crate::parts::page::{ErrorPage, explained};

@@ -1,8 +1,8 @@
 //! The columns of source and target side by side, with a sign for what happens to each.
 
 use maud::{Markup, html};
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::plan::{Conversion, Origin, Plan, TargetColumn};
+use skein_model::plan::{Conversion, Origin, Plan, TargetColumn};
+use skein_model::source::SourceColumn;
 
 /// What happens to a column, as a sign, a colour and in words.
 type Fate<'a> = (&'static str, &'static str, &'a str);

@@ -6,16 +6,16 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use skein_ledger::migration::{HistoryItem, Phase};
+use skein_model::ids::{NodeId, Run};
+use skein_model::shown;
+use skein_node_runtime::core::ACTOR;
 use skein_protocol::api::{BatchRow, MigrationDetail};
 use skein_protocol::course::Span;
-use skein_protocol::ids::{NodeId, Run};
-use skein_protocol::ledger::migration::{HistoryItem, Phase};
-use skein_protocol::shown;
 
 use crate::parts::chart::{self, Part, Stretch};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::{badge, local_time, look};
-use skein_node::core::ACTOR;
 
 /// Room of the shortest phase, beside one that takes the whole width.
 const LEAST_ROOM: f64 = 0.015;
@@ -169,7 +169,7 @@ impl Scale {
 
 #[cfg(test)]
 mod tests {
-    use skein_protocol::ledger::Phase;
+    use skein_ledger::Phase;
 
     use super::*;
 

@@ -10,9 +10,12 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::Redirect;
 use maud::{Markup, html};
+use skein_ledger::views::Audience;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::views;
 use skein_protocol::api::{Facet, FacetName, FacetValue, Facets, Filter, ViewRequest, ViewRow, split_values};
-use skein_protocol::ledger::views::Audience;
-use skein_protocol::shown;
 
 use super::address;
 use crate::Visitor;
@@ -20,9 +23,6 @@ use crate::parts::form::{Fields, invalid};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::ErrorPage;
 use crate::session::check_form;
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::views;
 
 /// Values in a facet's menu: whoever looks for one of more than these types its name.
 const MAX_VALUES: usize = 60;

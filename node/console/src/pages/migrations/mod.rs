@@ -9,13 +9,18 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::State;
 use maud::{Markup, html};
+use skein_ledger::{Migration, Phase, State as LedgerState};
+use skein_model::ids::PolicyName;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::views;
+use skein_node_api::lists::listing::Wanted;
+use skein_node_api::request::extract::Params;
+use skein_node_api::rows::migration_row;
+use skein_node_runtime::lifecycle::drift;
 use skein_protocol::api::{
     FacetName, Facets, Filter, ListState, MigrationRow, Page as Rows, Sort, SortKey, split_values,
 };
-use skein_protocol::ids::PolicyName;
-use skein_protocol::ledger::Phase;
-use skein_protocol::ledger::{Migration, State as LedgerState};
-use skein_protocol::shown;
 
 use super::bulk;
 use crate::live::{About, live};
@@ -24,11 +29,6 @@ use crate::parts::form::return_key_sends_nothing;
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::{ErrorPage, code, counted, encoded, inside, table_badge, time};
 use crate::{Page, Visitor};
-use skein_node::api::handlers::views;
-use skein_node::api::lists::listing::Wanted;
-use skein_node::api::request::extract::Params;
-use skein_node::api::rows::migration_row;
-use skein_node::api::{Api, drift};
 
 /// Migrations on a page of the console: a few screens.
 const ON_A_PAGE: u32 = 50;

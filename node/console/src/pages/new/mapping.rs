@@ -9,17 +9,22 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
-use skein_protocol::data_plane::InspectRequest;
-use skein_protocol::diff::{self, ChangeTag};
-use skein_protocol::ids::{Generation, MigrationId, TableName};
-use skein_protocol::inspection::Inspection;
-use skein_protocol::ledger::fold::Fold;
-use skein_protocol::ledger::{Migration, Phase, State as LedgerState};
-use skein_protocol::policy::{Addition, ColumnWish, Draft, GENERAL_RULES};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::shown;
-use skein_protocol::wire::Format;
+use skein_ledger::access::Permission;
+use skein_ledger::fold::Fold;
+use skein_ledger::{Migration, Phase, State as LedgerState};
+use skein_model::data_plane::InspectRequest;
+use skein_model::diff::{self, ChangeTag};
+use skein_model::ids::{Generation, MigrationId, TableName};
+use skein_model::inspection::Inspection;
+use skein_model::problem::{Code, Problem};
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::plans::Planning;
+use skein_node_api::handlers::{migrations, policies};
+use skein_node_api::request::extract::reason;
+use skein_policy::{Addition, ColumnWish, Draft, GENERAL_RULES};
+use skein_wire::Format;
 
 use super::preview;
 use super::sheet::Sheet;
@@ -28,11 +33,6 @@ use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, explained, inside, warnings};
 use crate::session::check_form;
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::plans::Planning;
-use skein_node::api::handlers::{migrations, policies};
-use skein_node::api::request::extract::reason;
 
 /// Rows for new columns: more are added by applying these, or in the policy itself.
 const NEW_COLUMNS: usize = 2;
@@ -131,7 +131,7 @@ impl Form {
     fn read(fields: &Fields, subject: &Subject) -> Result<Self, ApiError> {
         let said = |name: &str, index: usize| fields.one(&format!("{name}-{index}")).trim().to_owned();
         let columns = subject.inspection.columns.iter().zip(subject.wishes()).enumerate();
-        let wish = |(index, (column, now)): (usize, (&skein_protocol::inspection::SourceColumn, ColumnWish))| {
+        let wish = |(index, (column, now)): (usize, (&skein_model::source::SourceColumn, ColumnWish))| {
             if said("column", index) != column.name {
                 return Err(invalid("the table's columns have changed".to_owned()));
             }

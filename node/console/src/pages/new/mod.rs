@@ -21,13 +21,18 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use skein_protocol::access::Permission;
-use skein_protocol::data_plane::InspectRequest;
-use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
-use skein_protocol::ledger::fold::Fold;
-use skein_protocol::policy::Draft;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::wire::Format;
+use skein_ledger::access::Permission;
+use skein_ledger::fold::Fold;
+use skein_model::data_plane::InspectRequest;
+use skein_model::ids::{ConnectionName, PolicyName, TableName};
+use skein_model::problem::{Code, Problem};
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::{connections, policies};
+use skein_node_api::request::extract::{Params, reason};
+use skein_node_api::request::visibility::sees_policy;
+use skein_policy::Draft;
+use skein_wire::Format;
 use tokio::time::timeout;
 
 use crate::parts::form::Fields;
@@ -37,11 +42,6 @@ use crate::session::check_form;
 use crate::{Page, Visitor};
 use rules::Known;
 use sheet::Sheet;
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::{connections, policies};
-use skein_node::api::request::extract::{Params, reason};
-use skein_node::api::request::visibility::sees_policy;
 use tables::Tables;
 
 /// Where this is in the navigation.
@@ -132,7 +132,7 @@ fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, A
         seen.map(|record| record.policy.document.clone())
     });
     let text = found.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
-    let policy = skein_protocol::policy::parse(&text).map_err(ApiError::policy)?;
+    let policy = skein_policy::parse(&text).map_err(ApiError::policy)?;
     let draft = Draft::of(&policy).map_err(|error| {
         Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
     })?;

@@ -8,13 +8,16 @@ use std::time::Duration;
 use futures::StreamExt;
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+use skein_model::plan::Planned;
+use skein_model::problem::Problem;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::plans::{Planning, add};
+use skein_policy::Policy;
 use skein_protocol::api::{PlanTotals, PlannedDataset};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::TableName;
-use skein_protocol::plan::Planned;
-use skein_protocol::policy::Policy;
-use skein_protocol::problem::Problem;
-use skein_protocol::shown;
 
 use super::sheet::Sheet;
 use crate::Visitor;
@@ -22,9 +25,6 @@ use crate::pages::approvals::who_approves;
 use crate::pages::migration;
 use crate::parts::form::Fields;
 use crate::parts::page::{explained, facts, warnings};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::plans::{Planning, add};
 
 /// One request plans for about so long: a page that comes later feels stuck.
 const LONGEST: Duration = Duration::from_secs(2);
@@ -167,7 +167,7 @@ pub(super) async fn published_warnings(planning: &Planning) -> Vec<String> {
 pub(super) async fn sample(api: &Api, visitor: &Visitor, policy: &Policy, dataset: Option<TableName>) -> Markup {
     let query = skein_protocol::api::PreviewQuery { dataset, ..migration::SHOWN };
     migration::sample_rows(
-        skein_node::api::handlers::preview::of_policy(&api.core, &visitor.caller, policy.clone(), &query).await,
+        skein_node_api::handlers::preview::of_policy(&api.core, &visitor.caller, policy.clone(), &query).await,
     )
 }
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
+use skein_model::ids::TableName;
+use skein_model::source::SourceColumn;
+use skein_policy::{Field, FieldForm, NameTemplate, rule_forms};
 use skein_protocol::api::ConnectionRow;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::policy::{Field, FieldForm, NameTemplate, rule_forms};
 
 use super::parts::{Look, MISSING, hint, id, listed, only, rule, select, text, tick, wrong};
 use super::sheet::Sheet;

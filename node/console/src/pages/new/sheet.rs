@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use skein_protocol::policy::{self, Draft, Field, Moved, Policy, PolicyCode, PolicyError, has_remarks};
+use skein_node_api::error::ApiError;
+use skein_policy::{Draft, Field, Moved, Policy, PolicyCode, PolicyError, has_remarks};
 
 use crate::parts::form::{Fields, invalid};
-use skein_node::api::error::ApiError;
 
 /// A document that is being written.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ impl Sheet {
     }
 
     fn made(text: String, draft: Option<Draft>, moved: &Moved) -> Self {
-        let (policy, errors) = match policy::parse(&text) {
+        let (policy, errors) = match skein_policy::parse(&text) {
             Ok(policy) => (Some(policy), Vec::new()),
             Err(errors) => (None, errors),
         };
@@ -100,10 +100,7 @@ impl Sheet {
     }
 
     /// How a table's files are read; as they are described, while the document has errors.
-    pub(super) fn reading_of(
-        &self,
-        dataset: &skein_protocol::ids::TableName,
-    ) -> skein_protocol::inspection::ReadOptions {
+    pub(super) fn reading_of(&self, dataset: &skein_model::ids::TableName) -> skein_model::source::ReadOptions {
         self.policy.as_ref().map(|policy| policy.spec.reading_of(dataset)).unwrap_or_default()
     }
 

@@ -1,7 +1,7 @@
 //! The document beside the form, at all times: each line with its number, and what is wrong below the line that it is about.
 
 use maud::{Markup, html};
-use skein_protocol::policy::PolicyError;
+use skein_policy::PolicyError;
 
 use super::sheet::{Sheet, is_missing};
 use crate::parts::highlight;

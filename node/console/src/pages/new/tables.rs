@@ -4,19 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use maud::{Markup, html};
+use skein_model::glob::Glob;
+use skein_model::ids::{ConnectionName, PolicyName, TableName};
+use skein_model::problem::Problem;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::connections;
+use skein_policy::{Looked, Selection};
 use skein_protocol::api::ConnectionRow;
-use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
-use skein_protocol::policy::{Glob, Looked, Selection};
-use skein_protocol::problem::Problem;
-use skein_protocol::shown;
 
 use super::parts::{Look, text};
 use super::sheet::Sheet;
 use crate::Visitor;
 use crate::parts::form::Fields;
 use crate::parts::page::{encoded, explained};
-use skein_node::api::Api;
-use skein_node::api::handlers::connections;
 
 /// Tables on a page: a few screens, and a form that is soon sent.
 const ON_A_PAGE: usize = 100;

@@ -8,19 +8,19 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
-use skein_protocol::access::Permission;
+use skein_ledger::Phase;
+use skein_ledger::access::Permission;
+use skein_model::ids::PolicyName;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::policies;
+use skein_node_api::request::extract::Params;
 use skein_protocol::api::{GenerationRow, Page as Rows, PolicyDetail, PolicyFilter, PolicyRow};
-use skein_protocol::ids::PolicyName;
-use skein_protocol::ledger::Phase;
-use skein_protocol::shown;
 
 use crate::live::{About, live};
 use crate::parts::page::{ErrorPage, badge, encoded, facts, inside, time};
 use crate::parts::{back, chart, highlight};
 use crate::{Page, Visitor};
-use skein_node::api::Api;
-use skein_node::api::handlers::policies;
-use skein_node::api::request::extract::Params;
 
 /// Where policies stand in the navigation.
 const AT: &str = "/console/policies";

@@ -1,9 +1,12 @@
 //! What happens next with a policy's migrations, and who must do something for it. Submit leads here.
 
 use maud::{Markup, html};
+use skein_ledger::Phase;
+use skein_model::problem::Problem;
+use skein_node_api::Api;
+use skein_node_api::handlers::migrations::actions::check_decision;
+use skein_node_api::handlers::migrations::approvals;
 use skein_protocol::api::PolicyRow;
-use skein_protocol::ledger::Phase;
-use skein_protocol::problem::Problem;
 
 use super::listed;
 use crate::Visitor;
@@ -11,9 +14,6 @@ use crate::pages::approvals::who_approves;
 use crate::parts::page::{badge, counted, encoded};
 use crate::parts::steps::{Progress, Step, steps};
 use crate::place;
-use skein_node::api::Api;
-use skein_node::api::handlers::migrations::actions::check_decision;
-use skein_node::api::handlers::migrations::approvals;
 
 /// The phases of each step.
 const PHASES: [&[Phase]; 4] = [

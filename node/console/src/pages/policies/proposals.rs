@@ -8,16 +8,16 @@ use axum::extract::{Path, State};
 use axum::http::header::REFRESH;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
-use skein_node::api::Api;
-use skein_node::api::error::ApiError;
-use skein_node::api::handlers::proposals;
-use skein_node::api::request::extract::Params;
-use skein_protocol::access::Permission;
+use skein_ledger::access::Permission;
+use skein_ledger::proposals::{ProposalEffect, ProposalState};
+use skein_model::ids::{Generation, PolicyName};
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::proposals;
+use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
     AgentRequest, MAX_WISH_CHARS, PolicyRow, ProposalDecision, ProposalDetail, ProposalFilter, ProposalRow,
 };
-use skein_protocol::ids::{Generation, PolicyName};
-use skein_protocol::ledger::proposals::{ProposalEffect, ProposalState};
 
 use crate::pages::migration::sample_rows;
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};

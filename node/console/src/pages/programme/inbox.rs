@@ -5,13 +5,13 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::State;
 use maud::{Markup, html};
+use skein_node_api::Api;
+use skein_node_api::handlers::migrations::programme;
 use skein_protocol::programme::{InboxItem, InboxKind};
 
 use crate::live::{About, live};
 use crate::parts::page::{code, encoded, inside, time};
 use crate::{Visitor, place};
-use skein_node::api::Api;
-use skein_node::api::handlers::migrations::programme;
 
 pub(crate) const AT: &str = "/console/inbox";
 

@@ -8,15 +8,16 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::State;
 use maud::{Markup, html};
-use skein_protocol::programme::{GridCell, ProgrammeGroup, ProgrammeOverview, StageTotal, TableStage};
-use skein_protocol::shown;
+use skein_model::shown;
+use skein_node_api::Api;
+use skein_node_api::handlers::migrations::programme;
+use skein_protocol::programme::{GridCell, ProgrammeGroup, ProgrammeOverview, StageTotal};
+use skein_protocol::stage::TableStage;
 
 use super::fleet::{attention, welcome};
 use crate::Visitor;
 use crate::live::{About, live};
 use crate::parts::page::{counted, inside, local_time, time};
-use skein_node::api::Api;
-use skein_node::api::handlers::migrations::programme;
 
 pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Markup {
     let overview = programme::overview(&api, &visitor.caller);

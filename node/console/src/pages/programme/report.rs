@@ -1,9 +1,9 @@
 //! The progress of the whole programme, as a part of the report.
 
 use maud::{Markup, html};
+use skein_model::shown;
 use skein_protocol::api::{Milestones, Programme};
-use skein_protocol::programme::TableStage;
-use skein_protocol::shown;
+use skein_protocol::stage::TableStage;
 
 use crate::parts::chart::{self, Axes, Line, Part};
 

@@ -7,8 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_protocol::ids::NodeId;
-use skein_protocol::wire::{self, Kind};
+use skein_model::ids::NodeId;
+use skein_node_cluster::fabric::{Answering, CallError, Fabric, FabricSetup, Fabrics, MAX_CAST_BYTES, Peer};
+use skein_wire::Kind;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::AbortHandle;
@@ -17,7 +18,6 @@ use tokio::time::{sleep, timeout};
 use super::{Arrival, MemoryFabric};
 use crate::memory::handle::Pulse;
 use crate::memory::links::{FOREIGN_REFUSED, Links, Trip};
-use skein_node::fabric::{Answering, CallError, Fabric, FabricSetup, Fabrics, MAX_CAST_BYTES, Peer};
 
 /// Frames that wait to be answered by one host before further ones are dropped.
 const MAX_WAITING: usize = 1 << 10;
@@ -116,7 +116,7 @@ impl Fabric for MemoryEnd {
         let (Ok(permit), Ok(runtime)) = (self.casts.clone().try_acquire_owned(), Handle::try_current()) else {
             return;
         };
-        if !self.works() || frame.len() > MAX_CAST_BYTES || wire::head(&frame, frame.len()).is_err() {
+        if !self.works() || frame.len() > MAX_CAST_BYTES || skein_wire::head(&frame, frame.len()).is_err() {
             return;
         }
         let (fabric, from) = (self.fabric.clone(), self.peer());
@@ -171,7 +171,7 @@ async fn carry(fabric: &MemoryFabric, from: Peer, to: SocketAddr, mut frame: Vec
 /// A newer program writes frames of a newer version.
 fn make_foreign(frame: &mut [u8], trip: &Trip) {
     if let (true, Some(version)) = (trip.foreign, frame.first_mut()) {
-        *version = wire::VERSION + 1;
+        *version = skein_wire::VERSION + 1;
     }
 }
 
@@ -212,7 +212,7 @@ pub(super) async fn call(
     frame: Vec<u8>,
     deadline: Duration,
 ) -> Result<Vec<u8>, CallError> {
-    wire::head(&frame, frame.len()).map_err(|error| unreachable(error.to_string()))?;
+    skein_wire::head(&frame, frame.len()).map_err(|error| unreachable(error.to_string()))?;
     let sent = AtomicBool::new(false);
     let attempt = attempt(fabric, from, to, expected, frame, deadline, &sent);
     match timeout(deadline, attempt).await {
@@ -291,7 +291,7 @@ async fn serve(mut arriving: mpsc::Receiver<Delivery>, answering: Arc<dyn Answer
             Delivery::Call { frame, .. } | Delivery::Cast { frame, .. } => frame,
         };
         // As over QUIC: what this build cannot read goes no further, and its sender hears of it.
-        if let Err(error) = wire::head(frame, frame.len()) {
+        if let Err(error) = skein_wire::head(frame, frame.len()) {
             tracing::debug!(why = %error, "frame not read");
             links.count(FOREIGN_REFUSED);
             if let Delivery::Call { answer, .. } = delivery {
@@ -327,13 +327,13 @@ async fn answer_one(answering: &dyn Answering, from: Peer, frame: Vec<u8>) -> Re
         Some(node) if !answering.admits(node) => {
             return Err(unreachable(format!("the peer does not admit node {node}")));
         }
-        None if !matches!(wire::head(&frame, frame.len()), Ok(head) if head.kind == Kind::Join) => {
+        None if !matches!(skein_wire::head(&frame, frame.len()), Ok(head) if head.kind == Kind::Join) => {
             return Err(unreachable("without a certificate only a join is answered"));
         }
         _ => {}
     }
     let answer = answering.answer(from, frame).await.map_err(CallError::Refused)?;
-    match wire::head(&answer, answer.len()) {
+    match skein_wire::head(&answer, answer.len()) {
         Ok(_) => Ok(answer),
         Err(error) => Err(unknown(format!("the answer is not one: {error}"))),
     }

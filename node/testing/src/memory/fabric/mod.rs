@@ -18,14 +18,14 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skein_protocol::ids::NodeId;
+use skein_model::ids::NodeId;
+use skein_node_cluster::fabric::{CallError, Peer};
 use tokio::sync::mpsc;
 
 use super::handle::Pulse;
 use super::links::Links;
 use end::Delivery;
 pub(super) use end::HostFabrics;
-use skein_node::fabric::{CallError, Peer};
 
 /// Ports that are given out when a host asks for any.
 const FIRST_FREE_PORT: u16 = 49_152;
@@ -99,7 +99,7 @@ impl MemoryFabric {
     /// Calls the host at `to` as one without a certificate would: it may only ask to join.
     ///
     /// # Errors
-    /// As [`skein_node::fabric::Fabric::call`].
+    /// As [`skein_node_cluster::fabric::Fabric::call`].
     pub async fn call_as_stranger(
         &self,
         from: SocketAddr,

@@ -2,13 +2,13 @@
 
 use std::sync::Mutex;
 
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::wire::{self, Kind};
+use skein_model::problem::{Code, Problem};
+use skein_node_cluster::fabric::{Answering, Fabric, FabricSetup};
+use skein_node_cluster::pki::Identity;
+use skein_wire::Kind;
 
 use super::*;
 use crate::memory::{MemoryHost, Weather};
-use skein_node::fabric::{Answering, Fabric, FabricSetup};
-use skein_node::pki::Identity;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
@@ -22,15 +22,15 @@ struct Successor {
 #[async_trait::async_trait]
 impl Answering for Successor {
     async fn answer(&self, _from: Peer, frame: Vec<u8>) -> Result<Vec<u8>, Problem> {
-        match wire::decode::<u64>(Kind::ReadIndex, &frame).unwrap_or(0) {
+        match skein_wire::decode::<u64>(Kind::ReadIndex, &frame).unwrap_or(0) {
             0 => Err(Problem::new(Code::RequestInvalid, "zero", "it follows nothing", "ask for another")),
             u64::MAX => std::future::pending().await,
-            number => Ok(wire::encode(Kind::Answer, &(number + 1)).unwrap()),
+            number => Ok(skein_wire::encode(Kind::Answer, &(number + 1)).unwrap()),
         }
     }
 
     fn heard(&self, _from: Peer, frame: Vec<u8>) {
-        self.heard.lock().unwrap().push(wire::decode(Kind::Gossip, &frame).unwrap());
+        self.heard.lock().unwrap().push(skein_wire::decode(Kind::Gossip, &frame).unwrap());
     }
 
     fn admits(&self, node: NodeId) -> bool {
@@ -50,7 +50,7 @@ fn at(number: u64) -> SocketAddr {
 }
 
 async fn open(host: &MemoryHost, number: u64, answering: Arc<Successor>) -> Arc<dyn Fabric> {
-    let env = host.env(Arc::new(skein_node::env::NoDataPlane));
+    let env = host.env(Arc::new(skein_node_cluster::env::NoDataPlane));
     let identity = Arc::new(Identity::absent());
     let setup = FabricSetup { node: NodeId(number), listen: at(number), identity };
     env.fabrics.open(setup, answering).await.unwrap()
@@ -70,13 +70,13 @@ async fn site(seed: u64) -> Site {
 }
 
 fn question(number: u64) -> Vec<u8> {
-    wire::encode(Kind::ReadIndex, &number).unwrap()
+    skein_wire::encode(Kind::ReadIndex, &number).unwrap()
 }
 
 impl Site {
     async fn ask(&self, from: usize, to: u64, number: u64) -> Result<u64, CallError> {
         let answer = self.ends[from - 1].call(at(to), Some(NodeId(to)), question(number), DEADLINE).await?;
-        Ok(wire::decode(Kind::Answer, &answer).unwrap())
+        Ok(skein_wire::decode(Kind::Answer, &answer).unwrap())
     }
 }
 
@@ -140,7 +140,7 @@ async fn a_removed_node_and_a_stranger_are_refused() {
 async fn casts_arrive_and_never_pile_up() {
     let site = site(6).await;
     for number in 0..10_000_u64 {
-        site.ends[0].cast(at(2), wire::encode(Kind::Gossip, &number).unwrap());
+        site.ends[0].cast(at(2), skein_wire::encode(Kind::Gossip, &number).unwrap());
     }
     assert_eq!(site.ask(1, 2, 7).await, Ok(8));
     tokio::time::sleep(Duration::from_millis(5)).await;
@@ -188,7 +188,7 @@ async fn lost_frames_of_calls_are_sent_again_and_lost_one_way_frames_are_gone() 
     site.fabric.links().set_weather(Weather { lost: 300, ..Weather::FAIR });
     for number in 1..100 {
         assert_eq!(site.ask(1, 2, number).await, Ok(number + 1), "a call survives a loss here and there");
-        site.ends[0].cast(at(2), wire::encode(Kind::Gossip, &number).unwrap());
+        site.ends[0].cast(at(2), skein_wire::encode(Kind::Gossip, &number).unwrap());
     }
     tokio::time::sleep(Duration::from_secs(1)).await;
     let heard = site.answering[1].heard.lock().unwrap().len();
@@ -204,7 +204,7 @@ async fn one_way_frames_arrive_twice_and_are_overtaken_and_are_counted_when_they
     let site = site(11).await;
     site.fabric.links().set_weather(Weather { doubled: 500, held_back: 300, ..Weather::FAIR });
     for number in 1..=200_u64 {
-        site.ends[0].cast(at(2), wire::encode(Kind::Gossip, &number).unwrap());
+        site.ends[0].cast(at(2), skein_wire::encode(Kind::Gossip, &number).unwrap());
         tokio::time::sleep(Duration::from_millis(3)).await;
     }
     tokio::time::sleep(Duration::from_secs(1)).await;
@@ -248,9 +248,13 @@ async fn a_frame_of_a_newer_program_is_refused_by_name_and_the_next_one_is_answe
     let site = site(14).await;
     site.fabric.links().set_weather(Weather { foreign: 1_000, ..Weather::FAIR });
     let refused = site.ask(1, 2, 7).await;
-    let named = format!("a frame of format {}, and this build reads formats 2 to {}", wire::VERSION + 1, wire::VERSION);
+    let named = format!(
+        "a frame of format {}, and this build reads formats 2 to {}",
+        skein_wire::VERSION + 1,
+        skein_wire::VERSION
+    );
     assert!(matches!(&refused, Err(CallError::Unreachable { why }) if why.contains(&named)), "{refused:?}");
-    site.ends[0].cast(at(2), wire::encode(Kind::Gossip, &1_u64).unwrap());
+    site.ends[0].cast(at(2), skein_wire::encode(Kind::Gossip, &1_u64).unwrap());
     tokio::time::sleep(Duration::from_millis(10)).await;
     assert!(site.answering[1].heard.lock().unwrap().is_empty());
     assert_eq!(inflicted(&site.fabric, "frame of another version refused"), 2);

@@ -3,8 +3,8 @@
 //! In: a number, a partition. Out: columns and cells, as texts. Holds: the rule that makes cells of a number, with nulls
 //! in two columns. Not here: what becomes of rows (`rows`, and independently of that `recipe`).
 
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::types::DataType;
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
 
 /// A value as text; nothing for null.
 pub(crate) type Cell = Option<String>;

@@ -6,13 +6,13 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_protocol::data_plane::{Failure, StagedKind};
-use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, Removed, RowSum, SourceEvidence, SparkSum};
-use skein_protocol::hash::Hash256;
-use skein_protocol::plan::rejects::REJECTS;
-use skein_protocol::plan::{Conversion, OrderBy, Origin, Plan, PlannedRule, Rule, StageKind};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::types::DataType;
+use skein_model::data_plane::{Failure, StagedKind};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, Removed, SourceEvidence, SparkSum};
+use skein_model::hash::Hash256;
+use skein_model::plan::{Conversion, OrderBy, Origin, Plan, PlannedRule, Rule, StageKind};
+use skein_model::problem::{Code, Problem};
+use skein_model::sums::{REJECTS, RowSum};
+use skein_model::types::DataType;
 
 use super::cells::{self, Cell};
 
@@ -329,7 +329,7 @@ pub(crate) fn read_back(plan: &Plan, evidence: &mut BatchEvidence, found: &[Vec<
 
 /// What is known of each column, as it is expected.
 fn columns(plan: &Plan, rows: &[Vec<Cell>]) -> Vec<ColumnEvidence> {
-    let of = |(place, column): (usize, &skein_protocol::plan::TargetColumn)| {
+    let of = |(place, column): (usize, &skein_model::plan::TargetColumn)| {
         let values = || rows.iter().filter_map(|row| row[place].clone());
         let asked = plan.checks.min_max;
         ColumnEvidence {

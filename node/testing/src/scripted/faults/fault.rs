@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
 use tokio::sync::watch;
 use tokio::time::timeout;
 

@@ -9,8 +9,8 @@ pub(crate) mod weather;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use skein_protocol::data_plane::{Failure, ProbeRequest};
-use skein_protocol::ids::TableName;
+use skein_model::data_plane::{Failure, ProbeRequest};
+use skein_model::ids::TableName;
 
 use fault::{Call, Effect, Fault};
 use outage::Outage;

@@ -1,7 +1,7 @@
 //! Outages of a whole connection: every call that needs it fails, and so does its probe.
 
-use skein_protocol::data_plane::{Failure, ProbeRequest, Service};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::{Failure, ProbeRequest, Service};
+use skein_model::problem::{Code, Problem};
 
 use super::fault::Call;
 use crate::scripted::world::{LAKE, LEGACY};

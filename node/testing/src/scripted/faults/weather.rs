@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-use skein_protocol::data_plane::{Failure, Service};
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::{Failure, Service};
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
 
 use super::fault::{Call, Effect};
 

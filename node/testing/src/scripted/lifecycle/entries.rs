@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::lifecycle::{EntryChange, EntryRequest, SourceEntry, backup_name};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::lifecycle::{EntryChange, EntryRequest, SourceEntry, backup_name};
+use skein_model::problem::{Code, Problem};
 
 use crate::scripted::data::rows::refuse;
 use crate::scripted::faults::Strike;

@@ -3,18 +3,17 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::inspection::{IcebergField, IcebergFormat, Inspection, SourceColumn, SourceFile, SourceFormat};
-use skein_protocol::lifecycle::{
-    FileMatch, FindRowsRequest, FoundRows, PartitionScope, PartitionSum, TargetFile, VerifiedBatch,
-};
-use skein_protocol::partitioning::{PartitionField, Transform};
-use skein_protocol::plan::change::{ChangeMode, ExistingTable, TableDefinition, TableLayout};
-use skein_protocol::plan::comparison::{PlannedComparison, WHOLE_TABLE};
-use skein_protocol::plan::trial::Touched;
-use skein_protocol::plan::{Batch, Plan};
-use skein_protocol::problem::Code;
-use skein_protocol::types::DataType;
+use skein_model::data_plane::{Failure, FileMatch, FindRowsRequest, FoundRows, PartitionSum, VerifiedBatch};
+use skein_model::inspection::Inspection;
+use skein_model::lifecycle::{PartitionScope, TargetFile};
+use skein_model::partitioning::{PartitionField, Transform};
+use skein_model::plan::change::{ChangeMode, ExistingTable, TableDefinition, TableLayout};
+use skein_model::plan::comparison::{PlannedComparison, WHOLE_TABLE};
+use skein_model::plan::trial::Touched;
+use skein_model::plan::{Batch, Plan};
+use skein_model::problem::Code;
+use skein_model::source::{IcebergField, IcebergFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::types::DataType;
 
 use super::rounds;
 use crate::scripted::data::cells::{self, Cell};

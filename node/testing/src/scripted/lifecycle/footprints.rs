@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::SourceFile;
-use skein_protocol::lifecycle::{
+use skein_model::data_plane::Failure;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::lifecycle::{
     ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
 };
-use skein_protocol::problem::Code;
+use skein_model::problem::Code;
+use skein_model::source::SourceFile;
 
 use crate::scripted::data::rows::refuse;
 use crate::scripted::inner::{Inner, Name};

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use skein_protocol::data_plane::{StagedFile, StagedKind};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::TableUuid;
-use skein_protocol::lifecycle::TargetVersion;
+use skein_model::data_plane::{StagedFile, StagedKind};
+use skein_model::hash::Hash256;
+use skein_model::ids::TableUuid;
+use skein_model::lifecycle::TargetVersion;
 
 use super::rounds::snapshot_id;
 use crate::scripted::data::cells::{self, Cell};

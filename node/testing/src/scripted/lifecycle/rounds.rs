@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use skein_protocol::data_plane::{Failure, StageRequest};
-use skein_protocol::hash::Hash256;
-use skein_protocol::lifecycle::{
-    CommitRequest, DamagedFile, FileReading, FileReadings, HANDOVER_REVERTED, ListRequest, Ownership, Partition,
-    PartitionSum, PlannedVerification, ReadFilesRequest, SourceListing, StageRoundRequest, StagedRound, Survey,
-    SurveyRequest, TagRequest, TargetFile, TargetHead, TargetVersion, VerifiedBatch, Writer,
+use skein_model::data_plane::{
+    CommitRequest, DamagedFile, Failure, FileReading, FileReadings, PartitionSum, ReadFilesRequest, StageRequest,
+    StageRoundRequest, StagedRound, Survey, SurveyRequest, VerifiedBatch,
 };
-use skein_protocol::problem::Code;
+use skein_model::hash::Hash256;
+use skein_model::lifecycle::{
+    HANDOVER_REVERTED, ListRequest, Ownership, Partition, PlannedVerification, SourceListing, TagRequest, TargetFile,
+    TargetHead, TargetVersion, Writer,
+};
+use skein_model::problem::Code;
 
 use crate::scripted::data::cells::{self, Cell};
 use crate::scripted::data::rows::{checksum, refuse};

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::json;
-use skein_protocol::connection::Connection;
-use skein_protocol::data_plane::{BatchRequest, Failure, SparkRequest, StagingId, StagingScope};
-use skein_protocol::evidence::RowSum;
-use skein_protocol::ids::{MigrationId, TableName};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::Connection;
+use skein_model::data_plane::{BatchRequest, Failure, SparkRequest, StagingId, StagingScope};
+use skein_model::ids::{MigrationId, TableName};
+use skein_model::problem::{Code, Problem};
+use skein_model::sums::RowSum;
 
 use super::data::rows::{self, Moved, Row, refuse};
 use super::inner::Inner;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use skein_protocol::data_plane::{BatchRequest, Failure, SparkExport, SparkRequest, StagingId};
-use skein_protocol::plan::{Plan, StageKind};
+use skein_model::data_plane::{BatchRequest, Failure, SparkExport, SparkRequest, StagingId};
+use skein_model::plan::{Plan, StageKind};
 
 use super::{ExportRecord, failed};
 use crate::scripted::data::rows::{self, Made, Row};

@@ -6,7 +6,7 @@ use std::collections::{BTreeSet, VecDeque};
 use axum::body::Body;
 use axum::http::{Method, Request};
 use serde_json::{Value, json};
-use skein_protocol::ledger::Phase;
+use skein_ledger::Phase;
 
 use crate::support::browser::{Answer, Browser, answer};
 use crate::support::markup::assert_ours;

@@ -8,8 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::value::{Value, scale_of};
-use crate::evidence::{BatchEvidence, SignedSum};
+use crate::evidence::BatchEvidence;
 use crate::plan::witness_scope::Scope;
+use crate::sums::SignedSum;
 use crate::types::DataType;
 
 /// Rows and their columns.

@@ -1,0 +1,170 @@
+//! Arguments of the commands that need no running node: `copy`, `init` and `assess`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use skein_model::glob::Glob;
+
+pub(super) const COPY_EXAMPLES: &str = "Examples:
+  skein copy /data/warehouse/music.db/plays lake
+  skein copy /data/warehouse lake --include 'music.*' --dry-run
+  skein copy thrift://metastore:9083 s3://lake/warehouse --include 'crm.*' --policy rules.yaml";
+
+pub(super) const COMPARE_EXAMPLES: &str = "Examples:
+  skein compare /data/warehouse/music.db lake
+  skein compare /data/warehouse/music.db/plays lake/music/plays --policy rules.yaml
+  skein compare thrift://metastore:9083 s3://lake/warehouse --include 'crm.*' --catalog https://catalog";
+
+/// How a source is read.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct SourceArgs {
+    /// Only these tables: patterns over database.table or table, comma-separated or repeated.
+    #[arg(long, value_delimiter = ',', value_name = "PATTERN", value_parser = pattern)]
+    pub(crate) include: Vec<Glob>,
+    /// A file that describes the tables of a folder; Hive's text files need one (`skein docs table-description`).
+    #[arg(long, value_name = "FILE")]
+    pub(crate) description: Option<String>,
+    /// How the source folder is read, if it is not to be detected. In a database, each folder and each file is a table.
+    #[arg(long, value_parser = ["auto", "table", "database", "warehouse"])]
+    pub(crate) layout: Option<String>,
+    /// The columns of partition folders without a key: year,month for 2024/01. The source is one table unless --layout is given.
+    #[arg(long, value_delimiter = ',', value_name = "NAME", value_parser = column)]
+    pub(crate) folder_columns: Vec<String>,
+    /// Whether the first row of each CSV file names the columns; by default it does, unless it looks like values.
+    #[arg(long, value_name = "BOOLEAN")]
+    pub(crate) header: Option<bool>,
+    /// Read the files in folders that are no partitions with the table around them.
+    #[arg(long, conflicts_with = "folder_columns")]
+    pub(crate) subfolders: bool,
+    /// A further folder in which tables or partitions may be stored; may be repeated.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) root: Vec<String>,
+    /// An option of the object stores, such as aws_endpoint=URL; may be repeated. Keys come from the environment.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
+    pub(crate) storage: Vec<(String, String)>,
+}
+
+impl SourceArgs {
+    /// Whether a flag is given that only a source of folders takes.
+    pub(crate) fn describes_folders(&self) -> bool {
+        self.description.is_some() || self.layout.is_some() || !self.folder_columns.is_empty()
+    }
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct CopyArgs {
+    /// A data file, or the folder of a table, a database or a warehouse, on disk or in an object store; or thrift://HOST:PORT.
+    pub(crate) source: String,
+    /// The folder of the Iceberg warehouse, on disk or in an object store.
+    pub(crate) target: String,
+    #[command(flatten)]
+    pub(crate) reading: SourceArgs,
+    /// Keep the types that Parquet files have for zoned timestamps, UUIDs and partition columns; by default timestamp, binary and string.
+    #[arg(long)]
+    pub(crate) file_types: bool,
+    /// Rules and checks: a policy, or only keys of its `spec`.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) policy: Option<PathBuf>,
+    /// A REST catalog (https://…) or a Hive Metastore (thrift://…); by default the SQLite file catalog.db.
+    #[arg(long, value_name = "URL")]
+    pub(crate) catalog: Option<String>,
+    /// The folder for progress and evidence; by default TARGET/.skein, or ./skein-state for an object store.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) state: Option<PathBuf>,
+    /// Read every row of the tables that an earlier command published, too; by default only their metadata is checked.
+    #[arg(long, conflicts_with = "dry_run")]
+    pub(crate) verify: bool,
+    /// Roll back the selected tables that an earlier command published, and copy them from the beginning.
+    #[arg(long, conflicts_with = "dry_run")]
+    pub(crate) anew: bool,
+    /// Save how CSV and JSON lines are read, as a file to edit and pass with --description; also in a dry run.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) save_description: Option<PathBuf>,
+    /// Show the plans and write nothing.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct CompareArgs {
+    /// A data file, or the folder of a table, a database or a warehouse, on disk or in an object store; or thrift://HOST:PORT.
+    pub(crate) source: String,
+    /// The folder of an Iceberg warehouse, database or table, or a metadata file, on disk or in an object store.
+    pub(crate) target: String,
+    #[command(flatten)]
+    pub(crate) reading: SourceArgs,
+    /// Keep the types that the source's Parquet files have for zoned timestamps, UUIDs and partition columns.
+    #[arg(long)]
+    pub(crate) file_types: bool,
+    /// The rules that the tables were made with, and checks: a policy, or only keys of its `spec`.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) policy: Option<PathBuf>,
+    /// A REST catalog (https://…), a Hive Metastore (thrift://…) or an SQLite file; by default TARGET/catalog.db, else the folders.
+    #[arg(long, value_name = "URL")]
+    pub(crate) catalog: Option<String>,
+    /// A folder outside both sides for progress, so that the command can resume; by default a temporary one.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) state: Option<PathBuf>,
+    /// Show the plans and read no rows.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct InitArgs {
+    /// The legacy tables: a folder, a location in an object store, or thrift://HOST:PORT.
+    #[arg(long)]
+    pub(crate) source: Option<String>,
+    /// The folder of the Iceberg warehouse, on disk or in an object store.
+    #[arg(long)]
+    pub(crate) target: Option<String>,
+    #[command(flatten)]
+    pub(crate) reading: SourceArgs,
+    /// A REST catalog (https://…) or a Hive Metastore (thrift://…); by default the SQLite file catalog.db.
+    #[arg(long, value_name = "URL")]
+    pub(crate) catalog: Option<String>,
+    /// The team that owns the first policy.
+    #[arg(long)]
+    pub(crate) team: Option<String>,
+    /// The address of the node's API and console.
+    #[arg(long, default_value = "127.0.0.1:7400")]
+    pub(crate) listen: std::net::SocketAddr,
+    /// The folder for the two files and the node's data.
+    #[arg(long, default_value = ".")]
+    pub(crate) dir: PathBuf,
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct AssessArgs {
+    /// A connection of the node; or, without a node, a path with a slash, a location in an object store, or thrift://HOST:PORT.
+    pub(crate) source: String,
+    #[command(flatten)]
+    pub(crate) reading: SourceArgs,
+    /// Also write one HTML file with charts.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) html: Option<PathBuf>,
+    /// Also write the policies of the waves into this folder, which must be new or empty.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) waves: Option<PathBuf>,
+    /// The team that owns those policies. Only tables that it may read are assessed.
+    #[arg(long)]
+    pub(crate) team: Option<String>,
+    /// Their target connection; by default the node's only one, or `lake`.
+    #[arg(long, value_name = "CONNECTION")]
+    pub(crate) target: Option<String>,
+}
+
+/// A pattern without a dot is one over the tables of every database.
+fn pattern(text: &str) -> Result<Glob, <Glob as std::str::FromStr>::Err> {
+    if text.contains('.') { text.parse() } else { format!("*.{text}").parse() }
+}
+
+fn column(text: &str) -> Result<String, &'static str> {
+    let is_name = !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || c == '_');
+    is_name.then(|| text.to_lowercase()).ok_or("expected letters, digits and `_`")
+}
+
+fn pair(text: &str) -> Result<(String, String), String> {
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+    Ok((key.to_owned(), value.to_owned()))
+}

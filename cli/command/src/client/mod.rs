@@ -1,0 +1,394 @@
+//! The HTTP client: one request, one answer; problem documents become errors.
+
+mod answers;
+pub(crate) mod names;
+mod pages;
+pub(crate) mod sessions;
+mod stream;
+#[cfg(test)]
+pub(crate) mod tests;
+pub(crate) mod trust;
+
+use std::collections::BTreeSet;
+use std::io::{BufRead, BufReader, Read};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use serde::Serialize;
+use skein_model::problem::Code;
+use skein_protocol::api::compatibility::{API_VERSION_HEADER, Answer, ApiVersion, UnknownValue};
+use skein_protocol::api::{AGE_HEADER, ProblemDocument};
+use ureq::http::{Response, StatusCode};
+use ureq::{Agent, Body, RequestBuilder};
+
+use crate::args::Connection;
+use crate::output::{one_line, shortened};
+pub(crate) use answers::UPGRADE;
+pub(crate) use stream::Message;
+pub(crate) use trust::ca_file;
+
+/// A node that does not answer within this time is taken for unreachable. Plans stream and have no limit as a whole.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The longest answer that is read: lists are paged, plans of tables with a hundred thousand files have some tens of megabytes.
+const MAX_ANSWER_BYTES: u64 = 256 << 20;
+
+/// A problem that the node reported.
+#[derive(Debug)]
+pub(crate) struct Refused(pub(crate) ProblemDocument);
+
+impl std::fmt::Display for Refused {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let ProblemDocument { title, code, detail, next, dataset, errors, .. } = &self.0;
+        let dataset = dataset.as_ref().map(|dataset| format!(" ({dataset})")).unwrap_or_default();
+        f.write_str(&one_line(&format!("{title}{dataset}: {detail} [{code}]")))?;
+        for error in errors {
+            write!(f, "\n  {}", one_line(&error.to_string()))?;
+        }
+        if !next.is_empty() {
+            write!(f, "\nnext: {}", one_line(next))?;
+        }
+        write!(f, "\nmore: skein explain {code}")
+    }
+}
+
+impl std::error::Error for Refused {}
+
+/// Speaks to the nodes that the arguments name: to one of them, until it cannot be reached.
+#[derive(Debug, Clone)]
+pub(crate) struct Client {
+    agent: Agent,
+    servers: Arc<[String]>,
+    /// Which of them is asked.
+    present: Arc<AtomicUsize>,
+    token: Option<String>,
+    /// What helps when the node does not take the token; its own advice is for programs.
+    sign_in_advice: Option<&'static str>,
+    deadline: Option<Duration>,
+    /// Values of a later release that answers had.
+    unknown: Arc<Mutex<BTreeSet<UnknownValue>>>,
+}
+
+/// A document and how current it is.
+#[derive(Debug, Clone)]
+pub(crate) struct Dated<T> {
+    /// The document.
+    pub(crate) document: T,
+    /// Milliseconds since the answering node last knew that it was up to date, if it says so.
+    pub(crate) age_millis: Option<u64>,
+}
+
+impl Client {
+    /// A client for the nodes that the arguments name.
+    pub(crate) fn new(connection: &Connection) -> Result<Self> {
+        let token = match (&connection.token, &connection.token_file) {
+            (Some(token), _) => Some(token.trim().to_owned()),
+            (None, Some(file)) => {
+                let text = std::fs::read_to_string(file)
+                    .with_context(|| format!("the token file {} cannot be read", file.display()))?;
+                Some(text.trim().to_owned())
+            }
+            (None, None) => None,
+        };
+        let sign_in_advice = match token {
+            None => Some(
+                "run skein login, or name a token's file with --token-file or SKEIN_TOKEN_FILE: an administrator's is `token` in a node's data folder",
+            ),
+            Some(_) if connection.signed_in => Some("run skein login: your session has ended"),
+            Some(_) => Some(
+                "ask an administrator for another token, or unset SKEIN_TOKEN and SKEIN_TOKEN_FILE and use `skein login`",
+            ),
+        };
+        Ok(Self { token, sign_in_advice, ..Self::without_token(connection)? })
+    }
+
+    /// A client for a node that this process has started. No proxy can reach that one, or may see its token.
+    pub(crate) fn of_own_node(connection: &Connection) -> Result<Self> {
+        let agent = Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
+        Ok(Self { agent, ..Self::new(connection)? })
+    }
+
+    /// The same client, whose reads fail if a node takes longer than `deadline` to answer.
+    pub(crate) fn with_deadline(&self, deadline: Option<Duration>) -> Self {
+        Self { deadline: deadline.map(|deadline| deadline.clamp(CONNECT_TIMEOUT, 6 * CONNECT_TIMEOUT)), ..self.clone() }
+    }
+
+    /// A client that sends no token, whatever the arguments name.
+    pub(crate) fn without_token(connection: &Connection) -> Result<Self> {
+        let servers: Arc<[String]> = addresses(&connection.server).into();
+        if servers.is_empty() {
+            bail!("no node is named\nnext: name one with --server or SKEIN_SERVER, for example https://127.0.0.1:7400");
+        }
+        let mut config = Agent::config_builder()
+            .timeout_connect(Some(CONNECT_TIMEOUT))
+            .http_status_as_error(false)
+            .user_agent(concat!("skein/", env!("CARGO_PKG_VERSION")));
+        if servers.iter().any(|server| server.starts_with("https://")) {
+            config = config.tls_config(trust::config(connection)?);
+        }
+        Ok(Self {
+            agent: config.build().into(),
+            servers,
+            present: Arc::default(),
+            token: None,
+            sign_in_advice: None,
+            deadline: None,
+            unknown: Arc::default(),
+        })
+    }
+
+    /// The address of the node that is asked.
+    pub(crate) fn server(&self) -> &str {
+        &self.servers[self.present.load(Ordering::Relaxed) % self.servers.len()]
+    }
+
+    /// From now on the next node is asked.
+    fn turn(&self) {
+        self.present.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// True when the node says that it is ready.
+    pub(crate) fn is_ready(&self) -> bool {
+        self.says_yes("/readyz")
+    }
+
+    /// True when there is a node, ready or not.
+    pub(crate) fn is_alive(&self) -> bool {
+        self.says_yes("/healthz")
+    }
+
+    fn says_yes(&self, path: &str) -> bool {
+        let answer = self.agent.get(format!("{}{path}", self.server())).call();
+        matches!(answer, Ok(answer) if answer.status().is_success())
+    }
+
+    /// Gets a document.
+    pub(crate) fn get<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
+        Ok(self.get_dated(path, query)?.document)
+    }
+
+    /// Gets a document together with its age.
+    pub(crate) fn get_dated<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<Dated<T>> {
+        let answer = self.fetch(path, query)?;
+        let age = answer.headers().get(AGE_HEADER).and_then(|age| age.to_str().ok()?.parse().ok());
+        Ok(Dated { document: self.understood(path, answer)?, age_millis: age })
+    }
+
+    /// Gets a text.
+    pub(crate) fn get_text(&self, path: &str, query: &[(&str, String)]) -> Result<String> {
+        text(self.fetch(path, query)?)
+    }
+
+    /// Gets a file of any length, as it comes.
+    pub(crate) fn download(&self, path: &str) -> Result<impl Read> {
+        Ok(self.fetch(path, &[])?.into_body().into_reader())
+    }
+
+    fn fetch(&self, path: &str, query: &[(&str, String)]) -> Result<Response<Body>> {
+        // Asking twice changes nothing, whatever became of the first time.
+        self.with_another(true, |server| {
+            let mut request = self.agent.get(format!("{server}{path}"));
+            for (key, value) in query {
+                request = request.query(key, value);
+            }
+            self.authorized(request).config().timeout_global(self.deadline).build().call()
+        })
+    }
+
+    /// Posts a document and gets one.
+    pub(crate) fn post<T: Answer>(&self, path: &str, body: &impl Serialize) -> Result<T> {
+        let body = serde_json::to_vec(body)?;
+        self.understood(path, self.send(path, &[], ("application/json", &body), None)?)
+    }
+
+    /// Posts no document and gets one.
+    pub(crate) fn post_nothing<T: Answer>(&self, path: &str) -> Result<T> {
+        let call = |server: &str| self.authorized(self.agent.post(format!("{server}{path}"))).send_empty();
+        self.understood(path, self.with_another(false, call)?)
+    }
+
+    /// Deletes something and gets a document.
+    pub(crate) fn delete<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
+        let answer = self.with_another(false, |server| {
+            let mut request = self.agent.delete(format!("{server}{path}"));
+            for (key, value) in query {
+                request = request.query(key, value);
+            }
+            self.authorized(request).call()
+        })?;
+        self.understood(path, answer)
+    }
+
+    /// Posts a policy document and gets an answer. With a key the request may be sent again without being done twice.
+    pub(crate) fn post_policy<T: Answer>(
+        &self,
+        path: &str,
+        query: &[(&str, &str)],
+        document: &str,
+        key: Option<&str>,
+    ) -> Result<T> {
+        self.understood(path, self.send(path, query, ("application/yaml", document.as_bytes()), key)?)
+    }
+
+    /// Posts a policy document and gets lines of JSON, one after the other as they come.
+    pub(crate) fn stream_policy<T: Answer>(
+        &self,
+        path: &str,
+        query: &[(&str, &str)],
+        document: &str,
+        mut each: impl FnMut(T) -> Result<()>,
+    ) -> Result<()> {
+        self.each_line(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, &mut each)
+    }
+
+    /// Gets lines of JSON, one after the other as they come.
+    pub(crate) fn lines<T: Answer>(
+        &self,
+        path: &str,
+        query: &[(&str, String)],
+        mut each: impl FnMut(T) -> Result<()>,
+    ) -> Result<()> {
+        self.each_line(self.fetch(path, query)?, &mut each)
+    }
+
+    fn send(
+        &self,
+        path: &str,
+        query: &[(&str, &str)],
+        (kind, body): (&str, &[u8]),
+        key: Option<&str>,
+    ) -> Result<Response<Body>> {
+        self.with_another(key.is_some(), |server| {
+            let mut request = self.agent.post(format!("{server}{path}")).header("content-type", kind);
+            for (name, value) in query {
+                request = request.query(name, value);
+            }
+            if let Some(key) = key {
+                request = request.header("idempotency-key", key);
+            }
+            self.authorized(request).send(body)
+        })
+    }
+
+    fn understood<T: Answer>(&self, path: &str, answer: Response<Body>) -> Result<T> {
+        let document = self.read(&text(answer)?).with_context(|| format!("the answer of {path} is not understood"))?;
+        document.with_context(|| format!("the answer of {path} is of a later release\n{UPGRADE}"))
+    }
+
+    fn each_line<T: Answer>(&self, answer: Response<Body>, each: &mut impl FnMut(T) -> Result<()>) -> Result<()> {
+        for line in BufReader::new(answer.into_body().into_reader()).lines() {
+            let line = line.context("the node's answer broke off")?;
+            if line.trim().is_empty() {
+                continue;
+            }
+            if let Some(document) = self.read(&line).context("a line of the node's answer is not understood")? {
+                each(document)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Says who calls, and which values the caller knows.
+    fn authorized<B>(&self, request: RequestBuilder<B>) -> RequestBuilder<B> {
+        let request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());
+        match &self.token {
+            Some(token) => request.header("authorization", format!("Bearer {token}")),
+            None => request,
+        }
+    }
+
+    /// Calls the present node; when it cannot be reached or does nothing any more, the others in turn. A call that may be
+    /// repeated goes on to the next node whatever became of it; another one only where it was surely not carried out.
+    fn with_another(
+        &self,
+        repeatable: bool,
+        call: impl Fn(&str) -> Result<Response<Body>, ureq::Error>,
+    ) -> Result<Response<Body>> {
+        let mut left = self.servers.len();
+        loop {
+            left -= 1;
+            let answer = call(self.server());
+            let again = match &answer {
+                Ok(answer) => answer.status() == StatusCode::SERVICE_UNAVAILABLE,
+                Err(error) => repeatable || surely_not_sent(error),
+            };
+            let outcome = match answer {
+                Ok(answer) => self.accept(answer),
+                Err(error) => Err(self.unreachable(&error)),
+            };
+            let again = again && outcome.as_ref().is_err_and(|error| repeatable || !is_doubtful(error));
+            if left == 0 || !again {
+                return outcome;
+            }
+            self.turn();
+        }
+    }
+
+    fn accept(&self, answer: Response<Body>) -> Result<Response<Body>> {
+        let status = answer.status();
+        if status.is_success() {
+            return Ok(answer);
+        }
+        let body = text(answer)?;
+        match self.read::<ProblemDocument>(&body) {
+            Ok(Some(mut problem)) => {
+                if let Some(advice) = self.sign_in_advice.filter(|_| problem.code == Code::Unauthorized) {
+                    advice.clone_into(&mut problem.next);
+                }
+                Err(Refused(problem).into())
+            }
+            _ if status == StatusCode::NOT_FOUND => bail!("{} does not have this part of the API", self.server()),
+            _ => bail!("{} answered {status}: {}", self.server(), shortened(&body, 300)),
+        }
+    }
+
+    fn unreachable(&self, error: &ureq::Error) -> anyhow::Error {
+        if let Some(trouble) = trust::trouble(error) {
+            return anyhow::anyhow!("{}", trust::explained(self.server(), trouble));
+        }
+        let tried = self.servers.join(", ");
+        anyhow::anyhow!(
+            "no node answers at {tried}: {error}\nnext: start one (skein-node --config FILE), or name others with --server or SKEIN_SERVER"
+        )
+    }
+}
+
+/// Addresses in the form in which they are called and compared.
+pub(crate) fn addresses(servers: &[String]) -> Vec<String> {
+    servers.iter().map(|server| address(server)).filter(|server| !server.is_empty()).collect()
+}
+
+/// An address as people write it: without a scheme it is HTTPS, as nodes speak unless they are told otherwise.
+fn address(text: &str) -> String {
+    let text = text.trim().trim_end_matches('/');
+    if text.is_empty() || text.contains("://") { text.to_owned() } else { format!("https://{text}") }
+}
+
+/// Whether a call has surely not reached the node.
+fn surely_not_sent(error: &ureq::Error) -> bool {
+    match error {
+        ureq::Error::ConnectionFailed | ureq::Error::HostNotFound => true,
+        ureq::Error::Timeout(timeout) => matches!(timeout, ureq::Timeout::Connect | ureq::Timeout::Resolve),
+        ureq::Error::Io(io) if io.kind() == std::io::ErrorKind::ConnectionRefused => true,
+        // A node that is not trusted is told nothing.
+        other => trust::trouble(other).is_some_and(|trouble| matches!(trouble, rustls::Error::InvalidCertificate(_))),
+    }
+}
+
+/// Whether what was asked for may have been done although the answer is an error: of those that ask for another try, a
+/// node that is stopping alone says that it did nothing.
+fn is_doubtful(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.code != Code::ShuttingDown)
+}
+
+fn text(answer: Response<Body>) -> Result<String> {
+    let mut text = String::new();
+    answer
+        .into_body()
+        .into_reader()
+        .take(MAX_ANSWER_BYTES)
+        .read_to_string(&mut text)
+        .context("the answer broke off")?;
+    Ok(text)
+}

@@ -1,0 +1,110 @@
+//! `connections`: what policies can name as source and target, the tables that are there, and whether a connection works.
+
+use anyhow::Result;
+use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
+use skein_model::ids::ConnectionName;
+use skein_protocol::api::{ConnectionRow, Page, SourceTable};
+
+use crate::args::ConnectionsArgs;
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::Format;
+use crate::output::{self, Table, note};
+
+pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArgs, format: Format) -> Result<Exit> {
+    let ConnectionsArgs { connection, name, text, free, limit, table, target, database } = arguments;
+    match (connection.as_deref(), name) {
+        (None, _) => list(&client()?, format),
+        (Some(connection), None) => tables(&client()?, connection, (text, free), limit, format),
+        (Some("check"), Some(name)) => {
+            let options = CheckOptions { table, target: target.map(ConnectionName), database };
+            let exit = show_check(&client()?, &name, &options, format)?;
+            if exit == Exit::Success && format == Format::Table {
+                output::next("list its tables", &["connections", &name]);
+            }
+            Ok(exit)
+        }
+        (Some(_), Some(extra)) => {
+            note!("error: unexpected argument {extra:?}");
+            note!("next: write `skein connections NAME` or `skein connections check NAME`");
+            Ok(Exit::Usage)
+        }
+    }
+}
+
+pub(crate) fn show_check(client: &Client, name: &str, options: &CheckOptions, format: Format) -> Result<Exit> {
+    let steps: Vec<CheckStep> = client.post(&format!("/v1/connections/{name}/check"), options)?;
+    let exit = if steps.iter().any(|step| step.result == CheckResult::Failed) { Exit::Failure } else { Exit::Success };
+    if output::document(format, &steps)? {
+        return Ok(exit);
+    }
+    let mut table = Table::new(&["RESULT", "STEP", "~CHECKED"]);
+    let mut problems = String::new();
+    for CheckStep { step, subject, result, found, problem } in steps {
+        let result = match result {
+            CheckResult::Ok => "ok",
+            CheckResult::Warning => "warning",
+            CheckResult::Skipped => "skipped",
+            CheckResult::Failed => "FAILED",
+        };
+        table.row(vec![result.into(), step.into(), format!("{subject}: {found}").into()]);
+        if let Some(problem) = problem {
+            problems.push_str(&output::fitted(&format!("\n{}\n", problem.what)));
+            problems
+                .push_str(&(output::hanging("  why:  ", &problem.why) + &output::hanging("  next: ", &problem.next)));
+        }
+    }
+    output::print(&(table.render() + &problems))?;
+    Ok(exit)
+}
+
+fn list(client: &Client, format: Format) -> Result<Exit> {
+    let rows: Vec<ConnectionRow> = client.get("/v1/connections", &[])?;
+    if output::document(format, &rows)? {
+        return Ok(Exit::Success);
+    }
+    let mut table = Table::new(&["CONNECTION", "KIND", "USE", "~ABOUT"]);
+    let source = rows.iter().filter(|row| row.source).min_by_key(|row| row.target).map(|row| row.name.0.clone());
+    if rows.is_empty() {
+        output::none("connections", false);
+        output::next("write some into the node's configuration", &["docs", "configuration"]);
+    }
+    for row in rows {
+        let uses = [(row.source, "source"), (row.target, "target")];
+        let uses: Vec<&str> = uses.into_iter().filter(|(is, _)| *is).map(|(_, name)| name).collect();
+        table.row(vec![row.name.0.into(), row.kind.into(), uses.join(", ").into(), row.about.into()]);
+    }
+    output::print(&table.render())?;
+    if let Some(source) = source {
+        output::next("list the tables of a source", &["connections", &source]);
+    }
+    Ok(Exit::Success)
+}
+
+fn tables(
+    client: &Client,
+    connection: &str,
+    (text, free): (Option<String>, bool),
+    limit: u32,
+    format: Format,
+) -> Result<Exit> {
+    let mut query: Vec<(&str, String)> = text.map(|text| ("text", text)).into_iter().collect();
+    if free {
+        query.push(("free", "true".to_owned()));
+    }
+    let page: Page<SourceTable> = client.pages(&format!("/v1/connections/{connection}/tables"), &query, limit)?;
+    if output::document(format, &page)? {
+        return Ok(Exit::Success);
+    }
+    let mut table = Table::new(&["TABLE", "~MIGRATED BY"]);
+    for row in &page.items {
+        let policies: Vec<&str> = row.policies.iter().map(|policy| policy.0.as_str()).collect();
+        table.row(vec![row.name.to_string().into(), policies.join(", ").into()]);
+    }
+    output::print(&table.render())?;
+    output::end_of_page(&page, "tables", !query.is_empty());
+    if page.items.iter().any(|row| row.policies.is_empty()) {
+        output::next("write a policy that selects tables", &["docs", "policy"]);
+    }
+    Ok(Exit::Success)
+}

@@ -1,0 +1,228 @@
+//! `fleet`: found one, let nodes join, look at it.
+
+pub(crate) mod demand;
+pub(crate) mod messages;
+pub(crate) mod node;
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, bail};
+use serde::{Deserialize, Serialize};
+use skein_ledger::members::pool::PoolLimits;
+use skein_model::hash::Hash256;
+use skein_model::ids::NodeId;
+use skein_protocol::api::{FleetView, JoinToken, RevokedToken, TokenRequest, TokenRow};
+use skein_protocol::rpc::peer::Secret;
+
+use crate::args::{FleetCommand, FleetInit};
+use crate::client::Client;
+use crate::client::names::Names;
+use crate::exit::Exit;
+use crate::node_program;
+use crate::output::Format;
+use crate::output::{self, Table, note};
+
+/// What `skein-node init` says that it made.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Founded {
+    /// The first node.
+    pub(crate) node: NodeId,
+    /// Its configuration.
+    pub(crate) config: String,
+    /// Its data folder.
+    pub(crate) data_dir: String,
+    /// The certificate of the authority that it made: callers trust the fleet's APIs by it.
+    pub(crate) ca_file: String,
+    /// Where its API will listen.
+    pub(crate) listen: String,
+    /// Where other nodes will reach it.
+    pub(crate) fleet_address: String,
+    /// The first join token.
+    pub(crate) token: String,
+    /// Until when it is valid, milliseconds since 1970.
+    pub(crate) expires_at: u64,
+}
+
+pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &FleetCommand, format: Format) -> Result<Exit> {
+    match command {
+        FleetCommand::Init(init) => found(init, format),
+        FleetCommand::Token { valid, pool, from, reason } => {
+            let pool = pool.map(|nodes| PoolLimits { nodes, networks: from.clone() });
+            token(&client()?, *valid, pool, reason, format)
+        }
+        FleetCommand::Demand => demand::run(&client()?, format),
+        FleetCommand::Tokens => tokens(&client()?, format),
+        FleetCommand::Revoke { join_token, reason } => revoke(&client()?, join_token, reason, format),
+        FleetCommand::Show => show(&client()?, format),
+    }
+}
+
+fn found(init: &FleetInit, format: Format) -> Result<Exit> {
+    let founded = init_node(&node_program::find()?, init)?;
+    if output::document(format, &founded)? {
+        return Ok(Exit::Success);
+    }
+    let Founded { config, data_dir, ca_file, listen, fleet_address, token, expires_at, .. } = &founded;
+    let field = |key, value: String| output::field(key, 15, &value);
+    let files = [
+        field("authority", format!("{data_dir}/ca.key: whoever has it can let nodes in. Keep a copy where it is safe")),
+        field("certificate", format!("{ca_file}: callers trust the fleet by it; give it to everybody")),
+        field("configuration", format!("{config}: write connections into it before the first policy")),
+        field("join token", format!("valid until {}, for one node:", output::time(*expires_at))),
+    ];
+    let (server, token_file) = (format!("https://{listen}"), format!("{data_dir}/token"));
+    let [config, server, token_file, member] =
+        [config, &server, &token_file, fleet_address].map(|word| output::quoted(word));
+    output::print(&format!(
+        "a fleet is founded; nothing runs yet
+
+{}
+  {token}
+
+next: start the first node
+  skein-node --config {config}
+look at it, on this machine
+  skein --server {server} --token-file {token_file} fleet show
+then, on each further machine, with its own configuration and token (skein fleet token)
+  skein-node --config FILE --join {member} --token TOKEN
+",
+        files.concat()
+    ))?;
+    Ok(Exit::Success)
+}
+
+/// Lets the node's program found a fleet; this one knows nothing of certificates.
+pub(crate) fn init_node(binary: &Path, init: &FleetInit) -> Result<Founded> {
+    let output = Command::new(binary)
+        .arg("init")
+        .arg("--dir")
+        .arg(&init.dir)
+        .args(["--listen", &init.listen, "--fleet-listen", &init.fleet_listen])
+        .args(["--valid-seconds", &init.valid.to_string(), "--zone", &init.zone])
+        .args(init.advertise.iter().flat_map(|advertise| ["--advertise", advertise]))
+        .stdin(Stdio::null())
+        .stderr(Stdio::inherit())
+        .output()
+        .with_context(|| format!("{} cannot be started", binary.display()))?;
+    if !output.status.success() {
+        bail!("the fleet was not founded ({})", output.status);
+    }
+    serde_json::from_slice(&output.stdout)
+        .with_context(|| format!("the output of {} init cannot be parsed", binary.display()))
+}
+
+fn token(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str, format: Format) -> Result<Exit> {
+    let admits = pool.as_ref().map_or_else(|| "one node".to_owned(), bounds);
+    let token = issue(client, valid, pool, reason)?;
+    if output::document(format, &token)? {
+        return Ok(Exit::Success);
+    }
+    note!("valid until {}, for {admits}:", output::time(token.expires_at));
+    output::print(&format!("{}\n", token.token))?;
+    note!("next: start the new node, with the ADDRESS of any node in `skein node list`");
+    note!("  skein-node --config FILE --join ADDRESS --token TOKEN");
+    Ok(Exit::Success)
+}
+
+fn bounds(pool: &PoolLimits) -> String {
+    format!("a pool of {} from {}", pool.nodes, pool.networks.join(", "))
+}
+
+fn tokens(client: &Client, format: Format) -> Result<Exit> {
+    let rows: Vec<TokenRow> = client.get("/v1/fleet/tokens", &[])?;
+    if output::document(format, &rows)? {
+        return Ok(Exit::Success);
+    }
+    if rows.is_empty() {
+        output::none("join tokens", false);
+        output::next("make one", &["fleet", "token"]);
+        return Ok(Exit::Success);
+    }
+    let names = Names::get(client);
+    let mut table = Table::new(&["TOKEN", "VALID UNTIL", "MADE BY", "~STATE"]);
+    for row in &rows {
+        let state = match (row.used_by, row.revoked) {
+            (Some(node), _) => format!("used by node {}", names.label(node)),
+            (None, true) => "revoked".to_owned(),
+            (None, false) => {
+                row.pool.as_ref().map_or_else(|| "open".to_owned(), |pool| format!("open, for {}", bounds(pool)))
+            }
+        };
+        table.row(vec![
+            row.token.to_string().into(),
+            output::time(row.expires_at).into(),
+            row.issued_by.clone().into(),
+            state.into(),
+        ]);
+    }
+    output::print(&table.render())?;
+    Ok(Exit::Success)
+}
+
+fn revoke(client: &Client, token: &str, reason: &str, format: Format) -> Result<Exit> {
+    let hash = hash_of(token)?;
+    let query = [("reason", reason.to_owned())];
+    let revoked: RevokedToken = client.delete(&format!("/v1/fleet/tokens/{hash}"), &query)?;
+    if !output::document(format, &revoked)? {
+        note!("the token is revoked");
+    }
+    Ok(Exit::Success)
+}
+
+/// What the fleet knows of a token: the secret itself stays here.
+fn hash_of(token: &str) -> Result<Hash256> {
+    let token = token.trim();
+    let hash = match token.split('.').collect::<Vec<_>>().as_slice() {
+        [hash] => hash.parse().ok(),
+        [_, secret, _] => secret.parse::<Hash256>().ok().map(|secret| Secret(secret.0).hash()),
+        _ => None,
+    };
+    hash.context("this is neither a join token nor the hash of one")
+}
+
+/// Asks for a join token.
+pub(crate) fn issue(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str) -> Result<JoinToken> {
+    let request = TokenRequest { valid_seconds: Some(valid), pool, reason: reason.to_owned() };
+    client.post("/v1/fleet/tokens", &request)
+}
+
+fn show(client: &Client, format: Format) -> Result<Exit> {
+    let view = client.fleet()?;
+    if output::document(format, &view)? {
+        return Ok(Exit::Success);
+    }
+    let trouble = view.trouble().map(|trouble| format!("{}\n\n", output::bold(&trouble))).unwrap_or_default();
+    let upgrade = view.upgrade().map(|upgrade| format!("{upgrade}\n")).unwrap_or_default();
+    output::say_lines(&format!("{trouble}{}\n{upgrade}\n", output::one_line(&head(&view))))?;
+    output::print(&node::table(&view.nodes, false))?;
+    suggest_silent(&view);
+    Ok(Exit::Success)
+}
+
+/// Leads to a node that does not answer; false if all do.
+pub(crate) fn suggest_silent(view: &FleetView) -> bool {
+    let Some(row) = view.nodes.iter().find(|row| row.is_silent()) else { return false };
+    let label = Names::of(&view.nodes).label(row.node);
+    output::next("see where the silent node runs and when it was heard", &["node", "show", &label]);
+    true
+}
+
+/// The fleet in a line.
+pub(crate) fn head(view: &FleetView) -> String {
+    let names = Names::of(&view.nodes);
+    let leader = match view.leader {
+        Some(leader) => format!("led by node {} (term {})", names.label(leader), view.term),
+        None => "without a leader".to_owned(),
+    };
+    let quorum = if view.quorum { "quorum" } else { "NO QUORUM: nothing can be recorded" };
+    format!(
+        "fleet {}, {leader}; {quorum}; voters {}; format {}; as node {} sees it",
+        // A node that founded no fleet has no authority to name it after.
+        if view.fleet.is_empty() { "of one node" } else { &view.fleet },
+        if view.voters.is_empty() { "none".to_owned() } else { names.labels(&view.voters) },
+        view.format,
+        names.label(view.answered_by)
+    )
+}

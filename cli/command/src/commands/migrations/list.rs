@@ -1,0 +1,162 @@
+//! `list`: migrations, page by page.
+
+use anyhow::{Result, bail};
+use skein_protocol::api::{Facets, Filter, MigrationRow, Page, ViewRow};
+use skein_protocol::stage::TableStage;
+
+use super::lifecycle::outages::OutageNotices;
+use crate::args::FilterArgs;
+use crate::client::Client;
+use crate::client::names;
+use crate::commands::warnings;
+use crate::exit::Exit;
+use crate::output::Format;
+use crate::output::{self, Cell, Table};
+use crate::progress::Progress;
+
+/// What `list` is asked for.
+pub(crate) struct Wanted<'a> {
+    pub(crate) filter: &'a FilterArgs,
+    pub(crate) view: Option<&'a str>,
+    pub(crate) facets: bool,
+    pub(crate) limit: u32,
+}
+
+pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Result<Exit> {
+    let query = filter(client, wanted.filter)?.parameters();
+    // What is said here takes the place of what the view says of the same thing.
+    let said = |part: &&str| !query.iter().any(|(name, _)| part.split('=').next() == Some(*name));
+    let view = wanted.view.map(|name| find_view(client, name)).transpose()?;
+    let kept: Vec<&str> = view.iter().flat_map(|view| view.query.split('&')).filter(said).collect();
+    let kept = kept.join("&");
+    if wanted.facets {
+        let facets: Facets = client.get(&format!("/v1/migrations/facets?{kept}"), &query)?;
+        if !output::document(format, &facets)? {
+            output::print(&counts(&facets))?;
+        }
+        return Ok(Exit::Success);
+    }
+    let page: Page<MigrationRow> = client.pages(&format!("/v1/migrations?{kept}"), &query, wanted.limit)?;
+    if output::document(format, &page)? {
+        return Ok(Exit::Success);
+    }
+    output::print(&table(&page.items))?;
+    output::tell(&warnings::missing_rows(&page.items));
+    OutageNotices::default().tell(client, &page.items, &mut Progress::new())?;
+    let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
+    output::end_of_page(&page, "migrations", filtered);
+    if let Some(row) = page.items.iter().find(|row| row.problem.is_some()) {
+        let purpose = format!("see the problem of {}", output::one_line(&row.dataset.to_string()));
+        output::next(&purpose, &["show", &row.id.to_string()]);
+    } else if page.total == 0 && !filtered {
+        output::suggest_first();
+    }
+    Ok(Exit::Success)
+}
+
+/// The view of this name; one's own, where others share one that is called the same.
+fn find_view(client: &Client, name: &str) -> Result<ViewRow> {
+    let mut named: Vec<ViewRow> = client.get("/v1/views", &[])?;
+    named.retain(|view| view.name == name);
+    named.sort_by(|one, other| one.audience.cmp(&other.audience));
+    match named.into_iter().next() {
+        Some(view) => Ok(view),
+        None => bail!("there is no view {name:?}; `skein view list` shows the saved views"),
+    }
+}
+
+/// The policy of these migrations, if they have the same.
+pub(crate) fn only_policy(rows: &[MigrationRow]) -> Option<&str> {
+    let first = &rows.first()?.policy;
+    rows.iter().all(|row| row.policy == *first).then_some(&first.0)
+}
+
+/// The filter as the node takes it.
+pub(crate) fn filter(client: &Client, arguments: &FilterArgs) -> Result<Filter> {
+    let FilterArgs {
+        state,
+        stage,
+        phase,
+        team,
+        policy,
+        strategy,
+        connection,
+        label,
+        code,
+        owner,
+        text,
+        superseded,
+        sort,
+    } = arguments.clone();
+    let superseded = superseded.then_some(true);
+    let (limit, cursor) = (None, None);
+    let owner = owner.map(|nodes| names::resolve_all(client, &nodes)).transpose()?;
+    Ok(Filter {
+        state,
+        stage,
+        consumers: None,
+        phase,
+        team,
+        policy,
+        strategy,
+        connection,
+        label,
+        code,
+        owner,
+        text,
+        superseded,
+        sort,
+        limit,
+        cursor,
+    })
+}
+
+/// One line for each value of each facet.
+fn counts(facets: &Facets) -> String {
+    let mut table = Table::new(&["BY", "~VALUE", ">MIGRATIONS"]);
+    for facet in &facets.facets {
+        for value in &facet.values {
+            let name = facet.name.as_str().to_owned();
+            table.row(vec![name.into(), value.value.clone().into(), output::number(value.count).into()]);
+        }
+    }
+    format!("{}{} migrations\n", table.render(), output::number(facets.total))
+}
+
+/// One line for each migration.
+pub(crate) fn table(rows: &[MigrationRow]) -> String {
+    let mut table = Table::new(&[
+        "TABLE",
+        "??TARGET",
+        "?POLICY",
+        "???>RUN",
+        "PHASE",
+        "?STAGE",
+        "?>BATCHES",
+        "?>ROWS OUT",
+        "PROBLEM",
+        "~LAG",
+        "??SINCE",
+    ]);
+    for row in rows {
+        table.row(vec![
+            row.dataset.to_string().into(),
+            row.present_name().to_string().into(),
+            row.policy.0.clone().into(),
+            row.run.to_string().into(),
+            Cell::phase_of(row),
+            row.stage.map(TableStage::name).unwrap_or_default().into(),
+            format!("{}/{}", row.batches_done, row.batches).into(),
+            output::number(row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows)).into(),
+            row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
+            row.follow
+                .as_ref()
+                .map(|follow| follow.summary.clone())
+                .or_else(|| row.old_rules.clone())
+                .unwrap_or_default()
+                .into(),
+            output::time(row.changed_at).into(),
+        ]);
+    }
+    table.render()
+}

@@ -1,0 +1,199 @@
+//! `quarantine`: what failed for good.
+
+use anyhow::{Result, bail};
+use skein_protocol::api::{ActionAnswer, CauseRow, MAX_PAGE, Page, QuarantineFilter, QuarantineRequest, QuarantineRow};
+
+use super::act::{Then, finish};
+use super::outcome::await_ends;
+use super::show::history;
+use crate::args::{QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
+use crate::client::Client;
+use crate::client::names::Names;
+use crate::exit::Exit;
+use crate::input::confirm;
+use crate::output::Format;
+use crate::output::{self, Table, note};
+
+/// Migrations that the preview of a bulk action names.
+const PREVIEW: usize = 10;
+
+pub(crate) fn run(client: &Client, command: &QuarantineCommand, format: Format) -> Result<Exit> {
+    match command {
+        QuarantineCommand::List { filter, limit } => list(client, filter, *limit, format),
+        QuarantineCommand::Causes { filter } => causes(client, filter, format),
+        QuarantineCommand::Show { migration } => {
+            let row: QuarantineRow = client.get(&format!("/v1/quarantine/{migration}"), &[])?;
+            if !output::document(format, &row)? {
+                output::print(&text(&row, &Names::get(client)))?;
+                let purpose = "once the cause is gone, replay it (or discard it)";
+                output::next(purpose, &["quarantine", "replay", &row.row.id.to_string()]);
+            }
+            Ok(Exit::Success)
+        }
+        QuarantineCommand::Replay(action) => act(client, "replay", action, format),
+        QuarantineCommand::Discard(action) => act(client, "discard", action, format),
+    }
+}
+
+fn list(client: &Client, filter: &QuarantineFilterArgs, limit: u32, format: Format) -> Result<Exit> {
+    let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(filter), limit)?;
+    if output::document(format, &page)? {
+        return Ok(Exit::Success);
+    }
+    output::print(&table(&page.items))?;
+    let query = query(filter);
+    output::end_of_page(&page, "quarantined migrations", !query.is_empty());
+    let Some(first) = page.items.first() else { return Ok(Exit::Success) };
+    let problems = page.items.iter().map(|row| (row.row.dataset.to_string(), &row.problem));
+    output::print(&format!("\n{}", output::by_cause("quarantined", problems)))?;
+    let purpose = format!("see the history of {}", output::one_line(&first.row.dataset.to_string()));
+    output::next(&purpose, &["quarantine", "show", &first.row.id.to_string()]);
+    let options = if query.is_empty() { vec!["--all".to_owned()] } else { options(query) };
+    let words: Vec<&str> = ["quarantine", "replay"].into_iter().chain(options.iter().map(String::as_str)).collect();
+    output::next("once the cause is gone, replay them (or discard them)", &words);
+    Ok(Exit::Success)
+}
+
+fn causes(client: &Client, filter: &QuarantineFilterArgs, format: Format) -> Result<Exit> {
+    let causes: Vec<CauseRow> = client.get("/v1/quarantine/causes", &query(filter))?;
+    if output::document(format, &causes)? {
+        return Ok(Exit::Success);
+    }
+    let mut table = Table::new(&[">COUNT", "CAUSE", "PROBLEM", "~WHY", "?LAST"]);
+    for cause in &causes {
+        table.row(vec![
+            cause.count.to_string().into(),
+            cause.key.clone().into(),
+            cause.code.to_string().into(),
+            cause.why.clone().into(),
+            output::time(cause.last).into(),
+        ]);
+    }
+    output::print(&table.render())?;
+    match causes.first() {
+        None => output::none("quarantined migrations", !query(filter).is_empty()),
+        Some(first) => {
+            let options = options(query(&QuarantineFilterArgs { cause: Some(first.key.clone()), ..filter.clone() }));
+            let words: Vec<&str> =
+                ["quarantine", "list"].into_iter().chain(options.iter().map(String::as_str)).collect();
+            output::next("see the tables with the most frequent cause", &words);
+        }
+    }
+    Ok(Exit::Success)
+}
+
+fn query(filter: &QuarantineFilterArgs) -> Vec<(&'static str, String)> {
+    let QuarantineFilterArgs { policy, code, cause, label, text } = filter;
+    let all = [("policy", policy), ("code", code), ("cause", cause), ("label", label), ("text", text)];
+    all.into_iter().filter_map(|(key, value)| Some((key, value.clone()?))).collect()
+}
+
+/// A filter as it is typed: its options have the names of its parameters.
+fn options(query: Vec<(&'static str, String)>) -> Vec<String> {
+    query.into_iter().flat_map(|(name, value)| [format!("--{name}"), value]).collect()
+}
+
+fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -> Result<Exit> {
+    let (chosen, total) = preview(client, action)?;
+    if total == 0 {
+        bail!("nothing is chosen: skein quarantine list shows what there is");
+    }
+    if !action.yes {
+        output::tell(&table(&chosen[..chosen.len().min(PREVIEW)]));
+        if total > PREVIEW as u64 {
+            note!("… and {} more", total - PREVIEW as u64);
+        }
+    }
+    let what = if verb == "discard" { "They end as cancelled." } else { "Each restarts from the beginning." };
+    if !confirm(&format!("{verb} {}? {what}", output::counted(total, "migration", "migrations")), action.yes)? {
+        bail!("nothing was done");
+    }
+    let named = !action.migrations.is_empty();
+    let request = QuarantineRequest {
+        migrations: if named { chosen.iter().map(|row| row.row.id).collect() } else { Vec::new() },
+        filter: (!named).then(|| filter(&action.filter)),
+        reason: action.reason.clone(),
+    };
+    let mut answer: ActionAnswer = client.post(&format!("/v1/quarantine/{verb}"), &request)?;
+    let rows: Vec<_> = chosen.into_iter().map(|row| row.row).collect();
+    if verb == "discard" {
+        await_ends(client, &mut answer, &rows)?;
+    }
+    finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, &[], format)
+}
+
+/// What is chosen (of a filter the first page), and how many that are.
+fn preview(client: &Client, action: &QuarantineAction) -> Result<(Vec<QuarantineRow>, u64)> {
+    if action.migrations.is_empty() {
+        let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(&action.filter), PREVIEW as u32)?;
+        return Ok((page.items, page.total));
+    }
+    let asked = query(&action.filter);
+    if !asked.is_empty() {
+        bail!("name migrations or give a filter, not both");
+    }
+    if action.migrations.len() > MAX_PAGE as usize {
+        bail!("at most {MAX_PAGE} migrations can be named at once; use a filter");
+    }
+    let get = |name: &String| client.get::<QuarantineRow>(&format!("/v1/quarantine/{name}"), &[]);
+    let rows: Vec<QuarantineRow> = action.migrations.iter().map(get).collect::<Result<_>>()?;
+    let total = rows.len() as u64;
+    Ok((rows, total))
+}
+
+fn filter(arguments: &QuarantineFilterArgs) -> QuarantineFilter {
+    let QuarantineFilterArgs { policy, code, cause, label, text } = arguments.clone();
+    let policy = policy.map(skein_model::ids::PolicyName);
+    QuarantineFilter { policy, code, cause, label, text, ..QuarantineFilter::default() }
+}
+
+fn table(rows: &[QuarantineRow]) -> String {
+    let mut table = Table::new(&["TABLE", "?POLICY", "??>RUN", "??FROM", "PROBLEM", "?SINCE"]);
+    for row in rows {
+        table.row(vec![
+            row.row.dataset.to_string().into(),
+            row.row.policy.0.clone().into(),
+            row.row.run.to_string().into(),
+            row.row.from.map(|phase| phase.as_str()).unwrap_or_default().into(),
+            row.problem.code.to_string().into(),
+            output::time(row.since).into(),
+        ]);
+    }
+    table.render()
+}
+
+fn text(row: &QuarantineRow, names: &Names) -> String {
+    let about = &row.row;
+    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&about.dataset.to_string()), about.target));
+    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
+    line("id", &about.id.to_string());
+    line("policy", &format!("{}, generation {}", about.policy, about.generation));
+    let from = about.from.map_or_else(|| "?".to_owned(), |phase| phase.to_string());
+    line("failed in", &format!("{from}, run {}, at {}", about.run, output::time(row.since)));
+    line("node", &format!("{}, epoch {}", names.label(about.owner), row.epoch));
+    line("attempts", &format!("{} allowed", row.attempts));
+    if row.work_failures > 0 {
+        line("failures", &format!("{} in phase {from}", row.work_failures));
+    }
+    line("problem", &format!("{}: {}", row.problem.code, row.problem.what));
+    line("  why", &row.problem.why);
+    line("  to do", &row.problem.next);
+    for blob in &row.evidence {
+        line(&blob.what, &format!("/v1/blobs/{}", blob.hash));
+    }
+    if !row.batches.is_empty() {
+        let mut batches = Table::new(&["BATCH", ">FAILURES", "~DIED ON", "PROBLEM", "~WHY"]);
+        for batch in &row.batches {
+            let problem = batch.problem.as_ref();
+            batches.row(vec![
+                batch.id.clone().into(),
+                batch.failures.to_string().into(),
+                names.labels(&batch.deaths).into(),
+                problem.map(|problem| problem.code.to_string()).unwrap_or_default().into(),
+                problem.map(|problem| problem.why.clone()).unwrap_or_default().into(),
+            ]);
+        }
+        text.push_str(&format!("\n{}", batches.render()));
+    }
+    format!("{text}\n{}", history(&row.history))
+}

@@ -1,0 +1,189 @@
+//! `sync` and `rounds`: published tables whose sources are still written.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use anyhow::Result;
+use skein_ledger::Phase;
+use skein_model::ids::{MigrationId, PolicyName};
+use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationDetail, MigrationRow, RoundRow, SyncRequest};
+
+use super::act::{MIGRATIONS_PER_REQUEST, refusals};
+use super::lifecycle::outages::OutageNotices;
+use super::selection::{Selection, WithSkipped, unless_published};
+use crate::args::Choice;
+use crate::client::Client;
+use crate::commands::warnings;
+use crate::exit::Exit;
+use crate::output::Format;
+use crate::output::{self, Cell, Table, note};
+use crate::progress::Progress;
+
+pub(super) const INTERVAL: Duration = Duration::from_millis(100);
+/// More tables are read from their policies' lists.
+const READ_SINGLY: usize = 10;
+
+pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format) -> Result<Exit> {
+    let Selection { tables, skipped } = published(client, choice, format)?;
+    output::tell(&warnings::missing_rows(&tables));
+    let (rows, answer) = request(client, tables, wait)?;
+    output::tell(&refusals(&answer.refused));
+    let accepted = if answer.refused.is_empty() { Exit::Success } else { Exit::Failure };
+    if !wait {
+        if !output::document(format, &WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
+            note!("sync: requested for {}", output::counted(answer.done.into(), "table", "tables"));
+            output::next("see how far they are", &["list"]);
+        }
+        return Ok(accepted);
+    }
+    if !output::document(format, &serde_json::json!({ "tables": rows, "refused": answer.refused, "skipped": skipped }))?
+    {
+        output::tell(&rows.iter().map(warnings::of_row).collect::<String>());
+        output::print(&outcomes(&rows))?;
+    }
+    let is_in_step =
+        |row: &&MigrationRow| row.phase == Phase::Committed && row.follow.as_ref().is_some_and(|one| one.behind == 0);
+    let Some(behind) = rows.iter().find(|row| !is_in_step(row)) else { return Ok(accepted) };
+    let table = output::one_line(&behind.dataset.to_string());
+    match &behind.follow {
+        _ if behind.phase != Phase::Committed => {
+            output::next("see what it waits for", &["show", &behind.id.to_string()])
+        }
+        Some(FollowStatus { problem: Some(problem), .. }) => output::tell(&output::explained(problem, true)),
+        Some(follow) if follow.held > 0 => {
+            note!("{table} has partitions that a rollback holds, or that a job is still writing");
+            output::next("copy the held ones again", &["resume", &behind.id.to_string()]);
+        }
+        _ => note!("a job is still writing {table}; sync again when it has ended"),
+    }
+    Ok(Exit::NotCommitted)
+}
+
+/// Asks for a round of each table. Returns those that accepted, after their rounds if `wait`.
+pub(crate) fn request(
+    client: &Client,
+    mut chosen: Vec<MigrationRow>,
+    wait: bool,
+) -> Result<(Vec<MigrationRow>, ActionAnswer)> {
+    let mut answer = ActionAnswer::default();
+    for part in chosen.chunks(MIGRATIONS_PER_REQUEST) {
+        answer.add(client.post("/v1/sync", &SyncRequest { migrations: part.iter().map(|row| row.id).collect() })?);
+    }
+    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
+    chosen.retain(|row| !refused.contains(&row.id));
+    Ok((if wait { await_rounds(client, chosen)? } else { chosen }, answer))
+}
+
+/// The tables that are named, and the published ones that the filters select.
+pub(super) fn published(client: &Client, choice: &Choice, format: Format) -> Result<Selection> {
+    // A published table that waits for a person is asked for too: a pipeline must hear that it is not in step.
+    Selection::read(client, choice, unless_published)?
+        .announced(format, "none of these tables is published\nnext: `skein list` shows their phases")
+}
+
+/// Waits until each table has answered the syncs that were requested so far, or needs a person.
+fn await_rounds(client: &Client, open: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
+    let mut wanted = BTreeMap::new();
+    await_tables(client, open, |id, follow| follow.syncs_answered < *wanted.entry(id).or_insert(follow.syncs_requested))
+}
+
+/// Waits until no table is busy any more. One that needs a person is not waited for.
+pub(super) fn await_tables(
+    client: &Client,
+    mut open: Vec<MigrationRow>,
+    mut is_busy: impl FnMut(MigrationId, &FollowStatus) -> bool,
+) -> Result<Vec<MigrationRow>> {
+    let (mut progress, mut done) = (Progress::new(), Vec::new());
+    let mut outages = OutageNotices::default();
+    while !open.is_empty() {
+        for row in read_again(client, &std::mem::take(&mut open))? {
+            let is_open =
+                row.phase == Phase::Committed && row.follow.as_ref().is_some_and(|follow| is_busy(row.id, follow));
+            if is_open { open.push(row) } else { done.push(row) }
+        }
+        if !open.is_empty() {
+            outages.tell(client, &open, &mut progress)?;
+            progress.show(&format!("{} of {} tables have answered", done.len(), done.len() + open.len()));
+            std::thread::sleep(INTERVAL);
+        }
+    }
+    progress.finish(&format!("{0} of {0} tables have answered", done.len()));
+    done.sort_by(|one, other| one.dataset.cmp(&other.dataset));
+    Ok(done)
+}
+
+fn read_again(client: &Client, rows: &[MigrationRow]) -> Result<Vec<MigrationRow>> {
+    if rows.len() <= READ_SINGLY {
+        let read =
+            |row: &MigrationRow| Ok(client.get::<MigrationDetail>(&format!("/v1/migrations/{}", row.id), &[])?.row);
+        return rows.iter().map(read).collect();
+    }
+    let (ids, policies): (BTreeSet<MigrationId>, BTreeSet<&PolicyName>) =
+        rows.iter().map(|row| (row.id, &row.policy)).unzip();
+    let mut found = Vec::new();
+    for policy in policies {
+        let page = client.migrations(&[("policy", policy.0.clone()), ("superseded", "true".to_owned())], u32::MAX)?;
+        found.extend(page.items.into_iter().filter(|row| ids.contains(&row.id)));
+    }
+    Ok(found)
+}
+
+fn outcomes(rows: &[MigrationRow]) -> String {
+    let mut table = Table::new(&["TABLE", "PHASE", "?>ROWS", "~LAG", "PROBLEM"]);
+    for row in rows {
+        table.row(vec![
+            row.dataset.to_string().into(),
+            Cell::phase_of(row),
+            row.follow.as_ref().map(|follow| output::number(follow.rows)).unwrap_or_default().into(),
+            row.follow
+                .as_ref()
+                .map(|follow| follow.question.as_ref().unwrap_or(&follow.summary).clone())
+                .unwrap_or_default()
+                .into(),
+            row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
+        ]);
+    }
+    table.render()
+}
+
+pub(crate) fn list(client: &Client, migration: &str, limit: u32, format: Format) -> Result<Exit> {
+    let rounds: Vec<RoundRow> =
+        client.get(&format!("/v1/migrations/{migration}/rounds"), &[("limit", limit.to_string())])?;
+    if !output::document(format, &rounds)? {
+        output::print(&table(&rounds))?;
+        if rounds.is_empty() {
+            note!("no round has changed this table");
+            output::next("copy what has changed in its source", &["sync", migration, "--wait"]);
+        }
+    }
+    Ok(Exit::Success)
+}
+
+/// One line for each round. Only a round whose rows were read back with the expected checksum has a record.
+pub(crate) fn table(rounds: &[RoundRow]) -> String {
+    let mut table = Table::new(&[
+        ">ROUND",
+        "??TIME",
+        "~CHANGE",
+        ">ADDED",
+        ">REMOVED",
+        "?>ROWS",
+        "CHECKSUM",
+        "???BY",
+        "????SNAPSHOT",
+    ]);
+    for round in rounds {
+        table.row(vec![
+            round.number.to_string().into(),
+            output::time(round.validated_at).into(),
+            round.summary.clone().into(),
+            output::number(round.rows_added).into(),
+            output::number(round.rows_removed).into(),
+            output::number(round.rows).into(),
+            round.checksum().into(),
+            round.requested_by.clone().unwrap_or_default().into(),
+            round.snapshot.clone().unwrap_or_default().into(),
+        ]);
+    }
+    table.render()
+}

@@ -1,0 +1,164 @@
+//! `lint`, `apply`, `policies`.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use skein_ledger::Phase;
+use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
+
+use super::{wait, warnings};
+use crate::args::{PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::input::{again, read_document, read_policy};
+use crate::output::Format;
+use crate::output::{self, Cell, Table, note};
+
+/// Checks a document here; no node is needed for that.
+pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
+    let text = read_document(file)?;
+    let answer = LintAnswer::of(&text);
+    if !output::document(format, &answer)? {
+        let name = file.display();
+        match &answer.policy {
+            Some(policy) => {
+                answer.warnings.iter().try_for_each(|warning| output::say(&format!("{name}: warning: {warning}\n")))?;
+                output::say(&format!("{name}: policy {policy} is valid\n"))?;
+                output::next("see what it would do", &["plan", &again(file)]);
+            }
+            None => {
+                for error in &answer.errors {
+                    output::say(&format!("{name}:{error}\n"))?;
+                }
+            }
+        }
+    }
+    Ok(if answer.errors.is_empty() { Exit::Success } else { Exit::Failure })
+}
+
+/// How a policy is applied.
+pub(crate) struct Options<'a> {
+    pub(crate) wait: bool,
+    pub(crate) key: Option<&'a str>,
+    pub(crate) reason: &'a str,
+}
+
+pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format: Format) -> Result<Exit> {
+    let text = read_policy(file)?;
+    let Options { wait, key, reason } = *options;
+    // With a key the request may go on to another node, whatever became of it at the first.
+    let own = key.is_none().then(fresh_key).transpose()?;
+    let answer: ApplyAnswer =
+        client.post_policy("/v1/policies", &[("reason", reason)], &text, key.or(own.as_deref()))?;
+    if wait {
+        show_applied(&answer, Format::Table)?;
+        return wait::run(client, &answer.policy.0, None, format);
+    }
+    show_applied(&answer, format)?;
+    if format == Format::Table {
+        output::next("follow it until it is done or needs a person", &["wait", &answer.policy.0]);
+    }
+    Ok(Exit::Success)
+}
+
+/// A key that nobody used before.
+fn fresh_key() -> Result<String> {
+    let mut bytes = [0_u8; 16];
+    File::open("/dev/urandom").and_then(|mut random| random.read_exact(&mut bytes)).context("no random bytes")?;
+    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+}
+
+fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
+    if format != Format::Table {
+        output::document(format, answer)?;
+        return Ok(());
+    }
+    let ApplyAnswer { policy, generation, changed, created, superseded, kept, warnings, published } = answer;
+    output::tell(&warnings::of_policy(warnings, published));
+    let kept = kept.saturating_sub(warnings::outdated(published));
+    let text = if *changed {
+        let created = output::counted((*created).into(), "migration", "migrations");
+        let mut text = format!("policy {policy}, generation {generation}: {created} created");
+        if *superseded > 0 {
+            text.push_str(&format!(", {superseded} superseded"));
+        }
+        if kept > 0 {
+            text.push_str(&format!(", {kept} kept as they are"));
+        }
+        text
+    } else {
+        format!("policy {policy}, generation {generation}: nothing to do, it was applied before")
+    };
+    note!("{}", [vec![text], warnings::counts(published)].concat().join(", "));
+    Ok(())
+}
+
+pub(crate) fn look(client: &Client, arguments: &PoliciesArgs, format: Format) -> Result<Exit> {
+    match &arguments.command {
+        Some(PoliciesCommand::Show { policy }) => show(client, policy, format),
+        None => list(client, &arguments.filter, arguments.limit, format),
+    }
+}
+
+fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
+    let detail: PolicyDetail = client.get(&format!("/v1/policies/{policy}"), &[])?;
+    if output::document(format, &detail)? {
+        return Ok(Exit::Success);
+    }
+    let PolicyDetail { row, generations, document } = &detail;
+    let head = format!("{} of {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
+    let mut text = output::fitted(&head);
+    let mut phases = Table::new(&["PHASE", ">MIGRATIONS"]);
+    for (phase, count) in &row.phases {
+        phases.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);
+    }
+    let mut applied = Table::new(&[">GENERATION", "APPLIED", "BY", ">NEW MIGRATIONS"]);
+    for one in generations {
+        applied.row(vec![
+            one.generation.to_string().into(),
+            output::time(one.applied_at).into(),
+            one.applied_by.clone().unwrap_or_else(|| "(not known any more)".to_owned()).into(),
+            output::number(u64::from(one.created)).into(),
+        ]);
+    }
+    let document = output::yaml(document)?;
+    text.push_str(&format!("{}\n{}\n{document}", phases.render(), applied.render()));
+    output::print(&text)?;
+    Ok(Exit::Success)
+}
+
+fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) -> Result<Exit> {
+    let page: Page<PolicyRow> = client.pages("/v1/policies", &query(filter), limit)?;
+    if output::document(format, &page)? {
+        return Ok(Exit::Success);
+    }
+    let mut table =
+        Table::new(&["POLICY", "?>GENERATION", "OWNER", "??>PRIORITY", ">MIGRATIONS", ">COMMITTED", "?APPLIED"]);
+    for row in &page.items {
+        let all: u32 = row.phases.values().sum();
+        let committed = row.phases.get(&Phase::Committed).copied().unwrap_or(0);
+        table.row(vec![
+            row.name.0.clone().into(),
+            row.generation.to_string().into(),
+            row.owner.clone().into(),
+            row.priority.to_string().into(),
+            output::number(u64::from(all)).into(),
+            output::number(u64::from(committed)).into(),
+            output::time(row.applied_at).into(),
+        ]);
+    }
+    output::print(&table.render())?;
+    let filtered = !query(filter).is_empty();
+    output::end_of_page(&page, "policies", filtered);
+    if page.total == 0 && !filtered {
+        output::suggest_first();
+    }
+    Ok(Exit::Success)
+}
+
+fn query(filter: &PolicyFilterArgs) -> Vec<(&'static str, String)> {
+    let all = [("label", &filter.label), ("text", &filter.text)];
+    all.into_iter().filter_map(|(key, value)| Some((key, value.clone()?))).collect()
+}

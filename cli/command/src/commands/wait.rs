@@ -1,0 +1,128 @@
+//! `wait`: until the migrations of a policy have come to rest.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use serde::Serialize;
+use skein_ledger::Phase;
+use skein_protocol::api::{MigrationRow, Status};
+
+use super::migrations::attention;
+use crate::client::Client;
+use crate::commands::status;
+use crate::exit::Exit;
+use crate::output::Format;
+use crate::output::{self, note};
+use crate::progress::Progress;
+
+/// The node is asked often at first, because small tables take a moment.
+const FIRST_INTERVAL: Duration = Duration::from_millis(20);
+const LAST_INTERVAL: Duration = Duration::from_millis(250);
+/// A status costs the node time for each table of the policy, so a large policy is polled less often.
+const INTERVAL_PER_TABLE: Duration = Duration::from_micros(200);
+const LONGEST_INTERVAL: Duration = Duration::from_secs(2);
+/// Migrations that the document lists.
+const LISTED: u32 = 100;
+
+/// The document of `wait`: the status, and what a pipeline decides on.
+#[derive(Debug, Serialize)]
+struct WaitResult<'a> {
+    outcome: &'static str,
+    /// Migrations that wait for a person.
+    waiting: Vec<MigrationRow>,
+    #[serde(flatten)]
+    status: &'a Status,
+}
+
+pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: Format) -> Result<Exit> {
+    let (began, timeout) = (Instant::now(), timeout.map(Duration::from_secs));
+    let client = &client.with_deadline(timeout);
+    let status =
+        until(client, policy, |status| at_rest(status) || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
+    let has = |phase: Phase| status.phases.get(&phase).is_some_and(|count| *count > 0);
+    let (outcome, exit) =
+        match [Phase::Quarantined, Phase::Paused, Phase::Approval].into_iter().find(|phase| has(*phase)) {
+            _ if !at_rest(&status) => ("timeout", Exit::TimedOut),
+            Some(phase) => (phase.as_str(), Exit::NotCommitted),
+            None if has(Phase::Cancelled) || has(Phase::RolledBack) => ("ended", Exit::NotCommitted),
+            None if has(Phase::Compared) => ("compared", Exit::Success),
+            None => ("committed", Exit::Success),
+        };
+    if format != Format::Table {
+        let waiting = client.migrations(
+            &[("policy", policy.to_owned()), ("phase", "approval,paused,quarantined".to_owned())],
+            LISTED,
+        )?;
+        output::document(format, &WaitResult { outcome, waiting: waiting.items, status: &status })?;
+    }
+    match exit {
+        Exit::Success if format == Format::Table => {
+            let what = if has(Phase::Compared) { "see what was compared" } else { "see what was migrated" };
+            output::next(what, &["report", "--policy", policy])
+        }
+        Exit::TimedOut => note!("the time is up; the migrations go on"),
+        Exit::NotCommitted if !attention::tell(client, &status, Some(policy)) => {
+            output::next("see those that were cancelled or rolled back", &["list", "--policy", policy]);
+        }
+        _ => {}
+    }
+    Ok(exit)
+}
+
+/// Shows progress until `done` holds. Returns the last status.
+pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> bool) -> Result<Status> {
+    let (mut progress, began) = (Progress::new(), Instant::now());
+    let (mut interval, mut were_active) = (FIRST_INTERVAL, 0);
+    let mut had_outage = false;
+    loop {
+        let status = status::get(client, Some(policy))?;
+        let has_outage = status.waiting_for_outages > 0;
+        if has_outage && !had_outage {
+            // On a terminal, the line of progress is cut off before the connection's error.
+            progress.end(status.trouble.as_deref().unwrap_or_default());
+        }
+        had_outage = has_outage;
+        // Until a batch has ended, the estimate rests on no measurement.
+        let ends_in_seconds = if status.batches_done == 0 { None } else { status.ends_in_seconds };
+        let line = status::line(&Status { ends_in_seconds, ..status.clone() });
+        if done(&status) {
+            progress.end(&line);
+            return Ok(status);
+        }
+        // Tables that are not planned yet have no batches, and count as one each.
+        let unplanned: u32 =
+            [Phase::Queued, Phase::Preparation].iter().filter_map(|phase| status.phases.get(phase)).sum();
+        progress.show_share(status.batches_done, status.batches + u64::from(unplanned), &line);
+        let for_size = (INTERVAL_PER_TABLE * status.phases.values().sum()).min(LONGEST_INTERVAL);
+        let usual = (began.elapsed() / 20).clamp(FIRST_INTERVAL, LAST_INTERVAL).max(for_size);
+        let active = status.phases.iter().filter(|(phase, _)| phase.is_active()).map(|(_, count)| count).sum();
+        interval = next_interval(interval, were_active, active).min(usual);
+        were_active = active;
+        std::thread::sleep(interval);
+    }
+}
+
+/// Half the time that the active migrations need at the last interval's rate, so the end is seen when it comes.
+fn next_interval(last: Duration, were_active: u32, active: u32) -> Duration {
+    let ended = were_active.saturating_sub(active);
+    (last * active / 2).checked_div(ended).unwrap_or(last * 2).max(FIRST_INTERVAL)
+}
+
+/// True when nothing goes on without a person.
+pub(crate) fn at_rest(status: &Status) -> bool {
+    status.syncing == 0 && status.phases.iter().all(|(phase, count)| *count == 0 || !phase.is_active())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn polls_get_closer_as_the_last_migrations_end_and_further_apart_while_none_does() {
+        let second = Duration::from_secs(1);
+        assert_eq!(next_interval(second, 120, 20), second / 10);
+        assert_eq!(next_interval(second, 1000, 1), FIRST_INTERVAL);
+        assert_eq!(next_interval(second, 1, 1), 2 * second);
+        assert_eq!(next_interval(second, 0, 5), 2 * second);
+    }
+}

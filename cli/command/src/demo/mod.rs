@@ -1,0 +1,296 @@
+//! `demo`: the whole thing on this machine, in the order in which a person would do it.
+//!
+//! In: a folder and a size. Out: a sample warehouse, a fleet of nodes as processes of their own, a migrated lake.
+//! Running it again in the same folder goes on where it ended.
+
+mod consumers;
+mod elastic;
+mod files;
+mod finish;
+mod fleet;
+mod live;
+mod node;
+mod stuck;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use skein_ledger::Phase;
+use skein_model::ids::NodeId;
+use skein_protocol::api::{ApplyAnswer, MigrationDetail, MigrationRow, PlanDecision, Report};
+use skein_protocol::assess::{AssessRequest, TableStatus};
+
+use crate::args::DemoArgs;
+use crate::client::Client;
+use crate::commands::wait;
+use crate::exit::Exit;
+use crate::output::{self, Table, note};
+use crate::{commands, node_program};
+use files::Layout;
+use fleet::Fleet;
+
+/// Plans that are shown one by one; of more the rest is counted.
+const SHOWN_PLANS: usize = 15;
+/// Migrations whose batches are counted node by node: each is asked for alone.
+const COUNTED_MIGRATIONS: u32 = 200;
+
+pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
+    let layout = Layout::prepare(&arguments.dir)?;
+    if arguments.elastic && layout.config(1).exists() && !layout.root().join("machines").exists() {
+        bail!(
+            "{} holds a demonstration with a fixed fleet\nnext: name another folder with --dir",
+            layout.root().display()
+        );
+    }
+    let binary = node_program::find()?;
+    step("A legacy warehouse in Hive's layout, and a fleet of nodes");
+    node::sample(&binary, &layout, arguments)?;
+    stuck::write(&layout)?;
+    let mut fleet = Fleet::start(&binary, &layout, arguments)?;
+    let outcome = migrate(&mut fleet, &layout, arguments);
+    if arguments.exit || outcome.is_err() {
+        fleet.stop()?;
+    }
+    let exit = outcome?;
+    if !arguments.exit {
+        go_on(&fleet, &layout, arguments);
+    }
+    Ok(exit)
+}
+
+fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<Exit> {
+    let DemoArgs { kill_one, elastic, verbose, .. } = *arguments;
+    let client = &fleet.client.clone();
+    let policy = layout.write_policy(arguments.live)?;
+    step("Assess it");
+    assess(client)?;
+    step("Write a policy: one column added, duplicates removed");
+    output::print(&policy)?;
+    step("Plan, approve and copy");
+    show_plan(client, &policy, verbose)?;
+    let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "a demonstration")], &policy, None)?;
+    let name = applied.policy.0.clone();
+    wait::until(client, &name, |status| {
+        [Phase::Queued, Phase::Preparation].iter().all(|phase| status.phases.get(phase).is_none_or(|count| *count == 0))
+    })?;
+    approve(client, &name)?;
+    let began = std::time::Instant::now();
+    let killed = if kill_one { fleet.kill_one(&name)? } else { None };
+    if elastic {
+        elastic::follow(client, &name)?;
+    }
+    let status = wait::until(client, &name, wait::at_rest)?;
+    let took = began.elapsed();
+    let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
+    let all: u32 = status.phases.values().sum();
+    output::say(&format!(
+        "{committed} of {all} tables are published after {}.{} s: {} rows read, {} exact duplicates removed, {} written\n",
+        took.as_secs(),
+        took.subsec_millis() / 100,
+        output::number(status.rows_in),
+        output::number(status.rows_removed),
+        output::number(status.rows_out),
+    ))?;
+    match killed {
+        Some(killed) => {
+            step("What the killed node had begun");
+            fleet.show_adoption(&killed)?;
+        }
+        None if kill_one => output::tell("nothing was left to be taken over: try more --datasets or --rows\n"),
+        None => {}
+    }
+    show_report(client, &name, verbose)?;
+    if verbose {
+        step("Who did the work");
+        show_shares(client, &name)?;
+    }
+    if elastic {
+        step("The fleet shrinks again");
+        elastic::show_curve(client)?;
+    }
+    // The nodes of a folder that an earlier release has made lack the connection.
+    if client
+        .get::<Vec<skein_protocol::api::ConnectionRow>>("/v1/connections", &[])?
+        .iter()
+        .any(|row| row.name.0 == "exports")
+    {
+        stuck::mend(client, verbose)?;
+    }
+    if committed < all {
+        return trouble(client, &name);
+    }
+    if arguments.live {
+        live::write(client, layout)?;
+    }
+    step("Scan the code that uses the tables");
+    consumers::scan(client, layout, &name)?;
+    step("Cut over, and retire the old tables");
+    finish::cut_over(client, &name)?;
+    finish::retire(client, &name)?;
+    finish::show_programme(client)?;
+    Ok(Exit::Success)
+}
+
+fn assess(client: &Client) -> Result<()> {
+    let totals = crate::local::assess::await_result(client, "legacy", &AssessRequest::default())?.totals;
+    let ready = totals.count(TableStatus::Ready) + totals.count(TableStatus::Selected);
+    let size = format!("{} in {}", output::bytes(totals.bytes), output::counted(totals.files, "file", "files"));
+    output::say(&format!("{ready} of {} tables can be copied as they are: {size}\n", totals.tables))
+}
+
+/// How many batches each node ran, whoever owns their migrations now.
+fn show_shares(client: &Client, policy: &str) -> Result<()> {
+    let page = client.migrations(&[("policy", policy.to_owned())], COUNTED_MIGRATIONS)?;
+    let mut shares: BTreeMap<NodeId, (u64, u64)> = BTreeMap::new();
+    for row in &page.items {
+        let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+        for batch in &detail.batches {
+            if let Some(runner) = batch.node {
+                let share = shares.entry(runner).or_default();
+                share.0 += 1;
+                share.1 += batch.rows_in;
+            }
+        }
+    }
+    let mut table = Table::new(&["NODE", ">BATCHES", ">ROWS READ"]);
+    for (node, (batches, rows)) in shares {
+        table.row(vec![node.to_string().into(), output::number(batches).into(), output::number(rows).into()]);
+    }
+    output::print(&table.render())?;
+    if page.total > page.items.len() as u64 {
+        output::print(&format!("of the first {} migrations\n", output::number(page.items.len() as u64)))?;
+    }
+    Ok(())
+}
+
+fn step(title: &str) {
+    output::tell(&format!("\n{}\n", output::bold(&format!("== {title}"))));
+}
+
+fn show_plan(client: &Client, policy: &str, verbose: bool) -> Result<()> {
+    let (planned, totals, _) = commands::plan::planned(client, policy)?;
+    if !verbose {
+        return output::say_lines(commands::plan::summary(&totals).trim_start());
+    }
+    output::print(&commands::plan::table(&planned[..planned.len().min(SHOWN_PLANS)]))?;
+    if planned.len() > SHOWN_PLANS {
+        output::print(&format!("… and {} more\n", planned.len() - SHOWN_PLANS))?;
+    }
+    output::say_lines(&commands::plan::summary(&totals))?;
+    if let Some(first) = planned.first() {
+        step("One of the generated scripts");
+        output::print(&commands::plan::whole(first))?;
+    }
+    Ok(())
+}
+
+fn approve(client: &Client, policy: &str) -> Result<()> {
+    let rows = in_phase(client, policy, Phase::Approval)?;
+    let items: Vec<PlanDecision> =
+        rows.iter().filter_map(|row| row.plan.map(|plan| PlanDecision { migration: row.id, plan })).collect();
+    if items.is_empty() {
+        return Ok(());
+    }
+    let answer = commands::migrations::decide::send(client, true, &items, "the demonstration")?;
+    output::print(&format!("{} plans approved\n", answer.done))?;
+    if let Some(refused) = answer.refused.first() {
+        bail!("an approval was refused: {}", refused.problem);
+    }
+    Ok(())
+}
+
+fn in_phase(client: &Client, policy: &str, phase: Phase) -> Result<Vec<MigrationRow>> {
+    let query = [("policy", policy.to_owned()), ("phase", phase.as_str().to_owned())];
+    Ok(client.migrations(&query, u32::MAX)?.items)
+}
+
+fn show_report(client: &Client, policy: &str, verbose: bool) -> Result<()> {
+    let query = [("policy", policy.to_owned())];
+    let page = client.migrations(&query, 1)?;
+    let first = page.items.first().context("the policy has no migrations")?;
+    let report: Report = client.get(&format!("/v1/migrations/{}/report", first.id), &[])?;
+    if !verbose {
+        return output::say(&format!("{}\n", report.verdict));
+    }
+    step("The report of the first table, with its evidence");
+    output::print(&commands::report::render(&report, true))
+}
+
+fn trouble(client: &Client, policy: &str) -> Result<Exit> {
+    for phase in [Phase::Quarantined, Phase::Paused] {
+        for row in in_phase(client, policy, phase)?.iter().take(SHOWN_PLANS) {
+            let code = row.problem.map(|code| code.to_string()).unwrap_or_default();
+            output::tell(&format!("{} is {phase}: {code}\n", row.dataset));
+        }
+    }
+    Ok(Exit::NotCommitted)
+}
+
+fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
+    let folder = shell(layout.root());
+    let program = program();
+    let servers: Vec<&str> = fleet.nodes.iter().map(|node| node.client.server()).collect();
+    let pids: Vec<String> = fleet.nodes.iter().map(|node| node.pid.to_string()).collect();
+    let nodes = std::fs::read_dir(layout.root().join("nodes")).map_or(fleet.nodes.len(), Iterator::count);
+    output::tell(&format!("\n{}\n", output::bold("== Next steps")));
+    note!("Open {}/console, and sign in with the text of the token's file.", servers[0]);
+    output::tell(&format!(
+        "  export SKEIN_SERVER={servers}
+  export SKEIN_TOKEN_FILE={token}
+  {program} inbox
+  {program} report playlists.playlist_0001
+  {program} consumers rewrite {folder}/consumers --policy playlists-to-iceberg --diff
+The nodes' logs are in {folder}/nodes. To stop them, and to start them again:
+  kill {pids}
+  {again}\n",
+        servers = servers.join(","),
+        token = shell(&layout.data(1).join("token")),
+        pids = pids.join(" "),
+        again = again(&program, &folder, nodes, arguments),
+    ));
+}
+
+/// The command that starts the same demonstration again.
+fn again(program: &str, folder: &str, nodes: usize, arguments: &DemoArgs) -> String {
+    let DemoArgs { datasets, rows, .. } = arguments;
+    let size = if arguments.elastic { "--elastic".to_owned() } else { format!("--nodes {nodes}") };
+    let live = if arguments.live { " --live" } else { "" };
+    format!("{program} demo --dir {folder} --datasets {datasets} --rows {rows} {size}{live}")
+}
+
+/// How this program can be called again.
+fn program() -> String {
+    std::env::current_exe().map_or_else(|_| "skein".to_owned(), |path| shell(&path))
+}
+
+/// A path as a shell reads it.
+fn shell(path: &Path) -> String {
+    output::quoted(&path.display().to_string()).into_owned()
+}
+
+/// An absolute path, whether or not anything stands there.
+fn absolute(path: &Path) -> Result<PathBuf> {
+    std::path::absolute(path).with_context(|| format!("{} has no absolute form", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::args::{Arguments, Command};
+
+    #[test]
+    fn the_command_that_starts_it_again_asks_for_the_same_tables() {
+        let first = ["skein", "demo", "--datasets", "40", "--rows", "7", "--kill-one"];
+        let Command::Demo(arguments) = Arguments::try_parse_from(first).expect("it parses").command else {
+            panic!("it is a demonstration")
+        };
+        let line = again("skein", "./it", 3, &arguments);
+        let Command::Demo(next) = Arguments::try_parse_from(line.split(' ')).expect("it parses").command else {
+            panic!("{line}")
+        };
+        assert_eq!((next.datasets, next.rows, next.nodes), (40, 7, 3));
+    }
+}

@@ -1,0 +1,150 @@
+//! The part of `copy` for tables that an earlier command published: syncs, verifies and repairs them, and records what was checked.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use serde::Serialize;
+use skein_ledger::Phase;
+use skein_ledger::tasks::Comparison;
+use skein_model::ids::{MigrationId, TableName};
+use skein_model::note::{Note, Notes};
+use skein_protocol::api::{MigrationRow, RoundRow, VerifyRequest};
+
+use crate::client::Client;
+use crate::commands::migrations::lifecycle::run_tasks;
+use crate::commands::migrations::rounds;
+use crate::output;
+
+/// How much of a table this command has found to be equal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Checked {
+    /// Every row of both sides.
+    Rows,
+    /// The source's listing, the manifests, and the length of each data file.
+    Metadata,
+    /// Nothing: its policy allows no sync and no verification.
+    Nothing,
+    /// Its sync or its verification did not end with an equal table.
+    Failed,
+}
+
+/// The work of this command on one table that was published before it.
+#[derive(Debug, Serialize)]
+pub(super) struct Recheck {
+    pub(super) target: TableName,
+    pub(super) checked: Checked,
+    /// Changes, damage and refusals, in order.
+    pub(super) events: Vec<String>,
+    /// The notes of its rounds, sorted by their sentences.
+    #[serde(flatten)]
+    pub(super) notes: Notes,
+}
+
+pub(super) type Rechecks = BTreeMap<MigrationId, Recheck>;
+
+/// Brings `tables` in step with their sources, and verifies them: by every row if `reads_rows`.
+pub(super) fn run(client: &Client, tables: Vec<MigrationRow>, reads_rows: bool) -> Result<Rechecks> {
+    let unchecked = |row: &MigrationRow| Recheck {
+        target: row.target.clone(),
+        checked: Checked::Failed,
+        events: Vec::new(),
+        notes: Default::default(),
+    };
+    let mut rechecks: Rechecks = tables.iter().map(|row| (row.id, unchecked(row))).collect();
+    let mut record = |id: MigrationId, checked: Checked, event: Option<String>| {
+        rechecks.entry(id).and_modify(|recheck| {
+            recheck.checked = checked;
+            recheck.events.extend(event);
+        });
+    };
+    let rounds_before: BTreeMap<MigrationId, u64> = tables.iter().map(|row| (row.id, rounds_of(row))).collect();
+    let (mut open, answer) = rounds::request(client, tables, true)?;
+    for refused in answer.refused {
+        record(refused.migration, Checked::Nothing, Some(format!("not checked: {}", refused.problem.why)));
+    }
+    let mut notes: BTreeMap<MigrationId, Notes> = BTreeMap::new();
+    for row in &open {
+        for round in newest_rounds(client, row, rounds_of(row).saturating_sub(rounds_before[&row.id]))? {
+            for change in changes(&round) {
+                record(row.id, Checked::Failed, Some(change));
+            }
+            notes.entry(row.id).or_default().add_new(&round.notes);
+        }
+    }
+    // A sync pauses a table that has rows of others, so a repair removes none.
+    open.retain(|row| row.phase == Phase::Committed);
+    let depth = if reads_rows { Checked::Rows } else { Checked::Metadata };
+    for repair in [false, true] {
+        let request = |migrations| VerifyRequest { migrations, quick: !reads_rows, repair };
+        let outcome = run_tasks(client, "/v1/verify", std::mem::take(&mut open), request)?;
+        for refused in outcome.refused {
+            record(refused.migration, Checked::Failed, Some(format!("not verified: {}", refused.problem.why)));
+        }
+        for row in outcome.done {
+            let Some(verified) = row.follow.as_ref().and_then(|follow| follow.verified.as_ref()) else { continue };
+            if verified.result == Comparison::Equal {
+                record(row.id, depth, repair.then(|| "repaired from its source".to_owned()));
+            } else {
+                record(row.id, Checked::Failed, Some(verified.summary.clone()));
+            }
+            if verified.result == Comparison::Differs {
+                open.push(row);
+            }
+        }
+    }
+    for (id, recheck) in &mut rechecks {
+        recheck.notes = sorted(notes.remove(id).unwrap_or_default());
+    }
+    Ok(rechecks)
+}
+
+fn sorted(notes: Notes) -> Notes {
+    let mut notes: Vec<Note> = notes.into_iter().collect();
+    notes.sort_by_cached_key(Note::to_string);
+    notes.into_iter().collect()
+}
+
+fn rounds_of(row: &MigrationRow) -> u64 {
+    row.follow.as_ref().map_or(0, |follow| follow.rounds)
+}
+
+/// A table's newest `count` rounds, the oldest first.
+fn newest_rounds(client: &Client, row: &MigrationRow, count: u64) -> Result<Vec<RoundRow>> {
+    if count == 0 {
+        return Ok(Vec::new());
+    }
+    let rounds: Vec<RoundRow> =
+        client.get(&format!("/v1/migrations/{}/rounds", row.id), &[("limit", count.to_string())])?;
+    Ok(rounds.into_iter().rev().collect())
+}
+
+/// The rows that a round added and removed, and the values that changed in reading.
+fn changes(round: &RoundRow) -> Vec<String> {
+    if round.snapshot.is_none() {
+        return Vec::new();
+    }
+    let before = (round.rows + round.rows_removed).saturating_sub(round.rows_added);
+    let rows =
+        format!("{}; it had {} rows, and has {}", round.summary, output::number(before), output::number(round.rows));
+    let columns = round.evidence.columns.iter();
+    let values =
+        columns.filter_map(|one| Some(format!("changed in reading, {}: {}", one.column, one.reading.misfits()?)));
+    std::iter::once(rows).chain(values).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use skein_model::note::Warning;
+
+    use super::*;
+
+    #[test]
+    fn the_notes_of_rounds_are_a_sorted_list_of_sentences_in_json() {
+        let notes = ["b", "a"].into_iter().map(|text| Warning::Other { text: text.to_owned() }).collect();
+        let target = TableName::new("db", "a");
+        let recheck = Recheck { target, checked: Checked::Rows, events: Vec::new(), notes: sorted(notes) };
+        assert_eq!(serde_json::to_value(&recheck).unwrap()["notes"], json!(["warning: a", "warning: b"]));
+    }
+}

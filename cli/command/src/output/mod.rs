@@ -1,0 +1,158 @@
+//! What people and programs see: tables, documents, colours, numbers.
+
+mod code;
+mod markdown;
+mod next;
+mod omissions;
+mod reasons;
+mod table;
+mod wrap;
+
+use anyhow::{Context, Result, bail};
+use clap::ValueEnum;
+use serde::Serialize;
+use skein_ledger::Phase;
+use skein_model::problem::Problem;
+use skein_protocol::api::MigrationRow;
+use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
+
+pub(crate) use code::{reader, shell, sql};
+pub(crate) use markdown::page;
+pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_options, suggest_first};
+pub(crate) use omissions::omissions;
+pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of};
+pub(crate) use skein_model::shown::{bytes, number, seconds, shortened, time};
+pub(crate) use skein_terminal::{one_line, tell};
+pub(crate) use table::{Cell, Table};
+pub(crate) use wrap::{field, fitted, fitted_lines, hanging, hanging_within, width};
+
+/// Prints one paragraph to standard error, within the terminal's width.
+macro_rules! note {
+    ($($text:tt)*) => {
+        $crate::output::tell(&($crate::output::fitted(&format!($($text)*)) + "\n"))
+    };
+}
+pub(crate) use note;
+
+/// Forms of output.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Format {
+    /// Aligned text.
+    Table,
+    /// JSON.
+    Json,
+    /// YAML.
+    Yaml,
+    /// CSV; only for `skein report` and `skein assess`.
+    Csv,
+}
+
+/// Prints a document in a form for programs; false when a table is wanted.
+pub(crate) fn document(format: Format, value: &impl Serialize) -> Result<bool> {
+    match format {
+        Format::Table => return Ok(false),
+        Format::Json => Stream::Out.write_json(&serde_json::to_string_pretty(value)?)?,
+        Format::Yaml => print(&yaml(value)?)?,
+        Format::Csv => bail!("this has no CSV form"),
+    }
+    Ok(true)
+}
+
+/// A document as YAML that keeps its values when it is printed.
+pub(crate) fn yaml(value: &impl Serialize) -> Result<String> {
+    let yaml = serde_yaml_ng::to_string(value).context("the answer has no YAML form")?;
+    // The YAML writer leaves bidirectional controls unescaped. JSON can escape them, and is YAML too.
+    if yaml.contains(|c| is_control(c) && !matches!(c, '\n' | '\t')) {
+        return Ok(escaped_json(&serde_json::to_string_pretty(value)?) + "\n");
+    }
+    Ok(yaml)
+}
+
+/// Prints a document as one line of JSON: what programs read that follow something.
+pub(crate) fn line(value: &impl Serialize) -> Result<()> {
+    Ok(Stream::Out.write_json(&serde_json::to_string(value)?)?)
+}
+
+/// Prints one paragraph to standard output, within the terminal's width.
+pub(crate) fn say(text: &str) -> Result<()> {
+    print(&fitted(text))
+}
+
+/// The same for several lines, in which other people's text has passed through [`one_line`].
+pub(crate) fn say_lines(text: &str) -> Result<()> {
+    print(&fitted_lines(text))
+}
+
+/// Prints lines to standard output without wrapping them, because SQL and commands are pasted.
+pub(crate) fn print(text: &str) -> Result<()> {
+    Ok(Stream::Out.write(text)?)
+}
+
+/// Prints a patch, which a file or a pipe gets byte for byte.
+pub(crate) fn patch(text: &str) -> Result<()> {
+    Ok(Stream::Out.write_data(text.as_bytes())?)
+}
+
+/// Prints CSV, which a file or a pipe gets byte for byte. A terminal gets one line for each record.
+pub(crate) fn csv(text: &str) -> Result<()> {
+    if !Stream::Out.is_terminal() {
+        return Ok(Stream::Out.write_data(text.as_bytes())?);
+    }
+    let is_quoted = [false, true].into_iter().cycle();
+    let shown = |(part, is_quoted): (&str, bool)| if is_quoted { one_line(part) } else { part.replace('\r', "") };
+    print(&text.split('"').zip(is_quoted).map(shown).collect::<Vec<_>>().join("\""))
+}
+
+/// True when the reader of standard output went away.
+pub(crate) fn is_broken_pipe(error: &anyhow::Error) -> bool {
+    let io = error.chain().find_map(|cause| cause.downcast_ref::<std::io::Error>());
+    io.is_some_and(|io| io.kind() == std::io::ErrorKind::BrokenPipe)
+}
+
+/// Prints an error to standard error.
+pub(crate) fn error(error: &anyhow::Error) {
+    let message = format!("{}: {}\n", Stream::Err.paint("31;1", "error"), causes(error));
+    tell(&fitted_lines(&quoting_arguments(&message)));
+}
+
+/// An error and its causes, without control characters other than line breaks.
+pub(crate) fn causes(error: &anyhow::Error) -> String {
+    // Skein's own messages put their advice on further lines. A problem comes from a node, and may quote anything.
+    let shown = |cause: &(dyn std::error::Error + 'static)| {
+        if cause.is::<Problem>() { one_line(&cause.to_string()) } else { cause.to_string() }
+    };
+    let causes: Vec<String> = error.chain().map(shown).collect();
+    causes.join(": ").split('\n').map(one_line).collect::<Vec<_>>().join("\n")
+}
+
+fn paint_output(code: &str, text: &str) -> String {
+    Stream::Out.paint(code, text)
+}
+
+/// A phase in its colour, on a terminal.
+pub(crate) fn phase(phase: Phase, text: &str) -> String {
+    let code = match phase {
+        Phase::Committed | Phase::Compared => "32",
+        Phase::Quarantined => "31",
+        Phase::Paused | Phase::Approval => "33",
+        Phase::Cancelled | Phase::RolledBack => "2",
+        _ => "36",
+    };
+    paint_output(code, text)
+}
+
+/// A migration's phase in its colour. A table that lacks rows is red in every phase.
+pub(crate) fn phase_of(row: &MigrationRow) -> String {
+    let name = row.phase.as_str();
+    if row.missing_rows().is_some() { paint_output("31", name) } else { phase(row.phase, name) }
+}
+
+/// A text that stands out, on a terminal.
+pub(crate) fn bold(text: &str) -> String {
+    paint_output("1", text)
+}
+
+/// A number with its noun: "1 plan", "2 plans".
+pub(crate) fn counted(count: u64, one: &str, several: &str) -> String {
+    format!("{} {}", number(count), if count == 1 { one } else { several })
+}

@@ -1,0 +1,217 @@
+//! The identifying stage: reads source files and writes who each row is, by range of its key's hash.
+//!
+//! In: source files. Out: scratch files of identities, one for each range that has any. Not here: which rows lose (`resolve`).
+//! Rows that the filter removes have no identity: they never get as far.
+
+use arrow::array::RecordBatch;
+use arrow::compute::filter_record_batch;
+use arrow::datatypes::Schema;
+use arrow::error::ArrowError;
+use skein_engine_rows::checksum::RowHasher;
+use skein_engine_rows::dictionaries::TextForm;
+use skein_engine_rows::transform::unbroken;
+use skein_engine_storage::failure::internal;
+use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
+use skein_model::evidence::{BatchEvidence, RuleCheck};
+
+use super::identity::{Identities, KeyColumns, range_of};
+use super::order::OrderEncoder;
+use super::scratch::ScratchWriter;
+use crate::batch::failures::{placed, refused};
+use crate::batch::input::{Place, Sources};
+use crate::batch::work::Work;
+use crate::batch::write::transformed;
+
+/// Most bytes of waiting identities, whatever memory there is.
+const MAX_WAITING_BYTES: usize = 16 << 20;
+/// Part of a batch's memory that waiting identities may take before they are written.
+const WAITING_SHARE: usize = 4;
+
+/// Runs an identifying batch.
+pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Failure> {
+    let mut transform = work.transform()?;
+    let is_upsert = KeyColumns::of(work.plan())?.is_upsert;
+    let keyed = if is_upsert { transform.target_schema() } else { transform.source_schema() };
+    let mut identifier = Identifier::new(work, keyed, ranges)?;
+    let mut kept = 0;
+    // Only the checksums read strings that keep their dictionaries.
+    let texts = if is_upsert || transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
+    let mut sources = Sources::new(work, texts)?;
+    let split = |error: ArrowError| internal("filtering rows", error.to_string());
+    while let Some((mut batch, place)) = sources.next()? {
+        let mask = transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
+        let mask = mask.map_err(|error| placed(work, error, place, None))?;
+        let mut rows: Vec<usize> =
+            mask.as_ref().map_or_else(|| (0..batch.num_rows()).collect(), |mask| mask.values().set_indices().collect());
+        if let Some(mask) = &mask {
+            batch = filter_record_batch(&batch, mask).map_err(split)?;
+        }
+        let mut target = None;
+        if is_upsert {
+            let (made, broken) =
+                transformed(work, &mut transform, &batch, place, mask.as_ref().map(|mask| mask.values()))?;
+            // A rejected row replaces nothing.
+            let mask = unbroken(rows.len(), &broken);
+            if identifier.question.exact_first() && !broken.is_empty() {
+                identifier.add_rejected(&batch, place, broken.keys().map(|at| (*at, rows[*at])))?;
+                kept += broken.len() as u64;
+            }
+            rows = mask.values().set_indices().map(|at| rows[at]).collect();
+            (batch, target) = (filter_record_batch(&batch, &mask).map_err(split)?, Some(made));
+        }
+        kept += rows.len() as u64;
+        identifier.add(&batch, target.as_ref().unwrap_or(&batch), place, &rows)?;
+    }
+    let (files, identified) = identifier.finish()?;
+    let check = RuleCheck {
+        rule: "identify".to_owned(),
+        checked: format!("each of {kept} rows that the filter keeps has one identity"),
+        holds: kept == identified,
+        found: format!("{identified} identities"),
+    };
+    Ok(BatchResult {
+        files,
+        follow: work.plan().follow.as_ref().map(|_| Vec::new()),
+        evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
+        ..BatchResult::default()
+    })
+}
+
+pub(super) struct Identifier<'a> {
+    work: &'a Work<'a>,
+    question: KeyColumns<'a>,
+    rows: RowHasher,
+    keys: Option<(RowHasher, OrderEncoder)>,
+    ranges: Vec<(Identities, Option<ScratchWriter>)>,
+    waiting: usize,
+    // Kept between batches for their memory.
+    row_hashes: Vec<u128>,
+    key_hashes: Vec<u128>,
+    orders: Vec<u8>,
+    order_ends: Vec<usize>,
+}
+
+impl<'a> Identifier<'a> {
+    /// `keyed` is the schema of the batches that have the key's columns.
+    pub(super) fn new(work: &'a Work<'a>, keyed: &Schema, ranges: u32) -> Result<Self, Failure> {
+        let plan = work.plan();
+        let question = KeyColumns::of(plan)?;
+        let schema = skein_engine_rows::types::source_schema(&plan.source.columns);
+        let all: Vec<usize> = (0..plan.source.columns.len()).collect();
+        let keys = match question.key {
+            None => None,
+            Some(key) => Some((key_hasher(work, keyed, key)?, OrderEncoder::new(plan, keyed, question.order)?)),
+        };
+        Ok(Self {
+            work,
+            question,
+            rows: RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?,
+            keys,
+            ranges: (0..ranges.max(1)).map(|_| (Identities::default(), None)).collect(),
+            waiting: 0,
+            row_hashes: Vec::new(),
+            key_hashes: Vec::new(),
+            orders: Vec::new(),
+            order_ends: Vec::new(),
+        })
+    }
+
+    /// Adds the rows of `batch`, which are `rows` of a batch of the file that begins at `place`.
+    pub(super) fn add(
+        &mut self,
+        batch: &RecordBatch,
+        keyed: &RecordBatch,
+        place: Place,
+        rows: &[usize],
+    ) -> Result<(), Failure> {
+        let hashed = |error| refused(self.work, error);
+        self.rows.hash(batch, &mut self.row_hashes).map_err(hashed)?;
+        if let Some((keys, order)) = &mut self.keys {
+            keys.hash(keyed, &mut self.key_hashes).map_err(hashed)?;
+            self.orders.clear();
+            self.order_ends.clear();
+            order.encode(keyed, &mut self.orders, &mut self.order_ends)?;
+        }
+        let ranges = u32::try_from(self.ranges.len()).expect("made from a u32");
+        let mut order_from = 0;
+        // In a tie, an upsert's source comes before its target.
+        let side = self.question.is_upsert.then(|| u8::from(self.work.plan().is_rewrite()));
+        let mut order = Vec::new();
+        for (at, row) in rows.iter().copied().enumerate() {
+            let row128 = self.row_hashes[at];
+            let key = self.keys.is_some().then(|| {
+                let from = std::mem::replace(&mut order_from, self.order_ends[at]);
+                order.clear();
+                order.extend_from_slice(&self.orders[from..order_from]);
+                order.extend(side);
+                (self.key_hashes[at], order.as_slice())
+            });
+            let range = range_of(key.map_or(row128, |(key, _)| key), ranges);
+            self.ranges[range as usize].0.push(row128, place.file, place.row + row as u64, key);
+        }
+        self.waiting = self.ranges.iter().map(|(waiting, _)| waiting.bytes()).sum();
+        if self.waiting > (self.work.memory() / WAITING_SHARE).min(MAX_WAITING_BYTES) {
+            self.flush()?;
+        }
+        Ok(())
+    }
+
+    /// Adds rejected rows of an upsert, each by its position in `batch` and in the file's batch. Only their duplicates have their keys.
+    fn add_rejected(
+        &mut self,
+        batch: &RecordBatch,
+        place: Place,
+        rows: impl Iterator<Item = (usize, usize)>,
+    ) -> Result<(), Failure> {
+        self.rows.hash(batch, &mut self.row_hashes).map_err(|error| refused(self.work, error))?;
+        let ranges = u32::try_from(self.ranges.len()).expect("made from a u32");
+        for (at, row) in rows {
+            let row128 = self.row_hashes[at];
+            // The row's own hash would be that of a key of all columns.
+            let key = !row128;
+            self.ranges[range_of(key, ranges) as usize].0.push(
+                row128,
+                place.file,
+                place.row + row as u64,
+                Some((key, &[])),
+            );
+        }
+        Ok(())
+    }
+
+    fn flush(&mut self) -> Result<(), Failure> {
+        let schema = self.question.schema();
+        for (number, (waiting, writer)) in (0_u32..).zip(&mut self.ranges) {
+            if waiting.len() == 0 {
+                continue;
+            }
+            let writer = match writer {
+                Some(writer) => writer,
+                None => writer.insert(ScratchWriter::new(self.work, number, &schema)?),
+            };
+            let batch = waiting.take(&schema).map_err(|error| internal("writing identities", error.to_string()))?;
+            writer.write(&batch)?;
+        }
+        self.waiting = 0;
+        Ok(())
+    }
+
+    /// The files, and how many identities they have.
+    pub(super) fn finish(mut self) -> Result<(Vec<StagedFile>, u64), Failure> {
+        self.flush()?;
+        let mut files = Vec::new();
+        for (range, (_, writer)) in (0_u32..).zip(self.ranges) {
+            if let Some(writer) = writer {
+                files.push(writer.finish(self.work, StagedKind::Identities { range })?);
+            }
+        }
+        let identified = files.iter().map(|file| file.rows).sum();
+        Ok((files, identified))
+    }
+}
+
+pub(crate) fn key_hasher(work: &Work<'_>, schema: &Schema, key: &[String]) -> Result<RowHasher, Failure> {
+    let columns: Result<Vec<usize>, _> = key.iter().map(|name| schema.index_of(name)).collect();
+    let columns = columns.map_err(|_| internal("identifying rows", "a column of the key is missing"))?;
+    RowHasher::new(schema, &columns).map_err(|error| refused(work, error))
+}

@@ -1,0 +1,203 @@
+//! Reads a batch's source files as record batches, one partition after the other.
+
+use std::collections::BTreeMap;
+
+use arrow::array::RecordBatch;
+use skein_engine_formats::parquet::audit::Audited;
+use skein_engine_rows::dictionaries::TextForm;
+use skein_engine_sources::{InputReader, read_input_as};
+use skein_engine_storage::failure::internal;
+use skein_model::data_plane::Failure;
+use skein_model::evidence::ColumnReading;
+use skein_model::lifecycle::Partition;
+use skein_model::plan::BatchInput;
+use skein_model::source::SourceFormat;
+use skein_model::sums::RowCounts;
+
+use super::spark::ExportReader;
+use super::work::{Counters, Work};
+
+/// How values were read, by column of the source.
+pub(crate) type Readings = BTreeMap<String, ColumnReading>;
+
+/// Where a record batch lies in the source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Place {
+    /// Position in the plan's list of files.
+    pub(super) file: u32,
+    /// The first row's number in the whole file.
+    pub(super) row: u64,
+}
+
+enum OpenInput<'a> {
+    File(Box<InputReader>),
+    Export(Box<ExportReader<'a>>),
+}
+
+impl OpenInput<'_> {
+    fn next_batch(&mut self) -> Result<Option<RecordBatch>, Failure> {
+        match self {
+            Self::File(reader) => reader.next().transpose(),
+            Self::Export(reader) => reader.next_batch(),
+        }
+    }
+}
+
+/// The record batches of a batch's inputs, those of one partition together.
+pub(crate) struct Sources<'a> {
+    work: &'a Work<'a>,
+    /// They open the next inputs ahead.
+    files: skein_engine_storage::files::Files,
+    texts: TextForm,
+    inputs: std::vec::IntoIter<BatchInput>,
+    reader: Option<(OpenInput<'a>, Place)>,
+    /// Rows that the footers promise; absent once a file has none.
+    pub(super) footer_rows: Option<u64>,
+    /// How values were read, by column of the source.
+    pub(super) readings: Readings,
+    /// The counts of each source partition. Closing a file adds its strings, if the plan limits invalid ones.
+    pub(super) counts: BTreeMap<&'a Partition, RowCounts>,
+    /// In a batch that adopts, the audits of its files by position.
+    pub(super) audits: BTreeMap<u32, Audited>,
+}
+
+impl<'a> Sources<'a> {
+    pub(super) fn new(work: &'a Work<'a>, texts: TextForm) -> Result<Self, Failure> {
+        Ok(Self::of(work, work.batch()?.inputs.clone(), texts))
+    }
+
+    /// Reads other inputs than the batch's.
+    pub(super) fn of(work: &'a Work<'a>, mut inputs: Vec<BatchInput>, texts: TextForm) -> Self {
+        let files = &work.plan().source.files;
+        let partition = |input: &BatchInput| files.get(input.file as usize).map(|file| file.partition.as_slice());
+        inputs.sort_by(|one, other| {
+            partition(one)
+                .cmp(&partition(other))
+                .then(one.file.cmp(&other.file))
+                .then(one.row_groups.cmp(&other.row_groups))
+        });
+        let location = |input: &BatchInput| {
+            let (table, own) = work.plan().table_of(input.file)?;
+            if matches!(table.format, SourceFormat::Opaque(_)) {
+                return None;
+            }
+            Some(skein_engine_sources::location_of(table, table.files.get(own as usize)?))
+        };
+        let throttle = if work.plan().is_rewrite() { None } else { work.throttle.cloned() };
+        let files = work.files.reading(inputs.iter().filter_map(location)).throttled(throttle);
+        Self {
+            work,
+            files,
+            texts,
+            inputs: inputs.into_iter(),
+            reader: None,
+            footer_rows: Some(0),
+            readings: Readings::new(),
+            counts: BTreeMap::new(),
+            audits: BTreeMap::new(),
+        }
+    }
+
+    /// The next record batch that has rows.
+    pub(super) fn next(&mut self) -> Result<Option<(RecordBatch, Place)>, Failure> {
+        Counters::time(&self.work.counters.read_micros, || self.read())
+    }
+
+    fn read(&mut self) -> Result<Option<(RecordBatch, Place)>, Failure> {
+        loop {
+            self.work.cancel.check()?;
+            let Some((reader, place)) = &mut self.reader else {
+                let Some(input) = self.inputs.next() else { return Ok(None) };
+                self.open(input)?;
+                continue;
+            };
+            match reader.next_batch()? {
+                None => self.close()?,
+                Some(batch) if batch.num_rows() == 0 => {}
+                Some(batch) => {
+                    let here = *place;
+                    place.row += batch.num_rows() as u64;
+                    Counters::add(&self.work.counters.rows_read, batch.num_rows() as u64);
+                    let is_merged = !self.work.plan().merged.is_empty();
+                    return Ok(Some((
+                        if is_merged { super::union::united(&batch, self.work.plan())? } else { batch },
+                        here,
+                    )));
+                }
+            }
+        }
+    }
+
+    fn open(&mut self, input: BatchInput) -> Result<(), Failure> {
+        let plan = self.work.plan();
+        if let Some(file) = plan.source.files.get(input.file as usize) {
+            self.work.progress.reading(0, &file.path);
+        }
+        let (table, own) =
+            plan.table_of(input.file).ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
+        if matches!(table.format, SourceFormat::Opaque(_)) {
+            let reader = Box::new(ExportReader::new(self.work, table, input.file)?);
+            Counters::add(&self.work.counters.bytes_read, table.files[own as usize].bytes);
+            self.footer_rows = None;
+            self.reader = Some((OpenInput::Export(reader), Place { file: input.file, row: 0 }));
+            return Ok(());
+        }
+        let mut reader =
+            read_input_as(&self.files, table, &BatchInput { file: own, ..input }, self.work.batch_rows, self.texts)?;
+        if self.work.adopts() {
+            reader.begin_audit()?;
+        }
+        self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);
+        let file = plan
+            .source
+            .files
+            .get(input.file as usize)
+            .ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
+        let (mut row, mut bytes) = (0, file.bytes);
+        if let Some((first, count)) = input.row_groups {
+            let rows = |groups: &[u64]| groups.iter().sum::<u64>();
+            let (first, end) = (first as usize, first as usize + count as usize);
+            let groups = file
+                .row_groups
+                .get(..end)
+                .ok_or_else(|| internal("reading a batch", "a file has fewer row groups than planned"))?;
+            row = rows(&groups[..first]);
+            let share =
+                u128::from(bytes) * u128::from(rows(&groups[first..])) / u128::from(rows(&file.row_groups).max(1));
+            bytes = u64::try_from(share).unwrap_or(bytes);
+        }
+        Counters::add(&self.work.counters.bytes_read, bytes);
+        self.reader = Some((OpenInput::File(Box::new(reader)), Place { file: input.file, row }));
+        Ok(())
+    }
+
+    fn close(&mut self) -> Result<(), Failure> {
+        let Some((reader, place)) = self.reader.take() else { return Ok(()) };
+        let readings = match reader {
+            OpenInput::File(mut reader) => {
+                self.audits.extend(reader.end_audit()?.map(|audited| (place.file, audited)));
+                reader.unparsable()
+            }
+            OpenInput::Export(reader) => reader.into_readings(),
+        };
+        for (column, reading) in readings {
+            let plan = self.work.plan();
+            let united = plan.merged.first().and_then(|_| {
+                plan.source.columns.iter().find(|one| skein_engine_rows::types::is_same_name(&one.name, &column))
+            });
+            let column = united.map_or(column, |one| one.name.clone());
+            if plan.checks.invalid_utf8_percent.is_some() {
+                for target in plan.target.columns.iter().filter(|one| one.origin.source_column() == Some(&column)) {
+                    self.counts_of(place.file).add_strings(&target.name, reading.replaced, reading.values());
+                }
+            }
+            self.readings.entry(column).or_default().merge(&reading);
+        }
+        Ok(())
+    }
+
+    /// The counts of a file's partition.
+    pub(super) fn counts_of(&mut self, file: u32) -> &mut RowCounts {
+        self.counts.entry(&self.work.plan().source.files[file as usize].partition).or_default()
+    }
+}

@@ -1,0 +1,316 @@
+//! Merges the sorted runs of a unit into data files, with one block of each run in memory.
+
+use std::cmp::Ordering;
+use std::collections::BinaryHeap;
+use std::collections::binary_heap::PeekMut;
+use std::rc::Rc;
+
+use arrow::array::{Array, AsArray, BinaryArray, RecordBatch};
+use bytes::Bytes;
+use skein_engine_rows::batch_size::value_bytes;
+use skein_engine_storage::failure::internal;
+use skein_engine_storage::files::Unsynced;
+use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::plan::pack::Pack;
+
+use super::block::BlockDecoder;
+use super::cuts::{Cut, Share, share};
+use super::gather::gather;
+use super::run_file::{Block, RunFile, block_decoder};
+use super::runs::{HEAD_BYTES, head_of};
+use crate::batch::work::Work;
+use crate::batch::write::Sink;
+
+/// Blocks that are fetched ahead take this part of the batch's memory.
+const FETCHED_SHARE: u64 = 8;
+/// Most bytes of one request.
+const MAX_FETCH_BYTES: u64 = 2 << 20;
+/// Bytes of merged rows that are encoded at once.
+const OUTPUT_BYTES: usize = 8 << 20;
+
+/// This part's share of the unit's files.
+pub(super) fn merge(
+    work: &Work<'_>,
+    pack: Pack,
+    staged: &[&StagedFile],
+) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
+    let target = &work.plan().target;
+    let files: Vec<RunFile<'_>> = staged.iter().map(|file| RunFile::open(work, file)).collect::<Result<_, _>>()?;
+    let runs: Vec<(&RunFile<'_>, &[Block])> =
+        files.iter().flat_map(|file| file.index.runs.iter().map(move |run| (file, run.as_slice()))).collect();
+    let sample_rows: u64 = files.iter().map(|file| file.index.sample_rows).sum();
+    let sample_bytes: u64 = files.iter().map(|file| file.index.sample_bytes).sum();
+    let file_rows = (target.file_bytes.saturating_mul(sample_rows) / sample_bytes.max(1)).max(1);
+    let blocks: Vec<&[Block]> = runs.iter().map(|(_, blocks)| *blocks).collect();
+    let rows: u64 = staged.iter().map(|file| file.rows).sum();
+    // The size of rows is known only from a sample.
+    let mut sink = Sink::of_ordered_rows(work, rows / partitions_about(&blocks), target.file_bytes / 4 * 7)?;
+    if let Some(share) = share(&blocks, file_rows, pack.part, pack.parts) {
+        merge_share(work, runs, &share, &mut sink)?;
+    }
+    sink.finish()
+}
+
+/// Writes all rows of one scratch file in their order.
+pub(super) fn merge_all(work: &Work<'_>, scratch: &StagedFile, sink: &mut Sink<'_>) -> Result<(), Failure> {
+    let file = RunFile::open(work, scratch)?;
+    let runs = file.index.runs.iter().map(|run| (&file, run.as_slice())).collect();
+    merge_share(work, runs, &Share { start: Cut::default(), file_ends: Vec::new(), end: None }, sink)
+}
+
+fn merge_share(
+    work: &Work<'_>,
+    runs: Vec<(&RunFile<'_>, &[Block])>,
+    share: &Share,
+    sink: &mut Sink<'_>,
+) -> Result<(), Failure> {
+    let fetch_bytes = (work.request.memory_bytes / FETCHED_SHARE / runs.len() as u64).min(MAX_FETCH_BYTES);
+    let decoder = block_decoder(&work.plan().target)?;
+    let mut merger = Merger { decoder, cursors: BinaryHeap::new(), output: Output::default() };
+    for (run, (file, blocks)) in runs.into_iter().enumerate() {
+        let reader = RunReader { file, blocks, position: 0, fetched: Bytes::new(), fetch_bytes };
+        merger.cursors.extend(Cursor::at(reader, run, &share.start, &mut merger.decoder)?.map(HeapEntry::of));
+    }
+    for file_end in share.file_ends.iter().map(Some).chain([share.end.as_ref()]) {
+        merger.write_until(file_end, work.batch_rows, sink)?;
+        sink.close_all()?;
+    }
+    Ok(())
+}
+
+/// How many partitions a block begins in. Where they are small, there are more.
+fn partitions_about(runs: &[&[Block]]) -> u64 {
+    let blocks = runs.iter().copied().flatten();
+    let partitions: std::collections::BTreeSet<&[u8]> =
+        blocks.map(|block| &block.first_key[..block.partition_length]).collect();
+    partitions.len().max(1) as u64
+}
+
+/// Reads the blocks of a run, several with one request.
+struct RunReader<'a> {
+    file: &'a RunFile<'a>,
+    /// Those that are not read yet.
+    blocks: &'a [Block],
+    /// The rows of the run before them.
+    position: u64,
+    /// The bytes of the first of them.
+    fetched: Bytes,
+    fetch_bytes: u64,
+}
+
+impl RunReader<'_> {
+    /// The position of the next block's first row, and its rows.
+    fn next(&mut self, decoder: &mut BlockDecoder) -> Result<Option<(u64, RecordBatch)>, Failure> {
+        let Some((block, rest)) = self.blocks.split_first() else { return Ok(None) };
+        if self.fetched.is_empty() {
+            let ahead = rest.iter().take_while(|later| later.bytes.end - block.bytes.start <= self.fetch_bytes);
+            self.fetched = self.file.fetch(block.bytes.start..ahead.last().unwrap_or(block).bytes.end)?;
+        }
+        let length = usize::try_from(block.bytes.end - block.bytes.start).expect("it was fetched");
+        let rows = self.file.decode(decoder, block, &self.fetched.split_to(length))?;
+        let position = self.position;
+        self.blocks = rest;
+        self.position += block.rows;
+        Ok(Some((position, rows)))
+    }
+}
+
+/// The next row of a run.
+struct Cursor<'a> {
+    reader: RunReader<'a>,
+    run: usize,
+    /// The block without its keys, and the position of its first row in the run.
+    rows: Rc<RecordBatch>,
+    row_bytes: usize,
+    keys: BinaryArray,
+    position: u64,
+    row: usize,
+    /// The number of the output that has the block, and its place there.
+    in_output: Option<(u64, usize)>,
+}
+
+impl<'a> Cursor<'a> {
+    /// The first row from `start` on, if there is one.
+    fn at(
+        mut reader: RunReader<'a>,
+        run: usize,
+        start: &Cut,
+        decoder: &mut BlockDecoder,
+    ) -> Result<Option<Self>, Failure> {
+        while let [block, next, ..] = reader.blocks
+            && (next.first_key.as_slice(), run, reader.position + block.rows) <= place_of(start)
+        {
+            reader.position += block.rows;
+            reader.blocks = &reader.blocks[1..];
+        }
+        let Some((position, mut rows)) = reader.next(decoder)? else { return Ok(None) };
+        let keys = take_keys(&mut rows);
+        let row_bytes = value_bytes(&rows) / keys.len();
+        let mut cursor = Self { reader, run, rows: Rc::new(rows), row_bytes, keys, position, row: 0, in_output: None };
+        let skipped = cursor.rows_before(place_of(start));
+        Ok(cursor.advance(skipped, decoder)?.then_some(cursor))
+    }
+
+    fn place(&self, row: usize) -> (&[u8], usize, u64) {
+        (self.keys.value(row), self.run, self.position + row as u64)
+    }
+
+    /// How many of the block's next rows come before `limit`. Mostly these are few, so the search widens from the first.
+    fn rows_before(&self, limit: (&[u8], usize, u64)) -> usize {
+        let left = self.keys.len() - self.row;
+        let is_before = |offset: usize| self.place(self.row + offset) < limit;
+        let (mut low, mut high) = (0, 1);
+        while high <= left && is_before(high - 1) {
+            (low, high) = (high, high * 2);
+        }
+        high = (high - 1).min(left);
+        while low < high {
+            let middle = low.midpoint(high);
+            if is_before(middle) { low = middle + 1 } else { high = middle }
+        }
+        low
+    }
+
+    /// Passes rows of the block. False at the end of the run.
+    fn advance(&mut self, rows: usize, decoder: &mut BlockDecoder) -> Result<bool, Failure> {
+        self.row += rows;
+        if self.row < self.keys.len() {
+            return Ok(true);
+        }
+        let Some((position, mut rows)) = self.reader.next(decoder)? else { return Ok(false) };
+        self.position = position;
+        self.keys = take_keys(&mut rows);
+        self.row_bytes = value_bytes(&rows) / self.keys.len();
+        self.rows = Rc::new(rows);
+        self.row = 0;
+        self.in_output = None;
+        Ok(true)
+    }
+}
+
+fn place_of(cut: &Cut) -> (&[u8], usize, u64) {
+    (&cut.key, cut.run, cut.position)
+}
+
+fn take_keys(rows: &mut RecordBatch) -> BinaryArray {
+    rows.remove_column(rows.num_columns() - 1).as_binary::<i32>().clone()
+}
+
+/// A cursor with all that most comparisons need, so that they do not leave the heap's own memory.
+struct HeapEntry<'a> {
+    head: u128,
+    is_key_long: bool,
+    run: usize,
+    cursor: Box<Cursor<'a>>,
+}
+
+impl<'a> HeapEntry<'a> {
+    fn of(cursor: Cursor<'a>) -> Self {
+        let mut entry = Self { head: 0, is_key_long: false, run: cursor.run, cursor: Box::new(cursor) };
+        entry.read_key();
+        entry
+    }
+
+    fn key(&self) -> &[u8] {
+        self.cursor.keys.value(self.cursor.row)
+    }
+
+    fn read_key(&mut self) {
+        self.head = head_of(self.key());
+        self.is_key_long = self.key().len() > HEAD_BYTES;
+    }
+}
+
+/// The heap gives the greatest first, so the least row is the greatest entry.
+impl Ord for HeapEntry<'_> {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        if self.is_key_long && self.head == other.head {
+            return (other.key(), other.run).cmp(&(self.key(), self.run));
+        }
+        other.head.cmp(&self.head).then(other.run.cmp(&self.run))
+    }
+}
+
+impl PartialOrd for HeapEntry<'_> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for HeapEntry<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for HeapEntry<'_> {}
+
+/// Merged rows that are not encoded yet.
+#[derive(Default)]
+struct Output {
+    number: u64,
+    /// The blocks that have them.
+    blocks: Vec<Rc<RecordBatch>>,
+    /// The block and row of each.
+    places: Vec<(usize, usize)>,
+    bytes: usize,
+}
+
+impl Output {
+    fn take(&mut self, cursor: &mut Cursor<'_>, rows: usize) {
+        let block = match cursor.in_output {
+            Some((number, block)) if number == self.number => block,
+            _ => {
+                self.blocks.push(Rc::clone(&cursor.rows));
+                self.blocks.len() - 1
+            }
+        };
+        cursor.in_output = Some((self.number, block));
+        self.places.extend((cursor.row..cursor.row + rows).map(|row| (block, row)));
+        self.bytes += rows * cursor.row_bytes;
+    }
+
+    fn write(&mut self, sink: &mut Sink<'_>) -> Result<(), Failure> {
+        let Self { blocks, places, .. } = std::mem::replace(self, Self { number: self.number + 1, ..Self::default() });
+        if places.is_empty() {
+            return Ok(());
+        }
+        let schema = blocks[0].schema();
+        let column =
+            |column: usize| gather(&Vec::from_iter(blocks.iter().map(|rows| rows.column(column).as_ref())), &places);
+        let columns: Result<Vec<_>, _> = (0..schema.fields().len()).map(column).collect();
+        let rows = columns.and_then(|columns| RecordBatch::try_new(schema, columns));
+        sink.write(&rows.map_err(|error| internal("merging rows", error.to_string()))?)
+    }
+}
+
+struct Merger<'a> {
+    decoder: BlockDecoder,
+    cursors: BinaryHeap<HeapEntry<'a>>,
+    output: Output,
+}
+
+impl Merger<'_> {
+    /// Writes the rows before `end`, or all that are left.
+    fn write_until(&mut self, end: Option<&Cut>, batch_rows: usize, sink: &mut Sink<'_>) -> Result<(), Failure> {
+        while let Some(mut least) = self.cursors.peek_mut() {
+            // A run's rows with one key follow each other in the result.
+            let after_key = (least.key(), least.run, u64::MAX);
+            let rows = least.cursor.rows_before(end.map_or(after_key, |end| after_key.min(place_of(end))));
+            if rows == 0 {
+                break;
+            }
+            self.output.take(&mut least.cursor, rows);
+            if least.cursor.advance(rows, &mut self.decoder)? {
+                least.read_key();
+            } else {
+                PeekMut::pop(least);
+            }
+            if self.output.places.len() >= batch_rows || self.output.bytes >= OUTPUT_BYTES {
+                self.output.write(sink)?;
+            }
+        }
+        self.output.write(sink)
+    }
+}

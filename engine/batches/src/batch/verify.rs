@@ -1,0 +1,226 @@
+//! A batch of a verification. It sums the rows that the rules make of source files, or those of published data files, by Iceberg
+//! partition. It writes nothing.
+
+use std::collections::BTreeMap;
+
+use arrow::array::{Array, RecordBatch};
+use arrow::compute::take_record_batch;
+use arrow::error::ArrowError;
+use arrow::util::display::{ArrayFormatter, FormatOptions};
+use serde_json::Value;
+use skein_engine_catalogs::iceberg::lifecycle::{DataFileReader, metadata_at, spelt};
+use skein_engine_catalogs::iceberg::partition::Partitioner;
+use skein_engine_catalogs::iceberg::read::Scan;
+use skein_engine_catalogs::iceberg::schema::writer_schema;
+use skein_engine_rows::checksum::{EvolvedHasher, RowHasher};
+use skein_engine_rows::dictionaries::unpack_batch;
+use skein_engine_storage::failure::internal;
+use skein_model::data_plane::{BatchResult, Failure, FileReading, PartitionSum, RowDetails, VerifiedBatch};
+use skein_model::evidence::BatchEvidence;
+use skein_model::lifecycle::{Partition, PlannedRound, PlannedVerification, Probe, TargetFile};
+use skein_model::plan::VerifiedSide;
+use skein_model::shown;
+use skein_model::sums::{RowSum, Sum128};
+
+use super::failures::refused;
+use super::input::Readings;
+use super::work::Work;
+use super::write::is_uniform;
+use super::write::read_back::Reading;
+use super::write::rows::{Kept, RowPass};
+use super::write::witness::WitnessRows;
+
+/// Characters of a sample's value.
+pub(super) const VALUE_CHARS: usize = 200;
+
+pub(super) fn verify(
+    work: &Work<'_>,
+    round: &PlannedRound,
+    planned: &PlannedVerification,
+    side: VerifiedSide,
+) -> Result<BatchResult, Failure> {
+    let mut tally = Tally::new(work, planned.probe.as_ref())?;
+    let mut evidence = BatchEvidence::default();
+    let mut verified = VerifiedBatch::default();
+    match side {
+        VerifiedSide::Source => evidence = read_source(work, &mut tally)?,
+        VerifiedSide::Table { chunk } => {
+            let metadata = metadata_at(work.files, &round.base.metadata_location)?;
+            let reader = DataFileReader {
+                files: work.files,
+                metadata: &metadata,
+                target: &work.plan().target,
+                cancel: work.cancel,
+            };
+            let files = planned
+                .files
+                .get(chunk as usize)
+                .ok_or_else(|| internal("verifying", "the plan lacks the batch's files"))?;
+            for file in files {
+                if tally.wants(&file.partition) {
+                    verified.record(file, read_target(work, &reader, file, &mut tally)?);
+                }
+            }
+            for file in planned.outdated_files.get(chunk as usize).into_iter().flatten() {
+                verified.record(file, reader.read(file)?);
+            }
+        }
+    }
+    let sums = tally.sums.into_iter().map(|((source, target), sum)| PartitionSum {
+        source: source.cloned(),
+        target,
+        sum,
+        file: None,
+    });
+    let verified = VerifiedBatch { sums: sums.collect(), details: tally.details, ..verified };
+    Ok(BatchResult { evidence, follow: Some(Vec::new()), verified: Some(Box::new(verified)), ..BatchResult::default() })
+}
+
+fn read_source<'a>(work: &'a Work<'a>, tally: &mut Tally<'a>) -> Result<BatchEvidence, Failure> {
+    let plan = work.plan();
+    let (partitioner, is_uniform) = (Partitioner::of(&plan.target)?, is_uniform(plan));
+    let (evidence, _) = kept_rows(work, |kept| {
+        let source = Some(&plan.source.files[kept.file as usize].partition);
+        let Some(partitioner) = &partitioner else { return tally.add(source, "[]", kept.target) };
+        let rows =
+            unpack_batch(&if is_uniform { kept.target.slice(0, 1) } else { kept.target.clone() }).map_err(broken)?;
+        let parts = partitioner.split(&rows)?;
+        let is_one = parts.len() == 1;
+        parts.into_iter().try_for_each(|part| {
+            let rows =
+                if is_one { kept.target.clone() } else { take_record_batch(&rows, &part.rows).map_err(broken)? };
+            tally.add(source, &Value::from(part.partition).to_string(), &rows)
+        })
+    })?;
+    Ok(evidence)
+}
+
+/// Gives the rows that the rules make of the batch's source files to `take`.
+pub(super) fn kept_rows<'a>(
+    work: &'a Work<'a>,
+    mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+) -> Result<(BatchEvidence, Readings), Failure> {
+    // The sums show that the table has these rows, so the witness may be compared with them.
+    let mut witness = WitnessRows::of_table(work);
+    let passed = RowPass::new(work, false)?.run(|kept| {
+        witness.iter_mut().try_for_each(|witness| witness.add(work, kept.target))?;
+        take(kept)
+    })?;
+    let evidence = BatchEvidence {
+        footer_rows: passed.footer_rows,
+        source: passed.source,
+        removed: passed.removed,
+        kept: passed.kept,
+        rules: passed.checks,
+        witness: passed.witness.zip(witness).map(|(source, table)| source.join(table)),
+        ..BatchEvidence::default()
+    };
+    Ok((evidence, passed.readings))
+}
+
+/// Reads a data file, and adds its rows to the tally unless it is damaged.
+fn read_target(
+    work: &Work<'_>,
+    reader: &DataFileReader<'_>,
+    file: &TargetFile,
+    tally: &mut Tally<'_>,
+) -> Result<FileReading, Failure> {
+    let (stamp, summed) = match reader.read(file)? {
+        FileReading::Read { stamp, rows } => (stamp, rows),
+        damaged @ FileReading::Damaged(_) => return Ok(damaged),
+    };
+    let mut rows = summed.unwrap_or_default();
+    if summed.is_none() || tally.probe.is_some() {
+        let location = spelt(work.files, &file.location);
+        let mut add = |batch: Result<RecordBatch, Failure>| {
+            work.cancel.check()?;
+            match tally.probe {
+                Some(_) => tally.add(None, &file.partition, &batch?),
+                None => tally.rows.add(&batch?, &mut rows).map_err(|error| refused(work, error)),
+            }
+        };
+        // Only Skein's own files are known to have every column by its name, which lets strings stay in their dictionaries.
+        if file.content.is_some() && work.plan().target.evolved_ids.is_empty() {
+            Reading::at(work, &location)?.try_for_each(&mut add)?;
+        } else {
+            Scan::of_files(work.files, reader.metadata, vec![location], None)?.try_for_each(&mut add)?;
+        }
+    }
+    tally.sums.entry((None, file.partition.clone())).or_default().merge(&rows);
+    Ok(FileReading::Read { stamp, rows: Some(rows) })
+}
+
+/// The sums of a batch, and the details that a probe asks for.
+struct Tally<'a> {
+    work: &'a Work<'a>,
+    probe: Option<&'a Probe>,
+    rows: EvolvedHasher,
+    columns: RowHasher,
+    sums: BTreeMap<(Option<&'a Partition>, String), RowSum>,
+    details: BTreeMap<String, RowDetails>,
+}
+
+impl<'a> Tally<'a> {
+    fn new(work: &'a Work<'a>, probe: Option<&'a Probe>) -> Result<Self, Failure> {
+        let target = &work.plan().target;
+        let (schema, all): (_, Vec<usize>) = (writer_schema(target), (0..target.columns.len()).collect());
+        let rows = EvolvedHasher::new(&schema, &target.field_ids()).map_err(|error| refused(work, error))?;
+        let columns = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+        Ok(Self { work, probe, rows, columns, sums: BTreeMap::new(), details: BTreeMap::new() })
+    }
+
+    fn wants(&self, partition: &str) -> bool {
+        self.probe.is_none_or(|probe| probe.partitions.contains(partition))
+    }
+
+    fn add(&mut self, source: Option<&'a Partition>, target: &str, batch: &RecordBatch) -> Result<(), Failure> {
+        let refused = |error| refused(self.work, error);
+        let Some(probe) = self.probe else {
+            return self.rows.add(batch, self.sums.entry((source, target.to_owned())).or_default()).map_err(refused);
+        };
+        if !probe.partitions.contains(target) {
+            return Ok(());
+        }
+        let details = self.details.entry(target.to_owned()).or_default();
+        let hashes = self.rows.hash(batch).map_err(refused)?;
+        answer_probe(self.work, probe, &mut self.columns, batch, &hashes, details)
+    }
+}
+
+/// Adds rows with these `hashes` to the details of their partition.
+pub(super) fn answer_probe(
+    work: &Work<'_>,
+    probe: &Probe,
+    columns: &mut RowHasher,
+    batch: &RecordBatch,
+    hashes: &[u128],
+    details: &mut RowDetails,
+) -> Result<(), Failure> {
+    if probe.rows.is_empty() {
+        hashes.iter().for_each(|hash| details.sketch.add(*hash));
+        details.columns.resize(batch.num_columns(), RowSum::default());
+        return columns.add_each(batch, &mut details.columns).map_err(|error| refused(work, error));
+    }
+    for (row, hash) in hashes.iter().enumerate().filter(|(_, hash)| probe.rows.contains(&Sum128(**hash))) {
+        details.rows.insert(Sum128(*hash), values(&batch.slice(row, 1)).map_err(broken)?);
+    }
+    Ok(())
+}
+
+/// The values of a batch's only row.
+pub(super) fn values(row: &RecordBatch) -> Result<Vec<Option<String>>, ArrowError> {
+    let row = unpack_batch(row)?;
+    let value = |column: &dyn Array| {
+        if column.logical_null_count() > 0 {
+            return Ok(None);
+        }
+        let text =
+            ArrayFormatter::try_new(column, &FormatOptions::new().with_null("NULL"))?.value(0).try_to_string()?;
+        Ok(Some(shown::shortened(&text, VALUE_CHARS)))
+    };
+    row.columns().iter().map(|column| value(column)).collect()
+}
+
+pub(super) fn broken(error: ArrowError) -> Failure {
+    internal("verifying rows", error.to_string())
+}

@@ -1,0 +1,171 @@
+//! One hand-out of a batch with all that it needs: what to do, where files go, how to stop.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use skein_engine_catalogs::iceberg::names::{Handout, staged_path};
+use skein_engine_rows::transform::Transform;
+use skein_engine_storage::cancel::Cancel;
+use skein_engine_storage::failure::internal;
+use skein_engine_storage::files::{Files, Throttle};
+use skein_engine_storage::progress::ReadProgress;
+use skein_model::connection::LegacyEngine;
+use skein_model::data_plane::{BatchRequest, Failure};
+use skein_model::plan::{Batch, BatchKind, Plan};
+
+use crate::metrics::EngineMetrics;
+
+/// What the engine has done since it was made.
+#[derive(Debug, Default)]
+pub struct Counters {
+    /// Rows of sources.
+    pub rows_read: AtomicU64,
+    /// Bytes of sources' files (of whole files, or the share of their rows).
+    pub bytes_read: AtomicU64,
+    /// Rows of staged data files.
+    pub rows_written: AtomicU64,
+    /// Bytes of staged files, scratch included.
+    pub bytes_written: AtomicU64,
+    /// Rows of staged data files that were read back.
+    pub rows_read_back: AtomicU64,
+    pub(crate) batch_micros: AtomicU64,
+    pub(crate) read_micros: AtomicU64,
+    pub(crate) write_micros: AtomicU64,
+    pub(crate) verify_micros: AtomicU64,
+}
+
+impl Counters {
+    /// Adds to one of the counters, from any thread.
+    pub fn add(counter: &AtomicU64, number: u64) {
+        counter.fetch_add(number, Ordering::Relaxed);
+    }
+
+    /// Runs `work`, and adds its microseconds to `counter`.
+    pub(crate) fn time<T>(counter: &AtomicU64, work: impl FnOnce() -> T) -> T {
+        let (began, outcome) = (std::time::Instant::now(), work());
+        Self::add(counter, u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX));
+        outcome
+    }
+
+    /// Adds what a batch or a worker has counted.
+    pub fn merge(&self, other: EngineMetrics) {
+        Self::add(&self.rows_read, other.rows_read);
+        Self::add(&self.bytes_read, other.bytes_read);
+        Self::add(&self.rows_written, other.rows_written);
+        Self::add(&self.bytes_written, other.bytes_written);
+        Self::add(&self.rows_read_back, other.rows_read_back);
+        Self::add(&self.batch_micros, other.batch_micros);
+        Self::add(&self.read_micros, other.read_micros);
+        Self::add(&self.write_micros, other.write_micros);
+        Self::add(&self.verify_micros, other.verify_micros);
+    }
+
+    /// The counts so far, without syncs.
+    pub fn metrics(&self) -> EngineMetrics {
+        let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        EngineMetrics {
+            rows_read: of(&self.rows_read),
+            bytes_read: of(&self.bytes_read),
+            rows_written: of(&self.rows_written),
+            bytes_written: of(&self.bytes_written),
+            rows_read_back: of(&self.rows_read_back),
+            batch_micros: of(&self.batch_micros),
+            read_micros: of(&self.read_micros),
+            write_micros: of(&self.write_micros),
+            verify_micros: of(&self.verify_micros),
+            fsyncs: 0,
+        }
+    }
+}
+
+/// A hand-out of a batch.
+#[derive(Debug, Clone, Copy)]
+pub struct Work<'a> {
+    /// What to do.
+    pub request: &'a BatchRequest,
+    /// Where files are made.
+    pub files: &'a Files,
+    /// Whether anybody waits.
+    pub cancel: &'a Cancel,
+    /// What is counted.
+    pub counters: &'a Counters,
+    /// Who is told which files are read.
+    pub progress: &'a ReadProgress,
+    /// Rows of a record batch.
+    pub batch_rows: usize,
+    /// The engine that is the plan's witness, where that is known.
+    pub legacy_engine: Option<LegacyEngine>,
+    /// The keys of keyed hashes.
+    pub keys: &'a skein_engine_rows::transform::MaskingKeys,
+    /// The rate at which the source is read.
+    pub throttle: Option<&'a Arc<Throttle>>,
+    /// The staging folder of the plan's Spark, in a batch.
+    pub staging: Option<&'a str>,
+}
+
+impl<'a> Work<'a> {
+    /// The plan.
+    #[must_use]
+    pub fn plan(&self) -> &'a Plan {
+        &self.request.plan
+    }
+
+    /// The batch's kind.
+    ///
+    /// # Errors
+    /// The plan has no such batch.
+    pub fn kind(&self) -> Result<BatchKind<'a>, Failure> {
+        self.plan().batch_kind(self.request.batch).ok_or_else(|| self.absent())
+    }
+
+    /// The batch.
+    ///
+    /// # Errors
+    /// The plan has no such batch.
+    pub fn batch(&self) -> Result<&'a Batch, Failure> {
+        self.plan().batch(self.request.batch).ok_or_else(|| self.absent())
+    }
+
+    /// Whether the batch is planned to adopt its files. Unlike [`Self::kind`], it also answers for a trial, which has no batch.
+    pub(super) fn adopts(&self) -> bool {
+        self.plan().strategy.adopts(self.request.batch.batch)
+    }
+
+    /// The working memory, bytes.
+    #[must_use]
+    pub fn memory(&self) -> usize {
+        usize::try_from(self.request.memory_bytes).unwrap_or(usize::MAX)
+    }
+
+    /// The plan's rules, ready for batches.
+    pub(super) fn transform(&self) -> Result<Transform, Failure> {
+        Transform::new(self.plan(), self.keys).map_err(|error| error.into_failure(self.plan(), None))
+    }
+
+    /// The same hand-out under a plan that is derived from its own.
+    pub(super) fn request_for(&self, plan: Option<Plan>) -> Result<BatchRequest, Failure> {
+        let plan = plan.ok_or_else(|| internal("reading an upsert's target", "the plan does not describe it"))?;
+        Ok(BatchRequest { plan: plan.into(), ..self.request.clone() })
+    }
+
+    /// The location of this hand-out's file `number`.
+    pub(super) fn path(&self, number: u32) -> Result<String, Failure> {
+        let folder = match &self.plan().comparison {
+            Some(comparison) => {
+                comparison.scratch.as_ref().ok_or_else(|| internal("comparing", "the plan has no scratch folder"))?
+            }
+            None => &self.plan().target.location,
+        };
+        self.path_in(folder, number)
+    }
+
+    /// The same in the table at `location`.
+    pub(super) fn path_in(&self, location: &str, number: u32) -> Result<String, Failure> {
+        let BatchRequest { run, epoch, batch, attempt, .. } = *self.request;
+        staged_path(location, self.plan().migration, run, Handout { epoch, batch, attempt }, number)
+    }
+
+    fn absent(&self) -> Failure {
+        internal("finding a batch", format!("the plan has no batch {}", self.request.batch))
+    }
+}

@@ -1,0 +1,147 @@
+//! A batch that writes every kept row into data files, and reads every file back.
+//!
+//! `rows` makes one pass over the source's rows and decides which are kept. `sink` writes these into files, while `expected` sums
+//! them. `proof` then decodes the files again, and puts both sums into the batch's evidence.
+
+pub(super) mod expected;
+pub(super) mod layout;
+pub(super) mod profile;
+pub(super) mod proof;
+pub(super) mod read_back;
+mod rejects;
+mod removal;
+pub(super) mod rows;
+mod sink;
+mod sorter;
+pub(super) mod witness;
+
+use arrow::array::RecordBatch;
+use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::files::Unsynced;
+use skein_model::data_plane::{BatchResult, Failure, StagedFile};
+use skein_model::lifecycle::{FileShare, Partition};
+use skein_model::plan::SparkRole;
+use skein_model::plan::pack::PackMode;
+
+use super::pack::runs::RunWriter;
+use super::spark::SparkFiles;
+use super::work::{Counters, Work};
+use expected::{Expected, Expecting};
+use layout::Layout;
+use proof::is_summed;
+pub(super) use proof::{evidence_of_files, prove};
+pub(super) use rows::transformed;
+use rows::{RowPass, RowPassTotals};
+pub(super) use sink::{Sink, is_uniform};
+pub(super) use sorter::Sorter;
+
+/// Runs a writing batch.
+pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    let Written { files, unsynced, mut passed, expected, partitions, rejects, profiles } = write_files(work)?;
+    let counts = std::mem::take(&mut passed.counts);
+    let verify = || unsynced.sync_during(|| prove(work, &files, passed, expected));
+    let (evidence, synced) = Counters::time(&work.counters.verify_micros, verify);
+    if let Err(error) = synced {
+        return Err(of_io("writing data files", &work.path(0)?, &error));
+    }
+    let (evidence, sums) = evidence?;
+    let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
+    let follow = partitions.map(|partitions| {
+        files.iter().zip(partitions).filter(|(file, _)| sums.contains_key(&file.location)).map(share).collect()
+    });
+    let (rejects, reject_shares) = rejects.into_iter().unzip();
+    Ok(BatchResult { files, evidence, follow, rejects, reject_shares, counts, profiles, ..BatchResult::default() })
+}
+
+/// The files of a batch before they are read back.
+pub(super) struct Written<'a> {
+    pub(super) files: Vec<StagedFile>,
+    unsynced: Unsynced,
+    rejects: Vec<(StagedFile, FileShare)>,
+    profiles: Option<Vec<skein_model::anomaly::PartitionProfile>>,
+    /// The source partition of each file, if the table is followed and no file mixes them.
+    partitions: Option<Vec<Partition>>,
+    pub(super) passed: RowPassTotals<'a>,
+    pub(super) expected: Expected,
+}
+
+/// Where a batch's kept rows go.
+enum Destination<'a> {
+    Files(Box<Sink<'a>>),
+    Runs(Box<RunWriter<'a>>),
+    /// Spark has written them already.
+    Spark(SparkFiles<'a>),
+}
+
+impl<'a> Destination<'a> {
+    fn write(&mut self, source: &'a Partition, rows: &RecordBatch) -> Result<(), Failure> {
+        match self {
+            Self::Files(sink) => sink.write(rows),
+            Self::Runs(writer) => writer.write(rows),
+            Self::Spark(files) => files.expect(source, rows),
+        }
+    }
+
+    /// `origins` has the source partitions of the files that are closed, and gets those of the others, whose rows are of `last`.
+    fn finish(
+        self,
+        origins: &mut Option<Vec<Partition>>,
+        last: Option<&Partition>,
+    ) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
+        let (files, unsynced) = match self {
+            Self::Files(sink) => sink.finish()?,
+            Self::Runs(writer) => writer.finish()?,
+            Self::Spark(spark) => spark.take_over().inspect(|(files, _)| *origins = spark.origins_of(files))?,
+        };
+        if let Some((origins, last)) = origins.as_mut().zip(last) {
+            origins.resize(files.len(), last.clone());
+        }
+        Ok((files, unsynced))
+    }
+}
+
+/// Reads the batch's rows, and writes those that are kept.
+pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure> {
+    let plan = work.plan();
+    let summed = is_summed(work);
+    let layout = Layout::of(plan);
+    let mut sink = match plan.pack_mode(work.request.batch) {
+        _ if plan.strategy.spark_role() == Some(SparkRole::Writes) => Destination::Spark(SparkFiles::new(work)?),
+        PackMode::Keep | PackMode::Concatenate => Destination::Files(Box::new(Sink::new(work, &plan.target)?)),
+        PackMode::Regroup => Destination::Runs(Box::new(RunWriter::new(work, 0)?)),
+    };
+    let mut rejects = rejects::RejectsWriter::of(work)?;
+    let mut expecting = Expecting::new(work, &layout, summed)?;
+    let (pass, mut profiler) = (RowPass::new(work, summed)?, profile::Profiler::of(plan));
+    let mut partitions = plan.follow.as_ref().map(|_| Vec::new());
+    let mut open = None::<&Partition>;
+    let take = |kept: &rows::Kept<'_>| {
+        // Rows come partition by partition.
+        let partition = &plan.source.files[kept.file as usize].partition;
+        if let Some(partitions) = &mut partitions
+            && let Some(ended) = open.replace(partition).filter(|open| *open != partition)
+            && let Destination::Files(sink) = &mut sink
+        {
+            partitions.resize(sink.close_all()?, ended.clone());
+        }
+        expecting.add(work, kept)?;
+        let profiled = profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target));
+        profiled.map_err(|error| internal("profiling rows", error.to_string()))?;
+        Counters::time(&work.counters.write_micros, || sink.write(partition, kept.target))
+    };
+    let mut passed =
+        pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))?;
+    let rejected = passed.removed.last().map_or(0, |removed| removed.rows.rows);
+    let (rejects, check) = rejects.map(|writer| writer.finish(rejected)).transpose()?.unzip();
+    passed.checks.extend(check);
+    let (files, unsynced) = Counters::time(&work.counters.write_micros, || sink.finish(&mut partitions, open))?;
+    Ok(Written {
+        files,
+        unsynced,
+        rejects: rejects.unwrap_or_default(),
+        profiles: profiler.map(profile::Profiler::finish),
+        partitions,
+        passed,
+        expected: expecting.expected,
+    })
+}

@@ -1,0 +1,254 @@
+//! Reads staged data files back: what readers will find, decoded by code that has not written it.
+//!
+//! In: staged files. Out: sums, nulls and extremes as found; where they differ from what must be, the first column that
+//! does. Not here: reading through a table's metadata (`iceberg::read`), the judgement (`protocol::judge`).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use arrow::datatypes::Schema;
+use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
+use parquet::arrow::arrow_reader::{
+    ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder,
+};
+use skein_engine_catalogs::iceberg::schema::writer_schema;
+use skein_engine_rows::checksum::{EvolvedHasher, RowHasher};
+use skein_engine_rows::dictionaries;
+use skein_engine_rows::extremes::Columns;
+use skein_engine_storage::failure::internal;
+use skein_model::data_plane::{Failure, StagedFile, StagedKind};
+use skein_model::evidence::{Difference, DifferenceKind};
+use skein_model::sums::{RowSum, Sum128};
+
+use super::expected::Expected;
+use super::layout::Layout;
+use super::rows::{RowPass, add};
+use super::witness::WitnessRows;
+use crate::batch::dedup::spill::DistinctHashes;
+use crate::batch::failures::{changed, refused};
+use crate::batch::pack::run_file::RunFile;
+use crate::batch::work::{Counters, Work};
+
+/// What was found in the files.
+pub(crate) struct Found<'a> {
+    pub(crate) lossless: RowSum,
+    pub(crate) rows: RowSum,
+    pub(crate) columns: Columns,
+    /// Rows that differ from all others of their partition in the source's columns, where that was asked.
+    pub(crate) distinct: Option<u64>,
+    /// What the legacy engine must come to, where it is asked about the new table.
+    pub(crate) witness: Option<WitnessRows<'a>>,
+    /// The sum of each file of a followed table, by its location.
+    pub(crate) file_sums: BTreeMap<String, Sum128>,
+}
+
+impl<'a> Found<'a> {
+    /// Before any file is read.
+    pub(super) fn nothing(work: &Work<'a>) -> Self {
+        let plan = work.plan();
+        Self {
+            lossless: RowSum::default(),
+            rows: RowSum::default(),
+            columns: Columns::new(plan.target.columns.len(), plan.checks.min_max),
+            distinct: None,
+            witness: WitnessRows::of_table(work),
+            file_sums: BTreeMap::new(),
+        }
+    }
+}
+
+type Batches<'a> = Box<dyn Iterator<Item = Result<RecordBatch, Failure>> + 'a>;
+
+/// The rows of a data file, or of a scratch file.
+fn rows_of<'a>(work: &'a Work<'a>, file: &'a StagedFile) -> Result<Batches<'a>, Failure> {
+    Ok(match file.kind {
+        StagedKind::Runs => Box::new(RunFile::open(work, file)?.into_rows()?),
+        _ => Box::new(Reading::at(work, &file.location)?),
+    })
+}
+
+/// Decodes all files. `telling_apart`: counts how many rows are different, too.
+pub(crate) fn read_back<'a>(
+    work: &Work<'a>,
+    files: &[StagedFile],
+    layout: &Layout,
+    summed: bool,
+    telling_apart: bool,
+) -> Result<Found<'a>, Failure> {
+    let plan = work.plan();
+    let schema = writer_schema(&plan.target);
+    let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).map_err(|error| refused(work, error));
+    let mut lossless = hasher(&layout.lossless_target)?;
+    let mut target = hasher(&layout.target)?;
+    let mut found = Found { distinct: telling_apart.then_some(0), ..Found::nothing(work) };
+    let mut hashes = Vec::new();
+    // Equal rows have equal partitions: what is told apart is held for one partition at a time.
+    let mut ordered: Vec<&StagedFile> = files.iter().collect();
+    ordered.sort_by_cached_key(|file| serde_json::Value::Array(file.partition.clone()).to_string());
+    let mut told_apart = DistinctHashes::default();
+    let evolved = EvolvedHasher::new(&schema, &plan.target.field_ids()).map_err(|error| refused(work, error))?;
+    let mut evolved = Some(evolved).filter(EvolvedHasher::has_added);
+    let ahead = work.files.reading(ordered.iter().map(|file| file.location.clone()));
+    let reading = Work { files: &ahead, ..*work };
+    for (at, file) in ordered.iter().enumerate() {
+        let (before, mut own) = (found.rows.sum.0, RowSum::default());
+        for batch in rows_of(&reading, file)? {
+            let batch = batch?;
+            let rows = batch.num_rows();
+            found.columns.add(batch.columns()).map_err(|error| internal("looking at columns", error.to_string()))?;
+            if let Some(witness) = &mut found.witness {
+                witness.add(work, &batch)?;
+            }
+            if !summed {
+                found.lossless.rows += rows as u64;
+                found.rows.rows += rows as u64;
+                continue;
+            }
+            let hashed = if layout.target_begins_with_lossless() {
+                target.add_and_hash_first(&batch, &mut found.rows, layout.lossless_target.len(), &mut hashes)
+            } else {
+                lossless.hash(&batch, &mut hashes).and_then(|()| target.add(&batch, &mut found.rows))
+            };
+            hashed.map_err(|error| refused(work, error))?;
+            add(&mut found.lossless, &hashes, rows);
+            evolved
+                .iter_mut()
+                .try_for_each(|hasher| hasher.add(&batch, &mut own))
+                .map_err(|error| refused(work, error))?;
+            if telling_apart {
+                told_apart.extend(work, &hashes)?;
+            }
+        }
+        if plan.follow.is_some() {
+            let sum = if evolved.is_some() { own.sum } else { Sum128(found.rows.sum.0.wrapping_sub(before)) };
+            found.file_sums.insert(file.location.clone(), sum);
+        }
+        if ordered.get(at + 1).is_none_or(|next| next.partition != file.partition) {
+            let distinct = told_apart.take()?;
+            found.distinct = found.distinct.map(|sum| sum + distinct);
+        }
+    }
+    Counters::add(&work.counters.rows_read_back, found.rows.rows);
+    Ok(found)
+}
+
+/// Counts the rows by the files' footers, for plans that want no more.
+pub(crate) fn count<'a>(work: &Work<'a>, files: &[StagedFile], expected: &Expected) -> Result<Found<'a>, Failure> {
+    let mut sum = RowSum::default();
+    for file in files {
+        if file.kind == StagedKind::Runs {
+            sum.rows += rows_of(work, file)?.map(|rows| Ok(rows?.num_rows() as u64)).sum::<Result<u64, Failure>>()?;
+            continue;
+        }
+        let rows = Reading::at(work, &file.location)?.footer_rows;
+        sum.rows += u64::try_from(rows)
+            .map_err(|_| changed(work.plan(), &file.location, "its footer has a negative row count"))?;
+    }
+    // Nothing else was asked for, so nothing else is looked at.
+    Ok(Found {
+        lossless: sum,
+        rows: sum,
+        columns: Columns { extremes: Vec::new(), ..expected.columns.clone() },
+        distinct: None,
+        witness: WitnessRows::of_table(work),
+        file_sums: BTreeMap::new(),
+    })
+}
+
+/// The first column in which the files differ from what must be in them, by a second reading of source and files.
+pub(crate) fn first_difference(
+    work: &Work<'_>,
+    files: &[StagedFile],
+    layout: &Layout,
+) -> Result<Option<Difference>, Failure> {
+    let plan = work.plan();
+    let schema = writer_schema(&plan.target);
+    let mut hasher = RowHasher::new(&schema, &layout.target).map_err(|error| refused(work, error))?;
+    let mut expected = vec![RowSum::default(); layout.target.len()];
+    let mut found = expected.clone();
+    // The same pass again: it keeps the same rows.
+    RowPass::new(work, false)?
+        .run(|kept| hasher.add_each(kept.target, &mut expected).map_err(|error| refused(work, error)))?;
+    for file in files {
+        for batch in rows_of(work, file)? {
+            hasher.add_each(&batch?, &mut found).map_err(|error| refused(work, error))?;
+        }
+    }
+    let column = expected.iter().zip(&found).position(|(expected, found)| expected != found);
+    let text = |sum: &RowSum| format!("{} rows with sum {}", sum.rows, sum.sum);
+    Ok(Some(match column {
+        Some(at) => Difference {
+            batch: Some(work.request.batch),
+            column: Some(plan.target.columns[at].name.clone()),
+            compared: "the column's values, transformed against read back".to_owned(),
+            expected: text(&expected[at]),
+            found: text(&found[at]),
+            kind: DifferenceKind::Unequal,
+        },
+        None => Difference {
+            batch: Some(work.request.batch),
+            column: None,
+            compared:
+                "rows, transformed against read back: each column has the right values, but not in the right rows"
+                    .to_owned(),
+            expected: "the same rows".to_owned(),
+            found: "other rows".to_owned(),
+            kind: DifferenceKind::Unequal,
+        },
+    }))
+}
+
+/// A staged file that is read.
+pub(crate) struct Reading<'a> {
+    work: &'a Work<'a>,
+    place: &'a str,
+    reader: ParquetRecordBatchReader,
+    footer_rows: i64,
+}
+
+impl<'a> Reading<'a> {
+    pub(crate) fn at(work: &'a Work<'a>, place: &'a str) -> Result<Self, Failure> {
+        Self::of(work, &work.plan().target, place)
+    }
+
+    pub(super) fn of(
+        work: &'a Work<'a>,
+        target: &skein_model::plan::PlanTarget,
+        place: &'a str,
+    ) -> Result<Self, Failure> {
+        let plan = work.plan();
+        let unreadable = |why: String| changed(plan, place, &why);
+        let opened = work.files.open(place).map_err(|error| unreadable(error.to_string()))?;
+        let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
+        let plain = ArrowReaderMetadata::load(&opened, options).map_err(|error| unreadable(error.to_string()))?;
+        let (metadata, fields) = (plain.metadata(), plain.schema().fields());
+        // Writers escape names in different ways, and readers go by the ids.
+        let ids = fields.iter().map(|field| field.metadata().get(PARQUET_FIELD_ID_META_KEY)?.parse().ok());
+        if !ids.eq(target.field_ids().iter().map(|ids| Some(ids.id))) {
+            return Err(unreadable("it has other columns".to_owned()));
+        }
+        let footer_rows = metadata.file_metadata().num_rows();
+        let groups: Vec<usize> = (0..metadata.num_row_groups()).collect();
+        let batch_rows = skein_engine_rows::batch_size::rows_at_once(metadata, work.batch_rows);
+        let fields = dictionaries::parquet_fields(fields, metadata, &groups, batch_rows, |_| true);
+        let options = ArrowReaderOptions::new().with_schema(Arc::new(Schema::new(fields)));
+        let reader = ArrowReaderMetadata::try_new(Arc::clone(metadata), options)
+            .map(|metadata| ParquetRecordBatchReaderBuilder::new_with_metadata(opened, metadata))
+            .and_then(|builder| builder.with_batch_size(batch_rows).build())
+            .map_err(|error| unreadable(error.to_string()))?;
+        Ok(Self { work, place, reader, footer_rows })
+    }
+}
+
+impl Iterator for Reading<'_> {
+    type Item = Result<RecordBatch, Failure>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        if let Err(stopped) = self.work.cancel.check() {
+            return Some(Err(stopped));
+        }
+        let batch = self.reader.next()?;
+        Some(batch.map_err(|error| changed(self.work.plan(), self.place, &error.to_string())))
+    }
+}

@@ -1,0 +1,392 @@
+//! One pass of a batch's rows: read, summed, filtered, freed of duplicates, transformed.
+//!
+//! The caller gets the kept rows, before and after the transform. Every row that is read is also added to exactly one sum: that of
+//! the kept rows, of the rejected ones, or of the rule that removed it. These must add up to the sum of the source.
+//!
+//! A pass can be made twice (a difference is looked up in a second one) and keeps the same rows each time.
+
+use arrow::array::{BooleanArray, BooleanBufferBuilder, RecordBatch};
+use arrow::buffer::BooleanBuffer;
+use arrow::compute::{filter_record_batch, not};
+use arrow::error::ArrowError;
+use skein_engine_rows::checksum::{RowComparer, RowHasher, SparkHasher};
+use skein_engine_rows::dictionaries::TextForm;
+use skein_engine_rows::transform::{BrokenRows, Transform, unbroken};
+use skein_engine_storage::failure::internal;
+use skein_model::data_plane::Failure;
+use skein_model::evidence::{Removed, RuleCheck, SourceEvidence, SparkSum};
+use skein_model::lifecycle::{Partition, overlap_key};
+use skein_model::plan::Rule;
+use skein_model::sums::{REJECTS, RowCounts, RowSum};
+use skein_model::types::DataType;
+
+use super::removal::{Removal, RemovedRow};
+use super::witness::WitnessRows;
+use crate::batch::failures::{placed, refused};
+use crate::batch::input::{Place, Readings, Sources};
+use crate::batch::work::{Counters, Work};
+
+/// Rows that are kept, from one record batch.
+pub(crate) struct Kept<'a> {
+    /// The source's columns.
+    pub(crate) source: &'a RecordBatch,
+    /// `row128` of each, if the pass sums.
+    pub(crate) hashes: &'a [u128],
+    /// The target's columns.
+    pub(crate) target: &'a RecordBatch,
+    /// The position of their source file in the plan.
+    pub(crate) file: u32,
+}
+
+/// Rows of one record batch that break a rule.
+pub(crate) struct Rejected {
+    /// The source's columns.
+    pub(crate) source: RecordBatch,
+    /// Each row's number in its file, from 1, and the reason.
+    pub(crate) rows: Vec<(u64, String)>,
+    /// The position of their source file in the plan.
+    pub(crate) file: u32,
+}
+
+/// The pass, and what it has seen.
+pub(crate) struct RowPass<'a> {
+    work: &'a Work<'a>,
+    transform: Transform,
+    removal: Removal,
+    summed: bool,
+    hasher: RowHasher,
+    spark: Option<(SparkHasher, SparkSum)>,
+    witness: Option<WitnessRows<'a>>,
+    source: RowSum,
+    kept: RowSum,
+    /// For each of the plan's rules.
+    removed: Vec<RowSum>,
+    rejected: RowSum,
+    sources: Vec<SourceEvidence>,
+    filter_check: FilterCheck,
+    partition: Option<u32>,
+    hashes: Vec<u128>,
+}
+
+/// What a pass has seen, all rows gone by.
+pub(crate) struct RowPassTotals<'a> {
+    pub(crate) footer_rows: Option<u64>,
+    pub(crate) source: RowSum,
+    pub(crate) removed: Vec<Removed>,
+    pub(crate) kept: RowSum,
+    pub(crate) spark: Option<SparkSum>,
+    pub(crate) witness: Option<WitnessRows<'a>>,
+    pub(crate) checks: Vec<RuleCheck>,
+    pub(crate) readings: Readings,
+    pub(crate) audits: std::collections::BTreeMap<u32, skein_engine_formats::parquet::audit::Audited>,
+    pub(crate) sources: Vec<SourceEvidence>,
+    pub(crate) counts: Vec<(Partition, RowCounts)>,
+}
+
+#[derive(Default)]
+struct FilterCheck {
+    kept_failing: u64,
+    removed_passing: u64,
+}
+
+impl<'a> RowPass<'a> {
+    /// A pass that computes sums, or counts only.
+    pub(crate) fn new(work: &'a Work<'a>, summed: bool) -> Result<Self, Failure> {
+        let plan = work.plan();
+        let transform = work.transform()?;
+        let schema = transform.source_schema().clone();
+        let all: Vec<usize> = (0..schema.fields().len()).collect();
+        let hasher = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+        let spark = if plan.checks.spark64 {
+            let padded = |column: &usize| matches!(plan.source.columns[*column].data_type, DataType::Char { .. });
+            let padded: Vec<usize> = all.iter().copied().filter(padded).collect();
+            let spark = SparkHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+            Some((spark.with_char_columns(&padded), SparkSum::default()))
+        } else {
+            None
+        };
+        let comparer = RowComparer::new(&schema, &all).map_err(|error| refused(work, error))?;
+        let removal = Removal::of(work, comparer)?;
+        Ok(Self {
+            work,
+            transform,
+            removal,
+            summed,
+            hasher,
+            spark,
+            witness: WitnessRows::of_source(work),
+            source: RowSum::default(),
+            kept: RowSum::default(),
+            removed: vec![RowSum::default(); plan.rules.len()],
+            rejected: RowSum::default(),
+            sources: Vec::new(),
+            filter_check: FilterCheck::default(),
+            partition: None,
+            hashes: Vec::new(),
+        })
+    }
+
+    /// Lets all rows pass; `take` gets the kept ones.
+    pub(crate) fn run(self, take: impl FnMut(&Kept<'_>) -> Result<(), Failure>) -> Result<RowPassTotals<'a>, Failure> {
+        self.run_with_rejects(take, |_| Ok(()))
+    }
+
+    /// The same, where `reject` gets the rejected rows.
+    pub(crate) fn run_with_rejects(
+        mut self,
+        mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+        mut reject: impl FnMut(&Rejected) -> Result<(), Failure>,
+    ) -> Result<RowPassTotals<'a>, Failure> {
+        // The filter's expression is typed for plain texts.
+        let texts = if self.transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
+        let mut sources = Sources::new(self.work, texts)?;
+        while let Some((batch, place)) = sources.next()? {
+            self.begin(place, batch.num_rows(), texts)?;
+            let (source, kept, rejected) = (self.source, self.kept, self.rejected);
+            let removed = self.removed.clone();
+            self.pass(&batch, place, &mut take, &mut reject)?;
+            let plan = self.work.plan();
+            let counts = sources.counts_of(place.file);
+            counts.read += self.source.rows - source.rows;
+            counts.rejected += self.rejected.rows - rejected.rows;
+            for ((rule, now), before) in plan.rules.iter().zip(&self.removed).zip(removed) {
+                counts.add_removed(&rule.id, now.rows - before.rows);
+            }
+            if let Some((table, _)) = plan.merged.first().and_then(|_| plan.table_of(place.file)) {
+                let share = SourceEvidence::of(&mut self.sources, &table.dataset);
+                share.read.merge(&self.source.without(source));
+                share.kept.merge(&self.kept.without(kept));
+            }
+        }
+        self.passed(sources)
+    }
+
+    /// Prepares the search for duplicates for `rows` rows at `place`: a partition may begin, or be too large for its memory.
+    fn begin(&mut self, place: Place, rows: usize, texts: TextForm) -> Result<(), Failure> {
+        let (work, files) = (self.work, &self.work.plan().source.files);
+        let columns = &work.plan().source.columns;
+        let partition = |file: u32| files.get(file as usize).map(|file| overlap_key(columns, &file.partition));
+        let Removal::Here(duplicates) = &mut self.removal else { return Ok(()) };
+        let inputs = work.batch()?.inputs.iter().filter(|input| partition(input.file) == partition(place.file));
+        if self.partition.replace(place.file).is_none_or(|before| partition(before) != partition(place.file)) {
+            duplicates
+                .begin_partition(inputs.clone().filter_map(|input| files.get(input.file as usize)?.rows).sum())?;
+        }
+        let Some(mut first) = duplicates.first_pass(rows)? else { return Ok(()) };
+        // Progress counts each row once.
+        let uncounted = Work { counters: &Counters::default(), ..*work };
+        let mut sources = Sources::of(&uncounted, inputs.cloned().collect(), texts);
+        while let Some((batch, place)) = sources.next()? {
+            self.hasher.hash(&batch, &mut self.hashes).map_err(|error| refused(work, error))?;
+            let mask = self.transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
+            let mask = mask.map_err(|error| placed(work, error, place, None))?;
+            first.add(&self.hashes, |row| mask.as_ref().is_none_or(|mask| mask.values().value(row)))?;
+        }
+        files.get(place.file as usize).into_iter().for_each(|file| work.progress.reading(0, &file.path));
+        duplicates.begin_second_pass(first)
+    }
+
+    fn pass(
+        &mut self,
+        batch: &RecordBatch,
+        place: Place,
+        take: &mut impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+        reject: &mut impl FnMut(&Rejected) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let rows = batch.num_rows();
+        if self.summed || matches!(self.removal, Removal::Here(_)) {
+            self.hasher.hash(batch, &mut self.hashes).map_err(|error| refused(self.work, error))?;
+        }
+        add(&mut self.source, &self.hashes, rows);
+        if let Some((hasher, sum)) = &mut self.spark {
+            hasher.add(batch, sum).map_err(|error| refused(self.work, error))?;
+        }
+        if let Some(witness) = self.witness.as_mut().filter(|witness| witness.is_of_all_rows()) {
+            witness.add_of_file(self.work, batch, place.file)?;
+        }
+        let mut keep = self.filter(batch, place)?;
+        self.remove(place, rows, &mut keep)?;
+        let compacted;
+        let kept = match &keep {
+            None => batch,
+            Some(keep) => {
+                let mask = BooleanArray::new(keep.clone(), None);
+                compacted = filter_record_batch(batch, &mask)
+                    .map_err(|error| internal("leaving rows out", error.to_string()))?;
+                if !self.hashes.is_empty() {
+                    retain(&mut self.hashes, keep);
+                }
+                &compacted
+            }
+        };
+        if let Removal::Here(duplicates) = &mut self.removal {
+            duplicates.end_batch(batch, kept)?;
+        }
+        self.check_kept(kept, place)?;
+        if kept.num_rows() == 0 {
+            return Ok(());
+        }
+        let (target, broken) = transformed(self.work, &mut self.transform, kept, place, keep.as_ref())?;
+        let unbroken_rows;
+        let mut kept = kept;
+        if !broken.is_empty() {
+            let numbers: Vec<usize> =
+                keep.as_ref().map_or_else(|| (0..rows).collect(), |keep| keep.set_indices().collect());
+            unbroken_rows = self.reject_broken(kept, &broken, place, &numbers, reject)?;
+            kept = &unbroken_rows;
+        }
+        add(&mut self.kept, &self.hashes, kept.num_rows());
+        if let Some(witness) = self.witness.as_mut().filter(|witness| !witness.is_of_all_rows()) {
+            witness.add_of_file(self.work, kept, place.file)?;
+        }
+        if kept.num_rows() == 0 {
+            return Ok(());
+        }
+        take(&Kept { source: kept, hashes: &self.hashes, target: &target, file: place.file })
+    }
+
+    /// Gives the `broken` rows of `kept` to `reject`, and returns the others. `numbers` has the position of each row of `kept` in the
+    /// record batch at `place`.
+    fn reject_broken(
+        &mut self,
+        kept: &RecordBatch,
+        broken: &BrokenRows,
+        place: Place,
+        numbers: &[usize],
+        reject: &mut impl FnMut(&Rejected) -> Result<(), Failure>,
+    ) -> Result<RecordBatch, Failure> {
+        let mask = unbroken(kept.num_rows(), broken);
+        let split = |error: ArrowError| internal("rejecting rows", error.to_string());
+        let reasons =
+            broken.iter().map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.message(self.work.plan())));
+        let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
+        reject(&Rejected { source, rows: reasons.collect(), file: place.file })?;
+        broken.keys().for_each(|row| self.rejected.add(self.hashes.get(*row).copied().unwrap_or(0)));
+        if !self.hashes.is_empty() {
+            retain(&mut self.hashes, mask.values());
+        }
+        filter_record_batch(kept, &mask).map_err(split)
+    }
+
+    /// Which rows the filter keeps; nothing if it keeps all. Looks at those that it removes once more.
+    fn filter(&mut self, batch: &RecordBatch, place: Place) -> Result<Option<BooleanBuffer>, Failure> {
+        let Some((_, filter)) = self.transform.filter() else { return Ok(None) };
+        let mask = filter.mask(batch).map_err(|error| placed(self.work, error, place, None))?;
+        if mask.true_count() == mask.len() {
+            return Ok(None);
+        }
+        let others = not(&mask).and_then(|others| filter_record_batch(batch, &others));
+        let others = others.map_err(|error| internal("filtering rows", error.to_string()))?;
+        let again = filter.mask(&others).map_err(|error| placed(self.work, error, place, None))?;
+        self.filter_check.removed_passing += again.true_count() as u64;
+        let keep = mask.values().clone();
+        let rule = self.work.plan().rules.iter().position(|rule| matches!(rule.rule, Rule::Filter { .. }));
+        let removed = rule
+            .and_then(|rule| self.removed.get_mut(rule))
+            .ok_or_else(|| internal("filtering rows", "the plan has no filter"))?;
+        removed.rows += others.num_rows() as u64;
+        for (hash, keep) in self.hashes.iter().zip(keep.iter()) {
+            removed.sum.0 = removed.sum.0.wrapping_add(if keep { 0 } else { *hash });
+        }
+        Ok(Some(keep))
+    }
+
+    /// Takes rows that repeat others, or were found to be duplicates, out of `keep`.
+    fn remove(&mut self, place: Place, rows: usize, keep: &mut Option<BooleanBuffer>) -> Result<(), Failure> {
+        let gone = self.removal.find(self.work, place, rows, &self.hashes, keep.as_ref())?;
+        if gone.is_empty() {
+            return Ok(());
+        }
+        for RemovedRow { row, rule } in &gone {
+            let removed = self
+                .removed
+                .get_mut(*rule)
+                .ok_or_else(|| internal("leaving rows out", "no rule removes these rows"))?;
+            removed.rows += 1;
+            removed.sum.0 = removed.sum.0.wrapping_add(self.hashes.get(*row).copied().unwrap_or(0));
+        }
+        let mut left = BooleanBufferBuilder::new(rows);
+        match keep {
+            Some(keep) => left.append_buffer(keep),
+            None => left.append_n(rows, true),
+        }
+        gone.iter().for_each(|duplicate| left.set_bit(duplicate.row, false));
+        *keep = Some(left.finish());
+        Ok(())
+    }
+
+    /// Asks the filter again, of the rows that are written.
+    fn check_kept(&mut self, kept: &RecordBatch, place: Place) -> Result<(), Failure> {
+        if let Some((_, filter)) = self.transform.filter() {
+            let again = filter.mask(kept).map_err(|error| placed(self.work, error, place, None))?;
+            self.filter_check.kept_failing += (again.len() - again.true_count()) as u64;
+        }
+        Ok(())
+    }
+
+    fn passed(mut self, sources: Sources<'_>) -> Result<RowPassTotals<'a>, Failure> {
+        let rules = &self.work.plan().rules;
+        let mut checks = Vec::new();
+        if let Some((rule, _)) = self.transform.filter() {
+            let FilterCheck { kept_failing, removed_passing } = self.filter_check;
+            checks.push(RuleCheck {
+                rule: rule.to_owned(),
+                checked: "no row that is kept fails it, and no row that is removed passes it".to_owned(),
+                holds: kept_failing == 0 && removed_passing == 0,
+                found: format!("{kept_failing} kept rows fail, {removed_passing} removed rows pass"),
+            });
+        }
+        if let Removal::Here(duplicates) = &mut self.removal {
+            duplicates.end_partition()?;
+            checks.extend(duplicates.checks());
+        }
+        let removed = rules.iter().zip(self.removed).map(|(rule, rows)| Removed { rule: rule.id.clone(), rows });
+        let rejected =
+            self.work.plan().rejects.as_ref().map(|_| Removed { rule: REJECTS.to_owned(), rows: self.rejected });
+        Ok(RowPassTotals {
+            sources: self.sources,
+            footer_rows: sources.footer_rows,
+            source: self.source,
+            removed: removed.chain(rejected).collect(),
+            kept: self.kept,
+            spark: self.spark.map(|(_, sum)| sum),
+            witness: self.witness,
+            checks,
+            readings: sources.readings,
+            audits: sources.audits,
+            counts: sources.counts.into_iter().map(|(partition, counts)| (partition.clone(), counts)).collect(),
+        })
+    }
+}
+
+/// The target's rows of `batch`, and the rows that are rejected. `keep` says which rows of the record batch at `place` it has.
+pub(crate) fn transformed(
+    work: &Work<'_>,
+    transform: &mut Transform,
+    batch: &RecordBatch,
+    place: Place,
+    keep: Option<&BooleanBuffer>,
+) -> Result<(RecordBatch, BrokenRows), Failure> {
+    transform.begin_file(work.plan(), place.file);
+    let outcome = match work.plan().rejects {
+        Some(_) => transform.sort_out(batch, usize::MAX),
+        None => transform.apply(batch).map(|rows| (rows, BrokenRows::new())),
+    };
+    outcome.map_err(|error| placed(work, error, place, keep))
+}
+
+/// Leaves the hashes of the rows that `keep` has set.
+fn retain(hashes: &mut Vec<u128>, keep: &BooleanBuffer) {
+    let mut length = 0;
+    for (from, to) in keep.set_slices() {
+        hashes.copy_within(from..to, length);
+        length += to - from;
+    }
+    hashes.truncate(length);
+}
+
+/// Adds hashed rows to `sum`; without hashes, only their number.
+pub(crate) fn add(sum: &mut RowSum, hashes: &[u128], rows: usize) {
+    sum.rows += rows as u64;
+    sum.sum.0 = hashes.iter().fold(sum.sum.0, |sum, hash| sum.wrapping_add(*hash));
+}

@@ -1,0 +1,270 @@
+//! Catalogs: which metadata file a table's name points at.
+//!
+//! In: names and metadata locations. Out: what a name points at; names that were moved. Holds: [`Catalog`], and one module
+//! for each kind. Not here: metadata files, decisions about unclear outcomes (the control plane).
+//!
+//! Calls block; callers keep them off their async threads.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use iceberg::spec::TableMetadata;
+use skein_engine_storage::failure;
+use skein_engine_storage::files::{Files, Vendor};
+use skein_engine_storage::io_runtime::IoRuntime;
+use skein_model::connection::{Ability, CatalogAbilities, IcebergCatalog, IcebergTarget};
+use skein_model::data_plane::{
+    Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
+};
+use skein_model::glob::DatabaseScope;
+use skein_model::ids::TableName;
+
+use super::lifecycle::TableCommit;
+use super::names::table_place;
+use crate::glue::Glue;
+use glue::GlueCatalog;
+use hive::HiveCatalog;
+use postgres::PostgresCatalog;
+use rest::{RestCatalog, Vending};
+use sqlite::SqliteCatalog;
+
+mod glue;
+mod hive;
+mod located;
+mod postgres;
+mod rest;
+mod sqlite;
+pub mod trial;
+
+/// The value of `iceberg_type` for tables in SQL catalogs.
+const TABLE_TYPE: &str = "TABLE";
+/// The tables of SQL catalogs, as pyiceberg defines them.
+const SQL_TABLES: &str = "
+CREATE TABLE IF NOT EXISTS iceberg_tables (
+    catalog_name VARCHAR(255) NOT NULL,
+    table_namespace VARCHAR(255) NOT NULL,
+    table_name VARCHAR(255) NOT NULL,
+    metadata_location VARCHAR(1000),
+    previous_metadata_location VARCHAR(1000),
+    iceberg_type VARCHAR(5),
+    PRIMARY KEY (catalog_name, table_namespace, table_name)
+);
+CREATE TABLE IF NOT EXISTS iceberg_namespace_properties (
+    catalog_name VARCHAR(255) NOT NULL,
+    namespace VARCHAR(255) NOT NULL,
+    property_key VARCHAR(255) NOT NULL,
+    property_value VARCHAR(1000) NOT NULL,
+    PRIMARY KEY (catalog_name, namespace, property_key)
+);";
+
+/// A catalog of Iceberg tables. What its steps promise is in `docs/catalogs.md`, and what each kind cannot promise.
+pub trait Catalog: Send + Sync + std::fmt::Debug {
+    /// What a name points at, with the uuid and the tombstone mark of its metadata; none when it is free. Creates nothing.
+    ///
+    /// # Errors
+    /// When the catalog or a metadata file cannot be read.
+    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure>;
+
+    /// All tables, tombstones among them, in no order. A REST catalog lists namespaces of one level only. Creates nothing.
+    ///
+    /// # Errors
+    /// When the catalog cannot be read.
+    fn tables(&self) -> Result<Vec<Listed>, Failure>;
+
+    /// At least the tables of these databases.
+    ///
+    /// # Errors
+    /// When the catalog cannot be read.
+    fn tables_in(&self, _databases: &DatabaseScope) -> Result<Vec<Listed>, Failure> {
+        self.tables()
+    }
+
+    /// Whether the catalog can do all that a migration to `name` asks of it. Some catalogs tell; of others nothing is known before.
+    ///
+    /// # Errors
+    /// When it cannot, or cannot be asked.
+    fn fit_for(&self, name: &TableName) -> Result<(), Failure> {
+        let _ = name;
+        Ok(())
+    }
+
+    /// Asks what the catalog can do with a table that exists, or with a new one of the version `new_format`. A catalog that only
+    /// keeps a pointer takes any metadata; only a trial finds a missing right there.
+    ///
+    /// # Errors
+    /// When the catalog cannot be asked.
+    fn abilities(&self, _name: &TableName, _new_format: Option<u8>) -> Result<CatalogAbilities, Failure> {
+        Ok(CatalogAbilities::all(Ability::Present))
+    }
+
+    /// Asks for a name that does not exist, to hear whether the catalog answers at all.
+    ///
+    /// # Errors
+    /// When the catalog fails. A refusal of this one name is permanent, or no error.
+    fn probe_read(&self, name: &TableName) -> Result<(), Failure> {
+        self.load(name).map(drop)
+    }
+
+    /// Asks whether Skein may still read these tables or, with `writes`, commit to them. Only REST can tell without a change.
+    ///
+    /// # Errors
+    /// When there are some, and the catalog forbids every one.
+    fn probe_rights(&self, _tables: &[TableName], _writes: bool) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    /// Sends a commit that cannot be applied, to hear whether the catalog handles commits at all. REST and PostgreSQL have one.
+    ///
+    /// # Errors
+    /// When the catalog fails instead of refusing it.
+    fn probe_commit(&self, _name: &TableName) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    /// Whether the catalog is known to refuse or drop the tags of snapshots.
+    ///
+    /// # Errors
+    /// When the catalog cannot be asked.
+    fn lacks_tags(&self) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
+    /// Creates an empty table for a trial, if tables get into this catalog in another way than as a file. Says whether it did.
+    ///
+    /// # Errors
+    /// As [`Catalog::register`].
+    fn create_scratch(&self, _name: &TableName, _format: u8) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
+    /// Sees to it that files of a table may be written: some catalogs own their stores, and want to know a namespace before
+    /// anything lies in it. Others need nothing.
+    ///
+    /// # Errors
+    /// When the catalog refuses.
+    fn prepare(&self, name: &TableName) -> Result<(), Failure> {
+        let _ = name;
+        Ok(())
+    }
+
+    /// Whether the catalog chooses the locations of new tables.
+    ///
+    /// # Errors
+    /// When it cannot be asked.
+    fn places_tables(&self) -> Result<bool, Failure> {
+        Ok(false)
+    }
+
+    /// Creates a table without rows at a location of the catalog's choice, if the name is free.
+    ///
+    /// # Errors
+    /// As [`Catalog::register`].
+    fn reserve(&self, request: &ReserveRequest) -> Result<(), Failure> {
+        Err(super::placed::lost(&request.plan.target.name, "the connection has another catalog than at the planning"))
+    }
+
+    /// Lets this process reach the files of a table, where only the catalog knows their bucket or keys.
+    ///
+    /// # Errors
+    /// When it cannot be asked.
+    fn reach_files(&self, _name: &TableName) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    /// Points a free name, or one that points at the tombstone `replacing`, at a metadata file.
+    ///
+    /// # Errors
+    /// When the catalog refuses, or when nobody knows whether it did it.
+    fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure>;
+
+    /// Points a name at another metadata file, or at nothing, if it points at what is expected.
+    ///
+    /// # Errors
+    /// As [`Catalog::register`].
+    fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure>;
+
+    /// Applies a commit if its conditions hold, and says whether it did. The table stays visible throughout.
+    ///
+    /// # Errors
+    /// As [`Catalog::register`].
+    fn commit(&self, commit: &TableCommit<'_>) -> Result<bool, Failure>;
+}
+
+/// Reads a metadata file, for a catalog that repeats parts of it.
+fn metadata(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
+    const DOING: &str = "reading a table's metadata";
+    let bytes = files.read(&table_place(location)?).map_err(|error| failure::of_io(DOING, location, &error))?;
+    super::metadata::file::parse(&bytes).map_err(|error| failure::internal(DOING, error.to_string()))
+}
+
+/// The commit of a catalog whose `replace` is one conditional update.
+fn swap(catalog: &dyn Catalog, commit: &TableCommit<'_>) -> Result<bool, Failure> {
+    let (name, expected, replacement) = (commit.name.clone(), commit.base.to_owned(), Some(commit.write_metadata()?));
+    let request = ReplaceRequest { connection: Default::default(), name, expected, replacement };
+    Ok(catalog.replace(&request)? == Replaced::Now)
+}
+
+/// A table as a catalog lists it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Listed {
+    /// Its name.
+    pub name: TableName,
+    /// What its name points at, where the list tells.
+    pub metadata_location: Option<String>,
+}
+
+/// The table of an SQL catalog's row.
+fn of_row(namespace: String, table: String, metadata_location: String) -> Listed {
+    Listed { name: TableName::new(namespace, table), metadata_location: Some(metadata_location) }
+}
+
+/// Namespaces that are known to exist.
+#[derive(Debug, Default)]
+struct Known(BTreeSet<String>);
+
+impl Known {
+    /// Makes a namespace unless it is known; it is from then on. Two may make it beside each other.
+    fn once(known: &Mutex<Self>, name: &str, make: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
+        let names = || known.lock().unwrap_or_else(PoisonError::into_inner);
+        if names().0.contains(name) {
+            return Ok(());
+        }
+        make()?;
+        names().0.insert(name.to_owned());
+        Ok(())
+    }
+}
+
+/// The catalog of a connection. Nothing is opened or created yet.
+///
+/// # Errors
+/// When the connection names none or several, which no checked configuration does.
+pub fn of(target: &IcebergTarget, files: &Files, runtime: &Arc<IoRuntime>) -> Result<Arc<dyn Catalog>, Failure> {
+    Ok(match target.catalog() {
+        Some(IcebergCatalog::Sqlite(file)) => {
+            Arc::new(SqliteCatalog::new(files.clone(), PathBuf::from(file), &target.catalog_name))
+        }
+        Some(IcebergCatalog::Rest(config)) => {
+            Arc::new(RestCatalog::new(files.clone(), config.clone(), target, Arc::clone(runtime)))
+        }
+        Some(IcebergCatalog::Postgres(config)) => {
+            Arc::new(PostgresCatalog::new(files.clone(), config.clone(), &target.catalog_name, Arc::clone(runtime)))
+        }
+        Some(IcebergCatalog::Hive(config)) => {
+            Arc::new(HiveCatalog::new(files.clone(), config.clone(), target.hadoop.kerberos.clone()))
+        }
+        Some(IcebergCatalog::Glue(config)) => {
+            let glue = Glue::new(config.clone(), target.storage.clone(), Arc::clone(runtime));
+            Arc::new(GlueCatalog::new(files.clone(), glue))
+        }
+        Some(IcebergCatalog::At(place)) => Arc::new(located::LocatedTables::new(files.clone(), place)),
+        None => return Err(failure::internal("opening a catalog", "the connection does not name exactly one")),
+    })
+}
+
+/// Who gives out credentials for the warehouse of `target`; none if the connection has its own.
+pub fn vendor_of(target: &IcebergTarget, runtime: &Arc<IoRuntime>) -> Option<Arc<dyn Vendor>> {
+    let config = target.rest.as_ref().filter(|config| config.vended_credentials)?;
+    Some(Arc::new(Vending::new(config.clone(), &target.storage, Arc::clone(runtime))))
+}

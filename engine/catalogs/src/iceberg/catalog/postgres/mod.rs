@@ -1,0 +1,230 @@
+//! The SQL catalog on PostgreSQL.
+//!
+//! In: names and metadata locations. Out: what a name points at; names that were moved in one atomic step.
+//! Holds: [`PostgresCatalog`], one connection. Not here: metadata files.
+//!
+//! The tables are those of pyiceberg's, iceberg-rust's and Java's SQL catalogs; Java's first version has no `iceberg_type`.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use skein_engine_storage::files::Files;
+use skein_engine_storage::io_runtime::IoRuntime;
+use skein_model::connection::PostgresCatalog as Config;
+use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, Service};
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
+use tokio_postgres::error::SqlState;
+use tokio_postgres::{Error, Transaction};
+
+use super::{Catalog, Listed, TABLE_TYPE, of_row};
+use crate::iceberg::head;
+
+mod connection;
+
+use connection::Open;
+
+/// How long a whole step may take: far below the life of a tombstone, which outlives every step.
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
+
+const LOCATION: &str = "SELECT coalesce(metadata_location, '') FROM iceberg_tables \
+    WHERE catalog_name = $1 AND table_namespace = $2 AND table_name = $3";
+const UPDATE: &str = "UPDATE iceberg_tables SET metadata_location = $5, previous_metadata_location = $4 \
+    WHERE catalog_name = $1 AND table_namespace = $2 AND table_name = $3 AND metadata_location = $4";
+const DELETE: &str = "DELETE FROM iceberg_tables \
+    WHERE catalog_name = $1 AND table_namespace = $2 AND table_name = $3 AND metadata_location = $4";
+const NAMESPACE: &str = "INSERT INTO iceberg_namespace_properties (catalog_name, namespace, property_key, property_value) \
+    VALUES ($1, $2, 'exists', 'true') ON CONFLICT DO NOTHING";
+
+/// One catalog in one database.
+#[derive(Debug)]
+pub(super) struct PostgresCatalog {
+    files: Files,
+    config: Config,
+    name: String,
+    runtime: Arc<IoRuntime>,
+    client: Mutex<Option<Open>>,
+}
+
+/// What became of a step that failed.
+enum StatementError {
+    /// It was not committed.
+    NotDone(Error),
+    /// The commit's answer is missing.
+    Unclear(Error),
+}
+
+impl PostgresCatalog {
+    /// The catalog called `name` in the database that `config` names. Nothing is opened yet.
+    pub(super) fn new(files: Files, config: Config, name: &str, runtime: Arc<IoRuntime>) -> Self {
+        Self { files, config, name: name.to_owned(), runtime, client: Mutex::default() }
+    }
+
+    fn slot(&self) -> MutexGuard<'_, Option<Open>> {
+        self.client.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Runs a step in one transaction on the connection, which is made anew if need be and given up when the step fails.
+    ///
+    /// The step is told whether tables and views are told apart.
+    fn change<T>(&self, step: impl AsyncFnOnce(&Transaction<'_>, bool) -> Result<T, Error>) -> Result<T, Failure> {
+        let mut slot = self.slot();
+        let mut open = self.open(&mut slot)?;
+        let work = async {
+            let transaction = open.client.transaction().await.map_err(StatementError::NotDone)?;
+            let done = step(&transaction, open.has_type).await.map_err(StatementError::NotDone)?;
+            transaction.commit().await.map_err(StatementError::Unclear)?;
+            Ok(done)
+        };
+        let outcome = self.runtime.wait(async { tokio::time::timeout(STEP_TIMEOUT, work).await });
+        let failure = match outcome {
+            Ok(Ok(Ok(done))) => {
+                *slot = Some(open);
+                return Ok(done);
+            }
+            Ok(Ok(Err(StatementError::NotDone(error) | StatementError::Unclear(error))))
+                if error.code().is_some_and(|state| !is_outage(state)) =>
+            {
+                return Err(Failure::transient(self.problem(&connection::sentence(&error))));
+            }
+            Ok(Ok(Err(StatementError::NotDone(error)))) => {
+                Failure::transient(self.problem(&connection::sentence(&error)))
+            }
+            // A database that says no to a commit has rolled it back; silence says nothing.
+            Ok(Ok(Err(StatementError::Unclear(error)))) if error.as_db_error().is_some() => {
+                Failure::transient(self.problem(&connection::sentence(&error)))
+            }
+            Ok(Ok(Err(StatementError::Unclear(error)))) => {
+                Failure::unknown(self.problem(&connection::sentence(&error)))
+            }
+            Ok(Err(_)) => Failure::unknown(self.problem("no answer in time")),
+            Err(error) => Failure::transient(self.problem(&error.to_string())),
+        };
+        Err(failure.outage_of(Service::Target))
+    }
+
+    /// The connection, taken out of its slot; its tables exist.
+    fn open(&self, slot: &mut Option<Open>) -> Result<Open, Failure> {
+        match slot.take().filter(|open| !open.client.is_closed()) {
+            Some(open) => Ok(open),
+            None => self
+                .runtime
+                .wait(connection::open(&self.config))
+                .map_err(|error| Failure::transient(self.problem(&error.to_string())))?
+                .map_err(|why| Failure::transient(self.problem(&why)).outage_of(Service::Target)),
+        }
+    }
+
+    /// The connection's URL has a password in it, so neither it nor a part of it is shown.
+    fn problem(&self, why: &str) -> Problem {
+        let next = "Check that the database runs and what the connection's url says; Skein retries automatically";
+        let why = format!("catalog {} on PostgreSQL: {why}", self.name);
+        Problem::new(Code::CatalogUnavailable, "using the catalog failed", why, next)
+    }
+}
+
+/// Whether an error is about the database and not about a row. A value, a trigger or a row policy can fail a single table, so
+/// all other errors are left to the probe.
+fn is_outage(state: &SqlState) -> bool {
+    // Connection, read-only transaction, login, database, conflict with another transaction, resources, lock, shutdown, system.
+    matches!(state.code().get(..2), Some("08" | "25" | "28" | "3D" | "40" | "53" | "55" | "57" | "58"))
+}
+
+impl Catalog for PostgresCatalog {
+    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+        let found = self.change(async |transaction, _| {
+            let row = transaction.query_opt(LOCATION, &[&self.name, &name.database, &name.table]).await?;
+            row.map(|row| row.try_get::<_, String>(0)).transpose()
+        })?;
+        found.map(|location| head::load(&self.files, location)).transpose()
+    }
+
+    fn tables(&self) -> Result<Vec<Listed>, Failure> {
+        let all = "SELECT table_namespace, table_name, coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = $1";
+        let tables = format!("{all} AND coalesce(iceberg_type, '{TABLE_TYPE}') = '{TABLE_TYPE}'");
+        let rows = self.change(async |transaction, has_type| {
+            let rows = transaction.query(if has_type { tables.as_str() } else { all }, &[&self.name]).await?;
+            let row = |row: &tokio_postgres::Row| {
+                Ok((row.try_get::<_, String>(0)?, row.try_get::<_, String>(1)?, row.try_get::<_, String>(2)?))
+            };
+            rows.iter().map(row).collect::<Result<Vec<_>, Error>>()
+        })?;
+        Ok(rows.into_iter().map(|(namespace, table, location)| of_row(namespace, table, location)).collect())
+    }
+
+    fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
+        let (name, location) = (&request.name, &request.metadata_location);
+        self.change(async |transaction, has_type| {
+            if let Some(tombstone) = &request.replacing {
+                let of = [&self.name, &name.database, &name.table, tombstone, location];
+                if transaction.execute_raw(UPDATE, of).await? == 1 {
+                    return Ok(Registered::Now);
+                }
+            }
+            transaction.execute_raw(NAMESPACE, [&self.name, &name.database]).await?;
+            let (column, value) =
+                if has_type { (", iceberg_type", format!(", '{TABLE_TYPE}'")) } else { Default::default() };
+            let insert = format!(
+                "INSERT INTO iceberg_tables (catalog_name, table_namespace, table_name, metadata_location{column}) \
+                 VALUES ($1, $2, $3, $4{value}) ON CONFLICT DO NOTHING"
+            );
+            let added = transaction.execute_raw(&insert, [&self.name, &name.database, &name.table, location]).await?;
+            Ok(if added == 1 { Registered::Now } else { Registered::NameTaken })
+        })
+    }
+
+    /// An update that matches no row still needs the right to update.
+    fn probe_commit(&self, name: &TableName) -> Result<(), Failure> {
+        const NO_LOCATION: &str = "skein_check";
+        let of = [self.name.as_str(), &name.database, &name.table, NO_LOCATION, NO_LOCATION];
+        self.change(async |transaction, _| transaction.execute_raw(UPDATE, of).await).map(drop)
+    }
+
+    fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
+        super::swap(self, commit)
+    }
+
+    fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure> {
+        let (name, expected) = (&request.name, &request.expected);
+        self.change(async |transaction, _| {
+            let done = match &request.replacement {
+                Some(replacement) => {
+                    let of = [&self.name, &name.database, &name.table, expected, replacement];
+                    transaction.execute_raw(UPDATE, of).await?
+                }
+                None => transaction.execute_raw(DELETE, [&self.name, &name.database, &name.table, expected]).await?,
+            };
+            if done == 1 {
+                return Ok(Replaced::Now);
+            }
+            let row = transaction.query_opt(LOCATION, &[&self.name, &name.database, &name.table]).await?;
+            Ok(Replaced::Differs { found: row.map(|row| row.try_get(0)).transpose()? })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_that_one_row_can_cause_is_no_outage() {
+        for state in [
+            SqlState::STRING_DATA_RIGHT_TRUNCATION,
+            SqlState::CHECK_VIOLATION,
+            SqlState::RAISE_EXCEPTION,
+            SqlState::INSUFFICIENT_PRIVILEGE,
+            SqlState::PROGRAM_LIMIT_EXCEEDED,
+        ] {
+            assert!(!is_outage(&state), "{state:?}");
+        }
+        for state in [
+            SqlState::READ_ONLY_SQL_TRANSACTION,
+            SqlState::DISK_FULL,
+            SqlState::ADMIN_SHUTDOWN,
+            SqlState::LOCK_NOT_AVAILABLE,
+        ] {
+            assert!(is_outage(&state), "{state:?}");
+        }
+    }
+}

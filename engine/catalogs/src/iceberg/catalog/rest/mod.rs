@@ -1,0 +1,337 @@
+//! The Iceberg REST catalog.
+//!
+//! In: names and metadata locations. Out: what a name points at; names that were moved. Holds: [`RestCatalog`].
+//! Not here: requests and tokens (`client`).
+//!
+//! The protocol (Iceberg's `rest-catalog-open-api.yaml`) registers a metadata file under a free name in one step. It has
+//! no step that points a taken name at another file, or frees it, on a condition: both look first, then remove the name,
+//! then register. Between these requests the name is free for a moment; whoever takes it then is seen by the next look.
+//! A table is removed without its files (`purgeRequested=false`), except in S3 Tables, which allows no such drop.
+
+use std::io;
+use std::sync::{Arc, Mutex};
+
+use serde::Deserialize;
+use skein_engine_storage::failure::of_io;
+use skein_engine_storage::files::Files;
+use skein_engine_storage::io_runtime::IoRuntime;
+use skein_model::connection::{CatalogAbilities, CloudLogin, IcebergTarget, RestCatalog as Config, StorageOptions};
+use skein_model::data_plane::{
+    Class, Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
+};
+use skein_model::ids::TableName;
+
+use super::{Catalog, Known, Listed};
+use crate::iceberg::head;
+use crate::iceberg::names::table_place;
+use client::{Answer, Client, Effect};
+use endpoints::Endpoint;
+use namespace::{make_namespace, namespaces};
+use vending::{Located, staging, vacate};
+
+mod abilities;
+mod client;
+mod endpoints;
+mod namespace;
+mod placing;
+#[cfg(test)]
+mod tests;
+mod vending;
+
+pub(crate) use vending::Vending;
+
+/// A REST catalog.
+#[derive(Debug)]
+pub(super) struct RestCatalog {
+    files: Files,
+    client: Client,
+    warehouse: String,
+    /// The options for buckets of S3 Tables. Without an AWS login there are none, or a catalog could have the machine's identity used.
+    aws_storage: Option<StorageOptions>,
+    /// Namespaces that are known to exist.
+    namespaces: Mutex<Known>,
+}
+
+/// What is read of the answer to loading a table.
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Loaded {
+    metadata_location: Option<String>,
+    #[serde(default)]
+    metadata: Located,
+}
+
+/// One page of a list of tables.
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Tables {
+    #[serde(default)]
+    identifiers: Vec<Identifier>,
+    next_page_token: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Identifier {
+    name: String,
+}
+
+impl RestCatalog {
+    /// The catalog that `config` names. Nothing is asked yet.
+    pub(super) fn new(files: Files, config: Config, target: &IcebergTarget, runtime: Arc<IoRuntime>) -> Self {
+        let warehouse = files.published(target.warehouse.trim_end_matches('/'));
+        let aws_storage = matches!(config.login, Some(CloudLogin::Sigv4 { .. })).then(|| target.storage.clone());
+        Self {
+            files,
+            client: Client::new(config, &target.storage, runtime),
+            warehouse,
+            aws_storage,
+            namespaces: Mutex::default(),
+        }
+    }
+
+    /// Stages the table, which creates nothing, to learn whether the catalog allows its location and Skein's rights.
+    fn probe(&self, name: &TableName) -> Result<(), Failure> {
+        if self.places_tables()?
+            || !self.client.confines()?
+            || !self.client.offers(Endpoint::CreateTable)?
+            || self.found(name)?.is_some()
+        {
+            return Ok(());
+        }
+        let body = staging(&name.table, &format!("{}/{}/{}", self.warehouse, name.database, name.table));
+        // A missing namespace is probed when it has been created.
+        self.client.post(&["namespaces", &name.database, "tables"], &body, Effect::Probe).map(drop)
+    }
+
+    /// A REST server over Java's `GlueCatalog` deletes the file of a registration that finds the name taken, also if an
+    /// earlier attempt with the same file has won.
+    fn restore(&self, location: &str, content: io::Result<Vec<u8>>) -> Result<(), Failure> {
+        let place = table_place(location)?;
+        if self.files.length(&place).is_err_and(|error| error.kind() == io::ErrorKind::NotFound) {
+            let written = content.and_then(|content| self.files.write_new(&place, &content));
+            written
+                .map_err(|error| Failure::unknown(of_io("restoring a table's metadata", location, &error).problem))?;
+        }
+        Ok(())
+    }
+
+    fn point(&self, name: &TableName, metadata_location: &str) -> Result<Registered, Failure> {
+        let register = || {
+            let body = serde_json::json!({"name": name.table, "metadata-location": metadata_location});
+            self.client.post(&["namespaces", &name.database, "register"], &body, Effect::Changes)
+        };
+        let content = self.files.read(&table_place(metadata_location)?);
+        let mut answer = match register()? {
+            Answer::NotFound(_) => {
+                make_namespace(&self.client, &name.database)?;
+                register()?
+            }
+            answer => answer,
+        };
+        if matches!(answer, Answer::Conflict(_)) {
+            match self.found(name)? {
+                Some(found) if found == metadata_location => {
+                    return self.restore(&found, content).map(|()| Registered::NameTaken);
+                }
+                Some(_) => return Ok(Registered::NameTaken),
+                None if self.client.vends() => {
+                    vacate(&self.client, name, metadata_location)?;
+                    answer = register()?;
+                }
+                None => {}
+            }
+        }
+        match answer {
+            Answer::Ok(_) => Ok(Registered::Now),
+            // Catalogs also answer so for a location that is in use, and for properties that they do not support.
+            Answer::Conflict(why) => {
+                Err(self.client.passing(&format!("it reports a conflict although the name is free: {why}")))
+            }
+            Answer::NotFound(why) => Err(self.client.refused(&why)),
+        }
+    }
+
+    /// Frees a name; false if it was free.
+    fn remove(&self, name: &TableName) -> Result<bool, Failure> {
+        match self.client.delete(&["namespaces", &name.database, "tables", &name.table])? {
+            Answer::Ok(_) => Ok(true),
+            Answer::NotFound(_) | Answer::Conflict(_) => Ok(false),
+        }
+    }
+
+    /// Whether the catalog names the commit's base file, and gives the table another uuid than that file does.
+    fn has_other_account(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
+        let path = ["namespaces", &commit.name.database, "tables", &commit.name.table];
+        let Answer::Ok(body) = self.client.get(&path)? else { return Ok(false) };
+        let loaded: serde_json::Value = self.client.parsed(&body)?;
+        Ok(loaded["metadata-location"] == commit.base && loaded["metadata"]["table-uuid"] != commit.uuid().to_string())
+    }
+
+    fn found(&self, name: &TableName) -> Result<Option<String>, Failure> {
+        Ok(self.load(name)?.map(|table| table.metadata_location))
+    }
+}
+
+impl Catalog for RestCatalog {
+    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+        match self.client.get(&["namespaces", &name.database, "tables", &name.table])? {
+            Answer::Ok(body) => {
+                let loaded: Loaded = self.client.parsed(&body)?;
+                for folder in loaded.metadata.folders() {
+                    self.files.note_table(name, folder, self.aws_storage.as_ref());
+                }
+                // The file tells whose table it is, as in every other catalog: what the answer says of it beyond the
+                // location is the catalog's own account, and not every catalog gives it right.
+                head::load(&self.files, loaded.metadata_location.unwrap_or_default()).map(Some)
+            }
+            Answer::NotFound(_) => Ok(None),
+            Answer::Conflict(why) => Err(self.client.refused(&why)),
+        }
+    }
+
+    fn tables(&self) -> Result<Vec<Listed>, Failure> {
+        let needed = [Endpoint::ListNamespaces, Endpoint::ListTables, Endpoint::LoadTable];
+        self.client.require(&needed, "reading tables")?;
+        let mut tables = Vec::new();
+        for namespace in namespaces(&self.client)? {
+            // One that was removed in the meantime has none.
+            self.client.pages(&["namespaces", &namespace, "tables"], |page: Tables| {
+                let listed = |identifier: Identifier| Listed {
+                    name: TableName::new(namespace.clone(), identifier.name),
+                    metadata_location: None,
+                };
+                tables.extend(page.identifiers.into_iter().map(listed));
+                page.next_page_token
+            })?;
+        }
+        Ok(tables)
+    }
+
+    fn fit_for(&self, name: &TableName) -> Result<(), Failure> {
+        // Names are freed when a table is taken back, and when the next run takes a tombstone's place.
+        let mut needed = vec![Endpoint::LoadTable, Endpoint::DropTable];
+        if self.places_tables()? {
+            needed.extend([Endpoint::CreateTable, Endpoint::UpdateTable]);
+        } else if self.client.vends() {
+            needed.push(Endpoint::CreateTable);
+        }
+        self.client.require(&needed, "publishing a table")?;
+        if !self.client.offers(Endpoint::CreateNamespace)? {
+            make_namespace(&self.client, &name.database)?;
+        }
+        self.probe(name)
+    }
+
+    fn probe_read(&self, name: &TableName) -> Result<(), Failure> {
+        match self.client.get_as(&["namespaces", &name.database, "tables", &name.table], Effect::Probe) {
+            // Either this name is forbidden, or the catalog no longer accepts Skein's identity.
+            Err(failure) if failure.class == Class::Permanent => self.client.get_config().map(drop),
+            answer => answer.map(drop),
+        }
+    }
+
+    fn probe_rights(&self, tables: &[TableName], writes: bool) -> Result<(), Failure> {
+        let mut outcome = Ok(());
+        for name in tables {
+            let answer = if writes {
+                abilities::impossible_commit(&self.client, name, Effect::KnownRight)
+            } else {
+                self.client.get_as(&["namespaces", &name.database, "tables", &name.table], Effect::KnownRight)
+            };
+            match answer {
+                Err(failure) if failure.unavailable.is_some() => outcome = Err(failure),
+                // Any other error may be about this request.
+                Ok(_) | Err(_) => return Ok(()),
+            }
+        }
+        outcome
+    }
+
+    fn probe_commit(&self, name: &TableName) -> Result<(), Failure> {
+        match abilities::impossible_commit(&self.client, name, Effect::Probe) {
+            Err(failure) if failure.class == Class::Permanent => Ok(()),
+            answer => answer.map(drop),
+        }
+    }
+
+    fn abilities(&self, name: &TableName, new_format: Option<u8>) -> Result<CatalogAbilities, Failure> {
+        abilities::ask(self, name, new_format)
+    }
+
+    fn lacks_tags(&self) -> Result<bool, Failure> {
+        self.client.is_nessie()
+    }
+
+    fn create_scratch(&self, name: &TableName, format: u8) -> Result<bool, Failure> {
+        abilities::create_scratch(self, name, format)
+    }
+
+    fn prepare(&self, name: &TableName) -> Result<(), Failure> {
+        Known::once(&self.namespaces, &name.database, || {
+            make_namespace(&self.client, &name.database)?;
+            self.probe(name)
+        })
+    }
+
+    fn places_tables(&self) -> Result<bool, Failure> {
+        self.client.places_tables()
+    }
+
+    fn reserve(&self, request: &ReserveRequest) -> Result<(), Failure> {
+        self.create(request)
+    }
+
+    fn reach_files(&self, name: &TableName) -> Result<(), Failure> {
+        if self.client.vends() || self.places_tables()? {
+            self.load(name)?;
+        }
+        Ok(())
+    }
+
+    fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
+        // A table that was registered before `managedLocations` was set is still rolled back by a tombstone.
+        if self.places_tables()? && !head::load(&self.files, request.metadata_location.clone())?.tombstone {
+            return self.fill_reservation(request);
+        }
+        if let Some(tombstone) = &request.replacing
+            && self.found(&request.name)?.as_ref() == Some(tombstone)
+        {
+            self.remove(&request.name)?;
+        }
+        self.point(&request.name, &request.metadata_location)
+    }
+
+    fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
+        self.client.require(&[Endpoint::UpdateTable], "committing a round")?;
+        let path = ["namespaces", &commit.name.database, "tables", &commit.name.table];
+        match self.client.post(&path, &commit.request, Effect::Changes)? {
+            Answer::Ok(_) => Ok(true),
+            Answer::Conflict(_) if self.has_other_account(commit)? => Err(self.client.refused(
+                "it keeps other metadata for a registered table than the table's file has, so it cannot commit to it; \
+                tables in it cannot be followed or synced",
+            )),
+            // The caller loads the table next. If nobody else has committed, this is the only clue.
+            Answer::NotFound(why) | Answer::Conflict(why) => Err(Failure::unknown(self.client.unavailable(&why))),
+        }
+    }
+
+    fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure> {
+        let name = &request.name;
+        let found = match self.load(name)? {
+            Some(found) if found.metadata_location == request.expected => found,
+            other => return Ok(Replaced::Differs { found: other.map(|table| table.metadata_location) }),
+        };
+        if let (Some(_), Some(staged)) = (found.placement, &request.replacement) {
+            return self.fill(name, &request.expected, staged).map(|()| Replaced::Now);
+        }
+        if !self.remove(name)? {
+            return Ok(Replaced::Differs { found: None });
+        }
+        let Some(replacement) = &request.replacement else { return Ok(Replaced::Now) };
+        // The name is free now: a failure from here on is one after a change.
+        match self.point(name, replacement).map_err(|failure| Failure { outcome: Outcome::Unknown, ..failure })? {
+            Registered::Now => Ok(Replaced::Now),
+            Registered::NameTaken => Ok(Replaced::Differs { found: self.found(name)? }),
+        }
+    }
+}

@@ -1,0 +1,255 @@
+//! The SQL catalog on SQLite: which metadata file a table's name points at.
+//!
+//! In: names and metadata locations. Out: what a name points at; names that were moved in one atomic step.
+//! Holds: [`SqliteCatalog`], one connection. Not here: metadata files.
+//!
+//! The tables are those of pyiceberg's and iceberg-rust's SQL catalogs. The SQL is our own: iceberg-rust's catalog takes
+//! a failed COMMIT for a success.
+use std::path::PathBuf;
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
+use skein_engine_storage::failure::internal;
+use skein_engine_storage::files::Files;
+use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::ids::TableName;
+
+use super::{Catalog, Listed, TABLE_TYPE, of_row};
+use crate::iceberg::head;
+
+mod connection;
+#[cfg(test)]
+mod tests;
+
+use connection::{Open, failed, unknown};
+
+/// Least time between two commits of registrations. A commit takes five syncs and locks readers out, so those that arrive meanwhile share one.
+const COMMIT_SPACING: Duration = Duration::from_millis(25);
+
+/// Registrations that wait for the next commit. The caller that added the first makes it.
+#[derive(Debug, Default)]
+struct Registrations {
+    waiting: Vec<(RegisterRequest, SyncSender<Result<Registered, Failure>>)>,
+    last_commit: Option<Instant>,
+}
+
+/// One catalog in one SQLite file.
+#[derive(Debug)]
+pub(super) struct SqliteCatalog {
+    files: Files,
+    path: PathBuf,
+    name: String,
+    connection: Mutex<Option<Open>>,
+    registrations: Mutex<Registrations>,
+}
+
+impl SqliteCatalog {
+    /// The catalog called `name` in the file `path`. Nothing is opened or created yet.
+    #[must_use]
+    pub(super) fn new(files: Files, path: PathBuf, name: &str) -> Self {
+        Self { files, path, name: name.to_owned(), connection: Mutex::new(None), registrations: Mutex::default() }
+    }
+
+    /// Every catalog that has a table in the file `path`.
+    pub(super) fn all_in(files: &Files, path: &std::path::Path) -> Result<Vec<Self>, Failure> {
+        let mut slot = None;
+        let Some(open) = Open::existing(&mut slot, path)? else { return Ok(Vec::new()) };
+        let names =
+            open.connection.prepare("SELECT DISTINCT catalog_name FROM iceberg_tables").and_then(|mut statement| {
+                statement.query_map([], |row| row.get(0))?.collect::<rusqlite::Result<Vec<String>>>()
+            });
+        let names = names.map_err(|error| failed(path, &error))?;
+        Ok(names.iter().map(|name| Self::new(files.clone(), path.to_owned(), name)).collect())
+    }
+
+    /// The metadata location that a name points at; none when it is free. Creates nothing.
+    ///
+    /// # Errors
+    /// When the catalog cannot be read.
+    fn location(&self, name: &TableName) -> Result<Option<String>, Failure> {
+        let mut slot = self.slot();
+        let Some(open) = Open::existing(&mut slot, &self.path)? else { return Ok(None) };
+        let sql = "SELECT coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3";
+        let found = open.connection.prepare_cached(sql).and_then(|mut statement| {
+            statement.query_row(params![self.name, name.database, name.table], |row| row.get(0)).optional()
+        });
+        found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))
+    }
+
+    /// Runs `work` in one transaction that excludes other writers from its start.
+    fn change<T>(&self, work: impl FnOnce(&Transaction<'_>, bool) -> rusqlite::Result<T>) -> Result<T, Failure> {
+        let mut slot = self.slot();
+        let open = Open::or_create(&mut slot, &self.path, &self.files)?;
+        let begun = open.connection.transaction_with_behavior(TransactionBehavior::Immediate);
+        // What failed before the commit was rolled back, or is when the connection closes.
+        let outcome = begun.map_err(|error| failed(&self.path, &error)).and_then(|transaction| {
+            let done = work(&transaction, open.has_type).map_err(|error| failed(&self.path, &error))?;
+            commit(transaction, &self.path)?;
+            Ok(done)
+        });
+        outcome.map_err(|failure| self.given_up(&mut slot, failure))
+    }
+
+    /// Closes a connection that failed: the next call begins with a new one.
+    fn given_up(&self, slot: &mut Option<Open>, failure: Failure) -> Failure {
+        *slot = None;
+        failure
+    }
+
+    fn slot(&self) -> MutexGuard<'_, Option<Open>> {
+        self.connection.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn registrations(&self) -> MutexGuard<'_, Registrations> {
+        self.registrations.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Makes all registrations that wait in one transaction, in their order, and answers after its commit.
+    fn register_waiting(&self) {
+        let next = Registrations { waiting: Vec::new(), last_commit: Some(Instant::now()) };
+        let group = std::mem::replace(&mut *self.registrations(), next).waiting;
+        let outcome: Result<Vec<Registered>, Failure> = self.change(|transaction, has_type| {
+            group.iter().map(|(request, _)| self.register_in(transaction, has_type, request)).collect()
+        });
+        for (position, (_, answer)) in group.into_iter().enumerate() {
+            let own = outcome.as_ref().map(|all| all[position]).map_err(Failure::clone);
+            answer.send(own).expect("each caller waits for its answer");
+        }
+    }
+
+    fn register_in(
+        &self,
+        transaction: &Transaction<'_>,
+        has_type: bool,
+        request: &RegisterRequest,
+    ) -> rusqlite::Result<Registered> {
+        if let Some(tombstone) = &request.replacing
+            && self.update(transaction, &request.name, tombstone, &request.metadata_location)?
+        {
+            return Ok(Registered::Now);
+        }
+        self.ensure_namespace(transaction, &request.name.database)?;
+        let added = self.insert(transaction, has_type, &request.name, &request.metadata_location)?;
+        Ok(if added { Registered::Now } else { Registered::NameTaken })
+    }
+
+    fn update(
+        &self,
+        transaction: &Transaction<'_>,
+        name: &TableName,
+        expected: &str,
+        replacement: &str,
+    ) -> rusqlite::Result<bool> {
+        let sql = "UPDATE iceberg_tables SET metadata_location = ?5, previous_metadata_location = ?4 \
+                   WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3 AND metadata_location = ?4";
+        let mut statement = transaction.prepare_cached(sql)?;
+        Ok(statement.execute(params![self.name, name.database, name.table, expected, replacement])? == 1)
+    }
+
+    fn insert(
+        &self,
+        transaction: &Transaction<'_>,
+        has_type: bool,
+        name: &TableName,
+        location: &str,
+    ) -> rusqlite::Result<bool> {
+        let columns = "INSERT INTO iceberg_tables (catalog_name, table_namespace, table_name, metadata_location, previous_metadata_location";
+        let sql = match has_type {
+            true => {
+                format!("{columns}, iceberg_type) VALUES (?1, ?2, ?3, ?4, NULL, '{TABLE_TYPE}') ON CONFLICT DO NOTHING")
+            }
+            // Catalogs of older writers have no views, and no column that tells them apart.
+            false => format!("{columns}) VALUES (?1, ?2, ?3, ?4, NULL) ON CONFLICT DO NOTHING"),
+        };
+        let mut statement = transaction.prepare_cached(&sql)?;
+        Ok(statement.execute(params![self.name, name.database, name.table, location])? == 1)
+    }
+
+    /// A namespace exists when it has a property; `exists` is the one that other writers give it.
+    fn ensure_namespace(&self, transaction: &Transaction<'_>, namespace: &str) -> rusqlite::Result<()> {
+        let sql = "INSERT INTO iceberg_namespace_properties (catalog_name, namespace, property_key, property_value) \
+                   SELECT ?1, ?2, 'exists', 'true' WHERE NOT EXISTS \
+                   (SELECT 1 FROM iceberg_namespace_properties WHERE catalog_name = ?1 AND namespace = ?2)";
+        transaction.prepare_cached(sql)?.execute(params![self.name, namespace])?;
+        Ok(())
+    }
+}
+
+impl Catalog for SqliteCatalog {
+    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+        self.location(name)?.map(|location| head::load(&self.files, location)).transpose()
+    }
+
+    fn tables(&self) -> Result<Vec<Listed>, Failure> {
+        let mut slot = self.slot();
+        let Some(open) = Open::existing(&mut slot, &self.path)? else { return Ok(Vec::new()) };
+        let all = "SELECT table_namespace, table_name, coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = ?1";
+        let tables = format!("{all} AND coalesce(iceberg_type, '{TABLE_TYPE}') = '{TABLE_TYPE}'");
+        let sql = if open.has_type { &tables } else { all };
+        let found = open.connection.prepare_cached(sql).and_then(|mut statement| {
+            let rows = statement.query_map(params![self.name], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
+            rows.collect::<rusqlite::Result<Vec<(String, String, String)>>>()
+        });
+        let rows = found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))?;
+        Ok(rows.into_iter().map(|(namespace, table, location)| of_row(namespace, table, location)).collect())
+    }
+
+    fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
+        let (answer, answered) = sync_channel(1);
+        let (is_first, last_commit) = {
+            let mut registrations = self.registrations();
+            registrations.waiting.push((request.clone(), answer));
+            (registrations.waiting.len() == 1, registrations.last_commit)
+        };
+        if is_first {
+            std::thread::sleep(
+                last_commit.map_or(Duration::ZERO, |last| COMMIT_SPACING.saturating_sub(last.elapsed())),
+            );
+            self.register_waiting();
+        }
+        answered
+            .recv()
+            .unwrap_or_else(|_| Err(internal("registering a table", "the thread that made its commit panicked")))
+    }
+
+    fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
+        super::swap(self, commit)
+    }
+
+    fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure> {
+        let name = &request.name;
+        self.change(|transaction, _| {
+            let done = match &request.replacement {
+                Some(replacement) => self.update(transaction, name, &request.expected, replacement)?,
+                None => {
+                    let sql = "DELETE FROM iceberg_tables WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3 AND metadata_location = ?4";
+                    transaction.execute(sql, params![self.name, name.database, name.table, request.expected])? == 1
+                }
+            };
+            if done {
+                return Ok(Replaced::Now);
+            }
+            let sql = "SELECT coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3";
+            let found = transaction.query_row(sql, params![self.name, name.database, name.table], |row| row.get(0)).optional()?;
+            Ok(Replaced::Differs { found })
+        })
+    }
+}
+
+fn commit(transaction: Transaction<'_>, path: &std::path::Path) -> Result<(), Failure> {
+    match transaction.execute_batch("COMMIT") {
+        Ok(()) => {
+            // The transaction is over; dropping it would try to roll back, which then does nothing.
+            drop(transaction);
+            Ok(())
+        }
+        // A reader stands in the way: SQLite keeps the transaction open, so it can be rolled back, and nothing was done.
+        Err(error) if connection::is_busy(&error) && !transaction.is_autocommit() => match transaction.rollback() {
+            Ok(()) => Err(failed(path, &error)),
+            Err(_) => Err(unknown(path, &error)),
+        },
+        Err(error) => Err(unknown(path, &error)),
+    }
+}

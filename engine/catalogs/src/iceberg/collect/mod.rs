@@ -1,0 +1,131 @@
+//! Garbage collection: removes staged files that nothing refers to.
+//!
+//! In: a run's folder and the files to keep. Out: how much was removed. Holds: nothing.
+//! Not here: which files are referred to (the ledger knows), grace periods.
+//!
+//! Only files with names that Skein gives to staged files, in the folder of this run, are ever removed. Links are not
+//! followed, neither to the folder nor in it.
+
+use std::collections::HashSet;
+use std::io;
+use std::os::fd::OwnedFd;
+use std::path::{Component, Path};
+
+use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, openat, statat, unlinkat};
+use rustix::io::Errno;
+use skein_engine_storage::failure;
+use skein_engine_storage::files::{Files, Listed, unfinished_name};
+use skein_model::connection::is_object;
+use skein_model::data_plane::{CollectRequest, Collected, Failure};
+use skein_model::problem::{Code, Problem};
+
+use super::names::{DATA_FOLDER, parse_staged_name, run_folder, table_place};
+
+#[cfg(test)]
+mod tests;
+
+/// Removes what the request allows. `warehouse` is the target connection's folder, under which the table must lie.
+///
+/// # Errors
+/// When the table lies elsewhere, or a file or folder cannot be looked at or removed.
+pub fn collect(
+    files: &Files,
+    warehouse: &str,
+    request: &CollectRequest,
+    live: &dyn Fn() -> Result<Vec<String>, Failure>,
+) -> Result<Collected, Failure> {
+    let place = table_place(&request.table_location)?;
+    let table = Path::new(&place);
+    let apart = is_object(&place) != is_object(warehouse);
+    if apart || !lies_under(table, Path::new(warehouse)) {
+        let why = format!("{place} does not lie under {warehouse}");
+        let next = "Nothing was removed; check the target connection's warehouse";
+        return Err(Failure::permanent(Problem::new(
+            Code::LocationForbidden,
+            "removing staged files failed",
+            why,
+            next,
+        )));
+    }
+    let folder = run_folder(&request.table_location, request.migration, request.run)?;
+    let keep: HashSet<&str> = request
+        .keep
+        .iter()
+        .filter_map(|location| location.strip_prefix("file://").unwrap_or(location).rsplit_once('/'))
+        .filter(|(above, _)| *above == folder)
+        .map(|(_, name)| name)
+        .collect();
+    let (migration, run) = (request.migration.to_string(), request.run.to_string());
+    let failed = |error: io::Error| failure::of_io("removing staged files", &folder, &error);
+    let opened = if is_object(&folder) {
+        None
+    } else {
+        open_folder(table, &[DATA_FOLDER, &migration, &run]).map_err(|errno| failed(errno.into()))?
+    };
+    let mut unused = match &opened {
+        Some(opened) => {
+            regular_files(opened, |name| may_go(name, request, &keep)).map_err(|errno| failed(errno.into()))?
+        }
+        None if is_object(&folder) => files.list_objects(&folder).map_err(failed)?,
+        None => Vec::new(),
+    };
+    unused.retain(|file| may_go(&file.name, request, &keep));
+    // A ledger that was recovered may have forgotten a publication, so the table has the last word.
+    let (live, of_run) = (if unused.is_empty() { Vec::new() } else { live()? }, format!("/{migration}/{run}/"));
+    let live: HashSet<&str> = live.iter().filter_map(|location| Some(location.rsplit_once(&of_run)?.1)).collect();
+    let mut collected = Collected::default();
+    for file in unused.iter().filter(|file| !live.contains(file.name.as_str())) {
+        match opened.as_ref().map(|opened| unlinkat(opened, file.name.as_str(), AtFlags::empty())) {
+            None => files.remove_object(&format!("{folder}/{}", file.name)).map_err(failed)?,
+            Some(Err(Errno::NOENT)) => continue,
+            Some(removed) => removed.map_err(|errno| failed(errno.into()))?,
+        }
+        collected.files += 1;
+        collected.bytes += file.bytes;
+    }
+    Ok(collected)
+}
+
+fn lies_under(table: &Path, warehouse: &Path) -> bool {
+    let plain = |path: &Path| path.components().all(|part| matches!(part, Component::RootDir | Component::Normal(_)));
+    plain(table) && table.starts_with(warehouse) && table != warehouse
+}
+
+/// The regular files of a folder that are `wanted`. Links are not followed.
+fn regular_files(folder: &OwnedFd, wanted: impl Fn(&str) -> bool) -> Result<Vec<Listed>, Errno> {
+    let mut all = Vec::new();
+    for entry in Dir::read_from(folder)? {
+        let entry = entry?;
+        let Some(name) = entry.file_name().to_str().ok().filter(|name| wanted(name)) else { continue };
+        match statat(folder, name, AtFlags::SYMLINK_NOFOLLOW) {
+            Ok(found) if FileType::from_raw_mode(found.st_mode) == FileType::RegularFile => {
+                all.push(Listed { name: name.to_owned(), bytes: u64::try_from(found.st_size).unwrap_or(0) });
+            }
+            Ok(_) | Err(Errno::NOENT) => {}
+            Err(errno) => return Err(errno),
+        }
+    }
+    Ok(all)
+}
+
+/// Whether a file of this name may be removed.
+fn may_go(name: &str, request: &CollectRequest, keep: &HashSet<&str>) -> bool {
+    let staged = parse_staged_name(unfinished_name(name).unwrap_or(name));
+    !keep.contains(name) && staged.is_some_and(|(handout, _)| handout.epoch <= request.up_to)
+}
+
+/// Opens the folder `below` `table`, none of whose steps may be a link; none if it does not exist.
+fn open_folder(table: &Path, below: &[&str]) -> Result<Option<OwnedFd>, Errno> {
+    let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
+    let mut folder = match openat(CWD, table, flags, Mode::empty()) {
+        Err(Errno::NOENT) => return Ok(None),
+        other => other?,
+    };
+    for step in below {
+        folder = match openat(&folder, *step, flags | OFlags::NOFOLLOW, Mode::empty()) {
+            Err(Errno::NOENT) => return Ok(None),
+            other => other?,
+        };
+    }
+    Ok(Some(folder))
+}

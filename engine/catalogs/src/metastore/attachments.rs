@@ -1,0 +1,135 @@
+//! Asks for a table's constraints and grants. Iceberg has no place for them, so the plan lists them as left behind.
+
+use std::collections::BTreeSet;
+
+use skein_model::ids::TableName;
+use skein_model::source::Grant;
+use thrift::protocol::{TInputProtocol, TOutputProtocol, TType};
+
+use super::call::{Argument, Written};
+use super::write::{field, text};
+use super::{MetastoreError, Session, wire};
+
+/// The call, the kind of constraint, the request's fields for catalog, database and table, and the answer's field for the column.
+const CONSTRAINTS: [(&str, &str, [i16; 3], i16); 6] = [
+    ("get_primary_keys", "primary key", [3, 1, 2], 3),
+    ("get_foreign_keys", "foreign key", [5, 3, 4], 6),
+    ("get_unique_constraints", "unique", [1, 2, 3], 4),
+    ("get_not_null_constraints", "not null", [1, 2, 3], 4),
+    ("get_default_constraints", "default", [1, 2, 3], 4),
+    ("get_check_constraints", "check", [1, 2, 3], 4),
+];
+/// `HiveObjectType.TABLE`.
+const TABLE: i32 = 3;
+
+/// A request that names a table, in fields with these numbers.
+#[derive(Debug)]
+pub(super) struct AboutTable<'a> {
+    names: [&'a str; 3],
+    numbers: [i16; 3],
+    /// Whether it is a `HiveObjectRef`, which also names the kind of object.
+    is_object: bool,
+}
+
+impl<'a> AboutTable<'a> {
+    /// The `HiveObjectRef` of a catalog, a database and a table.
+    pub(super) fn object(names: [&'a str; 3]) -> Self {
+        Self { names, numbers: [6, 2, 3], is_object: true }
+    }
+}
+
+impl Written for AboutTable<'_> {
+    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
+        if self.is_object {
+            field(output, 1, TType::I32, |output| output.write_i32(TABLE))?;
+        }
+        self.numbers.into_iter().zip(self.names).try_for_each(|(number, name)| text(output, number, name))
+    }
+}
+
+/// The strings in the field `wanted` of a list of structs.
+fn strings(input: &mut dyn TInputProtocol, wanted: i16) -> thrift::Result<BTreeSet<String>> {
+    let mut found = BTreeSet::new();
+    wire::list(input, TType::Struct, |input| {
+        found.insert(wire::one_field(input, (wanted, TType::String), |input| input.read_string())?);
+        Ok(())
+    })?;
+    Ok(found)
+}
+
+/// Reads a `HiveObjectPrivilege`.
+fn grant(input: &mut dyn TInputProtocol) -> thrift::Result<Grant> {
+    let mut grant = Grant::default();
+    wire::fields(input, |input, number, kind| {
+        match (number, kind) {
+            (2, TType::String) => grant.principal = input.read_string()?,
+            (3, TType::I32) => {
+                grant.kind = match input.read_i32()? {
+                    2 => "ROLE",
+                    3 => "GROUP",
+                    _ => "USER",
+                }
+                .to_owned();
+            }
+            (4, TType::Struct) => wire::fields(input, |input, number, kind| {
+                match (number, kind) {
+                    (1, TType::String) => grant.privilege = input.read_string()?,
+                    (5, TType::Bool) => grant.may_grant = input.read_bool()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    })?;
+    Ok(grant)
+}
+
+impl Session {
+    /// A table's constraints and the principals other than `owner` with grants on it, in words, and those grants. Kinds that this metastore does
+    /// not know are left out.
+    pub fn attachments(
+        &mut self,
+        catalog: Option<&str>,
+        table: &TableName,
+        owner: Option<&str>,
+    ) -> Result<(Vec<String>, Vec<Grant>), MetastoreError> {
+        let names = [catalog.unwrap_or("hive"), &table.database, &table.table];
+        let mut found = Vec::new();
+        let mut add = |kind: &str, answer: Result<BTreeSet<String>, MetastoreError>| {
+            match answer {
+                Ok(names) if !names.is_empty() => found.push(format!("{kind} ({})", Vec::from_iter(names).join(", "))),
+                Ok(_) | Err(MetastoreError::UnknownCall { .. }) => {}
+                Err(error) => return Err(error),
+            }
+            Ok(())
+        };
+        for (call, kind, numbers, column) in CONSTRAINTS {
+            let request = [Argument::Struct(1, &AboutTable { names, numbers, is_object: false })];
+            let read = |input: &mut dyn TInputProtocol| {
+                wire::one_field(input, (1, TType::List), |input| strings(input, column))
+            };
+            add(kind, self.call(call, &request, None, TType::Struct, read))?;
+        }
+        let listed = self.grants_to_others(catalog, table, owner);
+        let grants = listed.as_ref().cloned().unwrap_or_default();
+        add("grants", listed.map(|grants| grants.into_iter().map(|grant| grant.principal).collect()))?;
+        Ok((found, grants.into_iter().collect()))
+    }
+
+    pub(super) fn grants_to_others(
+        &mut self,
+        catalog: Option<&str>,
+        table: &TableName,
+        owner: Option<&str>,
+    ) -> Result<BTreeSet<Grant>, MetastoreError> {
+        let object = AboutTable::object([catalog.unwrap_or("hive"), &table.database, &table.table]);
+        let mut grants = BTreeSet::new();
+        self.call("list_privileges", &[Argument::Struct(3, &object)], None, TType::List, |input| {
+            wire::list(input, TType::Struct, |input| grant(input).map(|grant| _ = grants.insert(grant)))
+        })?;
+        grants.retain(|grant| grant.kind != "USER" || Some(grant.principal.as_str()) != owner);
+        Ok(grants)
+    }
+}

@@ -1,0 +1,161 @@
+//! A client of the Hive Metastore: the few Thrift calls that tell of databases, tables and partitions, and those that make a name of
+//! an Iceberg table point at its metadata file (`write`).
+//!
+//! In: addresses and limits. Out: names, tables, partitions as the metastore has them. Holds: [`Session`], one connection for
+//! the calls of one look. Not here: what the answers mean for files (`source::metastore`).
+//!
+//! Everything blocks. Every call has a deadline, and nothing is allocated for a size that an answer only claims.
+
+mod attachments;
+mod call;
+mod catalogs;
+mod channel;
+mod entries;
+mod error;
+#[cfg(any(test, feature = "fuzzing"))]
+pub mod fuzzing;
+mod locks;
+mod objects;
+mod request;
+#[cfg(test)]
+mod tests;
+mod transactions;
+mod wire;
+mod write;
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use skein_engine_storage::kerberos::KerberosError;
+use skein_engine_storage::transport::{Link, Stream};
+use skein_model::connection::{MetastoreAddress, MetastoreService, Qop};
+use skein_model::ids::TableName;
+use thrift::protocol::TType;
+
+use call::Argument;
+pub use catalogs::in_catalog;
+pub use entries::change_entry;
+pub use error::MetastoreError;
+pub(crate) use locks::WithoutLocks;
+pub use objects::{Column, Partition, Storage, Table};
+use request::TableRequest;
+pub(crate) use write::NewTable;
+
+/// Partitions that are asked for at once: an answer of some megabytes at most, and few enough for the metastore's own limits.
+const PAGE: usize = 500;
+/// Field of `NoSuchObjectException` in the answers to `get_table_req` and `get_table`.
+const NO_SUCH_TABLE: i16 = 2;
+
+/// A connection to a metastore. After an error it is of no more use: what comes next on it is not known.
+#[derive(Debug)]
+pub struct Session {
+    link: Link,
+    address: MetastoreAddress,
+    framed: bool,
+    call_time: Duration,
+    sequence: i32,
+    /// The table lock that it holds.
+    lock: Option<i64>,
+}
+
+fn connect(config: MetastoreService<'_>, address: &MetastoreAddress) -> io::Result<Link> {
+    let time = Duration::from_secs(config.connect_seconds);
+    let stream = Stream::open((&address.host, address.port), config.tls, config.ca_file, Instant::now() + time)?;
+    match config.kerberos() {
+        Some(service) => Link::with_kerberos(stream, service, &address.host, time),
+        None => Ok(Link::bare(stream)),
+    }
+}
+
+impl Session {
+    /// Connects to the first address that answers.
+    pub fn open(config: MetastoreService<'_>) -> Result<Self, MetastoreError> {
+        let (mut said, mut kerberos) = (Vec::new(), None);
+        for address in config.addresses() {
+            match connect(config, &address) {
+                Ok(link) => {
+                    let call_time = Duration::from_secs(config.call_seconds);
+                    return Ok(Self { link, address, framed: config.framed, call_time, sequence: 0, lock: None });
+                }
+                Err(error) => {
+                    kerberos = kerberos.or_else(|| KerberosError::inside(&error).cloned());
+                    said.push(format!("{address}: {error}"));
+                }
+            }
+        }
+        Err(kerberos.map_or_else(|| MetastoreError::Unreachable { why: said.join("; ") }, MetastoreError::Kerberos))
+    }
+
+    /// The protection that Kerberos gives its messages.
+    pub fn qop(&self) -> Option<Qop> {
+        self.link.qop()
+    }
+
+    /// Names of all databases.
+    pub fn databases(&mut self) -> Result<Vec<String>, MetastoreError> {
+        self.call("get_all_databases", &[], None, TType::List, wire::texts)
+    }
+
+    /// Names of all tables and views of a database.
+    pub fn tables(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
+        self.call("get_all_tables", &[Argument::Text(1, database)], None, TType::List, wire::texts)
+    }
+
+    /// Names of a database's views. Metastores before Hive 2.3 name its tables too.
+    pub fn possible_views(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
+        let mut names = Vec::new();
+        for kind in ["VIRTUAL_VIEW", "MATERIALIZED_VIEW"] {
+            let arguments = [Argument::Text(1, database), Argument::Text(2, "*"), Argument::Text(3, kind)];
+            match self.call("get_tables_by_type", &arguments, None, TType::List, wire::texts) {
+                Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => return self.tables(database),
+                answer => names.extend(answer?),
+            }
+        }
+        Ok(names)
+    }
+
+    /// One table or view; none if there is none.
+    pub fn table(&mut self, name: &TableName) -> Result<Option<Table>, MetastoreError> {
+        let request = [Argument::Struct(1, &TableRequest(name, None))];
+        let mut answer = self.call("get_table_req", &request, Some(NO_SUCH_TABLE), TType::Struct, objects::found_table);
+        // Metastores before Hive 2.3 know the older call alone, those since Hive 4.0.1 the newer one.
+        if let Err(MetastoreError::UnknownCall { .. }) = answer {
+            let arguments = [Argument::Text(1, &name.database), Argument::Text(2, &name.table)];
+            answer = self.call("get_table", &arguments, Some(NO_SUCH_TABLE), TType::Struct, objects::table);
+        }
+        match answer {
+            Ok(table) => Ok(Some(table)),
+            Err(MetastoreError::Declared) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn partition_names(&mut self, name: &TableName) -> Result<Vec<String>, MetastoreError> {
+        const NO_LIMIT: i16 = -1;
+        let arguments =
+            [Argument::Text(1, &name.database), Argument::Text(2, &name.table), Argument::Short(3, NO_LIMIT)];
+        self.call("get_partition_names", &arguments, None, TType::List, wire::texts)
+    }
+
+    /// Shows `each` partition of a table. Their objects come in pages, and none is kept here.
+    pub fn partitions(
+        &mut self,
+        name: &TableName,
+        is_wanted: impl FnMut(&String) -> bool,
+        mut each: impl FnMut(Partition),
+    ) -> Result<(), MetastoreError> {
+        let of = [Argument::Text(1, &name.database), Argument::Text(2, &name.table)];
+        let mut names = self.partition_names(name)?;
+        names.retain(is_wanted);
+        for page in names.chunks(PAGE) {
+            let arguments = [of[0], of[1], Argument::Texts(3, page)];
+            self.call("get_partitions_by_names", &arguments, None, TType::List, |input| {
+                wire::list(input, TType::Struct, |input| {
+                    each(objects::partition(input)?);
+                    Ok(())
+                })
+            })?;
+        }
+        Ok(())
+    }
+}

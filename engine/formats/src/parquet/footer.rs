@@ -1,0 +1,123 @@
+//! Footers: rows, columns and writers of Parquet files.
+//!
+//! In: paths. Out: [`Tail`]s. Holds nothing of the files' data.
+
+use std::io;
+use std::sync::Arc;
+
+use parquet::errors::ParquetError;
+use parquet::file::metadata::{
+    FileMetaData, ParquetMetaData, ParquetMetaDataOptions, ParquetMetaDataReader, ParquetStatisticsPolicy,
+};
+use parquet::schema::types::SchemaDescPtr;
+use skein_engine_storage::files::Opened;
+
+use super::declared::Declared;
+use super::{joined, long_times, portable};
+use crate::schema::calendar::{REFORM_DAY, WriterCalendar};
+use crate::schema::decoding::{DecodeFailure, guarded};
+use crate::schema::file_schema::FileSchema;
+use crate::tail::{MAX_SHARED_SCHEMAS, Tail};
+
+impl From<ParquetError> for DecodeFailure {
+    fn from(error: ParquetError) -> Self {
+        match error {
+            ParquetError::External(inner) => match inner.downcast::<io::Error>() {
+                Ok(error) => Self::Io(*error),
+                Err(inner) => Self::Damaged(inner.to_string()),
+            },
+            other => Self::Damaged(other.to_string()),
+        }
+    }
+}
+
+/// Schemas that were met, with what they became: most files of a table have the same.
+#[derive(Default)]
+pub struct Shapes(Vec<(SchemaDescPtr, Arc<FileSchema>)>);
+
+impl Shapes {
+    fn shared(&mut self, schema: SchemaDescPtr) -> Result<Arc<FileSchema>, DecodeFailure> {
+        if let Some((_, known)) = self.0.iter().rev().find(|(known, _)| known.root_schema() == schema.root_schema()) {
+            return Ok(Arc::clone(known));
+        }
+        let columns = guarded(|| FileSchema::of(&schema)).map(|columns| columns.with_marks(&schema));
+        let columns = Arc::new(columns.map_err(|error| DecodeFailure::Conflict(error.to_string()))?);
+        if self.0.len() < MAX_SHARED_SCHEMAS {
+            self.0.push((schema, Arc::clone(&columns)));
+        }
+        Ok(columns)
+    }
+}
+
+/// What a file's footer tells.
+pub fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
+    let metadata = guarded(|| load(&file))?;
+    joined::refuse(&file, &metadata)?;
+    let groups = metadata.row_groups().iter().map(|group| u64::try_from(group.num_rows()));
+    let row_groups: Vec<u64> = groups
+        .collect::<Result<_, _>>()
+        .map_err(|_| DecodeFailure::Damaged("a row group has a negative number of rows".to_owned()))?;
+    let about = metadata.file_metadata();
+    let schema = shapes.shared(about.schema_descr_ptr())?;
+    let calendar = WriterCalendar::of_footer(about);
+    let unadoptable = match portable::obstacle(&metadata, &schema.fields) {
+        None => guarded(|| julian_days(&file, &metadata, &calendar))?,
+        obstacle => obstacle,
+    };
+    let Declared { omissions, durations } = Declared::of(about);
+    let long_times = guarded(|| long_times::columns(&file, &metadata))?;
+    Ok(Tail { unadoptable, durations, long_times, omissions, ..Tail::of_groups(row_groups, schema, calendar) })
+}
+
+fn julian_days(
+    file: &Opened,
+    metadata: &ParquetMetaData,
+    calendar: &WriterCalendar,
+) -> Result<Option<&'static str>, ParquetError> {
+    use parquet::basic::ConvertedType;
+    use parquet::file::statistics::Statistics;
+    let chunks = || metadata.row_groups().iter().flat_map(|group| group.columns());
+    if !calendar.julian_dates || !chunks().any(|chunk| chunk.column_descr().converted_type() == ConvertedType::DATE) {
+        return Ok(None);
+    }
+    // Only here are the statistics needed.
+    let footer = ParquetMetaDataReader::new().parse_and_finish(file)?;
+    let mut dates = footer
+        .row_groups()
+        .iter()
+        .flat_map(|group| group.columns())
+        .filter(|chunk| chunk.column_descr().converted_type() == ConvertedType::DATE);
+    let is_old = dates.any(|chunk| matches!(chunk.statistics(), Some(Statistics::Int32(days)) if days.min_opt().is_some_and(|day| *day < REFORM_DAY)));
+    Ok(is_old.then_some("a file counts days before 1582 in the Julian calendar"))
+}
+
+/// A file's metadata, without statistics. The encodings of its pages tell which columns can keep their dictionary.
+pub(super) fn load(file: &Opened) -> Result<Arc<ParquetMetaData>, ParquetError> {
+    let options = ParquetMetaDataOptions::new()
+        .with_column_stats_policy(ParquetStatisticsPolicy::SkipAll)
+        .with_size_stats_policy(ParquetStatisticsPolicy::SkipAll)
+        .with_encoding_stats_policy(ParquetStatisticsPolicy::KeepAll);
+    let metadata = ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file)?;
+    let about = metadata.file_metadata();
+    // Some writers leave the file's total at zero. Hive goes by the row groups, and the decoder would read nothing.
+    let is_counted = about.num_rows() == rows(&metadata);
+    if !is_counted && about.num_rows() != 0 {
+        let why = format!("its footer states {} rows, and its row groups have {}", about.num_rows(), rows(&metadata));
+        return Err(ParquetError::General(why));
+    }
+    Ok(Arc::new(if is_counted { metadata } else { with_schema(&metadata, about.schema_descr_ptr()) }))
+}
+
+fn rows(metadata: &ParquetMetaData) -> i64 {
+    metadata.row_groups().iter().fold(0, |sum, group| sum.saturating_add(group.num_rows()))
+}
+
+/// The metadata with a schema of the same layout, and with the row groups' total of rows.
+pub(super) fn with_schema(metadata: &ParquetMetaData, schema: SchemaDescPtr) -> ParquetMetaData {
+    let about = metadata.file_metadata();
+    let (writer, keys) = (about.created_by().map(str::to_owned), about.key_value_metadata().cloned());
+    ParquetMetaData::new(
+        FileMetaData::new(about.version(), rows(metadata), writer, keys, schema, None),
+        metadata.row_groups().to_vec(),
+    )
+}

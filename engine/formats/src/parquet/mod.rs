@@ -1,0 +1,20 @@
+//! Parquet files: what their footers tell, how their columns become the described ones, and reading them.
+//!
+//! In: files, described columns. Out: tails, record batches. Not here: partition columns and checks for changed
+//! files (`read`), what is made of differences between files (`columns`).
+
+pub mod audit;
+pub mod by_id;
+mod chunks;
+mod declared;
+mod footer;
+mod int96;
+mod joined;
+mod live_rows;
+mod long_times;
+mod portable;
+mod reader;
+mod schema;
+
+pub use footer::tail;
+pub use reader::ParquetReader;

@@ -1,0 +1,292 @@
+//! Reads batches of a Parquet file's columns as described.
+//!
+//! In: a file, described columns, row groups. Out: record batches of the described types.
+//! Not here: partition columns and checks for changed files (`read`).
+
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, AsArray, RecordBatch};
+use arrow::datatypes::{FieldRef, Fields, Schema};
+use parquet::arrow::ProjectionMask;
+use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
+use parquet::file::metadata::ParquetMetaData;
+use parquet::schema::types::SchemaDescriptor;
+use roaring::RoaringTreemap;
+use skein_engine_rows::dictionaries::{self, TextForm};
+use skein_engine_storage::files::Opened;
+use skein_model::evidence::ColumnReading;
+use skein_model::source::{DeltaFormat, IcebergFormat, ParquetFormat, SourceColumn};
+
+use super::audit::{Audit, Audited};
+use super::by_id;
+use super::footer::{load, with_schema};
+use super::int96::Int96Survey;
+use super::live_rows::LiveRows;
+use super::schema::without_strings;
+use crate::schema::adapted::Adapted;
+use crate::schema::calendar::WriterCalendar;
+use crate::schema::decoding::{DecodeFailure, guarded};
+use crate::schema::file_schema::FileSchema;
+use crate::schema::reading::Reading;
+use crate::schema::stray_bytes::{strings, with_strings};
+use crate::watched::Watched;
+
+/// Reads batches of a Parquet file.
+pub struct ParquetReader {
+    batches: ParquetRecordBatchReader,
+    watched: Watched,
+    adapted: Adapted,
+    rows: u64,
+    selection: Selection,
+    /// Rows that were read so far.
+    done: usize,
+    /// The types of the columns that are read, once a string was not UTF-8. From then on strings are decoded as bytes.
+    repaired: Option<Fields>,
+    /// Present if the file is to be adopted: its audit so far, or why it has failed.
+    audit: Option<Result<Audit, String>>,
+    /// The positions of the INT96 columns that are still to be surveyed, among those that are read.
+    int96: Vec<usize>,
+    /// Present if the file has deleted rows.
+    live: Option<LiveRows>,
+}
+
+/// The part of a file that is read.
+struct Selection {
+    metadata: Arc<ParquetMetaData>,
+    groups: Vec<usize>,
+    positions: Vec<usize>,
+    batch_rows: usize,
+}
+
+impl Selection {
+    /// Its rows after the first `skipped`, in the types of `schema`.
+    fn batches(
+        &self,
+        file: &Watched,
+        schema: &FileSchema,
+        skipped: usize,
+    ) -> Result<ParquetRecordBatchReader, DecodeFailure> {
+        let mask = ProjectionMask::roots(self.metadata.file_metadata().schema_descr(), self.positions.clone());
+        guarded(|| {
+            let metadata = schema.reader_metadata(Arc::clone(&self.metadata))?;
+            let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(file.clone(), metadata)
+                .with_projection(mask)
+                .with_row_groups(self.groups.clone())
+                .with_batch_size(self.batch_rows);
+            if skipped == 0 { builder } else { builder.with_offset(skipped) }.build()
+        })
+    }
+}
+
+impl ParquetReader {
+    /// A reader of `columns` in `row_groups` (first and number; all by default) of `file`.
+    pub fn open(
+        file: Opened,
+        columns: &[SourceColumn],
+        format: &ParquetFormat,
+        row_groups: Option<(u32, u32)>,
+        batch_rows: usize,
+        texts: TextForm,
+    ) -> Result<Self, DecodeFailure> {
+        let watched = Watched::new(file);
+        let metadata = guarded(|| load(watched.file()))?;
+        let about = metadata.file_metadata();
+        let file_schema = guarded(|| FileSchema::of(about.schema_descr()))?;
+        let calendar = WriterCalendar::of_footer(about);
+        let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
+        let reading = Reading::of_parquet(format);
+        let (adapted, positions) = Adapted::find(columns, &file_schema.as_found(&names, reading), &calendar, reading)?;
+        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
+    }
+
+    /// The same for the file called `path` of an Iceberg table: its columns are found by their ids.
+    pub fn open_by_id(
+        file: Opened,
+        path: &str,
+        columns: &[SourceColumn],
+        format: &IcebergFormat,
+        row_groups: Option<(u32, u32)>,
+        batch_rows: usize,
+        texts: TextForm,
+    ) -> Result<Self, DecodeFailure> {
+        let watched = Watched::new(file);
+        let metadata = guarded(|| load(watched.file()))?;
+        let file_schema = guarded(|| FileSchema::of(metadata.file_metadata().schema_descr()))?;
+        let of_partition = by_id::partition_columns(format, path);
+        let matched = by_id::matched_except(columns, &format.fields, &file_schema, &of_partition)
+            .map_err(DecodeFailure::Conflict)?;
+        let (adapted, positions) = Adapted::find(columns, &matched.schema, &by_id::calendar(), Reading::default())?;
+        let adapted = adapted.with_defaults(columns, &by_id::values(format, columns, path))?;
+        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
+    }
+
+    /// The same for the file called `path` of a Delta table.
+    pub fn open_delta(
+        file: Opened,
+        path: &str,
+        columns: &[SourceColumn],
+        format: &DeltaFormat,
+        row_groups: Option<(u32, u32)>,
+        batch_rows: usize,
+        texts: TextForm,
+    ) -> Result<Self, DecodeFailure> {
+        let watched = Watched::new(file);
+        let metadata = guarded(|| load(watched.file()))?;
+        let about = metadata.file_metadata();
+        let file_schema = guarded(|| FileSchema::of(about.schema_descr()))?;
+        let calendar = WriterCalendar::of_footer(about);
+        let (adapted, positions) = by_id::of_delta(columns, format, &file_schema, &calendar)?;
+        let adapted = adapted.with_defaults(columns, &format.values_of(path))?;
+        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
+    }
+
+    fn of(
+        watched: Watched,
+        metadata: Arc<ParquetMetaData>,
+        file_schema: &FileSchema,
+        (adapted, positions): (Adapted, Vec<usize>),
+        row_groups: Option<(u32, u32)>,
+        batch_rows: usize,
+        texts: TextForm,
+    ) -> Result<Self, DecodeFailure> {
+        let groups = selected(&metadata, row_groups)?;
+        let batch_rows = skein_engine_rows::batch_size::rows_at_once(&metadata, batch_rows);
+        let rows = groups.iter().map(|group| u64::try_from(metadata.row_group(*group).num_rows()).unwrap_or(0)).sum();
+        let wanted = |position: usize| {
+            texts == TextForm::Dictionary && positions.binary_search(&position).is_ok_and(|at| adapted.is_unchanged(at))
+        };
+        let fields = dictionaries::parquet_fields(&file_schema.fields, &metadata, &groups, batch_rows, wanted);
+        let file_schema = FileSchema { fields, ..file_schema.clone() };
+        let int96 = (0..positions.len()).filter(|index| file_schema.has_int96[positions[*index]]).collect();
+        let selection = Selection { metadata, groups, positions, batch_rows };
+        let batches = selection.batches(&watched, &file_schema, 0)?;
+        Ok(Self { batches, watched, adapted, rows, selection, done: 0, repaired: None, audit: None, int96, live: None })
+    }
+
+    /// Leaves out the rows at these positions of the whole file. No batch may have been read.
+    pub fn drop_rows(&mut self, mut deleted: RoaringTreemap) {
+        let first_group = self.selection.groups.first().copied().unwrap_or(0);
+        let before = &self.selection.metadata.row_groups()[..first_group];
+        let first_row: u64 = before.iter().map(|group| u64::try_from(group.num_rows()).unwrap_or(0)).sum();
+        deleted.remove_range(..first_row);
+        deleted.remove_range(first_row + self.rows..);
+        self.rows -= deleted.len();
+        self.live = Some(LiveRows::new(deleted, first_row));
+    }
+
+    /// Rows that the footer promises in the row groups that are read, less the deleted ones.
+    pub fn rows(&self) -> u64 {
+        self.rows
+    }
+
+    /// Values so far that are not shown as the file has them, column by column.
+    pub fn unparsable(&self) -> Vec<ColumnReading> {
+        self.adapted.unparsable().to_vec()
+    }
+
+    /// Begins to compare the values that it gives with those that are stored, and these with the file's statistics.
+    pub fn begin_audit(&mut self) -> Result<(), DecodeFailure> {
+        self.adapted.is_as_stored = Some(true);
+        self.audit = Some(Audit::begin(&self.watched, Arc::clone(&self.selection.metadata)));
+        self.watched.take_failure().map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    /// The result of the audit, after the last batch.
+    pub fn end_audit(&mut self) -> Result<Option<Audited>, DecodeFailure> {
+        let Some(audit) = self.audit.take() else { return Ok(None) };
+        if self.adapted.is_as_stored != Some(true) || self.repaired.is_some() {
+            return Ok(Some(Err("Hive shows other values than it stores".to_owned())));
+        }
+        let audited = audit.and_then(|audit| audit.finish(&self.watched));
+        self.watched.take_failure().map_or(Ok(Some(audited)), |error| Err(error.into()))
+    }
+
+    /// The next batch; `None` at the end.
+    pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+        let batch = match self.decode() {
+            Err(failure) if failure.is_of_stray_bytes() && self.repaired.is_none() => {
+                self.turn_to_bytes()?;
+                self.decode()?
+            }
+            other => other?,
+        };
+        let Some(mut batch) = batch else {
+            self.survey_int96()?;
+            return Ok(None);
+        };
+        self.done += batch.num_rows();
+        // Before any conversion, so that a deleted value is neither counted nor refused.
+        if let Some(live) = &mut self.live {
+            batch = live.filter(&batch).map_err(|error| DecodeFailure::Damaged(error.to_string()))?;
+        }
+        if let Some(fields) = &self.repaired {
+            let repair = |(index, (column, field)): (usize, (&ArrayRef, &FieldRef))| {
+                with_strings(column, field.data_type(), &mut |bytes| {
+                    let mut count = 0;
+                    let strings = strings(bytes.as_binary::<i32>().iter(), &mut count);
+                    self.adapted.count_changed(index, &ColumnReading { replaced: count, ..ColumnReading::default() });
+                    strings
+                })
+            };
+            let columns: Result<Vec<_>, _> = batch.columns().iter().zip(fields).enumerate().map(repair).collect();
+            let repaired =
+                columns.and_then(|columns| RecordBatch::try_new(Arc::new(Schema::new(fields.clone())), columns));
+            batch = repaired.map_err(|error| DecodeFailure::Damaged(error.to_string()))?;
+        }
+        if let Some(Ok(audit)) = &mut self.audit
+            && let Err(why) = audit.add(&batch)
+        {
+            self.audit = Some(Err(why));
+        }
+        self.adapted.apply(&batch).map(Some)
+    }
+
+    /// Counts the INT96 values that lost nanoseconds, and fails the audit if readers disagree on any.
+    fn survey_int96(&mut self) -> Result<(), DecodeFailure> {
+        let Selection { metadata, groups, positions, .. } = &self.selection;
+        let about = metadata.file_metadata();
+        // Spark has no nanoseconds, so a copy need not decode its columns twice.
+        if self.audit.is_none() && WriterCalendar::of_footer(about).is_spark {
+            return Ok(());
+        }
+        for index in std::mem::take(&mut self.int96) {
+            let mut survey = Int96Survey::default();
+            for group in groups.iter().map(|group| metadata.row_group(*group)).filter(|group| group.num_rows() > 0) {
+                guarded(|| survey.read(&self.watched, group, positions[index]))
+                    .map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))?;
+            }
+            self.adapted.count_changed(index, &ColumnReading { shortened: survey.cut, ..ColumnReading::default() });
+            if let (Some(audit), Some(why)) = (&mut self.audit, survey.obstacle()) {
+                *audit = Err(why.to_owned());
+            }
+        }
+        Ok(())
+    }
+
+    fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+        let next =
+            guarded(|| self.batches.next().transpose().map_err(|error| DecodeFailure::Damaged(error.to_string())));
+        next.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
+    }
+
+    /// Goes on from the current row with strings as bytes.
+    fn turn_to_bytes(&mut self) -> Result<(), DecodeFailure> {
+        let descriptor = self.selection.metadata.file_metadata().schema_descr_ptr();
+        let stored = FileSchema::of(&descriptor)?.fields;
+        self.repaired = Some(self.selection.positions.iter().map(|position| Arc::clone(&stored[*position])).collect());
+        let bytes = Arc::new(SchemaDescriptor::new(without_strings(&descriptor.root_schema_ptr())?));
+        self.selection.metadata = Arc::new(with_schema(&self.selection.metadata, Arc::clone(&bytes)));
+        self.batches = self.selection.batches(&self.watched, &FileSchema::of(&bytes)?, self.done)?;
+        Ok(())
+    }
+}
+
+fn selected(metadata: &ParquetMetaData, row_groups: Option<(u32, u32)>) -> Result<Vec<usize>, DecodeFailure> {
+    let all = metadata.num_row_groups();
+    let Some((first, number)) = row_groups else { return Ok((0..all).collect()) };
+    let (first, end) = (first as usize, first as usize + number as usize);
+    if end > all {
+        return Err(DecodeFailure::Damaged(format!("it has {all} row groups, and {end} were planned")));
+    }
+    Ok((first..end).collect())
+}

@@ -1,0 +1,83 @@
+//! What files tell of themselves: rows, columns and writers of many files, read beside each other.
+//!
+//! In: paths, a format whose files name their columns. Out: [`Tail`]s. Holds nothing of the files' data.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use skein_engine_storage::files::Opened;
+use skein_engine_storage::places::{self, Places};
+use skein_engine_storage::progress::ReadProgress;
+
+use super::kind::SelfDescribing;
+use super::tail::Tail;
+use super::{avro, orc, parquet};
+use crate::schema::decoding::{DecodeFailure, guarded};
+
+/// Threads that read tails of one table. Tables are inspected beside each other, too, so few are enough.
+const TAIL_THREADS: usize = 4;
+/// The same for tails in a store, where a thread does little but wait for answers.
+const STORE_THREADS: usize = 24;
+/// Below this many files a thread is not worth its start.
+const FILES_A_THREAD: usize = 16;
+
+/// The tails of all files at `paths`, in their order.
+pub fn tails(
+    places: &Places,
+    format: SelfDescribing,
+    paths: &[&Path],
+    progress: &ReadProgress,
+) -> Vec<Result<Tail, DecodeFailure>> {
+    match format {
+        SelfDescribing::Parquet => beside_each_other(places, paths, progress, parquet::tail),
+        SelfDescribing::Orc => beside_each_other(places, paths, progress, orc::tail),
+        SelfDescribing::Avro => beside_each_other(places, paths, progress, avro::tail),
+    }
+}
+
+/// What `read` makes of each file at `paths`, in their order. Each thread keeps an `S` between its files.
+pub fn beside_each_other<S: Default, T: Send>(
+    places: &Places,
+    paths: &[&Path],
+    progress: &ReadProgress,
+    read: impl Fn(Opened, &mut S) -> Result<T, DecodeFailure> + Sync,
+) -> Vec<Result<T, DecodeFailure>> {
+    beside_each_other_numbered(places, paths, progress, |_, file, kept| read(file, kept))
+}
+
+/// The same for a `read` that needs the file's position in `paths`.
+pub fn beside_each_other_numbered<S: Default, T: Send>(
+    places: &Places,
+    paths: &[&Path],
+    progress: &ReadProgress,
+    read: impl Fn(usize, Opened, &mut S) -> Result<T, DecodeFailure> + Sync,
+) -> Vec<Result<T, DecodeFailure>> {
+    let threads = match paths.first().and_then(|path| places::object(path)) {
+        Some(_) => paths.len().clamp(1, STORE_THREADS),
+        None => (paths.len() / FILES_A_THREAD).clamp(1, TAIL_THREADS),
+    };
+    let next = AtomicUsize::new(0);
+    let work = |reader: usize| {
+        let (mut done, mut shapes) = (Vec::new(), S::default());
+        loop {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let Some(path) = paths.get(index) else { return done };
+            progress.reading(reader, &path.to_string_lossy());
+            done.push((index, guarded(|| read(index, places.open(path)?, &mut shapes))));
+        }
+    };
+    let mut all: Vec<_> = if threads == 1 {
+        work(0)
+    } else {
+        std::thread::scope(|scope| {
+            let work = &work;
+            let workers: Vec<_> = (0..threads).map(|reader| scope.spawn(move || work(reader))).collect();
+            workers
+                .into_iter()
+                .flat_map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+                .collect()
+        })
+    };
+    all.sort_by_key(|(index, _)| *index);
+    all.into_iter().map(|(_, tail)| tail).collect()
+}

@@ -1,0 +1,352 @@
+//! Chooses for each column a type that holds every one of its values.
+
+mod known;
+
+use hashbrown::HashMap;
+use skein_model::note::{StringReason, TextNote};
+use skein_model::shown::form;
+use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH, StructField};
+
+use super::values::{self, Numeral};
+use crate::text::json_tree::{Json, Members};
+pub use known::KnownTypes;
+
+/// An object with more keys has data in them, and is no struct.
+const MAX_FIELDS: usize = 500;
+pub(super) const MAX_COLUMNS: usize = 10_000;
+
+// The kinds of values, as bits of a set.
+const BOOLEAN: u16 = 1;
+const INTEGER: u16 = 1 << 1;
+const HUGE_INTEGER: u16 = 1 << 2;
+const FRACTION: u16 = 1 << 3;
+/// With an exponent, or not finite.
+const FLOATING: u16 = 1 << 4;
+const DATE: u16 = 1 << 5;
+const WALL_CLOCK: u16 = 1 << 6;
+const INSTANT: u16 = 1 << 7;
+const STRING: u16 = 1 << 8;
+const ARRAY: u16 = 1 << 9;
+const OBJECT: u16 = 1 << 10;
+const IRREGULAR_OBJECT: u16 = 1 << 11;
+const NUMBERS: u16 = INTEGER | HUGE_INTEGER | FRACTION | FLOATING;
+
+// Decimal marks, as bits of a set.
+const POINT: u8 = 1;
+const COMMA: u8 = 1 << 1;
+
+/// A summary of the values of one column or field.
+#[derive(Debug, Default, Clone)]
+pub(super) struct SeenValues {
+    kinds: u16,
+    whole_digits: usize,
+    fraction_digits: usize,
+    /// The most digits of a fraction without the zeros at its end.
+    needed_scale: usize,
+    exceeds_double: bool,
+    exceeds_float: bool,
+    /// The marks that certainly begin a fraction in some value.
+    decimal_marks: u8,
+    /// The marks in values such as 1.234, in a file whose writer may group thousands.
+    doubtful_marks: u8,
+    /// The form of the first string. Notes never show values.
+    string_form: Option<String>,
+    items: Option<Box<Self>>,
+    fields: SeenFields,
+    /// The members of objects that have too many keys for `fields`.
+    entries: Option<Box<SeenEntries>>,
+}
+
+/// The same for the keys and values of objects that are taken as maps.
+#[derive(Debug, Default, Clone)]
+struct SeenEntries {
+    keys: SeenValues,
+    values: SeenValues,
+}
+
+impl SeenEntries {
+    fn add_fields(&mut self, fields: SeenFields) {
+        for (name, values) in fields.names.iter().zip(fields.values) {
+            self.keys.add_field(name, b'.', false);
+            self.values.merge(values);
+        }
+    }
+}
+
+/// A key that an object has twice.
+pub(super) struct RepeatedKey(pub(super) String);
+
+/// The same for the columns of a table or the fields of a struct, in the order of their first appearance.
+#[derive(Debug, Default, Clone)]
+pub struct SeenFields {
+    names: Vec<String>,
+    by_lower_name: HashMap<String, usize>,
+    pub(super) values: Vec<SeenValues>,
+    /// For each field, the number of the last object that had it.
+    last_objects: Vec<u64>,
+    objects: u64,
+}
+
+impl SeenValues {
+    /// Adds a field of CSV that is not empty.
+    #[inline]
+    pub(super) fn add_field(&mut self, text: &str, mark: u8, may_group: bool) {
+        match Numeral::parse(text, mark) {
+            // 007 and 12E3 are codes.
+            Some(Numeral { whole: [b'0', _, ..], .. } | Numeral { fraction: [], exponent: [b'0'..=b'9', ..], .. }) => {
+                self.add_string(text);
+            }
+            Some(numeral) => self.add_number(&numeral, text, mark, may_group),
+            None if values::boolean(text).is_some() => self.kinds |= BOOLEAN,
+            None if values::is_not_finite(text) => self.kinds |= FLOATING,
+            None => self.add_string(text),
+        }
+    }
+
+    #[inline(always)]
+    fn add_number(&mut self, numeral: &Numeral<'_>, text: &str, mark: u8, may_group: bool) {
+        self.kinds |= match numeral {
+            Numeral { exponent: [_, ..], .. } => FLOATING,
+            Numeral { fraction: [], whole, .. } if whole.len() < 19 || text.parse::<i64>().is_ok() => INTEGER,
+            Numeral { fraction: [], .. } => HUGE_INTEGER,
+            _ => FRACTION,
+        };
+        let mark_bit = if mark == b',' { COMMA } else { POINT };
+        match numeral {
+            Numeral { fraction: [], .. } => {}
+            Numeral { fraction: [_, _, _], whole, exponent: [], .. }
+                if may_group && whole.len() <= 3 && whole[0] != b'0' =>
+            {
+                self.doubtful_marks |= mark_bit;
+            }
+            _ => self.decimal_marks |= mark_bit,
+        }
+        if numeral.fraction.len() > self.needed_scale {
+            let scale = numeral.fraction.iter().rposition(|digit| *digit != b'0').map_or(0, |last| last + 1);
+            self.needed_scale = self.needed_scale.max(scale);
+        }
+        if !numeral.exponent.is_empty() || numeral.whole.len() > usize::from(MAX_DECIMAL_PRECISION) {
+            self.exceeds_float = self.exceeds_float || values::float(text, mark).is_none();
+        }
+        self.whole_digits = self.whole_digits.max(numeral.whole.len());
+        self.fraction_digits = self.fraction_digits.max(numeral.fraction.len());
+        self.exceeds_double = self.exceeds_double || !numeral.fits_double(text, mark);
+    }
+
+    fn add_string(&mut self, text: &str) {
+        self.kinds |= match values::timestamp(text.as_bytes()) {
+            Some(_) if text.len() == "YYYY-MM-DD".len() => DATE,
+            Some((_, true)) => INSTANT,
+            Some((_, false)) => WALL_CLOCK,
+            None => {
+                self.string_form.get_or_insert_with(|| form(text));
+                STRING
+            }
+        };
+    }
+
+    fn add_json(&mut self, value: &Json<'_>) -> Result<(), RepeatedKey> {
+        match value {
+            Json::Null => {}
+            Json::Bool(_) => self.kinds |= BOOLEAN,
+            Json::Number(text) => match Numeral::parse(text, b'.') {
+                Some(numeral) => self.add_number(&numeral, text, b'.', false),
+                None => self.add_string(text),
+            },
+            Json::Text(text) => self.add_string(text),
+            Json::Array(items) => {
+                self.kinds |= ARRAY;
+                let seen = self.items.get_or_insert_default();
+                items.iter().try_for_each(|item| seen.add_json(item))?;
+            }
+            Json::Object(members) if self.kinds & IRREGULAR_OBJECT != 0 => {
+                let entries = self.entries.get_or_insert_default();
+                for (key, value) in members.iter() {
+                    entries.keys.add_field(key, b'.', false);
+                    // An object with a repeated key is no struct, but its text can be kept in a string.
+                    if entries.values.add_json(value).is_err() {
+                        entries.values.kinds |= STRING;
+                    }
+                }
+            }
+            Json::Object(members) => {
+                self.kinds |= OBJECT;
+                // The keys of a nested object can be data, which a policy may mask.
+                self.fields.add_object(members).map_err(|RepeatedKey(key)| RepeatedKey(form(&key)))?;
+                self.bound_fields();
+            }
+        }
+        Ok(())
+    }
+
+    fn bound_fields(&mut self) {
+        if self.fields.names.len() > MAX_FIELDS {
+            self.kinds |= IRREGULAR_OBJECT;
+            self.entries.get_or_insert_default().add_fields(std::mem::take(&mut self.fields));
+        }
+    }
+
+    /// The keys and values of all objects.
+    fn as_entries(&self) -> SeenEntries {
+        let mut entries = self.entries.as_deref().cloned().unwrap_or_default();
+        entries.add_fields(self.fields.clone());
+        entries
+    }
+
+    /// Whether a value such as 1.234 may mean 1234. Other values settle that only if they have the same mark, and no other.
+    fn may_group_thousands(&self) -> bool {
+        self.doubtful_marks != 0 && (self.doubtful_marks != self.decimal_marks || self.decimal_marks == POINT | COMMA)
+    }
+
+    fn merge(&mut self, other: Self) {
+        self.kinds |= other.kinds;
+        self.whole_digits = self.whole_digits.max(other.whole_digits);
+        self.fraction_digits = self.fraction_digits.max(other.fraction_digits);
+        self.needed_scale = self.needed_scale.max(other.needed_scale);
+        self.exceeds_double |= other.exceeds_double;
+        self.exceeds_float |= other.exceeds_float;
+        self.decimal_marks |= other.decimal_marks;
+        // A file has one decimal mark, so its own fractions settle its doubts.
+        self.doubtful_marks |= other.doubtful_marks & !other.decimal_marks;
+        self.string_form = self.string_form.take().or(other.string_form);
+        if let Some(items) = other.items {
+            self.items.get_or_insert_default().merge(*items);
+        }
+        if let Some(entries) = other.entries {
+            let SeenEntries { keys, values } = *entries;
+            let own = self.entries.get_or_insert_default();
+            own.keys.merge(keys);
+            own.values.merge(values);
+        }
+        self.fields.merge(other.fields);
+        self.bound_fields();
+    }
+
+    /// Whether some values are more than strings.
+    pub(super) fn is_typed(&self) -> bool {
+        self.kinds & !STRING != 0
+    }
+
+    fn has_only(&self, kinds: u16) -> bool {
+        self.kinds & !kinds == 0
+    }
+
+    fn data_type(&self, path: &str, depth: usize, notes: &mut Vec<TextNote>) -> DataType {
+        self.choose(path, depth, notes).unwrap_or_else(|why| {
+            notes.push(TextNote::StaysString { column: path.to_owned(), why });
+            DataType::String
+        })
+    }
+
+    /// An error says why values that might have another type stay strings.
+    fn choose(&self, path: &str, depth: usize, notes: &mut Vec<TextNote>) -> Result<DataType, StringReason> {
+        let may_nest = depth + 2 < MAX_TYPE_DEPTH;
+        match (self.kinds, &self.items, &self.string_form) {
+            (0, ..) => Err(StringReason::NoValues),
+            (BOOLEAN, ..) => Ok(DataType::Boolean),
+            (INTEGER, ..) => Ok(DataType::BigInt),
+            (DATE, ..) => Ok(DataType::Date),
+            (INSTANT, ..) => Ok(DataType::TimestampTz),
+            _ if self.has_only(DATE | WALL_CLOCK) => Ok(DataType::Timestamp),
+            _ if self.has_only(DATE | WALL_CLOCK | INSTANT) => Err(StringReason::SomeOffsets),
+            _ if self.has_only(NUMBERS) => self.number_type(),
+            (ARRAY, Some(items), _) if may_nest => {
+                Ok(DataType::Array(Box::new(items.data_type(&format!("{path}[]"), depth + 1, notes))))
+            }
+            (OBJECT, ..) if may_nest && self.fields.are_identifiers() => {
+                let field = |(name, seen): (&String, &Self)| StructField {
+                    name: name.clone(),
+                    data_type: seen.data_type(&format!("{path}.{name}"), depth + 1, notes),
+                };
+                Ok(DataType::Struct(self.fields.names.iter().zip(&self.fields.values).map(field).collect()))
+            }
+            (kinds, ..) if kinds & (ARRAY | OBJECT) != 0 => Err(StringReason::IrregularShapes),
+            (.., Some(form)) if !form.is_empty() && form.bytes().all(|byte| byte == b'9') => {
+                Err(StringReason::NumbersAsStrings)
+            }
+            (STRING, _, Some(form)) if form.matches('9').count() <= form.matches(['a', 'A']).count() / 2 => {
+                Ok(DataType::String)
+            }
+            (STRING, _, Some(form)) => Err(StringReason::UnclearForm { form: form.clone() }),
+            (.., Some(form)) => Err(StringReason::StringsAmongOthers { form: form.clone() }),
+            _ => Err(StringReason::SeveralTypes),
+        }
+    }
+
+    fn number_type(&self) -> Result<DataType, StringReason> {
+        if self.may_group_thousands() {
+            return Err(StringReason::AmbiguousMark);
+        }
+        if !self.exceeds_double {
+            return Ok(DataType::Double);
+        }
+        let fits =
+            self.kinds & FLOATING == 0 && self.whole_digits + self.fraction_digits <= MAX_DECIMAL_PRECISION.into();
+        match u8::try_from(self.fraction_digits) {
+            Ok(scale) if fits => Ok(DataType::Decimal { precision: MAX_DECIMAL_PRECISION, scale }),
+            _ => Err(StringReason::TooManyDigits),
+        }
+    }
+}
+
+impl SeenFields {
+    /// The fields in the order in which they were first seen.
+    pub fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// Whether a field of this name was seen, in any case.
+    pub fn has(&self, name: &str) -> bool {
+        self.by_lower_name.contains_key(&name.to_lowercase())
+    }
+
+    /// The position of a field, which is added if it is new.
+    pub(super) fn position(&mut self, name: &str) -> usize {
+        if let Some(position) = self.by_lower_name.get(name) {
+            return *position;
+        }
+        let position = *self.by_lower_name.entry(name.to_lowercase()).or_insert(self.names.len());
+        if position == self.names.len() {
+            self.names.push(name.to_owned());
+            self.values.push(SeenValues::default());
+            self.last_objects.push(0);
+        }
+        position
+    }
+
+    pub(super) fn add_object(&mut self, members: &Members<'_>) -> Result<(), RepeatedKey> {
+        self.objects += 1;
+        for (index, (key, value)) in members.iter().enumerate() {
+            let is_in_place = self.names.get(index).is_some_and(|name| name == key);
+            let position = if is_in_place { index } else { self.position(key) };
+            if std::mem::replace(&mut self.last_objects[position], self.objects) == self.objects {
+                return Err(RepeatedKey(key.to_string()));
+            }
+            self.values[position].add_json(value)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the fields and values that were seen in another file.
+    pub fn merge(&mut self, other: Self) {
+        for (name, seen) in other.names.iter().zip(other.values) {
+            let position = self.position(name);
+            self.values[position].merge(seen);
+        }
+    }
+
+    fn are_identifiers(&self) -> bool {
+        !self.names.is_empty() && self.names.iter().all(|name| is_identifier(name))
+    }
+
+    /// The columns. Each that stays a string although it may be something else gets a note.
+    pub fn columns(&self, notes: &mut Vec<TextNote>) -> Vec<(String, DataType)> {
+        self.names.iter().zip(&self.values).map(|(name, seen)| (name.clone(), seen.data_type(name, 0, notes))).collect()
+    }
+}
+
+/// Whether the name can be written in the text of a struct's type.
+fn is_identifier(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+}

@@ -1,0 +1,330 @@
+//! A Parquet file: row groups of column chunks, and the footer.
+//!
+//! In: batches. Out: the file's bytes, in a sink. Holds: when a row group is full. Not here: how a chunk is made (`chunk`).
+
+use std::io::Write;
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use arrow::datatypes::SchemaRef;
+use parquet::arrow::ArrowSchemaConverter;
+use parquet::arrow::arrow_writer::{ArrowColumnWriter, ArrowRowGroupWriterFactory, compute_leaves};
+use parquet::basic::{LogicalType, Type as PhysicalType};
+use parquet::column::writer::ColumnCloseResult;
+use parquet::errors::{ParquetError, Result};
+use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesPtr};
+use parquet::file::writer::SerializedFileWriter;
+use parquet::schema::types::{ColumnPath, SchemaDescPtr, SchemaDescriptor, Type, TypePtr};
+use skein_model::plan::PlanTarget;
+use skein_model::plan::write_properties::WriteProperties;
+
+use super::Codec;
+use super::chunk::Chunk;
+use super::nans::NanCounts;
+use crate::batch_size::value_bytes;
+use crate::dictionaries;
+
+/// Rows of a row group: what other engines' defaults are about, and what bounds the work that is lost on a reader's miss.
+const GROUP_ROWS: usize = 1024 * 1024;
+/// The same in a sorted table, where the bounds of a group let readers skip it.
+const SORTED_GROUP_ROWS: usize = 512 * 1024;
+/// Rows of a page in a sorted table, which has page indexes.
+const SORTED_PAGE_ROWS: usize = 32 * 1024;
+/// A Bloom filter has room for at least so many values.
+const LEAST_BLOOM_VALUES: usize = 1024;
+/// Encoded bytes of a row group, which wait in memory until it is complete.
+const GROUP_BYTES: usize = 32 * 1024 * 1024;
+
+/// What all files of a batch have in common.
+#[derive(Debug)]
+pub struct FileFormat {
+    arrow: SchemaRef,
+    root: TypePtr,
+    schema: SchemaDescPtr,
+    properties: WriterPropertiesPtr,
+    /// For each column, whether a dictionary is tried. A column that gave it up once is not asked again.
+    dictionaries: Vec<bool>,
+    expected_rows: usize,
+    group_rows: usize,
+    group_bytes: usize,
+    page_rows: usize,
+}
+
+impl FileFormat {
+    /// Files of batches of `schema`, whose field ids are in its metadata; they have about `expected_rows` rows.
+    ///
+    /// # Errors
+    /// A type has no form in Parquet.
+    pub fn new(schema: &SchemaRef, codec: &Codec, expected_rows: u64) -> Result<Self> {
+        let converted = ArrowSchemaConverter::new().schema_root("table").convert(schema)?;
+        let converted = SchemaDescriptor::new(with_uuids(&converted.root_schema_ptr())?);
+        let properties = WriterProperties::builder()
+            .set_created_by(concat!("skein version ", env!("CARGO_PKG_VERSION")).to_owned())
+            .set_compression(codec.compression())
+            .set_statistics_enabled(EnabledStatistics::Chunk)
+            .set_offset_index_disabled(true)
+            .build();
+        Ok(Self {
+            arrow: Arc::clone(schema),
+            root: converted.root_schema_ptr(),
+            schema: Arc::new(converted),
+            properties: Arc::new(properties),
+            dictionaries: vec![true; schema.fields().len()],
+            expected_rows: usize::try_from(expected_rows).unwrap_or(GROUP_ROWS).min(GROUP_ROWS),
+            group_rows: GROUP_ROWS,
+            group_bytes: GROUP_BYTES,
+            page_rows: usize::MAX,
+        })
+    }
+
+    /// The same as the table's sort order and properties want it.
+    pub fn of_table(mut self, target: &PlanTarget) -> Self {
+        let wanted = WriteProperties(&target.properties);
+        if let Some(bytes) = wanted.row_group_bytes() {
+            (self.group_rows, self.group_bytes) = (usize::MAX, bytes);
+        } else if !target.sort.is_empty() {
+            self.group_rows = SORTED_GROUP_ROWS;
+        }
+        self.expected_rows = self.expected_rows.min(self.group_rows);
+        let mut properties = WriterProperties::clone(&self.properties).into_builder();
+        let path_of = |column: &str| {
+            let position = target.columns.iter().position(|planned| planned.name == column)?;
+            Some(ColumnPath::new(vec![self.arrow.field(position).name().clone()]))
+        };
+        // Readers find pages by the bounds of the sort columns, and the same rows in the others by their offsets.
+        for path in target.sort.iter().filter_map(|term| path_of(&term.column)) {
+            properties = properties
+                .set_offset_index_disabled(false)
+                .set_column_statistics_enabled(path, EnabledStatistics::Page);
+            self.page_rows = SORTED_PAGE_ROWS;
+        }
+        for (column, probability) in wanted.bloom_filters() {
+            let Some(path) = path_of(column) else { continue };
+            properties = properties
+                .set_column_bloom_filter_fpp(path.clone(), probability)
+                .set_column_bloom_filter_ndv(path, self.expected_rows.max(LEAST_BLOOM_VALUES) as u64);
+        }
+        Self { properties: Arc::new(properties.build()), ..self }
+    }
+
+    pub(super) fn begin<W: Write + Send>(&self, sink: W) -> Result<SerializedFileWriter<W>> {
+        SerializedFileWriter::new(sink, Arc::clone(&self.root), Arc::clone(&self.properties))
+    }
+}
+
+/// Annotates the columns of type `uuid`, which Arrow has as 16 plain bytes.
+fn with_uuids(of: &TypePtr) -> Result<TypePtr> {
+    let info = of.get_basic_info();
+    match &**of {
+        Type::GroupType { fields, .. } => {
+            let fields = fields.iter().map(with_uuids).collect::<Result<_>>()?;
+            Ok(Arc::new(Type::GroupType { basic_info: info.clone(), fields }))
+        }
+        Type::PrimitiveType { type_length: 16, .. } if info.logical_type_ref().is_none() => {
+            Type::primitive_type_builder(info.name(), PhysicalType::FIXED_LEN_BYTE_ARRAY)
+                .with_length(16)
+                .with_logical_type(Some(LogicalType::Uuid))
+                .with_repetition(info.repetition())
+                .with_id(info.has_id().then(|| info.id()))
+                .build()
+                .map(Arc::new)
+        }
+        Type::PrimitiveType { .. } => Ok(Arc::clone(of)),
+    }
+}
+
+/// How a top-level column is encoded.
+enum Column {
+    Here(Box<Chunk>),
+    /// By the `parquet` crate: a writer for each leaf.
+    There(Vec<ArrowColumnWriter>),
+}
+
+/// Encodes one file.
+pub struct FileEncoder<W: Write + Send> {
+    file: SerializedFileWriter<W>,
+    others: ArrowRowGroupWriterFactory,
+    group: Vec<Column>,
+    group_rows: usize,
+    groups: usize,
+    rows: u64,
+    nans: NanCounts,
+}
+
+impl<W: Write + Send> FileEncoder<W> {
+    /// Begins a file in `sink`.
+    ///
+    /// # Errors
+    /// The sink refuses.
+    pub fn new(sink: W, format: &FileFormat) -> Result<Self> {
+        let file = format.begin(sink)?;
+        let others = ArrowRowGroupWriterFactory::new(&file, Arc::clone(&format.arrow));
+        Ok(Self {
+            file,
+            others,
+            group: Vec::new(),
+            group_rows: 0,
+            groups: 0,
+            rows: 0,
+            nans: NanCounts::new(&format.schema),
+        })
+    }
+
+    /// Rows so far.
+    pub fn rows(&self) -> u64 {
+        self.rows
+    }
+
+    /// Bytes that the file would have if it ended here, about.
+    pub fn bytes(&self) -> usize {
+        self.file.bytes_written() + self.waiting_bytes()
+    }
+
+    /// Bytes of memory that hold what is encoded but not written, about.
+    pub fn waiting_bytes(&self) -> usize {
+        let of = |column: &Column| match column {
+            Column::Here(chunk) => chunk.bytes(),
+            Column::There(leaves) => leaves.iter().map(ArrowColumnWriter::memory_size).sum(),
+        };
+        self.group.iter().map(of).sum()
+    }
+
+    /// Appends all rows of `batch`.
+    ///
+    /// # Errors
+    /// The batch has another shape than the format, or the sink refuses.
+    pub fn write(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+        // A row group ends between two pieces, so a table that wants small groups needs small pieces.
+        let pieces = if format.group_bytes < GROUP_BYTES {
+            value_bytes(batch).div_ceil(format.group_bytes.div_ceil(4))
+        } else {
+            1
+        };
+        let piece_rows = batch.num_rows().div_ceil(pieces.max(1)).max(1);
+        for start in (0..batch.num_rows()).step_by(piece_rows) {
+            self.write_piece(&batch.slice(start, piece_rows.min(batch.num_rows() - start)), format, codec)?;
+        }
+        Ok(())
+    }
+
+    fn write_piece(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+        if batch.num_columns() != format.arrow.fields().len() {
+            return Err(ParquetError::General(format!("{} columns were given", batch.num_columns())));
+        }
+        if self.group.is_empty() {
+            self.group = self.new_group(format)?;
+        }
+        for ((column, array), field) in self.group.iter_mut().zip(batch.columns()).zip(format.arrow.fields()) {
+            match column {
+                Column::Here(chunk) => chunk.append(array, codec)?,
+                Column::There(leaves) => {
+                    for (leaf, values) in leaves.iter_mut().zip(compute_leaves(field, &dictionaries::unpack(array)?)?) {
+                        leaf.write(&values)?;
+                    }
+                }
+            }
+        }
+        self.nans.add(batch);
+        self.group_rows += batch.num_rows();
+        self.rows += batch.num_rows() as u64;
+        if self.group_rows >= format.group_rows || self.waiting_bytes() >= format.group_bytes {
+            self.end_group(format, codec)?;
+        }
+        Ok(())
+    }
+
+    /// Writes what waits as a row group, for memory's sake.
+    ///
+    /// # Errors
+    /// The sink refuses.
+    pub fn flush(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+        self.end_group(format, codec)
+    }
+
+    /// Writes what waits and the footer; gives the sink back.
+    ///
+    /// # Errors
+    /// The sink refuses.
+    pub fn finish(mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<W> {
+        self.end_group(format, codec)?;
+        if let Some(counts) = self.nans.entry(&format.schema) {
+            self.file.append_key_value_metadata(counts);
+        }
+        self.file.into_inner()
+    }
+
+    fn new_group(&self, format: &FileFormat) -> Result<Vec<Column>> {
+        let nested = |at: usize| format.arrow.field(at).data_type().is_nested();
+        let mut leaf = 0;
+        let mut columns = Vec::new();
+        // Made for all leaves at once, and only if one of them is needed.
+        let mut others = None;
+        for (at, field) in format.arrow.fields().iter().enumerate() {
+            let leaves = (leaf..format.schema.num_columns())
+                .take_while(|leaf| format.schema.get_column_root_idx(*leaf) == at)
+                .count();
+            let column = format.schema.column(leaf);
+            let is_indexed = format.properties.bloom_filter_properties(column.path()).is_some()
+                || format.properties.statistics_enabled(column.path()) == EnabledStatistics::Page;
+            let here = if nested(at) || is_indexed {
+                None
+            } else {
+                Chunk::new(&column, field.data_type(), format.dictionaries[at], format.expected_rows, format.page_rows)
+            };
+            columns.push(match here {
+                Some(chunk) => Column::Here(Box::new(chunk)),
+                None => {
+                    if others.is_none() {
+                        others = Some(
+                            self.others.create_column_writers(self.groups)?.into_iter().map(Some).collect::<Vec<_>>(),
+                        );
+                    }
+                    let writers = others.iter_mut().flatten().skip(leaf).take(leaves).filter_map(Option::take);
+                    Column::There(writers.collect())
+                }
+            });
+            leaf += leaves;
+        }
+        Ok(columns)
+    }
+
+    fn end_group(&mut self, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
+        if self.group.is_empty() {
+            return Ok(());
+        }
+        let mut group = self.file.next_row_group()?;
+        // Bounds leave NaN out, so DuckDB and pyarrow would skip its rows. The count of nulls goes too: with it, a manifest would take
+        // the chunk for one without numbers, and have the bounds of the others.
+        let mut has_nan = self.nans.seen();
+        let mut drop_misleading = |close: &mut ColumnCloseResult| -> Result<()> {
+            if has_nan.next() == Some(true) {
+                close.metadata = close.metadata.clone().into_builder().clear_statistics().build()?;
+                close.column_index = None;
+            }
+            Ok(())
+        };
+        for (at, column) in std::mem::take(&mut self.group).into_iter().enumerate() {
+            match column {
+                Column::Here(mut chunk) => {
+                    if chunk.gives_up() {
+                        format.dictionaries[at] = false;
+                    }
+                    let (bytes, mut close) = chunk.finish(codec)?;
+                    drop_misleading(&mut close)?;
+                    group.append_column(&bytes, close)?;
+                }
+                Column::There(leaves) => {
+                    for leaf in leaves {
+                        let mut chunk = leaf.close()?;
+                        drop_misleading(chunk.close_mut())?;
+                        chunk.append_to_row_group(&mut group)?;
+                    }
+                }
+            }
+        }
+        group.close()?;
+        self.groups += 1;
+        self.group_rows = 0;
+        Ok(())
+    }
+}

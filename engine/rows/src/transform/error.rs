@@ -1,0 +1,187 @@
+//! Why rows could not be transformed.
+
+use arrow::datatypes::DataType as ArrowType;
+use skein_model::data_plane::Failure;
+use skein_model::plan::Plan;
+use skein_model::plan::trial::MASKED;
+use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::shown::form;
+
+/// Characters of a value that an error shows; values can be whole documents.
+const MAX_SHOWN: usize = 120;
+
+/// Rows could not be transformed. Rows are indexes in the batch that was given.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum TransformError {
+    /// A value does not fit the target's type.
+    #[error("column {column}: {value} cannot become {to}: {why}")]
+    Cast {
+        /// The target column.
+        column: String,
+        /// The value, shortened.
+        value: String,
+        /// The target's type.
+        to: ArrowType,
+        /// What would be lost, or what Arrow said.
+        why: String,
+        /// The row, where it is known.
+        row: Option<usize>,
+    },
+    /// An expression failed.
+    #[error("{rule}: {why}")]
+    Expression {
+        /// The rule or check.
+        rule: String,
+        /// The target column, if the expression computes one.
+        column: Option<String>,
+        /// Why it failed.
+        why: String,
+        /// The row, where it is known.
+        row: Option<usize>,
+    },
+    /// A row check is false.
+    #[error("check {name} is false")]
+    Check {
+        /// The check.
+        name: String,
+        /// The row.
+        row: usize,
+    },
+    /// This node lacks a key of the plan, or has another one under its name.
+    #[error("this node has no masking key {name} with the fingerprint {fingerprint}")]
+    Key {
+        /// The key.
+        name: String,
+        /// Its fingerprint in the plan.
+        fingerprint: String,
+    },
+    /// No cast exists between two types.
+    #[error("column {column}: there is no cast from {from} to {to}")]
+    NoCast {
+        /// The target column.
+        column: String,
+        /// The source's type.
+        from: ArrowType,
+        /// The target's type.
+        to: ArrowType,
+    },
+    /// The plan contradicts itself: a defect.
+    #[error("the plan cannot be carried out: {why}")]
+    Plan {
+        /// What is wrong.
+        why: String,
+    },
+}
+
+impl TransformError {
+    /// The row that could not be transformed, where it is known.
+    #[must_use]
+    pub fn row(&self) -> Option<usize> {
+        match self {
+            Self::Cast { row, .. } | Self::Expression { row, .. } => *row,
+            Self::Check { row, .. } => Some(*row),
+            Self::NoCast { .. } | Self::Plan { .. } | Self::Key { .. } => None,
+        }
+    }
+
+    /// The target column whose cast or expression failed.
+    pub fn column(&self) -> Option<&str> {
+        match self {
+            Self::Cast { column, .. } | Self::NoCast { column, .. } => Some(column),
+            Self::Expression { column, .. } => column.as_deref(),
+            Self::Check { .. } | Self::Plan { .. } | Self::Key { .. } => None,
+        }
+    }
+
+    /// The same error about another row.
+    pub(super) fn at(mut self, number: usize) -> Self {
+        match &mut self {
+            Self::Cast { row, .. } | Self::Expression { row, .. } => *row = Some(number),
+            Self::Check { row, .. } => *row = number,
+            Self::NoCast { .. } | Self::Plan { .. } | Self::Key { .. } => {}
+        }
+        self
+    }
+
+    /// The same error without any value, for a rule that reads a masked column.
+    pub(super) fn hidden(self) -> Self {
+        let why = "the details would show a masked value".to_owned();
+        match self {
+            Self::Cast { column, to, row, .. } => Self::Cast { column, value: MASKED.to_owned(), to, why, row },
+            Self::Expression { rule, column, row, .. } => Self::Expression { rule, column, why, row },
+            other => other,
+        }
+    }
+
+    /// The same error with only the form of its value. The reason goes too: Arrow and functions quote values in theirs.
+    pub fn with_form(self) -> Self {
+        match self {
+            Self::Cast { column, value, to, row, .. } if value != MASKED => {
+                let value =
+                    if value.starts_with('"') { format!("a value of the form {}", form(&value)) } else { value };
+                Self::Cast { column, value, to, why: "the type cannot hold it".to_owned(), row }
+            }
+            Self::Expression { rule, column, row: row @ Some(_), .. } => Self::Expression {
+                rule,
+                column,
+                why: "it fails on a value of the row, which is not shown".to_owned(),
+                row,
+            },
+            other => other,
+        }
+    }
+
+    /// Its message, without a value that `plan` may withhold.
+    pub fn message(&self, plan: &Plan) -> String {
+        if plan.withholds_values() { self.clone().with_form().to_string() } else { self.to_string() }
+    }
+
+    /// The failure of a call, said of the plan's dataset; `place` names the row (file and row number) if it is known.
+    #[must_use]
+    pub fn into_failure(self, plan: &Plan, place: Option<&str>) -> Failure {
+        let (code, what, next) = match &self {
+            Self::Cast { .. } => (
+                Code::CastFailed,
+                "A cast of the policy",
+                "Correct the value in the source, filter or reject such rows, or cast to a type that holds them; then plan again",
+            ),
+            Self::NoCast { .. } => {
+                (Code::CastFailed, "A cast of the policy", "Choose another type in the policy; then plan again")
+            }
+            Self::Expression { .. } => (
+                Code::ExpressionFailed,
+                "An expression of the policy",
+                "Correct the expression, or exclude such rows in it; then plan again",
+            ),
+            Self::Check { .. } => (
+                Code::CheckFailed,
+                "A row check of the policy",
+                "Correct the row or the check, or let spec.rejects take such rows; then plan again",
+            ),
+            Self::Key { .. } => {
+                (Code::RuleInapplicable, "A keyed hash", "Give every node the same maskingKeys; then retry")
+            }
+            Self::Plan { .. } => {
+                (Code::Internal, "Preparing a batch", "This is a bug in Skein: please report it with this message")
+            }
+        };
+        let why = match place {
+            Some(place) => format!("{} ({place})", self.message(plan)),
+            None => self.message(plan),
+        };
+        let problem = Problem::new(code, what, why, next).of(&plan.source.dataset);
+        Failure::permanent(match self.column() {
+            Some(column) => problem.with_kind(ProblemKind::ColumnFails { column: column.to_owned() }),
+            None => problem,
+        })
+    }
+}
+
+/// A value as errors show it.
+pub(super) fn shown(text: &str) -> String {
+    if text.chars().count() <= MAX_SHOWN {
+        return format!("{text:?}");
+    }
+    let start: String = text.chars().take(MAX_SHOWN).collect();
+    format!("{start:?}…")
+}

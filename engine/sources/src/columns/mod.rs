@@ -1,0 +1,443 @@
+//! A table's columns: described ones held against the files, or taken from the files where nothing describes them.
+//!
+//! In: descriptions, tails. Out: [`SourceColumn`]s; every difference as a problem or a note.
+//! Not here: the order of text files' columns (`column_order`).
+
+pub(super) mod parquet_types;
+mod writers;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use arrow::datatypes::DataType as ArrowType;
+use skein_engine_formats::kind::SelfDescribing;
+use skein_engine_formats::schema::adapter::{Adapter, RowsContext, found};
+use skein_engine_formats::schema::file_schema::{FileSchema, plain_name, type_in_file};
+use skein_engine_formats::schema::reading::Reading;
+use skein_engine_formats::tail::Tail;
+use skein_model::note::{ColumnNote, FilesLike};
+use skein_model::omission::Omission;
+use skein_model::problem::{Code, Problem};
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
+
+use crate::description::DescribedColumn;
+use crate::findings::Findings;
+
+/// Types that Hive has and we do not.
+const UNSUPPORTED_TYPES: [&str; 7] =
+    ["interval", "void", "timestamp with local time zone", "timestamplocaltz", "timestamptz", "variant", "null"];
+
+/// Reads the types of described columns. Columns whose type cannot be read are problems and left out.
+pub(crate) fn typed(described: &[DescribedColumn], findings: &mut Findings) -> Vec<(String, DataType)> {
+    let mut columns = Vec::with_capacity(described.len());
+    for column in described {
+        let text = column.type_text.trim().to_ascii_lowercase();
+        if let Some(unsupported) = UNSUPPORTED_TYPES.iter().find(|name| has_type(&text, name)) {
+            findings.problem(
+                Code::TypeUnsupported,
+                format!("Column {:?} has the type {text}", column.name),
+                format!("there is no Iceberg type that holds a {unsupported}"),
+                "Change the column's type in Hive, or copy the table without it",
+            );
+            continue;
+        }
+        match column.type_text.parse::<DataType>() {
+            Ok(data_type) if data_type.has_time_or_uuid() => findings.problem(
+                Code::TypeUnsupported,
+                format!("Column {:?} has the type {text}", column.name),
+                "a description has Hive's types; time and uuid are read only from Parquet without one",
+                "Take the table out of the description, or give the column another type",
+            ),
+            Ok(data_type) => columns.push((column.name.clone(), data_type)),
+            Err(error) => findings.problem(
+                Code::DescriptionInvalid,
+                format!("The type of column {:?} cannot be read", column.name),
+                error.to_string(),
+                "Correct it in the table description",
+            ),
+        }
+    }
+    columns
+}
+
+/// Whether a type called `name` stands somewhere in `text`: at the start, or behind `<`, `,` or `:`. A field of a
+/// struct may be called so, too; then a colon follows.
+fn has_type(text: &str, name: &str) -> bool {
+    text.match_indices(name).any(|(at, _)| {
+        let before = text[..at].trim_end().chars().next_back();
+        let rest = text[at + name.len()..].trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_');
+        let whole = rest.len() == text.len() - at - name.len() || name == "interval";
+        whole && matches!(before, None | Some('<' | ',' | ':')) && !rest.trim_start().starts_with(':')
+    })
+}
+
+/// Names that occur twice when case does not count, partition columns included.
+pub(crate) fn report_ambiguous(columns: &[SourceColumn], findings: &mut Findings) {
+    let mut seen = BTreeMap::new();
+    for column in columns {
+        if let Some(first) = seen.insert(column.name.to_lowercase(), &column.name) {
+            findings.problem(
+                Code::ColumnAmbiguous,
+                format!("The table has columns {first:?} and {:?}", column.name),
+                "Hive ignores case, so the names are ambiguous",
+                "Rename one of them",
+            );
+        }
+    }
+}
+
+/// Files that say the same of their columns and their writer.
+pub(crate) struct Alike<'a> {
+    pub(crate) tail: &'a Tail,
+    /// Positions among the files.
+    pub(crate) files: Vec<usize>,
+}
+
+impl Alike<'_> {
+    pub(crate) fn schema(&self) -> &FileSchema {
+        &self.tail.schema
+    }
+}
+
+fn alike(tails: &[Tail]) -> Vec<Alike<'_>> {
+    let mut groups: Vec<Alike<'_>> = Vec::new();
+    for (index, tail) in tails.iter().enumerate() {
+        let same = |group: &&mut Alike<'_>| {
+            (Arc::ptr_eq(&group.tail.schema, &tail.schema) || group.tail.schema == tail.schema)
+                && group.tail.calendar == tail.calendar
+        };
+        match groups.iter_mut().rev().find(same) {
+            Some(group) => group.files.push(index),
+            None => groups.push(Alike { tail, files: vec![index] }),
+        }
+    }
+    groups
+}
+
+/// A column that Hive fails at in these files, unless they have only nulls in it.
+pub(crate) struct Unreadable {
+    pub(crate) column: usize,
+    pub(crate) files: Vec<usize>,
+    pub(crate) why: String,
+}
+
+/// Holds described columns against what the files tell, whose columns have the table's names already ([`FileSchema::as_found`]).
+pub(crate) fn check(
+    format: SelfDescribing,
+    columns: &[(String, DataType)],
+    partition_keys: &[String],
+    tails: &[Tail],
+    paths: &[&str],
+    reading: Reading<'_>,
+    findings: &mut Findings,
+) -> Vec<Unreadable> {
+    let (groups, mut unreadable) = (alike(tails), Vec::new());
+    let mut time_units: BTreeMap<String, BTreeMap<&str, String>> = BTreeMap::new();
+    let mut differences = Differences::default();
+    for group in &groups {
+        let first = paths[group.files[0]];
+        let mut known = BTreeSet::new();
+        for (number, (name, data_type)) in columns.iter().enumerate() {
+            let positions = group.schema().positions(name);
+            known.extend(positions.iter().copied());
+            match positions.as_slice() {
+                [] => differences.missing.entry(name.clone()).or_default().add(first, group.files.len()),
+                [position] => {
+                    let column = (name.as_str(), data_type, *position);
+                    let why = check_column(column, group, first, reading.within(), &mut differences, findings);
+                    unreadable.extend(why.map(|why| Unreadable { column: number, files: group.files.clone(), why }));
+                }
+                _ => findings.add(Problem::ambiguous_column(first, name)),
+            }
+        }
+        let with_rows = group.files.iter().find(|file| tails[**file].rows > 0);
+        for (path, unit) in differences.times.drain(..) {
+            if let Some(file) = with_rows {
+                time_units.entry(path).or_default().entry(unit).or_insert_with(|| paths[*file].to_owned());
+            }
+        }
+        for (position, field) in group.schema().fields.iter().enumerate() {
+            let name = plain_name(field.name());
+            if !known.contains(&position) && !partition_keys.iter().any(|key| key.eq_ignore_ascii_case(name)) {
+                differences.extra.entry(name.to_owned()).or_default().add(first, group.files.len());
+            }
+        }
+    }
+    differences.note(format, tails.len(), findings);
+    writers::note(format, &groups, columns, reading, findings);
+    omit_declared(&[], tails, findings);
+    parquet_types::omit_durations(&[], tails, findings);
+    for (path, units) in &time_units {
+        parquet_types::check_time_units(path, units, findings);
+    }
+    unreadable
+}
+
+/// Lists the columns and types that files with rows declare and the target lacks, except those within `unread` columns.
+fn omit_declared(unread: &[String], tails: &[Tail], findings: &mut Findings) {
+    let declared = tails.iter().filter(|tail| tail.rows > 0).flat_map(|tail| &tail.omissions);
+    for omission in declared.filter(|omission| !unread.iter().any(|name| is_within(omission, name))) {
+        findings.omit(omission.clone());
+    }
+}
+
+/// Whether an entry is about the top-level column `name`, or about a field in it.
+fn is_within(omission: &Omission, name: &str) -> bool {
+    let path = omission.column.as_deref().unwrap_or_default().to_lowercase();
+    path.strip_prefix(&name.to_lowercase()).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+/// Returns why Hive fails at the column's values, if it reads only its nulls.
+fn check_column(
+    (name, data_type, position): (&str, &DataType, usize),
+    group: &Alike<'_>,
+    first: &str,
+    reading: Reading<'_>,
+    differences: &mut Differences,
+    findings: &mut Findings,
+) -> Option<String> {
+    let field = &group.schema().fields[position];
+    let context = RowsContext::of_column(name, group.schema().has_int96[position], &group.tail.calendar, reading);
+    let adapter = Adapter::plan(field.data_type(), data_type, &context);
+    let adapter = adapter.map_err(|why| findings.add(conflict(name, first, group.files.len(), &why))).ok()?;
+    let place = if context.partition.is_some() {
+        FilesLike::PartitionOfFile { file: first.to_owned() }
+    } else {
+        FilesLike::File { file: first.to_owned() }
+    };
+    adapter.note(name, &place).into_iter().for_each(|note| findings.note(note));
+    differences.inside(name, field.data_type(), data_type, reading, &(first, group.files.len()));
+    for (path, from, to) in differences.other_scales.drain(..) {
+        if group.schema().integer_decimals.contains(&from) {
+            findings.add(moved_point(&path, &from, &to, first));
+        }
+    }
+    adapter
+        .leaves()
+        .into_iter()
+        .find_map(|leaf| if let Adapter::OnlyNulls(_, why) = leaf { Some(why.clone()) } else { None })
+}
+
+/// The refusal of a column that cannot be read from so many `files`.
+pub(crate) fn conflict(name: &str, first: &str, files: usize, why: &str) -> Problem {
+    Problem::new(
+        Code::SchemaConflict,
+        format!("Column {name:?} of {first:?} and {} files like it does not fit the description", files - 1),
+        why,
+        "Correct the column's type in the table description, or rewrite the files",
+    )
+}
+
+/// Hive does not look at the scale of a decimal that Parquet stores as an integer.
+fn moved_point(path: &str, from: &ArrowType, to: &DataType, first: &str) -> Problem {
+    let from = type_in_file(from).map_or_else(|name| name, |data_type| data_type.to_string());
+    Problem::new(
+        Code::SchemaConflict,
+        format!("Column {path:?} of {first:?} and files like it has another scale than the table"),
+        format!(
+            "the file has {from} stored as an integer, the table {to}: Hive 2 and 3 fail at such values, and Hive 4 moves their point"
+        ),
+        "Give the column the files' scale in the table description, or rewrite the files with the table's",
+    )
+}
+
+/// The note on a column whose decimals have another precision or scale in files like `first`.
+pub(crate) fn other_decimals(name: &str, first: &str) -> ColumnNote {
+    ColumnNote::OtherDecimals { column: name.to_owned(), first_file: first.to_owned() }
+}
+
+/// Columns of files, where nothing describes them. The `unread` ones come from the folders, or are dropped.
+pub(crate) fn from_tails(
+    format: SelfDescribing,
+    unread: &[String],
+    tails: &[Tail],
+    paths: &[&str],
+    reading: Reading<'_>,
+    findings: &mut Findings,
+) -> Vec<(String, DataType)> {
+    let groups = alike(tails);
+    let mut columns: Vec<(String, DataType, &str)> = Vec::new();
+    for group in &groups {
+        let first = paths[group.files[0]];
+        for (position, field) in group.schema().fields.iter().enumerate() {
+            if unread.iter().any(|name| skein_engine_rows::types::is_same_name(name, field.name())) {
+                continue;
+            }
+            if group.schema().positions(field.name()).first() != Some(&position) {
+                findings.add(Problem::ambiguous_column(first, field.name()));
+                continue;
+            }
+            let data_type = match format {
+                SelfDescribing::Parquet => parquet_types::of_column(group, position, &groups, reading.typing, findings),
+                _ => type_in_file(field.data_type()),
+            };
+            match data_type {
+                Ok(data_type) => join(&mut columns, field.name(), data_type, first, tails, findings),
+                Err(name) => findings.problem(
+                    Code::TypeUnsupported,
+                    format!("Column {:?} of {first:?} has the type {name}", field.name()),
+                    "there is no Iceberg type for it",
+                    "Drop the column with schema.drop in the policy (Parquet), describe the table without it, or rewrite the files",
+                ),
+            }
+        }
+    }
+    let columns: Vec<(String, DataType)> = columns.into_iter().map(|(name, data_type, _)| (name, data_type)).collect();
+    let mut differences = Differences::default();
+    for group in &groups {
+        for (name, _) in columns.iter().filter(|(name, _)| group.schema().positions(name).is_empty()) {
+            differences.missing.entry(name.clone()).or_default().add(paths[group.files[0]], group.files.len());
+        }
+    }
+    differences.note(format, tails.len(), findings);
+    parquet_types::check_durations(unread, tails, paths, findings);
+    parquet_types::omit_durations(unread, tails, findings);
+    omit_declared(unread, tails, findings);
+    writers::note(format, &groups, &columns, reading, findings);
+    columns
+}
+
+fn join<'a>(
+    columns: &mut Vec<(String, DataType, &'a str)>,
+    name: &str,
+    data_type: DataType,
+    file: &'a str,
+    tails: &[Tail],
+    findings: &mut Findings,
+) {
+    match columns.iter().find(|(known, _, _)| skein_engine_rows::types::is_same_name(known, name)) {
+        None => columns.push((name.to_owned(), data_type, file)),
+        Some((_, known, _)) if *known == data_type => {}
+        Some((_, known, other)) => {
+            let what = format!("Column {name:?} is {known} in {other:?} and {data_type} in {file:?}");
+            let mut declared =
+                tails.iter().flat_map(|tail| &tail.omissions).filter(|omission| is_within(omission, name));
+            match declared.find_map(|omission| omission.type_name.as_deref()) {
+                Some(logical) => findings.problem(
+                    Code::SchemaConflict,
+                    what,
+                    format!("it has the logical type {logical}, of which Skein migrates only the stored form, and the files store it differently"),
+                    "Rewrite the files with a plain type for the column, such as a JSON string",
+                ),
+                None => findings.problem(
+                    Code::SchemaConflict,
+                    what,
+                    "the table has no description that says which type is right",
+                    "Describe the table with the type that holds both, or rewrite the files",
+                ),
+            }
+        }
+    }
+}
+
+/// The reason for a column that only the files of a described table have. Nodes of format 8 search notes for its first words.
+pub(crate) const NOT_SHOWN: &str = "Hive does not show it, and it is NOT migrated";
+
+/// Where something was seen.
+#[derive(Debug, Default)]
+struct Seen {
+    files: usize,
+    first: String,
+}
+
+impl Seen {
+    fn add(&mut self, file: &str, files: usize) {
+        if self.files == 0 {
+            file.clone_into(&mut self.first);
+        }
+        self.files += files;
+    }
+}
+
+/// Differences that do no harm, but that people should know.
+#[derive(Debug, Default)]
+struct Differences {
+    missing: BTreeMap<String, Seen>,
+    extra: BTreeMap<String, Seen>,
+    /// Decimals of the column that was looked at last, with their types in the file and in the table.
+    other_scales: Vec<(String, ArrowType, DataType)>,
+    /// The paths and units of `TIME` values that are described as `bigint`, in the files that were compared last.
+    times: Vec<(String, &'static str)>,
+}
+
+impl Differences {
+    /// Compares fields within structs; `seen` is the first of so many files.
+    fn inside(&mut self, path: &str, from: &ArrowType, to: &DataType, reading: Reading<'_>, seen: &(&str, usize)) {
+        let within = reading.within();
+        match (from, to) {
+            (ArrowType::List(element), DataType::Array(inner)) => {
+                self.inside(path, element.data_type(), inner, within, seen)
+            }
+            (ArrowType::Map(entries, _), DataType::Map(key, value)) => {
+                if let ArrowType::Struct(parts) = entries.data_type()
+                    && let [from_key, from_value] = parts.as_ref()
+                {
+                    self.inside(path, from_key.data_type(), key, within, seen);
+                    self.inside(path, from_value.data_type(), value, within, seen);
+                }
+            }
+            (ArrowType::Struct(fields), DataType::Struct(inner)) => {
+                let mut known = BTreeSet::new();
+                for (number, field) in inner.iter().enumerate() {
+                    let path = format!("{path}.{}", field.name);
+                    match found(fields, &field.name, number, reading).first() {
+                        Some(position) => {
+                            known.insert(*position);
+                            self.inside(&path, fields[*position].data_type(), &field.data_type, within, seen);
+                        }
+                        None => self.missing.entry(path).or_default().add(seen.0, seen.1),
+                    }
+                }
+                for (_, from) in fields.iter().enumerate().filter(|(position, _)| !known.contains(position)) {
+                    self.extra.entry(format!("{path}.{}", from.name())).or_default().add(seen.0, seen.1);
+                }
+            }
+            (ArrowType::Time32(unit) | ArrowType::Time64(unit), DataType::BigInt) => {
+                self.times.push((path.to_owned(), parquet_types::unit_name(*unit)));
+            }
+            (ArrowType::Decimal128(_, stored), _)
+                if *stored != if let DataType::Decimal { scale, .. } = to { scale.cast_signed() } else { 0 } =>
+            {
+                self.other_scales.push((path.to_owned(), from.clone(), to.clone()));
+            }
+            _ => {}
+        }
+    }
+
+    fn note(self, format: SelfDescribing, all: usize, findings: &mut Findings) {
+        for (name, seen) in &self.missing {
+            let other = self.extra.keys().find(|extra| *extra != name && extra.to_lowercase() == name.to_lowercase());
+            match (other, format) {
+                (Some(other), SelfDescribing::Orc) => findings.note(ColumnNote::OtherCaseInOrc {
+                    column: name.clone(),
+                    files: seen.files,
+                    all_files: all,
+                    spelling: other.clone(),
+                    first_file: seen.first.clone(),
+                }),
+                (Some(other), SelfDescribing::Avro) => findings.note(ColumnNote::OtherCaseInAvro {
+                    column: name.clone(),
+                    files: seen.files,
+                    all_files: all,
+                    spelling: other.clone(),
+                    first_file: seen.first.clone(),
+                }),
+                _ => findings.note(ColumnNote::MissingInFiles {
+                    column: name.clone(),
+                    files: seen.files,
+                    all_files: all,
+                    first_file: seen.first.clone(),
+                }),
+            }
+        }
+        for (name, seen) in self.extra {
+            let omission = Omission::missing_column(&name, NOT_SHOWN).in_file(&seen.first);
+            findings.omit(Omission { count: seen.files as u64, ..omission });
+        }
+    }
+}
+
+pub(super) mod adoption;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,179 @@
+//! What has to be assumed of the files' writers, as notes of the plan.
+//!
+//! In: files that are alike, described columns. Out: notes; the first is a zone that nobody named.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use arrow::datatypes::{DataType as ArrowType, TimeUnit};
+use skein_engine_formats::kind::SelfDescribing;
+use skein_engine_formats::schema::calendar::WriterZone;
+use skein_engine_formats::schema::reading::{Reading, Typing};
+use skein_model::note::TimestampNote;
+use skein_model::time::zone::Zone;
+use skein_model::types::DataType;
+
+use super::Alike;
+use crate::findings::Findings;
+
+/// A column as files that are alike have it.
+#[derive(Clone, Copy)]
+struct Column<'a> {
+    name: &'a str,
+    data_type: &'a ArrowType,
+    int96: bool,
+    group: &'a Alike<'a>,
+}
+
+impl Column<'_> {
+    fn holds(&self, leaf: &dyn Fn(&ArrowType) -> bool) -> bool {
+        any_leaf(self.data_type, leaf)
+    }
+
+    /// Whether it has times that its writer turned to UTC.
+    fn is_turned(&self) -> bool {
+        let calendar = &self.group.tail.calendar;
+        self.holds(&|leaf| matches!(leaf, ArrowType::Timestamp(_, zone) if calendar.turned(self.int96, zone.is_some())))
+    }
+
+    /// Whether `fileTypes` reads its timestamps as instants.
+    fn has_instants(&self) -> bool {
+        (self.int96 && self.group.tail.calendar.is_spark)
+            || self.holds(&|leaf| matches!(leaf, ArrowType::Timestamp(_, Some(_))))
+    }
+
+    fn has_days(&self) -> bool {
+        self.holds(&|leaf| is_time(leaf) || *leaf == ArrowType::Date32)
+    }
+
+    fn is_julian(&self) -> bool {
+        let calendar = &self.group.tail.calendar;
+        let times = if self.int96 { calendar.julian_int96 } else { calendar.julian_timestamps };
+        (calendar.julian_dates && self.holds(&|leaf| matches!(leaf, ArrowType::Date32)))
+            || (times && self.holds(&is_time))
+    }
+}
+
+/// What has to be assumed of the files' writers.
+pub(crate) fn note(
+    format: SelfDescribing,
+    groups: &[Alike<'_>],
+    columns: &[(String, DataType)],
+    reading: Reading<'_>,
+    findings: &mut Findings,
+) {
+    let all = found(groups, columns);
+    let mut wall_clocks = all.clone();
+    if reading.typing == Typing::FileTypes {
+        wall_clocks.retain(|column| !column.has_instants());
+    } else if reading.typing == Typing::Footers && !reading.keeps_instants && reading.writer_zone.is_none() {
+        // Hive's machines have nothing to do with the files of pandas or DuckDB.
+        let is_zoned =
+            |column: &Column<'_>| column.has_instants() && column.group.tail.calendar.zone == WriterZone::Kept;
+        if let Some(columns) = named(&all, is_zoned) {
+            findings.first_note(TimestampNote::ZoneDropped { columns });
+        }
+        wall_clocks.retain(|column| !is_zoned(column));
+    }
+    zones(format, &wall_clocks, reading, findings);
+    let in_nanos = |column: &Column<'_>| match format {
+        SelfDescribing::Parquet if column.int96 => true,
+        SelfDescribing::Orc => column.holds(&is_time),
+        _ => column.holds(&|leaf| {
+            matches!(leaf, ArrowType::Timestamp(TimeUnit::Nanosecond, _) | ArrowType::Time64(TimeUnit::Nanosecond))
+        }),
+    };
+    if let Some(columns) = named(&all, in_nanos) {
+        findings.note(TimestampNote::CutToMicroseconds { columns });
+    }
+    calendars(&all, reading, findings);
+}
+
+/// In which calendar old days are counted.
+fn calendars(all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
+    let are = |written: bool, read: bool| {
+        named(all, |column| {
+            let julian = column.is_julian();
+            column.has_days()
+                && (julian, reading.calendar.is_julian(&column.group.tail.calendar, julian)) == (written, read)
+        })
+    };
+    if let Some(columns) = are(true, true) {
+        findings.note(TimestampNote::JulianDaysConverted { columns });
+    }
+    if let Some(columns) = are(true, false) {
+        findings.note(TimestampNote::JulianDaysAsGregorian { columns });
+    }
+    if let Some(columns) = are(false, true) {
+        findings.note(TimestampNote::GregorianDaysAsJulian { columns });
+    }
+}
+
+fn found<'a>(groups: &'a [Alike<'a>], columns: &'a [(String, DataType)]) -> Vec<Column<'a>> {
+    groups.iter().flat_map(|group| columns.iter().filter_map(move |(name, _)| column(name, group))).collect()
+}
+
+fn column<'a>(name: &'a str, group: &'a Alike<'a>) -> Option<Column<'a>> {
+    let schema = group.schema();
+    let position = *schema.positions(name).first()?;
+    Some(Column { name, data_type: schema.fields[position].data_type(), int96: schema.has_int96[position], group })
+}
+
+/// The names of those columns that are `wanted`, if there are any.
+fn named(all: &[Column<'_>], wanted: impl Fn(&Column<'_>) -> bool) -> Option<Vec<String>> {
+    let names: BTreeSet<&str> = all.iter().filter(|column| wanted(column)).map(|column| column.name).collect();
+    (!names.is_empty()).then(|| names.into_iter().map(str::to_owned).collect())
+}
+
+/// Whose wall clock times mean that files keep in UTC.
+fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
+    if reading.keeps_instants && format != SelfDescribing::Orc {
+        if let Some(columns) = named(all, |column| column.is_turned()) {
+            findings.note(TimestampNote::InstantsKept { columns });
+        }
+        if let Some(columns) = named(all, |column| column.holds(&is_time) && !column.is_turned()) {
+            findings.note(TimestampNote::WallClocksAsUtc { columns });
+        }
+        return;
+    }
+    let is_of_spark = |column: &Column<'_>| column.group.tail.calendar.is_spark && column.is_turned();
+    if !reading.writer_zone.is_some_and(Zone::is_utc)
+        && let Some(columns) = named(all, is_of_spark)
+    {
+        findings.first_note(TimestampNote::SparkInstants { columns });
+    }
+    let is_unsaid = |column: &Column<'_>| match &column.group.tail.calendar.zone {
+        WriterZone::Said(..) => false,
+        _ if reading.writer_zone.is_none() && is_of_spark(column) => false,
+        // ORC's first writers counted from a moment of their own zone, and did not note it.
+        WriterZone::Unsaid if format == SelfDescribing::Orc => column.holds(&is_time),
+        WriterZone::Unsaid | WriterZone::Kept => column.is_turned(),
+    };
+    if let Some(columns) = named(all, is_unsaid) {
+        match reading.writer_zone {
+            Some(zone) => findings.note(TimestampNote::ZoneOfConnection { zone: zone.to_string(), columns }),
+            None => findings.first_note(TimestampNote::ZoneAssumed { columns }),
+        }
+    }
+    let mut said: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for column in all.iter().filter(|column| column.is_turned()) {
+        if let WriterZone::Said(zone, _) = &column.group.tail.calendar.zone {
+            said.entry(zone).or_default().insert(column.name);
+        }
+    }
+    for (zone, names) in said {
+        let columns = names.into_iter().map(str::to_owned).collect();
+        findings.note(TimestampNote::ZoneOfFiles { zone: zone.to_owned(), columns });
+    }
+}
+
+fn is_time(leaf: &ArrowType) -> bool {
+    matches!(leaf, ArrowType::Timestamp(..))
+}
+
+fn any_leaf(data_type: &ArrowType, wanted: &dyn Fn(&ArrowType) -> bool) -> bool {
+    match data_type {
+        ArrowType::List(element) | ArrowType::Map(element, _) => any_leaf(element.data_type(), wanted),
+        ArrowType::Struct(fields) => fields.iter().any(|field| any_leaf(field.data_type(), wanted)),
+        leaf => wanted(leaf),
+    }
+}

@@ -1,0 +1,303 @@
+//! Delta tables among the tables of a folder, a metastore or Glue. The log says which columns and files a table has; a
+//! metastore only says where it is. As in an Iceberg source, partition columns keep their place and partitions are labels.
+
+mod actions;
+mod definition;
+pub(super) mod footprint;
+mod log;
+mod segment;
+#[cfg(test)]
+mod tests;
+mod vector;
+
+use std::collections::{BTreeMap, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use skein_engine_formats::kind::SelfDescribing;
+use skein_engine_formats::parquet::by_id;
+use skein_engine_formats::schema::decoding::DecodeFailure;
+use skein_engine_storage::progress::ReadProgress;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::lifecycle::{PartitionScope, SourceListing};
+use skein_model::note::DeltaNote;
+use skein_model::plan::PlanSource;
+use skein_model::problem::{Code, Problem};
+use skein_model::source::{
+    DeletedRows, DeltaFormat, DescribedBy, HIVE_NULL_PARTITION, SourceColumn, SourceFile, SourceFormat,
+};
+
+use super::description::TableDescription;
+use super::findings::{Findings, changed};
+use super::hive::HiveSource;
+use super::listing::{Found, Listing, MAX_FILES};
+use super::location::names::LOG_FOLDER;
+use super::location::{self, Roots, unreadable};
+use super::read::deleted::subtract_deleted;
+use super::read::transactional::TableFiles;
+use super::seen::Seen;
+use super::seen_files::{Tails, source_file};
+use super::unlisted;
+use actions::LogDetail;
+use definition::DeltaDefinition;
+use footprint::LoggedFiles;
+use log::{DeltaLog, LiveFile, allowed, damaged};
+
+const OWN_FOLDERS: [&str; 3] = [LOG_FOLDER, "_change_data", "_symlink_format_manifest"];
+
+pub(super) struct DeltaTable<'a> {
+    source: &'a HiveSource,
+    dataset: &'a TableName,
+    roots: &'a Roots,
+    location: PathBuf,
+    /// When its entry in a metastore was created; empty without one.
+    created_at: String,
+}
+
+/// The current files, sorted by path.
+#[derive(Default)]
+struct DeltaFiles {
+    listing: Listing,
+    deleted: HashMap<String, Box<DeletedRows>>,
+    partition_values: BTreeMap<String, Vec<Option<String>>>,
+    stated_rows: HashMap<String, u64>,
+}
+
+impl<'a> DeltaTable<'a> {
+    /// The table, if its description calls it a Delta table, or it has no description and its folder has a log.
+    pub(super) fn find(
+        source: &'a HiveSource,
+        dataset: &'a TableName,
+        described: Option<&TableDescription>,
+        roots: &'a Roots,
+    ) -> Result<Option<Self>, Problem> {
+        if described.is_some_and(|table| !table.is_delta()) {
+            return Ok(None);
+        }
+        let located = source.locate(dataset, described, roots)?;
+        let is_delta = described.is_some() || located.exists && has_log(roots, &located.path)?;
+        let created_at = described.and_then(|table| table.created_at).map(|at| at.to_string()).unwrap_or_default();
+        Ok(is_delta.then_some(Self { source, dataset, roots, location: located.path, created_at }))
+    }
+
+    fn read(&self, log: &DeltaLog<'_>, detail: LogDetail) -> Result<(DeltaDefinition, DeltaFiles), Problem> {
+        let snapshot = log.replay(detail, &self.source.progress)?;
+        let zone = self.source.writer_zone(self.dataset);
+        let definition = DeltaDefinition::of(&snapshot.protocol, &snapshot.metadata, zone)?;
+        let files = DeltaFiles::of(log, &definition, snapshot.files)?;
+        Ok((definition, files))
+    }
+
+    /// Reads the log, the files' footers and the deletion vectors.
+    pub(super) fn inspect(
+        &self,
+        scope: &PartitionScope,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Result<(), Problem> {
+        seen.location = self.location.display().to_string();
+        let log = DeltaLog::list(self.roots, &self.location)?;
+        let detail = if *scope == PartitionScope::NoFiles { LogDetail::Definition } else { LogDetail::Counts };
+        let (definition, mut files) = self.read(&log, detail)?;
+        let version = log.segment.version;
+        findings.note(DeltaNote::Version { version });
+        if let Some(note) = definition.zone_note() {
+            findings.note(note);
+        }
+        if !definition.left_behind.is_empty() {
+            findings.note(DeltaNote::FeaturesLeftBehind { features: definition.left_behind.clone() });
+        }
+        definition.document(&mut seen.documentation);
+        seen.described_by = DescribedBy::Delta { version, said: definition.hash() };
+
+        let places = self.roots.places();
+        let tails = Tails::read(places, SelfDescribing::Parquet, &files.listing, findings);
+        files.compare_rows(&tails, findings);
+        if *scope != PartitionScope::NoFiles {
+            self.omit_unlogged(&files.listing, findings)?;
+        }
+        seen.absent_columns = absent_columns(&definition, &files.listing, &tails, findings)?;
+        for (name, lacking) in &seen.absent_columns {
+            let all = files.listing.files.len();
+            findings.note(DeltaNote::MissingInFiles { column: name.clone(), files: lacking.len(), all_files: all });
+        }
+        seen.files = files.with_vectors(tails.files(&files.listing));
+        seen.columns = definition.columns;
+        let format = DeltaFormat { partition_values: files.partition_values, ..definition.format };
+        seen.format = Some(SourceFormat::Delta(format));
+        if findings.prevented() {
+            return Ok(());
+        }
+        let table =
+            TableFiles { places, dataset: self.dataset, location: &seen.location, progress: findings.progress() };
+        subtract_deleted(&table, &mut seen.files).map_err(|failure| failure.problem)
+    }
+
+    /// Enters the files that no version in the log names in the list of omissions.
+    fn omit_unlogged(&self, current: &Listing, findings: &mut Findings) -> Result<(), Problem> {
+        let is_current = |path: &str| {
+            current.files.binary_search_by(|file| file.relative.as_str().cmp(path)).is_ok()
+                || path.rsplit('/').next().is_some_and(vector::is_vector_file)
+        };
+        let others = unlisted::below(self.roots, &self.location, &OWN_FOLDERS, is_current, findings);
+        if others.is_empty() {
+            return Ok(());
+        }
+        let logged = LoggedFiles::read(self.roots, &self.location)?;
+        for path in others.iter().filter(|path| !logged.as_ref().is_some_and(|logged| logged.knows(path))) {
+            unlisted::omit(path, "the Delta log does not name them", findings);
+        }
+        Ok(())
+    }
+
+    /// Lists all files, unless the table still has the `known` version.
+    pub(super) fn list(&self, known: Option<&String>) -> Result<SourceListing, Problem> {
+        let log = DeltaLog::list(self.roots, &self.location)?;
+        let stamp = log.stamp()?;
+        let is_known = known == Some(&stamp);
+        let (definition, mut files) =
+            self.read(&log, if is_known { LogDetail::Definition } else { LogDetail::Files })?;
+        let listed = files.listing.files.iter().map(|found| source_file(found, None)).collect();
+        Ok(SourceListing {
+            definition: definition.hash(),
+            identity: format!("{}/{}", self.created_at, definition.id),
+            version: Some(stamp),
+            is_atomic: true,
+            has_labels: true,
+            files: files.with_vectors(listed),
+            skipped: if is_known { vec![Vec::new()] } else { Vec::new() },
+            ..SourceListing::default()
+        })
+    }
+
+    /// Lists the files of a planned table again. A commit that changes neither files nor columns leaves the plan valid.
+    pub(super) fn list_planned(&self, planned: &PlanSource) -> Result<Vec<SourceFile>, Failure> {
+        if self.location != Path::new(&planned.location) {
+            return Err(changed(self.dataset, &format!("it is stored in {} now", self.location.display())));
+        }
+        let listing = self.list(None).map_err(|problem| location::failure(problem.of(self.dataset)))?;
+        match planned.described_by {
+            DescribedBy::Delta { said, .. } if said == listing.definition => Ok(listing.files),
+            _ => Err(changed(
+                self.dataset,
+                "its Delta log has another table id, other columns or other partition columns",
+            )),
+        }
+    }
+}
+
+/// The columns of the table in `folder` and the names of its partition columns, whatever features it needs.
+pub(super) fn columns_in_log(roots: &Roots, folder: &Path) -> Result<(Vec<SourceColumn>, Vec<String>), Problem> {
+    let snapshot = DeltaLog::list(roots, folder)?.replay(LogDetail::Definition, &ReadProgress::default())?;
+    let definition = DeltaDefinition::of_any_protocol(&snapshot.metadata, None)?;
+    Ok((definition.columns, definition.format.partition_columns))
+}
+
+fn has_log(roots: &Roots, table: &Path) -> Result<bool, Problem> {
+    roots.places().has_subfolder(table, LOG_FOLDER).map_err(|error| unreadable(table, &error))
+}
+
+impl DeltaFiles {
+    /// A missing file is an error: a listing without it would make a followed table lose its rows.
+    fn of(log: &DeltaLog<'_>, definition: &DeltaDefinition, live: Vec<LiveFile>) -> Result<Self, Problem> {
+        let places = log.roots.places();
+        let mut in_store = HashMap::new();
+        if live.len() > 1 {
+            in_store.extend(places.objects_below(log.table, MAX_FILES).map_err(|error| unreadable(log.table, &error))?);
+        }
+        let mut files = Self::default();
+        for file in live {
+            let path = allowed(log.roots, &log.absolute(&file.path))?;
+            let relative = log.relative(&path);
+            let identity = match in_store.remove(&path) {
+                Some(identity) => identity,
+                None => places.identity(&path).map_err(|error| unreadable(&path, &error))?,
+            };
+            if identity.bytes != file.bytes {
+                let what = format!("{relative:?} is not the file that the Delta log lists");
+                let why = format!("it has {} bytes, the log says {}", identity.bytes, file.bytes);
+                return Err(Problem::new(Code::FileDamaged, what, why, "Restore the file from its origin"));
+            }
+            let values = definition.partition(&file.values)?;
+            let label = |(name, value): (&String, &Option<String>)| {
+                Some(format!("{name}={}", value.as_deref().unwrap_or(HIVE_NULL_PARTITION)))
+            };
+            let partition = definition.format.partition_columns.iter().zip(&values).map(label).collect();
+            if !values.is_empty() {
+                files.partition_values.insert(relative.clone(), values);
+            }
+            if let Some(deleted) = log.deleted_rows(&file)? {
+                files.deleted.insert(relative.clone(), deleted);
+            }
+            if let Some(rows) = file.rows {
+                files.stated_rows.insert(relative.clone(), rows);
+            }
+            files.listing.files.push(Found { relative, path, identity, partition, own: None });
+        }
+        files.listing.files.sort_unstable_by(|one, other| one.relative.cmp(&other.relative));
+        if let Some(pair) = files.listing.files.windows(2).find(|pair| pair[0].relative == pair[1].relative) {
+            return Err(damaged(&log.folder(), format!("{:?} is in the table twice", pair[0].relative)));
+        }
+        Ok(files)
+    }
+
+    /// Compares the rows that the log states with those in the footers, which each batch compares with the rows that it reads.
+    fn compare_rows(&self, tails: &Tails, findings: &mut Findings) {
+        for (found, tail) in self.listing.files.iter().zip(tails.by_file(&self.listing)) {
+            if let (Some(stated), Some(tail)) = (self.stated_rows.get(&found.relative), tail)
+                && *stated != tail.rows
+            {
+                findings.problem(
+                    Code::FileDamaged,
+                    format!("{:?} is not the file that the Delta log lists", found.relative),
+                    format!("it has {} rows, the log says {stated} (numRecords)", tail.rows),
+                    "Check the table with its engine; restore the file from its origin",
+                );
+            }
+        }
+    }
+
+    fn with_vectors(&mut self, mut files: Vec<SourceFile>) -> Vec<SourceFile> {
+        for file in &mut files {
+            file.deleted = self.deleted.remove(&file.path);
+        }
+        files
+    }
+}
+
+/// For each column that some files lack, their positions. Columns that only files have become omissions.
+/// Fails at a file whose columns do not fit the table's.
+fn absent_columns(
+    definition: &DeltaDefinition,
+    listing: &Listing,
+    tails: &Tails,
+    findings: &mut Findings,
+) -> Result<BTreeMap<String, Vec<u32>>, Problem> {
+    let DeltaDefinition { columns, format, .. } = definition;
+    let mut absent = BTreeMap::<String, Vec<u32>>::new();
+    let mut by_schema = HashMap::new();
+    let partitions =
+        format.fields.iter().zip(columns).filter(|(_, column)| format.partition_columns.contains(&column.name));
+    let partitions: Vec<_> = partitions.map(|(field, _)| field).collect();
+    for (position, (found, tail)) in (0..).zip(listing.files.iter().zip(tails.by_file(listing))) {
+        // A file without a tail is a problem already.
+        let Some(tail) = tail else { continue };
+        let differences = by_schema.entry(Arc::as_ptr(&tail.schema)).or_insert_with(|| {
+            let (adapted, _) = by_id::of_delta(columns, format, &tail.schema, &tail.calendar)?;
+            let matched = by_id::delta_fields(columns, format, &tail.schema)?;
+            Ok::<_, DecodeFailure>((adapted.missing(), by_id::unmatched(&tail.schema.fields, &matched, &partitions)))
+        });
+        let (lacking, unmatched) = differences.as_ref().map_err(|failure| {
+            let what = format!("The columns of {:?} do not fit the Delta table's schema", found.relative);
+            Problem::new(Code::SchemaConflict, what, failure.to_string(), "Write the table's files again with Spark")
+        })?;
+        for omission in unmatched {
+            findings.omit(omission.clone().in_file(&found.relative));
+        }
+        for name in lacking.iter().filter(|name| !format.partition_columns.contains(name)) {
+            absent.entry(name.clone()).or_default().push(position);
+        }
+    }
+    Ok(absent)
+}

@@ -1,0 +1,166 @@
+//! Views hold no rows, so they are refused here. `skein consumers views` creates them over the new tables.
+
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+
+use skein_model::ids::TableName;
+use skein_model::problem::Code;
+use skein_model::source::ViewDefinition;
+use sqlparser::ast::{ObjectName, Query, Visit, Visitor};
+use sqlparser::dialect::HiveDialect;
+use sqlparser::parser::Parser;
+
+use super::TableDescription;
+use crate::findings::Findings;
+
+/// Where Spark keeps the database that was the current one when a view was made.
+const SPARK_DATABASE: &str = "view.catalogAndNamespace.part.1";
+/// Longest query that is read for its tables; it is shown whatever its length is.
+const MAX_READ_BYTES: usize = 256 << 10;
+
+/// Refuses a view.
+pub(crate) fn refuse(dataset: &TableName, view: &TableDescription, findings: &mut Findings) {
+    let kind = view.kind.to_ascii_lowercase().replace('_', " ");
+    if kind.contains("index") {
+        return findings.problem(
+            Code::NotATable,
+            "It is an index of another table",
+            "it holds nothing that its table does not",
+            "Leave it out",
+        );
+    }
+    let read = definition(dataset, view).reads;
+    let mut why = "it has no files of its own".to_owned();
+    let mut next = "Migrate the tables that it reads, then run `skein consumers views`".to_owned();
+    if !read.is_empty() {
+        let names = read.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        why.push_str(&format!("; it reads {names}"));
+        next = format!("Migrate {names} first, then run `skein consumers views`");
+    }
+    if let Some(query) = &view.view_text {
+        why.push_str(&format!("; its query is: {query}"));
+    }
+    findings.problem(Code::NotATable, format!("It is a {kind}"), why, next);
+}
+
+pub(crate) fn definition(dataset: &TableName, view: &TableDescription) -> ViewDefinition {
+    let database = view.properties.get(SPARK_DATABASE).unwrap_or(&dataset.database).to_lowercase();
+    let query = view.view_text.clone().unwrap_or_default();
+    let reads = tables(database.clone(), &query).into_iter().flatten().collect();
+    ViewDefinition {
+        query,
+        database,
+        columns: view
+            .columns
+            .columns
+            .iter()
+            .filter(|_| view.columns.ordered)
+            .map(|column| column.name.clone())
+            .collect(),
+        reads,
+    }
+}
+
+/// The tables and views that a query names; none if it cannot be read.
+fn tables(database: String, query: &str) -> Option<BTreeSet<TableName>> {
+    if query.len() > MAX_READ_BYTES {
+        return None;
+    }
+    let statements = Parser::parse_sql(&HiveDialect {}, query).ok()?;
+    let mut relations = Relations { database, scopes: Vec::new(), tables: BTreeSet::new() };
+    statements.visit(&mut relations).is_continue().then_some(relations.tables)
+}
+
+/// Collects the tables of a query, without the names that its `WITH` clauses define. Hive ignores the case of names.
+struct Relations {
+    database: String,
+    scopes: Vec<WithScope>,
+    tables: BTreeSet<TableName>,
+}
+
+/// The names that the `WITH` clause of an enclosing query defines.
+struct WithScope {
+    /// Not yet visited, the next one last.
+    pending: Vec<String>,
+    defined: Vec<String>,
+}
+
+impl Visitor for Relations {
+    type Break = ();
+
+    fn pre_visit_query(&mut self, query: &Query) -> ControlFlow<()> {
+        let definitions = query.with.iter().flat_map(|with| &with.cte_tables);
+        let pending = definitions.rev().map(|definition| definition.alias.name.value.to_lowercase()).collect();
+        self.scopes.push(WithScope { pending, defined: Vec::new() });
+        ControlFlow::Continue(())
+    }
+
+    /// Definitions are the first queries within theirs. Each counts from its end: in `WITH t AS (SELECT * FROM t)` the inner
+    /// name is a table.
+    fn post_visit_query(&mut self, _: &Query) -> ControlFlow<()> {
+        self.scopes.pop();
+        if let Some(outer) = self.scopes.last_mut() {
+            outer.defined.extend(outer.pending.pop());
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn pre_visit_relation(&mut self, relation: &ObjectName) -> ControlFlow<()> {
+        let parts = relation.0.iter().filter_map(|part| part.as_ident());
+        match parts.map(|part| part.value.to_lowercase()).collect::<Vec<_>>().as_slice() {
+            [name] if self.scopes.iter().any(|scope| scope.defined.contains(name)) => false,
+            [table] => self.tables.insert(TableName::new(&self.database, table)),
+            [.., database, table] => self.tables.insert(TableName::new(database, table)),
+            [] => return ControlFlow::Break(()),
+        };
+        ControlFlow::Continue(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn refused(view: TableDescription) -> (String, String) {
+        let dataset: TableName = "music.loud".parse().unwrap();
+        let mut findings = Findings::new(&dataset);
+        refuse(&dataset, &view, &mut findings);
+        let (problems, _) = findings.finish();
+        assert_eq!((problems.len(), problems[0].code), (1, Code::NotATable));
+        (problems[0].why.clone(), problems[0].next.clone())
+    }
+
+    fn view(query: &str) -> TableDescription {
+        TableDescription { kind: "VIRTUAL_VIEW".to_owned(), view_text: Some(query.to_owned()), ..Default::default() }
+    }
+
+    #[test]
+    fn a_view_is_refused_with_its_query_and_what_it_reads() {
+        let query = "WITH w AS (SELECT id FROM Plays) SELECT w.id FROM w JOIN `Other`.`Towns` t ON t.id = w.id";
+        let (why, next) = refused(view(query));
+        assert!(why.contains("it reads music.plays, other.towns; its query is: WITH w"), "{why}");
+        assert!(next.starts_with("Migrate music.plays, other.towns first"), "{next}");
+    }
+
+    #[test]
+    fn a_table_is_found_behind_a_definition_of_its_own_name() {
+        let query = "WITH plays AS (SELECT * FROM plays), b AS (SELECT * FROM plays) SELECT * FROM b, c.d.e";
+        assert!(refused(view(query)).0.contains("it reads d.e, music.plays;"));
+    }
+
+    #[test]
+    fn names_without_a_database_belong_to_the_one_that_was_current() {
+        let mut view = view("SELECT * FROM plays LATERAL VIEW explode(tags) t AS tag");
+        view.properties.insert(SPARK_DATABASE.to_owned(), "Radio".to_owned());
+        assert!(refused(view).0.contains("it reads radio.plays;"));
+    }
+
+    #[test]
+    fn a_query_that_cannot_be_read_is_shown_all_the_same() {
+        let (why, next) = refused(view("SELECT ((("));
+        assert!(why.ends_with("no files of its own; its query is: SELECT ((("), "{why}");
+        assert!(next.starts_with("Migrate the tables that it reads"), "{next}");
+        let index = TableDescription { kind: "INDEX_TABLE".to_owned(), ..Default::default() };
+        assert_eq!(refused(index).1, "Leave it out");
+    }
+}

@@ -1,0 +1,174 @@
+//! Collects what an inspection finds, without repeating itself a thousand times.
+//!
+//! In: problems and notes as they are found. Out: bounded lists. Holds: [`Findings`].
+
+use std::collections::BTreeMap;
+
+use skein_engine_storage::progress::ReadProgress;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::note::{Note, Notes, SourceNote};
+use skein_model::omission::{Omission, Omissions};
+use skein_model::problem::{Code, Problem, ProblemKind};
+
+use super::location;
+
+/// Most problems of one code that are listed: a broken table of 10,000 files should still have a readable plan.
+const MAX_OF_ONE_CODE: usize = 20;
+
+/// The problems of an inspection; a failure if something could not be looked at for the moment: what was seen is not all that
+/// there is.
+pub(super) fn whole(mut problems: Vec<Problem>) -> Result<Vec<Problem>, Failure> {
+    match problems.iter().position(|problem| problem.code == Code::Io) {
+        Some(passing) => Err(location::failure(problems.swap_remove(passing))),
+        None => Ok(problems),
+    }
+}
+
+/// The failure of a plan whose table has changed since.
+pub(super) fn changed(dataset: &TableName, why: &str) -> Failure {
+    let what = "The table is not what was planned";
+    Failure::permanent(Problem::new(Code::SourceChanged, what, why, "Plan again, and approve the new plan").of(dataset))
+}
+
+/// Problems and notes of one dataset.
+#[derive(Debug)]
+pub(crate) struct Findings {
+    dataset: TableName,
+    problems: Vec<Problem>,
+    seen: BTreeMap<Code, usize>,
+    notes: Notes,
+    omissions: Omissions,
+    /// Archived objects, which share one problem.
+    archived: usize,
+    progress: ReadProgress,
+}
+
+impl Findings {
+    /// Puts `reason` before the reasons of the problems with this code.
+    pub(crate) fn add_reason(&mut self, code: Code, reason: &str) {
+        for problem in self.problems.iter_mut().filter(|problem| problem.code == code) {
+            problem.why = format!("{reason}, and {}", problem.why);
+        }
+    }
+
+    /// Nothing found yet of `dataset`.
+    pub(super) fn new(dataset: &TableName) -> Self {
+        Self {
+            dataset: dataset.clone(),
+            problems: Vec::new(),
+            seen: BTreeMap::new(),
+            notes: Notes::default(),
+            omissions: Omissions::default(),
+            archived: 0,
+            progress: ReadProgress::default(),
+        }
+    }
+
+    /// The same, of an inspection that tells which files it reads.
+    pub(super) fn with_telling(self, progress: ReadProgress) -> Self {
+        Self { progress, ..self }
+    }
+
+    /// Who is told which files are read.
+    pub(super) fn progress(&self) -> &ReadProgress {
+        &self.progress
+    }
+
+    /// Adds a problem.
+    pub(super) fn problem(
+        &mut self,
+        code: Code,
+        what: impl Into<String>,
+        why: impl Into<String>,
+        next: impl Into<String>,
+    ) {
+        self.add(Problem::new(code, what, why, next));
+    }
+
+    /// Adds a problem that was made elsewhere.
+    pub(super) fn add(&mut self, problem: Problem) {
+        if problem.kind() == Some(ProblemKind::Archived) {
+            self.archived += 1;
+            if self.archived > 1 {
+                return;
+            }
+        }
+        let seen = self.seen.entry(problem.code).or_default();
+        *seen += 1;
+        if *seen <= MAX_OF_ONE_CODE {
+            self.problems.push(problem.of(&self.dataset));
+        }
+    }
+
+    /// Adds a note, once.
+    pub(super) fn note(&mut self, note: impl Into<Note>) {
+        let note = note.into();
+        if !self.notes.has(note.kind()) {
+            self.notes.push(note);
+        }
+    }
+
+    /// Adds a note that people must not miss, once, before all others.
+    pub(super) fn first_note(&mut self, note: impl Into<Note>) {
+        let note = note.into();
+        if !self.notes.has(note.kind()) {
+            self.notes.push_front(note);
+        }
+    }
+
+    /// Adds something that the target will lack. The entry also becomes a note, so the caller writes none.
+    pub(super) fn omit(&mut self, omission: Omission) {
+        self.omissions.add(omission);
+    }
+
+    /// What the target will lack, as far as it is found.
+    pub(super) fn omissions(&self) -> &Omissions {
+        &self.omissions
+    }
+
+    /// How many problems are listed so far.
+    pub(super) fn count(&self) -> usize {
+        self.problems.len()
+    }
+
+    /// Says of all problems after the first `known` ones where they were found.
+    pub(super) fn name_place(&mut self, known: usize, place: &str) {
+        for problem in &mut self.problems[known..] {
+            problem.why = format!("in {place}: {}", problem.why);
+        }
+    }
+
+    /// Whether anything prevents a migration so far.
+    pub(super) fn prevented(&self) -> bool {
+        !self.problems.is_empty()
+    }
+
+    /// The lists.
+    pub(super) fn finish(mut self) -> (Vec<Problem>, Notes) {
+        if let Some(first) = self.problems.iter_mut().find(|problem| problem.kind() == Some(ProblemKind::Archived)) {
+            first.why = format!("{} (archived objects that planning had to read: {})", first.why, self.archived);
+            first.next = location::RESTORE.to_owned();
+        }
+        for (code, seen) in self.seen {
+            if seen > MAX_OF_ONE_CODE {
+                self.notes.push(SourceNote::UnlistedProblems { count: seen - MAX_OF_ONE_CODE, code: code.to_string() });
+            }
+        }
+        self.notes.extend(self.omissions.entries().iter().cloned());
+        (self.problems, self.notes)
+    }
+}
+
+/// Refuses a table whose files have a format that is not supported.
+pub(crate) fn unsupported(name: &str, why: &str, findings: &mut Findings) {
+    findings.problem(
+        Code::FormatUnsupported,
+        format!("The table's format is {name}"),
+        format!(
+            "{why}; Parquet, ORC, Avro, text (LazySimpleSerDe, MultiDelimitSerDe, RegexSerDe, OpenCSVSerde) and JSON can be migrated, and so can \
+             SequenceFile and RCFile whose description names the input format and one of Hive's text or binary SerDes"
+        ),
+        "Copy the table to Parquet in Hive first, or leave it out",
+    );
+}

@@ -1,0 +1,243 @@
+//! Lists the folders of a Hive table as a recursive removal would: hidden files too, and no link is followed. A folder that
+//! is set aside is listed where it is now, and its files keep their ids.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use skein_engine_storage::fingerprint::Identity;
+use skein_engine_storage::places::{self, Places};
+use skein_model::data_plane::Failure;
+use skein_model::lifecycle::{
+    ContentsRequest, FileId, PartitionScope, SourceContents, SourceFolder, StoredFile, set_aside_folder,
+};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::SourceFile;
+
+use super::hive::{DeclaredFolder, METADATA_LOCATION, TableLocator};
+use super::{ConnectionStorage, links, outermost};
+use crate::HiveSource;
+use crate::delta::footprint::LoggedFiles;
+use crate::listing::MAX_FILES;
+use crate::location::names::LOG_FOLDER;
+use crate::location::{self, Roots, forbidden, unreadable};
+use crate::opaque::OpaqueTable;
+
+/// Each data file may have a checksum file and a marker beside it.
+const MAX_ENTRIES: usize = 3 * MAX_FILES;
+const NANOS_PER_MILLI: u64 = 1_000_000;
+
+struct WalkedFile {
+    path: PathBuf,
+    identity: Identity,
+    /// As [`StoredFile::changed_at`].
+    changed_at: u64,
+}
+
+pub(super) fn of_hive_table(
+    source: &HiveSource,
+    storage: &ConnectionStorage,
+    request: &ContentsRequest,
+) -> Result<SourceContents, Failure> {
+    let dataset = &request.dataset;
+    let description = match source.told(dataset, false, &PartitionScope::All) {
+        Err(failure) if failure.code() == Code::NotFound => None,
+        told => told?.0,
+    };
+    let described = description.as_ref().and_then(|description| description.tables.get(dataset));
+    let described = described.filter(|table| !table.properties.contains_key(METADATA_LOCATION));
+    let locator = TableLocator::new(source);
+    let failed = |problem: Problem| location::failure(problem.of(dataset));
+    let declared = locator.folders(dataset, described).map_err(failed)?;
+    let members = match described {
+        Some(table) if request.is_opaque => OpaqueTable::open(source, dataset, table).map_err(failed)?.members()?,
+        _ => BTreeMap::new(),
+    };
+    Ok(SourceContents {
+        members,
+        has_table: described.is_some() || !declared.is_empty(),
+        is_relocated: declared.iter().any(|folder| folder.original.is_some()),
+        ..list(&locator, storage, request, &declared).map_err(failed)?
+    })
+}
+
+fn list(
+    locator: &TableLocator<'_>,
+    storage: &ConnectionStorage,
+    request: &ContentsRequest,
+    declared: &[DeclaredFolder],
+) -> Result<SourceContents, Problem> {
+    let real = |path: &Path| links::resolve(path).map(|found| found.path).map_err(|error| unreadable(path, &error));
+    let planned = real(Path::new(&request.location))?;
+    let current = declared.first().map_or_else(|| Ok(planned.clone()), |folder| real(&folder.path))?;
+    let mut has_manifests = BTreeMap::new();
+    for folder in declared {
+        has_manifests.insert(real(&folder.path)?, folder.has_manifests);
+    }
+    let mut folders: BTreeSet<PathBuf> = has_manifests.keys().chain([&planned]).cloned().collect();
+    for folder in &request.folders {
+        folders.insert(real(Path::new(folder))?);
+    }
+
+    let places = locator.roots.places();
+    let mut contents = SourceContents::default();
+    for folder in outermost(folders) {
+        let failed = |error: io::Error| unreadable(&folder, &error);
+        let is_absent = folder.is_absolute() && !folder.try_exists().map_err(failed)?;
+        if !is_absent && !locator.roots.hold(&folder) {
+            return Err(forbidden(&folder));
+        }
+        let exists = is_present(places, &folder).map_err(failed)?;
+        let hidden = existing_set_aside_folder(&locator.roots, &folder).map_err(failed)?;
+        let stored_at =
+            if exists { Some(folder.clone()) } else { moved_to(&locator.roots, &folder).map_err(failed)? };
+        let is_file = stored_at.as_deref().is_some_and(|place| places.single_file(place).is_some());
+        let mut found = Vec::new();
+        for place in outermost(stored_at.iter().chain(&hidden).cloned().collect()) {
+            if is_file && stored_at.as_ref() == Some(&place) {
+                found.push(WalkedFile::at(place.clone(), places.identity(&place).map_err(failed)?));
+            } else {
+                found.extend(files_below(places, &place).map_err(failed)?);
+            }
+        }
+        let stored_at = stored_at.unwrap_or_else(|| folder.clone());
+        let log_folder = stored_at.join(LOG_FOLDER);
+        let has_log = !request.is_opaque && found.iter().any(|file| file.path.starts_with(&log_folder));
+        let logged = if has_log { LoggedFiles::read(&locator.roots, &stored_at)? } else { None };
+        let mut single_file = None;
+        for file in found {
+            // `original` is where the table has the file, and `path` is how a message names it.
+            let (original, path) = match file.path.strip_prefix(&stored_at) {
+                Ok(_) if is_file => (folder.clone(), folder.as_path()),
+                Ok(below) => (folder.join(below), below),
+                Err(_) => (file.path.clone(), file.path.as_path()),
+            };
+            let path = path.to_string_lossy().into_owned();
+            let listed_as = if is_file && original == folder {
+                single_file = Some(file.id_across_renames(&folder));
+                None
+            } else {
+                [&current, &planned].into_iter().find_map(|root| original.strip_prefix(root).ok())
+            };
+            let may_be_manifest = original.ancestors().find_map(|above| has_manifests.get(above)) == Some(&true);
+            let deleted = logged.as_ref().and_then(|logged| logged.deleted_rows(&path));
+            let is_auxiliary = logged.as_ref().is_some_and(|logged| logged.is_auxiliary(&path));
+            contents.files.push(StoredFile {
+                key: storage.key(&file.path),
+                path,
+                id: SourceFile { deleted, ..file.as_listed(listed_as.unwrap_or(&original)) }.id(),
+                bytes: file.identity.bytes,
+                changed_at: file.changed_at,
+                is_manifest: is_auxiliary || may_be_manifest && is_manifest(locator, &file.path),
+            });
+        }
+        contents.folders.push(SourceFolder {
+            location: folder.to_string_lossy().into_owned(),
+            key: storage.key(&folder),
+            exists,
+            is_set_aside: hidden.is_some(),
+            single_file,
+        });
+    }
+    contents.files.sort_by(|one, other| one.key.cmp(&other.key));
+    Ok(contents)
+}
+
+/// Whether a folder or a file is at `place`.
+fn is_present(places: &Places, place: &Path) -> io::Result<bool> {
+    Ok(places.exists(place)? || places.single_file(place).is_some())
+}
+
+/// The hidden folder in which `place` is set aside, if there is one that the connection may read.
+fn existing_set_aside_folder(roots: &Roots, place: &Path) -> io::Result<Option<PathBuf>> {
+    match set_aside_folder(&place.to_string_lossy()).map(PathBuf::from) {
+        Some(hidden) if roots.hold(&hidden) && !hidden.is_symlink() && roots.places().exists(&hidden)? => {
+            Ok(Some(hidden))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Where the missing `place` is now, if it was set aside by itself or with a folder around it.
+fn moved_to(roots: &Roots, place: &Path) -> io::Result<Option<PathBuf>> {
+    let can_be_set_aside = set_aside_folder(&place.to_string_lossy()).is_some();
+    let (Some(parent), Some(name)) = (place.parent(), place.file_name()) else { return Ok(None) };
+    if !can_be_set_aside || !roots.hold(parent) {
+        return Ok(None);
+    }
+    let parent = if roots.places().exists(parent)? { Some(parent.to_owned()) } else { moved_to(roots, parent)? };
+    let Some(beside) = parent.map(|parent| parent.join(name)) else { return Ok(None) };
+    let hidden = existing_set_aside_folder(roots, &beside)?.map(|hidden| hidden.join(name));
+    for candidate in hidden.into_iter().chain([beside]) {
+        if !candidate.is_symlink() && is_present(roots.places(), &candidate)? {
+            return Ok(Some(candidate));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether a file names nothing but locations that the connection reads. Any other file may hold rows.
+fn is_manifest(locator: &TableLocator<'_>, file: &Path) -> bool {
+    let is_location = |path: &PathBuf| links::resolve(path).is_ok_and(|real| locator.roots.hold(&real.path));
+    locator.named_by_manifest(file).is_ok_and(|named| named.iter().all(is_location))
+}
+
+impl WalkedFile {
+    fn at(path: PathBuf, identity: Identity) -> Self {
+        Self { path, changed_at: identity.modified_nanos / NANOS_PER_MILLI, identity }
+    }
+
+    /// A rename changes the status time of a local file, which follows the inode number in its version.
+    fn id_across_renames(&self, path: &Path) -> FileId {
+        let mut file = self.as_listed(path);
+        if path.is_absolute() {
+            file.version.truncate(file.version.find('-').unwrap_or(0));
+        }
+        file.id()
+    }
+
+    fn as_listed(&self, path: &Path) -> SourceFile {
+        SourceFile {
+            path: path.to_string_lossy().into_owned(),
+            bytes: self.identity.bytes,
+            modified_nanos: self.identity.modified_nanos,
+            version: self.identity.version.clone(),
+            partition: Vec::new(),
+            rows: None,
+            row_groups: Vec::new(),
+            deleted: None,
+        }
+    }
+}
+
+fn files_below(places: &Places, folder: &Path) -> io::Result<Vec<WalkedFile>> {
+    if places::object(folder).is_none() {
+        return places::complete(files_on_disk(folder)?, MAX_ENTRIES);
+    }
+    let objects = places.all_objects_below(folder, MAX_ENTRIES)?;
+    Ok(objects.into_iter().map(|(path, identity)| WalkedFile::at(path, identity)).collect())
+}
+
+fn files_on_disk(folder: &Path) -> io::Result<Vec<WalkedFile>> {
+    let mut files = Vec::new();
+    let mut open = vec![(folder.to_owned(), 0)];
+    while files.len() < MAX_ENTRIES
+        && let Some((folder, moved_at)) = open.pop()
+    {
+        for entry in fs::read_dir(folder)? {
+            let path = entry?.path();
+            let found = path.symlink_metadata()?;
+            let status_millis = found.ctime() * 1_000 + found.ctime_nsec() / 1_000_000;
+            let changed_at = u64::try_from(status_millis).unwrap_or(0).max(moved_at);
+            if found.is_dir() {
+                // Moving a folder changes its status time alone, and no time of its files.
+                let was_moved = (found.ctime(), found.ctime_nsec()) != (found.mtime(), found.mtime_nsec());
+                open.push((path, if was_moved { changed_at } else { moved_at }));
+            } else if found.is_file() {
+                files.push(WalkedFile { path, identity: Identity::of(&found), changed_at });
+            }
+        }
+    }
+    Ok(files)
+}

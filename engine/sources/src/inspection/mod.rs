@@ -1,0 +1,529 @@
+//! Looks at one table: location, format, columns, files.
+//!
+//! In: a connection, a table's name. Out: [`Seen`], and everything that matters as problems and notes.
+//! Not here: each of these steps (`location`, `format`, `columns`, `text_table`, `listing`, `seen_files`).
+
+pub(crate) mod avro_table;
+mod column_order;
+mod folder_values;
+mod known_columns;
+mod misfits;
+mod other_formats;
+mod plain_names;
+mod plain_table;
+mod record_table;
+mod table;
+mod text_table;
+pub(crate) mod transactional;
+
+use arrow::datatypes::DataType as ArrowType;
+use skein_engine_formats::avro::TableSchema;
+use skein_engine_formats::kind::{Format, RecordSerde, Records, SelfDescribing};
+use skein_engine_formats::magic::Magic;
+use skein_engine_formats::schema::reading::{Reading, Typing};
+use skein_engine_formats::text::plain::PlainSettings;
+use skein_model::connection::{FolderKind, HiveVersion};
+use skein_model::ids::TableName;
+use skein_model::note::{ColumnNote, ListingNote, SourceNote};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::{AvroFormat, DescribedBy, OrcFormat, ParquetFormat, ReadOptions, SourceColumn, SourceFormat};
+use skein_model::time::zone::Zone;
+use skein_model::transactional::AcidState;
+use skein_model::types::DataType;
+
+use super::columns;
+use super::delta::DeltaTable;
+use super::description::known::keepers::{COPY_TO_PLAIN, ManagedFormat};
+use super::description::known::properties;
+use super::description::own_format::OwnFormat;
+use super::description::{Description, TableDescription, declared_format, metastore, projection, table_reading, views};
+use super::findings::{Findings, unsupported};
+use super::hive::HiveSource;
+use super::listing::{self, Listing, Partitions, described_partitions};
+use super::location::{Located, Roots, unrelated};
+use super::seen::Seen;
+use super::seen_files::{Tails, first_magic};
+use text_table::Lines;
+
+/// One look at one table.
+pub(super) struct Inspector<'a> {
+    pub(super) source: &'a HiveSource,
+    pub(super) dataset: &'a TableName,
+    pub(super) description: Option<&'a Description>,
+    pub(super) described_by: DescribedBy,
+    pub(super) roots: Roots,
+    pub(super) coverage: listing::Coverage<'a>,
+    pub(super) reading: &'a ReadOptions,
+}
+
+impl Inspector<'_> {
+    /// Looks at the table; stops where nothing more can be known.
+    pub(super) fn at_table(&self, findings: &mut Findings) -> Seen {
+        let described = self.description.and_then(|description| description.tables.get(self.dataset));
+        let mut seen = Seen::nothing(self.described_by.clone());
+        seen.documentation = described.map(|table| table.documentation.clone()).unwrap_or_default();
+        match (DeltaTable::find(self.source, self.dataset, described, &self.roots), described) {
+            (_, Some(table)) if self.source.is_opaque(table, self.reading) => {}
+            (Err(problem), _) => findings.add(problem),
+            (Ok(Some(delta)), _) => {
+                delta.inspect(self.coverage.scope, &mut seen, findings).unwrap_or_else(|problem| findings.add(problem))
+            }
+            (Ok(None), Some(table)) => self.at_described(table, &mut seen, findings),
+            (Ok(None), None) => self.at_folder(&mut seen, findings),
+        }
+        let is_renamed =
+            described.is_none() && matches!(&seen.format, Some(SourceFormat::Parquet(format)) if format.by_position);
+        if !self.reading.names.is_empty() && !is_renamed {
+            let why = "it needs a table without a description whose Parquet files all have the same columns, the named ones among them";
+            findings.problem(
+                Code::RuleInapplicable,
+                "source.read.rename",
+                why,
+                "Correct the names, or rewrite the files",
+            );
+        }
+        columns::report_ambiguous(&seen.columns, findings);
+        seen.format = seen.format.map(SourceFormat::guarded);
+        if let Some(table) = described.filter(|table| !table.attachments.is_empty()) {
+            findings.note(SourceNote::AttachmentsLeftBehind { attachments: table.attachments.clone() });
+        }
+        if !findings.prevented() {
+            self.note_misfits(&seen, findings);
+        }
+        seen
+    }
+
+    fn at_described(&self, table: &TableDescription, seen: &mut Seen, findings: &mut Findings) {
+        if table.is_view() {
+            return views::refuse(self.dataset, table, findings);
+        }
+        if let Some((keeper, told)) = ManagedFormat::of_table(table).filter(|_| table.acid.is_none()) {
+            return keeper.refuse(&told, findings);
+        }
+        let named = declared_format::described(table);
+        if let Some(Format::Other(name)) = &named {
+            return unsupported(name, "the table description says so", findings);
+        }
+        if let Some(unknown) = named.as_ref().and_then(|format| properties::unknown(format, &table.properties)) {
+            return findings.add(properties::refused(&unknown));
+        }
+        if let Some(Err(why)) = &table.spark_reader {
+            let next = "Copy the table to Parquet with Spark first";
+            return findings.problem(
+                Code::FormatUnsupported,
+                "The table of Spark's own reader is not supported",
+                why,
+                next,
+            );
+        }
+        let located = match self.source.locate(self.dataset, Some(table), &self.roots) {
+            Ok(located) => located,
+            Err(problem) => return findings.add(problem),
+        };
+        seen.location = located.path.display().to_string();
+        // Without a class, the files' first bytes decide later on.
+        let may_be_avro = matches!(named, None | Some(Format::SelfDescribing(SelfDescribing::Avro)));
+        let avro = match may_be_avro.then(|| self.avro_schema(table)).transpose() {
+            Ok(avro) => avro.flatten(),
+            Err(problem) => return findings.add(problem),
+        };
+        let file_columns = match &avro {
+            Some((_, schema)) => avro_table::columns(schema, findings),
+            None => columns::typed(&table.columns.columns, findings),
+        };
+        let partition_columns =
+            columns::typed(&described_partitions::ordered_keys(table, &located, self.roots.places()), findings);
+        if findings.prevented() || !self.has_folder(table, &located, findings) {
+            return;
+        }
+        if file_columns.is_empty() && table.plain.is_none() {
+            return findings.problem(
+                Code::NoSchema,
+                "The table has no columns",
+                "the table description names none",
+                "Describe its columns",
+            );
+        }
+        if let Some(placed) = table.placed.as_ref().filter(|_| !projection::is_enabled(table)) {
+            metastore::report(placed, findings);
+        }
+        let partitions = described_partitions::of(Some(table), &located.path, partition_columns.clone(), findings);
+        let acid = table.acid.as_ref();
+        let mut listing = listing::list(
+            &located,
+            &self.roots,
+            (&partitions, self.coverage),
+            &self.source.subfolders(self.dataset, Some(table), self.reading),
+            acid,
+            findings,
+        );
+        if projection::is_enabled(table) {
+            findings.add_reason(Code::LocationForbidden, "the table's partition projection puts a partition there");
+        }
+        if table.buckets > 0 {
+            findings.note(SourceNote::Bucketed { buckets: table.buckets });
+        }
+        if let Some(settings) = &table.plain {
+            if let Some(columns) = self.plain(settings, file_columns, &listing, seen, findings) {
+                seen.columns = with_partitions(columns, partition_columns);
+            }
+            return;
+        }
+        let others = other_formats::split_off(&mut listing);
+        if acid.is_some_and(|state| !state.insert_only) && !others.is_empty() {
+            let why = "a partition has another SerDe or other properties than the table";
+            return findings.add(listing::transactional::refusal(&seen.location, why, COPY_TO_PLAIN));
+        }
+        let own = (!others.is_empty()).then(|| table.with_format(&OwnFormat::of_table(table)));
+        let table = own.as_ref().unwrap_or(table);
+        let format = match named {
+            Some(format) => format,
+            None => match first_magic(self.roots.places(), &listing, findings) {
+                Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
+                Some(Magic::SelfDescribing(format)) => Format::SelfDescribing(format),
+                None => Format::SelfDescribing(SelfDescribing::Parquet),
+                Some(Magic::Packed(_) | Magic::Unknown) => Format::Text,
+            },
+        };
+        let keys: Vec<String> = partition_columns.iter().map(|(name, _)| name.clone()).collect();
+        let file_columns = match format {
+            Format::SelfDescribing(SelfDescribing::Avro) => {
+                self.avro(avro, table, file_columns, &keys, &listing, seen, findings)
+            }
+            format => self.at_files(format, table, file_columns, &keys, &listing, seen, findings),
+        };
+        if let Some(file_columns) = file_columns {
+            if !others.is_empty() && !findings.prevented() {
+                self.at_own_formats(others, table, &file_columns, &keys, seen, findings);
+                // The files have other positions now.
+                seen.absent_columns.clear();
+            }
+            seen.columns = with_partitions(file_columns, partition_columns);
+        }
+        if let Some(state) = acid.filter(|_| !findings.prevented()) {
+            self.at_snapshot(state, &listing, seen, findings);
+        }
+    }
+
+    /// Looks at files of any format but Avro. Returns the columns as their reader shows them.
+    #[expect(clippy::too_many_arguments, reason = "one step of the inspection, cut out for its length")]
+    fn at_files(
+        &self,
+        format: Format,
+        table: &TableDescription,
+        columns: Vec<(String, DataType)>,
+        keys: &[String],
+        listing: &Listing,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Option<Vec<(String, DataType)>> {
+        let knows_unions = matches!(
+            format,
+            Format::Text
+                | Format::SelfDescribing(SelfDescribing::Orc)
+                | Format::Records(Records { serde: RecordSerde::Delimited, .. })
+        );
+        if table.has_unions() && !knows_unions {
+            let why = "it is read from ORC, Avro and delimited text";
+            findings.problem(
+                Code::TypeUnsupported,
+                "A column has a uniontype",
+                why,
+                "Copy the table to ORC in Hive first",
+            );
+            return None;
+        }
+        match format {
+            Format::SelfDescribing(format) => self.self_told(format, table, columns, keys, listing, seen, findings),
+            Format::Text => self.text(Lines::Delimited, table, columns, listing, seen, findings),
+            Format::OpenCsv => self.text(Lines::OpenCsv, table, columns, listing, seen, findings),
+            Format::JsonLines => self.text(Lines::Json, table, columns, listing, seen, findings),
+            Format::Lines(serde) => self.text(Lines::Other(serde), table, columns, listing, seen, findings),
+            Format::Records(records) => self.records(records, table, columns, listing, seen, findings),
+            Format::Other(name) => {
+                unsupported(&name, "the table description says so", findings);
+                None
+            }
+        }
+    }
+
+    /// Adds the snapshot of a transactional table to what was `seen` of its files.
+    fn at_snapshot(&self, state: &AcidState, listing: &Listing, seen: &mut Seen, findings: &mut Findings) {
+        let DescribedBy::Metastore { said } = seen.described_by else { unreachable!("only a metastore has write ids") };
+        let (places, files) = (self.roots.places(), &mut seen.files);
+        match transactional::snapshot(places, self.dataset, &seen.location, state, &listing.acid, files, findings) {
+            Ok(snapshot) => seen.described_by = DescribedBy::TransactionalMetastore { said, snapshot: snapshot.into() },
+            Err(problem) => findings.add(problem),
+        }
+    }
+
+    /// Fills in what Parquet and ORC files tell.
+    #[expect(clippy::too_many_arguments, reason = "one step of the look, cut out for its length")]
+    pub(super) fn self_told(
+        &self,
+        format: SelfDescribing,
+        table: &TableDescription,
+        columns: Vec<(String, DataType)>,
+        keys: &[String],
+        listing: &Listing,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Option<Vec<(String, DataType)>> {
+        let mut tails = Tails::read(self.roots.places(), format, listing, findings);
+        // A stored timestamp may be converted to another type.
+        let stores_times = tails
+            .known
+            .iter()
+            .flat_map(|tail| &tail.schema.fields)
+            .any(|field| matches!(field.data_type(), ArrowType::Timestamp(..)));
+        let zone = self
+            .writer_zone(&columns)
+            .or_else(|| self.source.writer_zone(self.dataset).filter(|_| stores_times).cloned());
+        let version = self.source.hive_version();
+        let otherwise = format == SelfDescribing::Orc
+            && tails.known.iter().any(|tail| !tail.schema.is_nameless() && tail.schema.is_ordered_otherwise(&columns));
+        let ordered = otherwise && table_reading::orders_orc(&table.properties, version);
+        let planned = match format {
+            SelfDescribing::Orc => SourceFormat::Orc(table_reading::of_orc(table, version, ordered, zone)),
+            _ => {
+                // The description has the partition's own columns if there are any, and `columns` are the table's.
+                let own =
+                    columns::typed(&table.columns.columns, findings).into_iter().filter(|own| !columns.contains(own));
+                SourceFormat::Parquet(ParquetFormat {
+                    partition_types: own.collect(),
+                    keeps_instants: self.keeps_instants(&columns, &tails),
+                    ..table_reading::of_parquet(table, version, zone)
+                })
+            }
+        };
+        let reading = Reading { keeps_instants: self.reading.instants, ..Reading::of(&planned) };
+        let nameless = format == SelfDescribing::Orc && tails.known.iter().any(|tail| tail.schema.is_nameless());
+        if reading.positional_levels > 0 || nameless {
+            let why = if ordered {
+                "Hive 4 finds the columns of ORC by their order in the files, and some have other names there"
+            } else if reading.positional_levels > 0 {
+                "the table's properties say that columns are found by their order in the files"
+            } else {
+                "some files do not name their columns, so that only their order tells which is which"
+            };
+            if !table.columns.ordered {
+                findings.problem(
+                    Code::DescriptionInvalid,
+                    "The order of the columns is not known: the description has sorted their names",
+                    why,
+                    "Describe the columns as a list of {\"name\", \"type\"} in the order of the table's definition",
+                );
+                return None;
+            }
+            findings.note(ColumnNote::ReadByPosition { why: why.to_owned() });
+        } else if otherwise && table_reading::orders_orc(&table.properties, HiveVersion::V4) && version.is_any() {
+            findings.note(ColumnNote::ReadByName);
+        }
+        let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
+        tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
+        let unreadable = columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
+        seen.files = tails.files(listing);
+        seen.absent_columns = tails.absent(names.iter().copied());
+        // Without a problem, each file has its tail.
+        for column in unreadable.into_iter().filter(|_| tails.known.len() == listing.files.len()) {
+            self.expect_only_nulls(&column, &planned, &columns, listing, &seen.files, findings);
+        }
+        seen.misread =
+            columns::adoption::misread(Some(&planned), (&columns, keys), &seen.files, tails.by_file(listing));
+        seen.format = Some(planned);
+        metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
+        Some(columns)
+    }
+
+    /// Fills in what Avro files tell.
+    #[expect(clippy::too_many_arguments, reason = "one step of the look, cut out for its length")]
+    pub(super) fn avro(
+        &self,
+        own: Option<(String, TableSchema)>,
+        table: &TableDescription,
+        columns: Vec<(String, DataType)>,
+        keys: &[String],
+        listing: &Listing,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Option<Vec<(String, DataType)>> {
+        let mut tails = Tails::read(self.roots.places(), SelfDescribing::Avro, listing, findings);
+        let columns: Vec<(String, DataType)> =
+            columns.into_iter().map(|(name, data_type)| (name, avro_table::shown(&data_type))).collect();
+        let mut format = table_reading::of_avro(table, self.source.hive_version(), self.writer_zone(&columns));
+        format.keeps_instants = self.keeps_instants(&columns, &tails);
+        let schema = match own {
+            Some((text, schema)) => {
+                format = AvroFormat { schema: Some(text), case_sensitive: false, ..format };
+                schema
+            }
+            None => {
+                let described = columns.iter().map(|(name, data_type)| (name.as_str(), data_type));
+                TableSchema::of_columns(described, format.case_sensitive)
+            }
+        };
+        let paths = tails.paths(listing);
+        avro_table::fit(&schema, &columns, &mut tails, &paths, findings);
+        if !findings.prevented() {
+            let reading = Reading { keeps_instants: self.reading.instants, ..Reading::of_avro(&format) };
+            columns::check(SelfDescribing::Avro, &columns, keys, &tails.known, &paths, reading, findings);
+        }
+        seen.format = Some(SourceFormat::Avro(format));
+        seen.files = tails.files(listing);
+        metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
+        Some(columns)
+    }
+
+    /// A table's own Avro schema, with its text.
+    pub(super) fn avro_schema(&self, table: &TableDescription) -> Result<Option<(String, TableSchema)>, Problem> {
+        let text = avro_table::schema_text(table, &self.roots, &self.source.description_folder())?;
+        text.map(|text| Ok((text.clone(), avro_table::parse(&text)?))).transpose()
+    }
+
+    /// The zone of writers that do not name theirs, where that matters.
+    pub(super) fn writer_zone(&self, columns: &[(String, DataType)]) -> Option<Zone> {
+        let matters = columns.iter().any(|(_, data_type)| data_type.has_timestamps());
+        matters.then(|| self.source.writer_zone(self.dataset)).flatten().cloned()
+    }
+
+    /// Only where the wall clock would be another value, so that all other plans keep their form.
+    fn keeps_instants(&self, columns: &[(String, DataType)], tails: &Tails) -> bool {
+        let is_zoned = self.source.writer_zone(self.dataset).is_some_and(|zone| !zone.is_utc());
+        self.reading.instants
+            && columns.iter().any(|(_, data_type)| data_type.has_timestamps())
+            && (is_zoned || tails.known.iter().any(|tail| !matches!(tail.calendar.clock(None), Ok(None))))
+    }
+
+    /// Whether to go on without a folder: Hive shows an empty table then, unless partitions say that data is missing.
+    fn has_folder(&self, table: &TableDescription, located: &Located, findings: &mut Findings) -> bool {
+        // Where partitions have places of their own, those decide.
+        if located.exists || table.placed.is_some() || projection::is_enabled(table) {
+            return true;
+        }
+        let partitions = table.partitions.as_ref().map_or(0, Vec::len);
+        if partitions > 0 {
+            findings.problem(
+                Code::SourceUnreadable,
+                format!("{} does not exist", located.path.display()),
+                format!("the description has {partitions} partitions of the table"),
+                "Check the location, and whether its disk is mounted",
+            );
+            return false;
+        }
+        findings.note(ListingNote::MissingFolder { location: located.path.display().to_string() });
+        true
+    }
+
+    fn at_folder(&self, seen: &mut Seen, findings: &mut Findings) {
+        let located = match self.source.locate(self.dataset, None, &self.roots) {
+            Ok(located) => located,
+            Err(problem) => return findings.add(problem),
+        };
+        seen.location = located.path.display().to_string();
+        let listing = listing::list(
+            &located,
+            &self.roots,
+            (&Partitions::FromFolders, self.coverage),
+            &self.source.subfolders(self.dataset, None, self.reading),
+            None,
+            findings,
+        );
+        if listing.keys.is_empty()
+            && self.source.free_layout().is_some_and(|config| config.layout != Some(FolderKind::Table))
+        {
+            let files: Vec<_> = listing.files.iter().map(|file| file.path.as_path()).collect();
+            let compares_files = self.source.free_layout().is_some_and(|config| config.layout.is_some());
+            if compares_files
+                && self.source.csv_header() != Some(false)
+                && let Some(problem) = unrelated::refusal(self.roots.places(), &located.path, &files)
+            {
+                return findings.add(problem);
+            }
+            if let Some(note) = unrelated::doubt(&files) {
+                findings.first_note(note);
+            }
+        }
+        let format = match first_magic(self.roots.places(), &listing, findings) {
+            Some(Magic::SelfDescribing(format)) => format,
+            Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
+            Some(Magic::Packed(_) | Magic::Unknown) => {
+                if let Some(columns) = self.plain(&PlainSettings::default(), Vec::new(), &listing, seen, findings) {
+                    let keys = listing.keys.iter().map(|key| (key.clone(), DataType::String)).collect();
+                    seen.columns = with_partitions(columns, keys);
+                }
+                return;
+            }
+            None if findings.prevented() => return,
+            None => {
+                let why =
+                    "it has no data file to read them from; empty files and names that begin with _ or . are left out";
+                return findings.problem(
+                    Code::NoSchema,
+                    "Nothing describes the table's columns",
+                    why,
+                    "Describe the table, or leave it out",
+                );
+            }
+        };
+        let mut tails = Tails::read(self.roots.places(), format, &listing, findings);
+        columns::parquet_types::read_long_times_as_durations(&mut tails.known);
+        let by_position = format == SelfDescribing::Parquet && tails.rename(&self.reading.names, &listing.keys);
+        let typing = match format {
+            SelfDescribing::Parquet if self.reading.file_types => Typing::FileTypes,
+            SelfDescribing::Parquet => Typing::Footers,
+            SelfDescribing::Orc | SelfDescribing::Avro => Typing::Hive,
+        };
+        let reading = Reading {
+            typing,
+            writer_zone: self.source.writer_zone(self.dataset),
+            keeps_instants: self.reading.instants,
+            ..Reading::default()
+        };
+        let paths = tails.paths(&listing);
+        let mut unread = listing.keys.clone();
+        if format == SelfDescribing::Parquet && !by_position {
+            unread.extend(columns::parquet_types::unreadable(&self.reading.dropped, &tails.known, findings));
+        }
+        let mut columns = columns::from_tails(format, &unread, &tails.known, &paths, reading, findings);
+        // Renamed columns are read by position, so the files decide which columns there are.
+        if let Some(known) = self.reading.known.as_deref().filter(|_| !by_position) {
+            columns = known_columns::complete(columns, known, &unread, &tails.known, findings);
+        }
+        let writer_time_zone = self.writer_zone(&columns);
+        let keeps_instants = self.keeps_instants(&columns, &tails);
+        seen.format = Some(match format {
+            SelfDescribing::Parquet => SourceFormat::Parquet(ParquetFormat {
+                by_position,
+                writer_time_zone,
+                keeps_instants,
+                ..Default::default()
+            }),
+            SelfDescribing::Orc => SourceFormat::Orc(OrcFormat { writer_time_zone, ..Default::default() }),
+            SelfDescribing::Avro => {
+                SourceFormat::Avro(AvroFormat { writer_time_zone, keeps_instants, ..Default::default() })
+            }
+        });
+        seen.files = tails.files(&listing);
+        let by_file = tails.by_file(&listing);
+        self.compare_with_folders(
+            &listing,
+            seen,
+            |file, key| columns::parquet_types::in_file(by_file[file]?, key),
+            findings,
+        );
+        let mut keys =
+            columns::parquet_types::of_partitions(&listing.keys, &tails.known, &seen.files, typing, findings);
+        if let Some(known) = self.reading.known.as_deref().filter(|_| typing == Typing::FileTypes) {
+            known_columns::keep_partition_types(&mut keys, known, &seen.files);
+        }
+        seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
+        seen.misread =
+            columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, by_file);
+        seen.columns = with_partitions(columns, keys);
+    }
+}
+
+fn with_partitions(columns: Vec<(String, DataType)>, partitions: Vec<(String, DataType)>) -> Vec<SourceColumn> {
+    let column = |partition| move |(name, data_type)| SourceColumn { name, data_type, partition };
+    columns.into_iter().map(column(false)).chain(partitions.into_iter().map(column(true))).collect()
+}

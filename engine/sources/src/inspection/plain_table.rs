@@ -1,0 +1,300 @@
+//! Inspects a table of CSV or JSON lines that is not Hive's: surveys its files, and says how they were understood.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use skein_engine_formats::tails::beside_each_other_numbered;
+use skein_engine_formats::text::TextError;
+use skein_engine_formats::text::plain::{self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError};
+use skein_model::note::{NameList, TextNote};
+use skein_model::omission::Omission;
+use skein_model::problem::{Code, Problem};
+use skein_model::source::{
+    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFormat,
+};
+use skein_model::types::StructField;
+
+use super::plain_names::{ColumnNames, DESCRIBE, EarlierFiles, MAX_NOTED, SPLIT, check_described};
+use super::text_table::Columns;
+use super::{Inspector, Seen, known_columns};
+use crate::findings::Findings;
+use crate::listing::{Found, Listing};
+use crate::read::failures::decode_failure;
+use crate::seen_files::source_file;
+
+/// Rows of each CSV file that are read where the description leaves nothing to infer.
+const SAMPLED_ROWS: u64 = 100;
+/// Files whose surveys are held at once.
+const FILES_AT_ONCE: usize = 256;
+const NO_HEADER: &str = "If it is data, add --header false (a connection's `csvHeader`, a description's `header`)";
+
+/// The surveys of all files, merged.
+#[derive(Default)]
+struct TableSurvey {
+    fields: SeenFields,
+    /// The formats, each with the positions of its files. The first is the table's.
+    formats: Vec<(PlainFormat, Vec<u32>)>,
+    files: Vec<SourceFile>,
+    /// Remarks, each with the first file that it is true of.
+    remarks: BTreeMap<&'static str, String>,
+    has_evident_header: bool,
+    /// For each file, the partition keys that it has as columns too.
+    stored_keys: Vec<Vec<SourceColumn>>,
+}
+
+impl Inspector<'_> {
+    /// Fills in the format and the files. Returns the `described` columns, or inferred ones if there are none.
+    pub(super) fn plain(
+        &self,
+        settings: &PlainSettings,
+        described: Columns,
+        listing: &Listing,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Option<Columns> {
+        let encoding = self.reading.encoding.clone().or_else(|| settings.encoding.clone());
+        let header = settings.header.or(self.source.csv_header());
+        let settings = PlainSettings { encoding, header, ..settings.clone() };
+        // An assessment counts the files of a refused table, too.
+        seen.files = listing.files.iter().map(|found| source_file(found, None)).collect();
+        let survey = self.survey(&settings, &described, listing, findings);
+        let survey = survey.map_err(|problem| findings.add(problem)).ok()?;
+        for (format, files) in &survey.formats {
+            findings.note(format_note(format, files.len()));
+        }
+        let known = self.reading.known.as_deref();
+        let columns = if described.is_empty() {
+            let is_published = known.is_some_and(|known| known.purpose != InspectionPurpose::Comparison);
+            if survey.fields.names().is_empty() && !is_published {
+                let next = format!("Leave it out, or {DESCRIBE}");
+                findings.problem(Code::NoSchema, "Nothing describes the table's columns", "its files are blank", next);
+                return None;
+            }
+            // A first row that has only the known table's names is a header.
+            let known_names = self.known_names();
+            let is_first_row_known = survey.fields.names().iter().all(|name| known_names.has(name));
+            let is_doubtful = survey.is_csv() && header.is_none() && !survey.has_evident_header;
+            if is_doubtful && !is_first_row_known {
+                findings
+                    .first_note(TextNote::HeaderAssumed { columns: NameList::first(MAX_NOTED, survey.fields.names()) });
+            }
+            inferred(&survey, known, &listing.keys, findings)
+        } else {
+            if settings.header != Some(false) && !survey.fields.names().is_empty() {
+                note_missing(&described, &survey.fields, findings);
+            }
+            described
+        };
+        for (remark, file) in &survey.remarks {
+            findings.note(TextNote::Remark { file: file.clone(), remark: remark.to_string() });
+        }
+        let mut formats = survey
+            .formats
+            .into_iter()
+            .map(|(format, files)| OtherFormat { format: SourceFormat::Plain(format), files });
+        seen.format = Some(match formats.next() {
+            Some(first) => first.format,
+            None => format_without_rows(&settings).map_err(|problem| findings.add(problem)).ok()?,
+        });
+        seen.other_formats = formats.collect();
+        seen.files = survey.files;
+        let stored = |file: usize, key: &str| {
+            survey.stored_keys[file].iter().find(|column| column.name.eq_ignore_ascii_case(key)).cloned()
+        };
+        self.compare_with_folders(listing, seen, stored, findings);
+        Some(columns)
+    }
+
+    fn known_names(&self) -> ColumnNames {
+        ColumnNames::of(self.reading.known.iter().flat_map(|known| &known.columns).map(|column| &column.name))
+    }
+
+    fn survey(
+        &self,
+        settings: &PlainSettings,
+        described: &Columns,
+        listing: &Listing,
+        findings: &mut Findings,
+    ) -> Result<TableSurvey, Problem> {
+        // Any row of JSON can have a key that the description lacks.
+        let is_sampled = !described.is_empty() && settings.encoding.is_some() && settings.is_json == Some(false);
+        let most_rows = if is_sampled { SAMPLED_ROWS } else { u64::MAX };
+        let described_names: Vec<String> = described.iter().map(|(name, _)| name.clone()).collect();
+        let described_fields = as_fields(described);
+        let known_names = self.known_names();
+        let keys = ColumnNames::of(&listing.keys);
+        let places = self.roots.places();
+        let mut table = TableSurvey::default();
+        for files in listing.files.chunks(FILES_AT_ONCE) {
+            let paths: Vec<&Path> = files.iter().map(|found| found.path.as_path()).collect();
+            let surveys =
+                beside_each_other_numbered(places, &paths, findings.progress(), |index, file, (): &mut ()| {
+                    let name = paths[index].to_string_lossy();
+                    let read = |rows| plain::survey(&|| plain::open(&file, &name), &name, settings, rows);
+                    let outcome = match read(most_rows) {
+                        // Such a column is compared with its folder, in a type that must hold every value.
+                        Ok(sample)
+                            if sample.rows == most_rows && listing.keys.iter().any(|key| sample.fields.has(key)) =>
+                        {
+                            read(u64::MAX)
+                        }
+                        outcome => outcome,
+                    };
+                    match outcome {
+                        Err(SurveyError::Text(error @ TextError::Io(_))) => Err(error.into()),
+                        outcome => Ok(outcome),
+                    }
+                });
+            for (found, outcome) in files.iter().zip(surveys) {
+                let file = source_file(found, None);
+                let survey = outcome
+                    .map_err(|failure| decode_failure(failure, places, &found.path, &file, self.dataset).problem)?
+                    .map_err(|error| refusal(found, &error))?;
+                if described.is_empty() {
+                    if let Some(earlier) = table.earlier_files(settings.is_json.is_some()) {
+                        earlier.check_related(&file.path, &survey, &known_names, &keys)?;
+                    }
+                } else if survey.format.csv.as_ref().is_none_or(|dialect| dialect.header) {
+                    check_described(&file.path, &survey, &described_names, &keys)?;
+                    for column in survey.fields.left_out(&described_fields).iter().filter(|name| !keys.has(name)) {
+                        findings.omit(
+                            Omission::missing_column(column, "the description leaves it out").in_file(&file.path),
+                        );
+                    }
+                }
+                table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
+                table.add(SourceFile { rows: (survey.rows < most_rows).then_some(survey.rows), ..file }, survey);
+            }
+        }
+        Ok(table)
+    }
+}
+
+impl TableSurvey {
+    fn is_csv(&self) -> bool {
+        self.formats.iter().any(|(format, _)| format.csv.is_some())
+    }
+
+    /// `None` until a file has shown a format.
+    fn earlier_files(&self, are_described: bool) -> Option<EarlierFiles<'_>> {
+        let (format, positions) = self.formats.first()?;
+        let first_path = &self.files[*positions.first()? as usize].path;
+        Some(EarlierFiles { first_path, format: format.name(), names: self.fields.names(), are_described })
+    }
+
+    fn add(&mut self, file: SourceFile, mut survey: FileSurvey) {
+        let position = u32::try_from(self.files.len()).expect("a listing has fewer files");
+        let own = survey.fields.names().len();
+        let before = self.fields.names().len();
+        self.has_evident_header |= survey.has_evident_header();
+        self.fields.merge(survey.fields);
+        if (1..self.fields.names().len()).contains(&own.min(before)) {
+            survey.remarks.push("has other columns than those before it; a column is null where a file lacks it");
+        }
+        for remark in survey.remarks {
+            self.remarks.entry(remark).or_insert_with(|| file.path.clone());
+        }
+        match self.formats.iter_mut().find(|(format, _)| *format == survey.format) {
+            Some((_, files)) => files.push(position),
+            // A blank file shows no format, and has no rows in any.
+            None if own == 0 && survey.rows == 0 => {}
+            None => self.formats.push((survey.format, vec![position])),
+        }
+        self.files.push(file);
+    }
+}
+
+fn format_without_rows(settings: &PlainSettings) -> Result<SourceFormat, Problem> {
+    plain::detect(&[], settings).map(SourceFormat::Plain).map_err(|error| {
+        Problem::new(Code::DescriptionInvalid, "The table's settings are not usable", error.to_string(), "Correct them")
+    })
+}
+
+fn refusal(found: &Found, error: &SurveyError) -> Problem {
+    let (code, what) = match error {
+        SurveyError::FirstRow(_) => (Code::NoSchema, "The first row may be a header or data"),
+        SurveyError::Nameless(_) => (Code::NoSchema, "Nothing describes the table's columns"),
+        SurveyError::Text(_) => (Code::FormatUnsupported, "A file cannot be read as CSV or JSON lines"),
+    };
+    let next = match error {
+        SurveyError::FirstRow(_) => format!(
+            "If that row names the columns, as years may, add --header true. {NO_HEADER}. {SPLIT}. Otherwise {DESCRIBE}"
+        ),
+        _ => format!("Correct the file, or {DESCRIBE}"),
+    };
+    Problem::new(code, what, format!("{:?}: {error}", found.relative), next)
+}
+
+fn stored_keys(fields: &SeenFields, keys: &[String]) -> Vec<SourceColumn> {
+    let columns = fields.columns(&mut Vec::new()).into_iter();
+    let stored = columns.filter(|(name, _)| keys.iter().any(|key| key.eq_ignore_ascii_case(name)));
+    stored.map(|(name, data_type)| SourceColumn { name, data_type, partition: false }).collect()
+}
+
+fn format_note(format: &PlainFormat, files: usize) -> TextNote {
+    let encoding = format.encoding.clone();
+    match &format.csv {
+        None => TextNote::JsonLines { files, encoding },
+        Some(dialect) => TextNote::Csv {
+            files,
+            encoding,
+            has_header: dialect.header,
+            has_decimal_commas: dialect.decimal_comma,
+            separator: char::from(dialect.separator),
+        },
+    }
+}
+
+fn as_fields(columns: &Columns) -> Vec<StructField> {
+    columns.iter().map(|(name, data_type)| StructField { name: name.clone(), data_type: data_type.clone() }).collect()
+}
+
+/// The known columns that the files are read with; none if the files have none of them, and so are another table.
+fn known_fields(known: &KnownColumns, survey: &TableSurvey, keys: &[String]) -> Vec<StructField> {
+    let mut stored = known_columns::stored(known, keys);
+    if !survey.fields.names().is_empty() && !stored.iter().any(|column| survey.fields.has(&column.name)) {
+        return Vec::new();
+    }
+    // Writers of JSON leave out nulls. A header names every column, so the lack of one is a difference.
+    if known.purpose == InspectionPurpose::Comparison && survey.is_csv() {
+        stored.retain(|column| survey.fields.has(&column.name));
+    }
+    let field = |column: &SourceColumn| StructField { name: column.name.clone(), data_type: column.data_type.clone() };
+    stored.into_iter().map(field).collect()
+}
+
+fn inferred(survey: &TableSurvey, known: Option<&KnownColumns>, keys: &[String], findings: &mut Findings) -> Columns {
+    let mut doubts = Vec::new();
+    let start = known.map(|known| known_fields(known, survey, keys)).unwrap_or_default();
+    let mut columns: Columns = match known.filter(|_| !start.is_empty()) {
+        None => survey.fields.columns(&mut doubts),
+        Some(known) => {
+            let fields = KnownTypes { purpose: known.purpose, notes: &mut doubts }.columns(&survey.fields, &start);
+            fields.into_iter().map(|field| (field.name, field.data_type)).collect()
+        }
+    };
+    columns.retain(|(name, _)| !keys.iter().any(|key| key.eq_ignore_ascii_case(name)));
+    let typed: Vec<String> = columns.iter().map(|(name, data_type)| format!("{name} {data_type}")).collect();
+    findings.note(TextNote::TypesInferred {
+        columns: NameList::first(MAX_NOTED, &typed),
+        starts_from_table: !start.is_empty(),
+    });
+    if doubts.len() > MAX_NOTED {
+        let more = doubts.split_off(MAX_NOTED).len();
+        doubts.push(TextNote::MoreStayStrings { columns: more });
+    }
+    doubts.into_iter().for_each(|doubt| findings.note(doubt));
+    let absent: Vec<&str> =
+        start.iter().map(|field| field.name.as_str()).filter(|name| !survey.fields.has(name)).collect();
+    known_columns::note_absent(&absent, findings);
+    columns
+}
+
+/// Tells of columns that only the description has.
+fn note_missing(described: &Columns, fields: &SeenFields, findings: &mut Findings) {
+    let names = described.iter().map(|(name, _)| name);
+    let missing: Vec<String> = names.filter(|name| !fields.has(name)).cloned().collect();
+    if !missing.is_empty() {
+        findings.note(TextNote::DescribedButAbsent { columns: NameList::first(MAX_NOTED, &missing) });
+    }
+}

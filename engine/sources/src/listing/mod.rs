@@ -1,0 +1,490 @@
+//! Walks a table's folder: data files with their partition values, and everything that does not fit the layout.
+//!
+//! In: a located folder, what is known of the partitions. Out: [`Listing`]. Not here: what is in the files.
+//!
+//! Names that begin with `_` or `.` are not data, whatever they are (`_SUCCESS`, `.part-0.crc`, `_temporary`). Some of them tell that
+//! another format knows which files count (`marks`, `databricks`). Those that may hold rows are listed as omissions (`unread`).
+
+pub(crate) mod beside;
+mod databricks;
+pub(crate) mod described_partitions;
+mod free_layout;
+mod lists;
+mod marks;
+mod placed;
+mod streaming;
+pub(crate) mod transactional;
+mod unions;
+mod unread;
+mod writers;
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use skein_engine_formats::schema::partitions::{self, KeyValue};
+use skein_engine_storage::fingerprint::Identity;
+use skein_model::lifecycle::{Partition, PartitionScope, Writer};
+use skein_model::note::ListingNote;
+use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::transactional::AcidState;
+use skein_model::types::DataType;
+
+use super::description::known::keepers::ManagedFormat;
+use super::description::metastore::PlacedPartition;
+use super::description::own_format::OwnFormat;
+use super::findings::Findings;
+use super::location::tree::{Kind, Tree};
+use super::location::{Located, Roots, unreadable};
+use lists::Lists;
+pub(super) use lists::manifest_text;
+pub(super) use streaming::SINK_LOG;
+use transactional::AcidFiles;
+pub(super) use unread::kind_of_hidden_file;
+
+/// Most files of one table: a plan lists each of them, and more than this is a sign of a wrong location.
+pub(super) const MAX_FILES: usize = 1_000_000;
+/// Most partition columns of a table without a description; folders deeper than this are no partitions.
+const MAX_PARTITION_COLUMNS: usize = 32;
+
+/// Deepest nesting of folders that are no partitions: a link may lead in a circle.
+const MAX_SUBFOLDERS: usize = 32;
+
+/// What is known of a table's partitions before its folder is walked.
+#[derive(Debug)]
+pub(super) enum Partitions {
+    /// Nothing: keys are taken from the folders, values are strings.
+    FromFolders,
+    /// What a description tells.
+    Described {
+        /// Partition columns in the order of the folders.
+        columns: Vec<(String, DataType)>,
+        /// Partitions that exist; others on disk are not data. `None`: all on disk are.
+        known: Option<HashSet<Vec<Option<String>>>>,
+        /// Whether the files in the folders are lists of the data files.
+        lists: bool,
+    },
+    /// What a metastore tells: each partition has a place.
+    Placed {
+        /// Partition columns in their order.
+        columns: Vec<(String, DataType)>,
+        /// All partitions.
+        placed: Vec<PlacedPartition>,
+    },
+}
+
+/// Which folders hold data although they are no partitions.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Subfolders {
+    /// All of them, at any depth.
+    pub(crate) all: bool,
+    /// The table's columns: a skewed table has a folder `column=value` for each frequent value.
+    pub(crate) columns: Vec<String>,
+    /// Present where the layout need not be Hive's: the columns of partition folders without a key, by depth.
+    pub(crate) folder_columns: Option<Vec<String>>,
+}
+
+/// How much of a table a walk reads.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Coverage<'a> {
+    pub(crate) scope: &'a PartitionScope,
+    /// Whether it searches for the signs of running jobs.
+    pub(crate) finds_signs: bool,
+}
+
+impl Coverage<'_> {
+    /// Every partition, and no signs.
+    pub(crate) const ALL: Coverage<'static> = Coverage { scope: &PartitionScope::All, finds_signs: false };
+}
+
+/// Up to so many partitions of a store are listed one by one, instead of the whole table at once.
+const LISTED_SINGLY: usize = 200;
+
+/// The folder of a skewed table's other rows, in upper case.
+const OF_OTHER_VALUES: &str = "HIVE_DEFAULT_LIST_BUCKETING_DIR_NAME";
+
+/// One data file.
+#[derive(Debug)]
+pub(crate) struct Found {
+    /// Path relative to the table's folder, as on disk.
+    pub(super) relative: String,
+    /// Where it is.
+    pub(super) path: PathBuf,
+    /// What identifies it.
+    pub(super) identity: Identity,
+    /// Decoded partition values.
+    pub(super) partition: Vec<Option<String>>,
+    /// Its partition's format, where that is not the table's.
+    pub(super) own: Option<Arc<OwnFormat>>,
+}
+
+/// The data files of a table.
+#[derive(Debug, Default)]
+pub(crate) struct Listing {
+    /// Sorted by relative path.
+    pub(super) files: Vec<Found>,
+    /// Names of the partition columns, in the order of the folders.
+    pub(super) keys: Vec<String>,
+    /// What else a transactional table has.
+    pub(super) acid: AcidFiles,
+    /// Partitions that exist outside of the scope.
+    pub(super) skipped: Vec<Partition>,
+    /// As in [`skein_model::lifecycle::SourceListing`], if signs were searched for.
+    pub(super) emptied: BTreeSet<Partition>,
+    pub(super) writers: Vec<Writer>,
+    /// The relative folder of each partition, if all subfolders are read.
+    pub(super) folders: BTreeMap<Partition, String>,
+}
+
+/// Lists the data files under `table`, which is transactional if `acid` says what is committed.
+pub(super) fn list(
+    table: &Located,
+    roots: &Roots,
+    (partitions, coverage): (&Partitions, Coverage<'_>),
+    subfolders: &Subfolders,
+    acid: Option<&AcidState>,
+    findings: &mut Findings,
+) -> Listing {
+    let keys = match partitions {
+        Partitions::FromFolders => Vec::new(),
+        Partitions::Described { columns, .. } | Partitions::Placed { columns, .. } => {
+            columns.iter().map(|(name, _)| name.clone()).collect()
+        }
+    };
+    if *coverage.scope == PartitionScope::NoFiles {
+        return Listing { keys, ..Listing::default() };
+    }
+    let is_few = matches!(partitions, Partitions::Placed { placed, .. } if placed.len() <= LISTED_SINGLY);
+    let tree = if is_few && *coverage.scope != PartitionScope::All {
+        Tree::list_shallow(roots.places(), &table.path)
+    } else {
+        // One more than may be there, so that too many are noticed.
+        Tree::list(roots.places(), &table.path, MAX_FILES + 1)
+    };
+    let tree = match tree {
+        Ok(tree) => tree,
+        Err(error) => {
+            findings.add(unreadable(&table.path, &error));
+            return Listing { keys, ..Listing::default() };
+        }
+    };
+    let mut walk = Walk {
+        root: &table.path,
+        tree,
+        roots,
+        partitions,
+        subfolders,
+        within_subfolder: 0,
+        met_subfolder: None,
+        acid,
+        findings,
+        listing: Listing { keys, ..Listing::default() },
+        met: HashSet::new(),
+        empty: Vec::new(),
+        own: None,
+        reads_lists: matches!(partitions, Partitions::Described { lists: true, .. }),
+        lists: Lists::default(),
+        kept: false,
+        looked_at: BTreeSet::new(),
+        scope: coverage.scope,
+        signs: coverage.finds_signs.then(writers::Signs::default),
+    };
+    walk.look_around(&table.path);
+    if let Partitions::Placed { placed, .. } = partitions {
+        placed::walk(&mut walk, table, placed);
+    } else if let Some(identity) = walk.single_file() {
+        walk.file(table.path.clone(), table.path.display().to_string(), identity, &[]);
+    } else if table.exists {
+        walk.folder(&table.path, "", &mut Vec::new());
+    }
+    let log = table.path.join(SINK_LOG);
+    if walk.tree.is_folder(&log) && !walk.kept {
+        walk.note_sink(&log);
+    }
+    walk.finish()
+}
+
+const MOVE_IT_OUT: &str = "Move it out of the table's folder, or correct the table description";
+
+fn misplaced(relative: &str, why: &str, next: &str) -> Problem {
+    Problem::new(Code::PartitionLayout, format!("{relative:?} does not fit the table's layout"), why, next)
+}
+
+struct Walk<'a> {
+    root: &'a Path,
+    /// What is below the folder that is walked.
+    tree: Tree,
+    roots: &'a Roots,
+    partitions: &'a Partitions,
+    subfolders: &'a Subfolders,
+    /// How many folders that are no partitions are around the one that is walked, and the first that was met.
+    within_subfolder: usize,
+    met_subfolder: Option<String>,
+    /// What is committed of a transactional table; none within a partition, where no further bases and deltas may be.
+    acid: Option<&'a AcidState>,
+    findings: &'a mut Findings,
+    listing: Listing,
+    /// Described partitions whose folder was met.
+    met: HashSet<Vec<Option<String>>>,
+    /// Files without a byte.
+    empty: Vec<String>,
+    /// The format of the partition that is walked, where that is not the table's.
+    own: Option<Arc<OwnFormat>>,
+    /// Whether the files in the folders are lists of data files.
+    reads_lists: bool,
+    /// What was found through them.
+    lists: Lists,
+    /// Whether another format knows which files count: then none is told.
+    kept: bool,
+    /// Folders around the table and its partitions that were looked at.
+    looked_at: BTreeSet<PathBuf>,
+    scope: &'a PartitionScope,
+    signs: Option<writers::Signs>,
+}
+
+impl Walk<'_> {
+    fn folder(&mut self, folder: &Path, relative: &str, values: &mut Vec<Option<String>>) {
+        let names = match self.tree.names(folder) {
+            Ok(names) => names,
+            Err(error) => return self.findings.add(unreadable(folder, &error)),
+        };
+        if self.is_kept(folder, &names) {
+            return;
+        }
+        if let Some(signs) = &mut self.signs {
+            signs.folders.insert(values.clone());
+        }
+        let is_partition = values.len() == self.listing.keys.len();
+        if is_partition && self.subfolders.all {
+            self.listing.folders.entry(values.clone()).or_insert_with(|| relative.to_owned());
+        }
+        let Some(state) = self.acid.take_if(|_| is_partition) else {
+            return self.entries(folder, names, relative, values);
+        };
+        if let Err(problem) = self.transactional(state, folder, names, relative, values) {
+            self.findings.add(problem);
+        }
+        self.acid = Some(state);
+    }
+
+    fn entries(&mut self, folder: &Path, names: Vec<OsString>, relative: &str, values: &mut Vec<Option<String>>) {
+        for name in self.committed(folder, names, relative) {
+            let path = folder.join(&name);
+            let Some(name) = name.to_str() else {
+                self.findings.problem(
+                    Code::SourceUnreadable,
+                    format!("{} has a name that is not UTF-8", path.display()),
+                    "a plan can only hold UTF-8 names",
+                    "Rename it",
+                );
+                continue;
+            };
+            if self.skips(&path, name, values) {
+                continue;
+            }
+            self.note_sign(&path, name, values);
+            // A partition's key may begin with `_`; nothing else that does is data.
+            let key = name.contains('=') && self.tree.is_folder(&path);
+            let below = if relative.is_empty() { name.to_owned() } else { format!("{relative}/{name}") };
+            if name.starts_with('.') || (name.starts_with('_') && !key) {
+                self.omit_hidden(&path, name, &below);
+                continue;
+            }
+            match self.tree.look(&path, self.roots) {
+                Ok(Kind::Folder) => self.subfolder(&path, name, &below, values),
+                Ok(Kind::File(_)) if self.is_document(name) => self.omit_unread(&below, "documents or code"),
+                Ok(Kind::File(identity)) if self.reads_lists => self.list(&path, &below, &identity, values),
+                Ok(Kind::File(identity)) => self.file(path, below, identity, values),
+                Ok(Kind::Other) => self.layout(&below, "it is neither a file nor a folder"),
+                Err(problem) => self.findings.add(problem),
+            }
+        }
+    }
+
+    /// Whether `name` is the folder of a partition outside of the scope. `key=value` is judged by its name alone, which costs no call.
+    fn skips(&mut self, path: &Path, name: &str, values: &[Option<String>]) -> bool {
+        if *self.scope == PartitionScope::All || name.starts_with('.') || self.within_subfolder > 0 {
+            return false;
+        }
+        let Some(Ok(level)) = self.level(name, values.len()) else { return false };
+        if !name.contains('=') && !self.tree.is_folder(path) {
+            return false;
+        }
+        let partition: Partition = values.iter().cloned().chain([level.value]).collect();
+        if !self.scope.skips(&partition) {
+            return false;
+        }
+        if self.belongs(&partition, &path.strip_prefix(self.root).unwrap_or(path).to_string_lossy()) {
+            self.listing.skipped.push(partition);
+        }
+        true
+    }
+
+    fn subfolder(&mut self, path: &Path, name: &str, relative: &str, values: &mut Vec<Option<String>>) {
+        if let Some(keeper) = ManagedFormat::of_folder(name) {
+            return self.keep(&keeper, &format!("{relative} is a folder of theirs"));
+        }
+        if self.implied_key(name, values.len()).is_none() && self.is_of_union(path, name, values) {
+            return self.folder(path, relative, values);
+        }
+        if self.holds_data(path, name, values) {
+            self.met_subfolder.get_or_insert_with(|| relative.to_owned());
+            self.within_subfolder += 1;
+            if self.within_subfolder > MAX_SUBFOLDERS {
+                self.layout(relative, &format!("it is more than {MAX_SUBFOLDERS} folders deep"));
+            } else {
+                self.folder(path, relative, values);
+            }
+            self.within_subfolder -= 1;
+            return;
+        }
+        let KeyValue { key, value } = match self.level(name, values.len()) {
+            Some(Ok(key_value)) => key_value,
+            Some(Err(why)) => return self.layout(relative, &why),
+            None => {
+                let problem = misplaced(
+                    relative,
+                    "a folder within a table must be a partition, key=value; Hive's versions do not agree on the rows of others",
+                    "If its rows belong to the table, set subfolders in source.read of the policy; if not, move the folder elsewhere",
+                );
+                return self.findings.add(problem.with_kind(ProblemKind::Subfolder));
+            }
+        };
+        let depth = values.len();
+        let open = matches!(self.partitions, Partitions::FromFolders) && depth < MAX_PARTITION_COLUMNS;
+        match self.listing.keys.get(depth) {
+            Some(expected) if expected.eq_ignore_ascii_case(&key) => {}
+            Some(expected) => {
+                let why = format!("a folder of partition column {expected:?} is expected here, not of {key:?}");
+                return self.layout(relative, &why);
+            }
+            // The first path that is walked to its end names the columns; all others must agree.
+            None if open => self.listing.keys.push(key.to_lowercase()),
+            None => {
+                let why = "the table has no partition column for this folder; if its rows belong to the table, set subfolders in source.read of the policy";
+                return self.findings.add(misplaced(relative, why, MOVE_IT_OUT).with_kind(ProblemKind::Subfolder));
+            }
+        }
+        if let Partitions::Described { columns, .. } = self.partitions {
+            let data_type = &columns[depth].1;
+            if !partitions::is_valid(value.as_deref(), data_type) {
+                let why = format!(
+                    "{:?} is not a valid {data_type}, which partition column {key:?} is",
+                    value.unwrap_or_default()
+                );
+                return self.layout(relative, &why);
+            }
+        }
+        values.push(value);
+        if self.belongs(values, relative) {
+            self.folder(path, relative, values);
+        }
+        values.pop();
+    }
+
+    /// Whether the folder `name` is no partition, and its files belong to the one around it.
+    fn holds_data(&self, path: &Path, name: &str, values: &[Option<String>]) -> bool {
+        if matches!(self.partitions, Partitions::FromFolders) {
+            return self.subfolders.all && (self.within_subfolder > 0 || !name.contains('='));
+        }
+        let is_column =
+            |(key, _): (&str, &str)| self.subfolders.columns.iter().any(|column| column.eq_ignore_ascii_case(key));
+        let is_skewed = || {
+            name.eq_ignore_ascii_case(OF_OTHER_VALUES)
+                || (name.split_once('=').is_some_and(is_column)
+                    && (self.within_subfolder > 0 || self.tree.is_folder(&path.with_file_name(OF_OTHER_VALUES))))
+        };
+        values.len() == self.listing.keys.len() && (self.subfolders.all || is_skewed())
+    }
+
+    /// Whether a partition's folder holds data by the description.
+    fn belongs(&mut self, values: &[Option<String>], relative: &str) -> bool {
+        let Partitions::Described { columns, known: Some(known), .. } = self.partitions else { return true };
+        if values.len() < columns.len() {
+            return true;
+        }
+        if known.contains(values) {
+            self.met.insert(values.to_vec());
+            return true;
+        }
+        let why = "partition folders that are not in the table description, so Hive does not show their rows";
+        self.omit_unread(&format!("{relative}/"), why);
+        false
+    }
+
+    fn file(&mut self, path: PathBuf, relative: String, identity: Identity, values: &[Option<String>]) {
+        if let Partitions::Described { columns, .. } = self.partitions
+            && values.len() != columns.len()
+        {
+            return self.layout(
+                &relative,
+                &format!("data files lie below {} partition folders, not {}", columns.len(), values.len()),
+            );
+        }
+        if identity.bytes == 0 {
+            // Hive ends a job without rows with such a file.
+            if let Some(signs) = &mut self.signs {
+                signs.finished.insert(values.to_vec());
+            }
+            return self.empty_file(relative);
+        }
+        if self.listing.files.len() == MAX_FILES {
+            return self.findings.problem(
+                Code::LayoutUnsupported,
+                format!("The table has more than {MAX_FILES} data files"),
+                "a plan would not fit into memory",
+                "Merge small files, or migrate the table in parts",
+            );
+        }
+        self.listing.files.push(Found { relative, path, identity, partition: values.to_vec(), own: self.own.clone() });
+    }
+
+    fn layout(&mut self, relative: &str, why: &str) {
+        self.findings.add(misplaced(relative, why, MOVE_IT_OUT));
+    }
+
+    fn finish(mut self) -> Listing {
+        if self.kept {
+            return Listing { keys: self.listing.keys, ..Listing::default() };
+        }
+        if let Some(signs) = self.signs.take() {
+            signs.tell(&mut self.listing);
+        }
+        let depth = self.listing.keys.len();
+        let misplaced: Vec<String> = self
+            .listing
+            .files
+            .iter()
+            .filter(|file| file.partition.len() != depth)
+            .map(|file| file.relative.clone())
+            .collect();
+        for relative in misplaced {
+            self.layout(&relative, &format!("other data files lie below {depth} partition folders"));
+        }
+        self.note_free_layout();
+        if let Some(note) = self.lists.note() {
+            self.findings.note(note);
+        }
+        self.listing.files.sort_by(|a, b| a.relative.cmp(&b.relative));
+        if let Some(first) = &self.met_subfolder {
+            self.findings.note(ListingNote::SubfoldersRead { first_folder: first.clone() });
+        }
+        if let Some(first) = self.empty.first() {
+            self.findings.note(ListingNote::EmptyFiles { files: self.empty.len(), first_file: first.clone() });
+        }
+        if let Partitions::Described { known: Some(known), .. } = self.partitions {
+            let missing = known.iter().filter(|partition| !self.met.contains(*partition)).count();
+            if missing > 0 {
+                self.findings.note(ListingNote::DescribedPartitionsWithoutFolder {
+                    partitions: missing,
+                    location: self.root.display().to_string(),
+                });
+            }
+        }
+        self.listing
+    }
+}
+
+#[cfg(test)]
+mod tests;

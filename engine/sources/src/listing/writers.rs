@@ -1,0 +1,85 @@
+//! Finds the signs of jobs that are writing a table: the staging folders of Hadoop's, Spark's and Hive's committers.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use skein_engine_formats::schema::partitions;
+use skein_engine_storage::fingerprint::Identity;
+use skein_model::lifecycle::{Partition, Writer};
+
+use super::{Listing, MAX_FILES, Walk};
+use crate::location::tree::{Kind, Tree};
+
+const STAGING_PREFIXES: [&str; 7] =
+    ["_temporary", ".spark-staging", ".hive-staging", "_tmp.", "_task_tmp.", "_SCRATCH", "_DYN"];
+/// `hdfs dfs -put` writes a file under such a name.
+const COPYING: &str = "._COPYING_";
+const FINISHED: &str = "_SUCCESS";
+/// Entries of one staging folder that are read. Its first ones tell enough.
+const MAX_ENTRIES: usize = 10_000;
+
+/// Whether a folder is named as those in which committers stage their files.
+pub(super) fn is_staging(name: &str) -> bool {
+    STAGING_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+}
+
+/// The signs that a walk has met.
+#[derive(Debug, Default)]
+pub(super) struct Signs {
+    /// The values of each folder that was walked, and of each partition that should have one.
+    pub(super) folders: BTreeSet<Partition>,
+    /// Those with the mark of a finished job.
+    pub(super) finished: BTreeSet<Partition>,
+    /// Each with the values of the folder that it is in or that it stages files for, which may be above the partitions.
+    writers: Vec<Writer>,
+}
+
+impl Signs {
+    /// Adds the signs to a listing, whose partition columns are known by now.
+    pub(super) fn tell(self, listing: &mut Listing) {
+        let depth = listing.keys.len();
+        let filled: BTreeSet<&Partition> = listing.files.iter().map(|file| &file.partition).collect();
+        let is_emptied = |one: &Partition| one.len() == depth && !filled.contains(one) && !self.finished.contains(one);
+        listing.emptied = self.folders.into_iter().filter(is_emptied).collect();
+        let writer = |sign: Writer| Writer { partition: sign.partition.filter(|all| all.len() == depth), ..sign };
+        listing.writers = self.writers.into_iter().map(writer).collect();
+    }
+}
+
+impl Walk<'_> {
+    /// Notes the entry `name` of the folder with these values, if it is a sign of a job.
+    pub(super) fn note_sign(&mut self, path: &Path, name: &str, values: &[Option<String>]) {
+        let Some(signs) = &mut self.signs else { return };
+        if name == FINISHED {
+            signs.finished.insert(values.to_vec());
+        }
+        if !name.ends_with(COPYING) && !is_staging(name) {
+            return;
+        }
+        // A job may end at any moment of this search, so what cannot be read any more is no error.
+        let places = self.roots.places();
+        let own = self.tree.is_folder(path).then(|| Tree::list(places, path, MAX_FILES).ok()).flatten();
+        let tree = own.as_ref().unwrap_or(&self.tree);
+        let (mut open, mut staged) = (vec![(path.to_owned(), values.to_vec())], BTreeSet::from([values.to_vec()]));
+        let mut newest = 0;
+        for _ in 0..MAX_ENTRIES {
+            let Some((place, values)) = open.pop() else { break };
+            let identity = match tree.look(&place, self.roots) {
+                Ok(Kind::File(identity)) => Some(identity),
+                Ok(Kind::Folder) if matches!(tree, Tree::Disk) => Identity::at(&place).ok(),
+                Ok(Kind::Folder) => tree.mark_of(&place),
+                Ok(Kind::Other) | Err(_) => None,
+            };
+            newest = newest.max(identity.map_or(0, |identity| identity.modified_nanos / 1_000_000));
+            for name in tree.names(&place).unwrap_or_default() {
+                let level = name.to_str().and_then(partitions::key_value).and_then(Result::ok);
+                let below: Partition = values.iter().cloned().chain(level.map(|level| level.value)).collect();
+                staged.insert(below.clone());
+                open.push((place.join(name), below));
+            }
+        }
+        let writer =
+            |values| Writer { partition: Some(values), path: Some(path.display().to_string()), modified_at: newest };
+        signs.writers.extend(staged.into_iter().map(writer));
+    }
+}

@@ -1,0 +1,150 @@
+//! What becomes of a batch whose file cannot be read: codes, reasons, what to do next.
+//!
+//! In: failures of the system and of decoders. Out: [`Failure`]s, transient where another try may help.
+
+use std::io;
+use std::path::Path;
+
+use skein_engine_formats::schema::decoding::DecodeFailure;
+use skein_engine_storage::failure::is_outage;
+use skein_engine_storage::files::{Archived, Opened};
+use skein_engine_storage::fingerprint::Identity;
+use skein_engine_storage::kerberos::KerberosError;
+use skein_engine_storage::places::{self, Places};
+use skein_model::data_plane::{Failure, Service};
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::source::{SourceColumn, SourceFile};
+
+use crate::location::RESTORE;
+
+/// Opens the file at `path`, if it is the one that was planned.
+pub(crate) fn open(places: &Places, path: &Path, file: &SourceFile, dataset: &TableName) -> Result<Opened, Failure> {
+    let failed = |error: io::Error| io_failure(path, &error, dataset);
+    // An object is what it was when it was opened, or it cannot be read on.
+    if places::object(path).is_some() {
+        let opened = places.open(path).map_err(failed)?;
+        let identity = opened.stat().cloned().map(Identity::from);
+        return match identity {
+            Some(identity) if !identity.is_of(file) => Err(changed(file, &identity.difference(file), dataset)),
+            _ => Ok(opened),
+        };
+    }
+    verify(places, path, file, dataset)?;
+    places.open(path).map_err(failed)
+}
+
+/// Holds the file at `path` against the plan.
+pub(crate) fn verify(places: &Places, path: &Path, file: &SourceFile, dataset: &TableName) -> Result<(), Failure> {
+    match places.identity(path) {
+        Ok(identity) if identity.is_of(file) => Ok(()),
+        Ok(identity) => Err(changed(file, &identity.difference(file), dataset)),
+        Err(error) => Err(io_failure(path, &error, dataset)),
+    }
+}
+
+fn changed(file: &SourceFile, why: &str, dataset: &TableName) -> Failure {
+    Failure::permanent(
+        Problem::new(
+            Code::SourceChanged,
+            format!("{:?} is not the file that was planned", file.path),
+            why,
+            "Plan again, and approve the new plan",
+        )
+        .of(dataset),
+    )
+}
+
+pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) -> Failure {
+    if let Some(kerberos) = KerberosError::inside(error) {
+        return Failure::transient(kerberos.problem(Code::Io).of(dataset)).outage_of(Service::Source);
+    }
+    let what = format!("{} cannot be read", path.display());
+    match error.kind() {
+        io::ErrorKind::NotFound => Failure::permanent(
+            Problem::new(
+                Code::SourceChanged,
+                what,
+                "it was planned, and is gone",
+                "Plan again, and approve the new plan",
+            )
+            .of(dataset),
+        ),
+        _ if Archived::caused(error) => {
+            let problem = Problem::new(Code::SourceUnreadable, what, Archived.to_string(), RESTORE);
+            Failure::permanent(problem.with_kind(ProblemKind::Archived).of(dataset))
+        }
+        io::ErrorKind::PermissionDenied => Failure::permanent(
+            Problem::new(Code::SourceUnreadable, what, error.to_string(), "Let the node's user read it").of(dataset),
+        ),
+        _ => {
+            let next = "Check the disk or the store; the batch is retried";
+            let failure = Failure::transient(Problem::new(Code::Io, what, error.to_string(), next).of(dataset));
+            if is_outage(error) { failure.outage_of(Service::Source) } else { failure }
+        }
+    }
+}
+
+/// A decoder's failure. A file that was changed under the decoder looks damaged, so that is looked at first.
+fn decoder_failure(
+    code: Code,
+    why: String,
+    next: &str,
+    places: &Places,
+    path: &Path,
+    file: &SourceFile,
+    dataset: &TableName,
+) -> Failure {
+    if let Err(changed) = verify(places, path, file, dataset) {
+        return changed;
+    }
+    Failure::permanent(Problem::new(code, format!("{:?} cannot be read", file.path), why, next).of(dataset))
+}
+
+/// The failure of a batch whose file could not be decoded.
+pub(crate) fn decode_failure(
+    failure: DecodeFailure,
+    places: &Places,
+    path: &Path,
+    file: &SourceFile,
+    dataset: &TableName,
+) -> Failure {
+    let (code, why, next) = match failure {
+        // A store refuses to go on with an object that has become another one.
+        DecodeFailure::Io(error) => {
+            let changed = verify(places, path, file, dataset).err();
+            return changed.unwrap_or_else(|| io_failure(path, &error, dataset));
+        }
+        DecodeFailure::Damaged(why) => (Code::FileDamaged, why, "Restore the file from its origin and plan again"),
+        DecodeFailure::Unsupported(why) => {
+            (Code::FormatUnsupported, why, "Rewrite the file in Hive, or move it out of the table's folder")
+        }
+        DecodeFailure::Conflict(why) => (Code::SchemaConflict, why, "Correct the table description and plan again"),
+        DecodeFailure::Misfit(why) => {
+            (Code::ValueInvalid, why, "Correct the line in the source, or describe the column as a string")
+        }
+        DecodeFailure::Value(why) => {
+            (Code::ValueInvalid, why, "Correct the value in the source, or give the column a type that holds it")
+        }
+    };
+    decoder_failure(code, why, next, places, path, file, dataset)
+}
+
+/// The failure of a batch whose file has a value in its path that is none.
+pub(crate) fn bad_partition(
+    column: &SourceColumn,
+    value: Option<&str>,
+    file: &SourceFile,
+    dataset: &TableName,
+) -> Failure {
+    let why = format!("{:?} is not a valid {}", value.unwrap_or_default(), column.data_type);
+    Failure::permanent(
+        Problem::new(
+            Code::PartitionLayout,
+            format!("{:?} has no valid value of {:?} in its path", file.path, column.name),
+            why,
+            "Plan again",
+        )
+        .of(dataset),
+    )
+}

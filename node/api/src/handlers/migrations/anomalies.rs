@@ -1,0 +1,75 @@
+//! A table's anomalies, and marking them as expected.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_ledger::entry::Request;
+use skein_ledger::{Answer, Entry};
+use skein_protocol::api::{Anomalies, ExpectRequest};
+
+use super::actions::operate;
+use super::tasks::table;
+use super::{Api, ApiError, Caller};
+use crate::anomalies::{anomalies, held};
+use crate::request::extract::{json, reason};
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Anomalies>, ApiError> {
+    of_table(&api, &caller, &name).await.map(Json)
+}
+
+/// The anomalies of a table that the caller sees.
+///
+/// # Errors
+/// When there is no such table, or one of its documents cannot be read.
+pub async fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<Anomalies, ApiError> {
+    let (migration, _) = table(api, caller, name, "the anomalies")?;
+    Ok(anomalies(&api.core, &migration, None).await?)
+}
+
+pub(crate) async fn post(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<Anomalies>, ApiError> {
+    expect(&api, &caller, &name, json(body).await?).await.map(Json)
+}
+
+/// Marks findings, and resumes the table once none holds it any more.
+///
+/// # Errors
+/// When the caller may not operate the table, or a partition has no finding.
+pub async fn expect(api: &Api, caller: &Caller, name: &str, request: ExpectRequest) -> Result<Anomalies, ApiError> {
+    let what = "marking anomalies";
+    let ((migration, may_operate), core, reason) =
+        (table(api, caller, name, what)?, &api.core, reason(&request.reason)?);
+    may_operate?;
+    let (found, mut patterns) = (anomalies(core, &migration, None).await?, Vec::new());
+    for partition in request.partitions.iter().collect::<std::collections::BTreeSet<_>>() {
+        let none = || ApiError::not_found(format!("a finding about {partition}"), "`skein anomalies TABLE` lists them");
+        let row = found.findings().find(|row| row.partition == *partition).ok_or_else(none)?;
+        patterns.extend(row.also.iter().chain([&row.signal.pattern]).cloned());
+    }
+    if patterns.is_empty() {
+        return Err(ApiError::invalid("the request", "it names no partition", "name those of the findings"));
+    }
+    let entry = Entry::AnomaliesMarked { migration: migration.id, patterns, expected: request.expected, reason };
+    if let (_, Answer::Refused(problem)) = core.ledger.propose(entry, &caller.name).await? {
+        return Err(problem.into());
+    }
+    let now = anomalies(core, &migration, None).await?;
+    if held(&migration).is_some() && request.expected && !now.findings().any(|row| row.holds) {
+        let reason = "its anomalies are expected".to_owned();
+        let resume = |migrations| Entry::Requested { migrations, request: Request::Resume, reason };
+        if let Some(refused) = operate(api, caller, vec![migration.id], what, resume).await?.refused.pop() {
+            return Err(refused.problem.into());
+        }
+    }
+    Ok(now)
+}

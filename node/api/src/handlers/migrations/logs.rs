@@ -1,0 +1,33 @@
+//! Log lines of one migration, from all nodes.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_node_runtime::fleet;
+use skein_protocol::api::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog};
+
+use crate::Api;
+use crate::error::ApiError;
+use crate::handlers::migrations;
+use crate::request::auth::Caller;
+use crate::request::extract::Params;
+use crate::request::paging;
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(query): Params<LogQuery>,
+) -> Result<Json<MigrationLog>, ApiError> {
+    let most = query.limit.unwrap_or(DEFAULT_LOG_LINES);
+    if most == 0 || most > MAX_LOG_LINES {
+        return Err(paging::wrong(
+            "limit",
+            format!("{most} is out of range; expected 1 to {MAX_LOG_LINES}"),
+            "ask for fewer lines",
+        ));
+    }
+    let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
+    Ok(Json(fleet::log_of(&api.core, id, most).await))
+}

@@ -1,0 +1,189 @@
+//! Migrations: list, show, plan, script, report.
+
+pub mod actions;
+pub mod anomalies;
+pub mod approvals;
+pub mod bulk;
+pub mod consumers;
+pub mod cutovers;
+pub mod lineage;
+pub(crate) mod logs;
+pub mod programme;
+pub mod quarantine;
+pub mod rounds;
+pub mod tasks;
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use skein_ledger::access::Rights;
+use skein_ledger::{Migration, Phase, State as LedgerState};
+use skein_model::hash::Hash256;
+use skein_model::ids::{MigrationId, TableName};
+use skein_model::plan::{Planned, Refusal};
+use skein_node_runtime::lifecycle::drift;
+use skein_protocol::api::compatibility::note_true_hash;
+use skein_protocol::api::{Facets, Filter, MigrationDetail, MigrationRow, Page, PlannedDataset, Report};
+
+use super::plans::shown;
+use crate::Api;
+use crate::error::ApiError;
+use crate::lists::listing::Wanted;
+use crate::report::report;
+use crate::request::auth::Caller;
+use crate::request::compatibility::HashingClient;
+use crate::request::extract::Params;
+use crate::request::visibility::sees;
+use crate::rows::{migration_detail, migration_row};
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<Filter>,
+) -> Result<Json<Page<MigrationRow>>, ApiError> {
+    let mut page = Wanted::new(filter, &caller.rights)?
+        .page(&api, |state, migration| api.core.poll_times.refresh(migration_row(state, migration)))?;
+    for row in &mut page.items {
+        drift::annotate(&api.core, row).await;
+    }
+    Ok(Json(page))
+}
+
+/// How many there are of each kind.
+pub(crate) async fn facets(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<Filter>,
+) -> Result<Json<Facets>, ApiError> {
+    Ok(Json(Wanted::new(filter, &caller.rights)?.facets(&api)))
+}
+
+pub async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<MigrationDetail>, ApiError> {
+    Ok(Json(detail(&api, &caller.rights, &name).await?))
+}
+
+/// One migration, if it is seen.
+pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail, ApiError> {
+    let now = api.core.env.clock.wall_millis();
+    let mut detail = api.core.ledger.read(|state| {
+        let id = find(state, rights, name)?;
+        let detail = migration_detail(state, state.migration(id).ok_or_else(|| none(name))?, now);
+        Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), ..detail })
+    })?;
+    drift::annotate(&api.core, &mut detail.row).await;
+    Ok(detail)
+}
+
+pub async fn plan(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    hashing: Option<Extension<HashingClient>>,
+    Path(name): Path<String>,
+) -> Result<Json<PlannedDataset>, ApiError> {
+    let (plan, refusal) = documents(&api, &caller.rights, &name)?;
+    let planned = match (plan, refusal) {
+        (Some(hash), _) => Planned::Ready(Box::new(drift::plan_in_force(&api.core, hash).await?)),
+        (None, Some(hash)) => Planned::Refused(api.core.document::<Refusal>("the refusal", hash).await?),
+        (None, None) => return Err(unplanned(&name)),
+    };
+    let mut planned = shown(planned);
+    if let Some(Extension(HashingClient(release))) = hashing {
+        note_true_hash(&mut planned, release);
+    }
+    Ok(Json(planned))
+}
+
+pub(crate) async fn script(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Response, ApiError> {
+    let (plan, _) = documents(&api, &caller.rights, &name)?;
+    let plan = drift::plan_in_force(&api.core, plan.ok_or_else(|| unplanned(&name))?).await?;
+    Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], plan.script).into_response())
+}
+
+pub async fn show_report(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Report>, ApiError> {
+    let found =
+        api.core.ledger.read(|state| find(state, &caller.rights, &name).map(|id| state.migration(id).cloned()))?;
+    let migration = found.ok_or_else(|| none(&name))?;
+    Ok(Json(report(&api.core, &migration).await?))
+}
+
+/// The blobs of a migration's plan and refusal.
+pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash256>, Option<Hash256>), ApiError> {
+    api.core.ledger.read(|state| {
+        let id = find(state, rights, name)?;
+        let migration = state.migration(id).ok_or_else(|| none(name))?.as_published();
+        Ok((migration.plan.as_ref().map(|plan| plan.hash), migration.refusal))
+    })
+}
+
+/// The migration that is called `name`: by its id, or by its dataset or target, if that is one alone.
+pub fn find(state: &LedgerState, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
+    find_among(state, rights, name, state.migrations().values().filter(|migration| !state.is_superseded(migration)))
+}
+
+/// The same, among some migrations; an id names any.
+pub(crate) fn find_among<'a>(
+    state: &LedgerState,
+    rights: &Rights,
+    name: &str,
+    among: impl Iterator<Item = &'a Migration>,
+) -> Result<MigrationId, ApiError> {
+    if let Ok(id) = name.parse::<MigrationId>() {
+        let found = state.migration(id).filter(|migration| sees(state, rights, migration));
+        return found.map(|migration| migration.id).ok_or_else(|| none(name));
+    }
+    let Ok(table) = name.parse::<TableName>() else {
+        let why = "it is neither an id nor database.table";
+        return Err(ApiError::invalid(format!("migration {name}"), why, "list the migrations"));
+    };
+    let named: Vec<&Migration> = among
+        .filter(|migration| migration.datasets().any(|dataset| *dataset == table) || migration.target == table)
+        .filter(|migration| sees(state, rights, migration))
+        .collect();
+    // One that was refused before it had a plan, or that ended, is not what people mean while another stands.
+    let standing = |migration: &&&Migration| {
+        let refused = migration.phase == Phase::Quarantined && migration.plan.is_none() && !migration.is_published();
+        !refused && !matches!(migration.phase, Phase::Cancelled | Phase::RolledBack)
+    };
+    let is_migrated = named.iter().filter(standing).any(|one| !one.compares);
+    // Nor is one that was given up for its lost documents, once another has taken its table over.
+    let is_given_up = |one: &Migration| one.left_out().is_some() && state.documents_problem(one).is_some();
+    let has_successor = named.iter().filter(standing).any(|one| !one.compares && !is_given_up(one));
+    let mut meant = named
+        .iter()
+        .filter(standing)
+        .filter(|one| !(is_migrated && one.compares))
+        .filter(|one| !(has_successor && is_given_up(one)));
+    match (named.as_slice(), meant.next(), meant.next()) {
+        ([], ..) => Err(none(name)),
+        ([one], ..) | (_, Some(one), None) => Ok(one.id),
+        _ => {
+            let line = |one: &&Migration| format!("{} (policy {}, {})", one.id, one.policy, one.phase);
+            let listed: Vec<String> = named.iter().map(line).collect();
+            let why = format!("several migrations are about it: {}", listed.join(", "));
+            Err(ApiError::invalid(format!("migration {name}"), why, "name one by its id"))
+        }
+    }
+}
+
+pub fn none(name: &str) -> ApiError {
+    ApiError::not_found(format!("migration {name}"), "list the migrations")
+}
+
+pub(crate) fn unplanned(name: &str) -> ApiError {
+    ApiError::not_found(format!("the plan of migration {name}"), "wait until it is planned")
+}

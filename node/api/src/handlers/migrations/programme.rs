@@ -1,0 +1,88 @@
+//! The programme, the inbox and the readiness of tables, as one caller sees them.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_ledger::State as LedgerState;
+use skein_ledger::access::Permission;
+use skein_ledger::cutover::CutoverDecision;
+use skein_ledger::policies::PolicyRecord;
+use skein_node_runtime::lifecycle::readiness::{self, Freshness};
+use skein_protocol::programme::{self, InboxItem, InboxKind, ProgrammeOverview};
+use skein_protocol::readiness::ReadinessItem;
+
+use super::{Api, ApiError, Caller, approvals, cutovers, find};
+use crate::request::visibility::sees_policy;
+
+pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<ProgrammeOverview> {
+    Json(overview(&api, &caller))
+}
+
+pub(crate) async fn show_inbox(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+) -> Json<Vec<InboxItem>> {
+    Json(inbox(&api, &caller))
+}
+
+/// The programme of the caller's teams.
+#[must_use]
+pub fn overview(api: &Api, caller: &Caller) -> ProgrammeOverview {
+    api.core.ledger.read(|state| {
+        let config = &api.core.config;
+        let assessed = state.assessed().filter(|one| {
+            config.connections.contains_key(&one.connection)
+                && one.is_shown(config.rules_of(&one.connection), &caller.rights)
+        });
+        let mut overview = ProgrammeOverview::of(state, &seen(state, caller), assessed.collect(), api.core.now());
+        overview.blockers.iter_mut().for_each(|item| item.is_mine = is_mine(state, caller, item));
+        overview
+    })
+}
+
+/// Everything of the caller's teams that waits for a person.
+#[must_use]
+pub fn inbox(api: &Api, caller: &Caller) -> Vec<InboxItem> {
+    api.core.ledger.read(|state| {
+        let mut items = programme::waiting(state, &seen(state, caller), api.core.now());
+        items.iter_mut().for_each(|item| item.is_mine = is_mine(state, caller, item));
+        items
+    })
+}
+
+fn seen<'a>(state: &'a LedgerState, caller: &Caller) -> Vec<&'a PolicyRecord> {
+    state.policies().values().filter(|record| sees_policy(&caller.rights, record)).collect()
+}
+
+fn is_mine(state: &LedgerState, caller: &Caller, item: &InboxItem) -> bool {
+    if let Some(cutover) = item.cutover.and_then(|number| state.cutovers().get(&number)) {
+        return cutovers::check(state, caller, cutover, cutover.waits_for().unwrap_or(CutoverDecision::Confirm))
+            .is_ok();
+    }
+    if item.kind != InboxKind::Approval {
+        return caller.rights_in(&item.team, Permission::Operate, "the inbox").is_ok();
+    }
+    approvals::may_approve_any(state, caller, &item.policy, &item.migrations)
+}
+
+pub(crate) async fn show_readiness(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Vec<ReadinessItem>>, ApiError> {
+    readiness_of(&api, &caller, &name).await.map(Json)
+}
+
+/// What should hold before a table's cut-over. Empty after that.
+///
+/// # Errors
+/// When the caller sees no such migration.
+pub async fn readiness_of(api: &Api, caller: &Caller, name: &str) -> Result<Vec<ReadinessItem>, ApiError> {
+    let core = &api.core;
+    let id = core.ledger.read(|state| find(state, &caller.rights, name))?;
+    let Some(policy) = core.ledger.read(|state| core.policy_of(state.migration(id)?, state)) else {
+        return Ok(Vec::new());
+    };
+    Ok(readiness::judge(core, &policy, &readiness::tables(core, vec![id]).await, Freshness::Recent).await.items)
+}

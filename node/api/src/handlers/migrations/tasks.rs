@@ -1,0 +1,253 @@
+//! Tasks of published tables: verifications, partial rollbacks, reverts and retirements.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::routing::{MethodRouter, post};
+use axum::{Extension, Json};
+use skein_decisions::lifecycle::retire::Retirement;
+use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
+use skein_ledger::access::Permission;
+use skein_ledger::tasks::{Depth, Restore, Task};
+use skein_ledger::{Entry, Migration};
+use skein_model::ids::MigrationId;
+use skein_model::plan::StrategyKind;
+use skein_model::problem::{Code, Problem};
+use skein_node_runtime::core::inventory_cache::SLOW;
+use skein_node_runtime::lifecycle::published::Published;
+use skein_node_runtime::lifecycle::retirement::{advise, facts_for_request, inventory};
+use skein_protocol::api::{
+    ActionAnswer, HandoverRequest, LateRequest, NOT_RETIRED, RetirementQuery, RollbackPreview, RollbackRequest,
+    VerificationStatus, VerifyRequest,
+};
+use tokio::time::timeout;
+
+use super::actions::operate;
+use super::{Api, ApiError, Caller, find, none};
+use crate::request::extract::{Params, json, reason};
+
+/// Partitions of one rollback. Its entry names them all.
+const MAX_PARTITIONS: usize = 1_000;
+
+/// Asks for a task of each table.
+///
+/// # Errors
+/// When the request names no migration or too many, or the ledger fails.
+pub async fn request(
+    api: &Api,
+    caller: &Caller,
+    migrations: Vec<MigrationId>,
+    task: Task,
+    why: &str,
+) -> Result<ActionAnswer, ApiError> {
+    let (what, reason) = (format!("the {}", task.name()), reason(why)?);
+    if let Task::Verify { .. } = task {
+        sync_adopted(api, caller, &migrations, &what).await?;
+    }
+    operate(api, caller, migrations, &what, |migrations| Entry::TaskRequested { migrations, task, reason }).await
+}
+
+/// Lets followed tables that share files with their sources catch up. An overwritten source file is a difference until its round,
+/// and a verification that found it would pause the rounds that mend it.
+async fn sync_adopted(api: &Api, caller: &Caller, migrations: &[MigrationId], what: &str) -> Result<(), ApiError> {
+    let adopted: Vec<MigrationId> = api.core.ledger.read(|state| {
+        let is_adopted =
+            |one: &Migration| one.first_plan().is_some_and(|plan| plan.strategy == StrategyKind::Adopt.as_str());
+        let tables = migrations.iter().filter_map(|id| state.migration(*id));
+        tables.filter(|one| state.follows(one) && is_adopted(one)).map(|one| one.id).collect()
+    });
+    if !adopted.is_empty() {
+        // A table that refuses the sync is verified as it is, or refuses that too.
+        operate(api, caller, adopted, what, |migrations| Entry::SyncRequested { migrations }).await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn verify(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    let VerifyRequest { migrations, quick, repair } = json(body).await?;
+    let task = Task::Verify { depth: if quick { Depth::Quick } else { Depth::Full }, repair };
+    request(&api, &caller, migrations, task, "").await.map(Json)
+}
+
+/// The handler of a task that needs nothing but its tables.
+pub(crate) fn plain(task: Task) -> MethodRouter<Arc<Api>> {
+    post(|State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>, body: Body| async move {
+        let HandoverRequest { migrations, reason } = json(body).await?;
+        request(&api, &caller, migrations, task, &reason).await.map(Json)
+    })
+}
+
+pub(crate) async fn copy_late(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    let LateRequest { migrations, partitions, reason } = json(body).await?;
+    if partitions.len() > MAX_PARTITIONS || !partitions.is_empty() && migrations.len() > 1 {
+        let next = format!("name up to {MAX_PARTITIONS} partitions of one table");
+        return Err(ApiError::invalid(
+            "the copy of late writes",
+            "it names too many partitions, or those of several tables",
+            next,
+        ));
+    }
+    request(&api, &caller, migrations, Task::CopyLate(partitions), &reason).await.map(Json)
+}
+
+/// A migration that the caller sees, and whether the caller may operate it.
+pub(crate) fn table(
+    api: &Api,
+    caller: &Caller,
+    name: &str,
+    what: &str,
+) -> Result<(Migration, Result<(), Problem>), ApiError> {
+    api.core.ledger.read(|state| {
+        let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
+        let team = &state.policies().get(&migration.policy).ok_or_else(|| none(name))?.policy.owner;
+        Ok((migration.clone(), caller.rights_in(team, Permission::Operate, what).map(drop)))
+    })
+}
+
+pub(crate) async fn show_verification(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Option<VerificationReport>>, ApiError> {
+    verification(&api, &caller, &name).await.map(Json)
+}
+
+/// A table's last verification. Sample rows are data of the table, so only its operators get them.
+///
+/// # Errors
+/// When the caller sees no such migration, or the document cannot be read.
+pub async fn verification(api: &Api, caller: &Caller, name: &str) -> Result<Option<VerificationReport>, ApiError> {
+    let (migration, may_operate) = table(api, caller, name, "sample rows")?;
+    let Some(verified) = migration.verified() else { return Ok(None) };
+    let Verification { mut report, .. } = api.core.document("the last verification", verified.document).await?;
+    if let Some(status) = VerificationStatus::of(&migration).filter(|_| migration.lacks_rows()) {
+        report.result = status.result;
+        report.summary = status.summary;
+    }
+    let rules = api.core.ledger.read(|state| {
+        let policy = &state.policies().get(&migration.policy)?.policy;
+        let source = api.core.check_table(&policy.owner, &policy.source_connection, &migration.dataset);
+        Some(source.and_then(|()| api.core.check_table(&policy.owner, &migration.target_connection, &migration.target)))
+    });
+    if may_operate.is_err() || !matches!(rules, Some(Ok(()))) {
+        report.findings.iter_mut().for_each(|finding| finding.samples.clear());
+    }
+    Ok(Some(report))
+}
+
+pub(crate) async fn roll_back(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<RollbackPreview>, ApiError> {
+    rollback(&api, &caller, &name, json(body).await?).await.map(Json)
+}
+
+/// Tells what a partial rollback does, and requests it unless it is a dry run.
+///
+/// # Errors
+/// When the caller may not, or the table does not allow it.
+pub async fn rollback(
+    api: &Api,
+    caller: &Caller,
+    name: &str,
+    asked: RollbackRequest,
+) -> Result<RollbackPreview, ApiError> {
+    let (migration, may_operate) = table(api, caller, name, "the rollback")?;
+    may_operate?;
+    if asked.round.is_some() != asked.partitions.is_empty()
+        || asked.round.is_some() && asked.remove
+        || asked.partitions.len() > MAX_PARTITIONS
+    {
+        let next = format!("name 1 to {MAX_PARTITIONS} partitions, or a round without `remove`");
+        return Err(ApiError::invalid(
+            "the rollback",
+            "it names neither partitions nor a round, both, or too many",
+            next,
+        ));
+    }
+    let rounds = migration.following.as_ref().map_or(0, |following| following.rounds);
+    let wanted = Restore {
+        partitions: asked.partitions,
+        remove: asked.remove,
+        round: asked.round,
+        seen: asked.seen.unwrap_or(rounds),
+    };
+    let (core, task) = (&api.core, Task::Restore(wanted.clone()));
+    core.ledger.read(|state| state.allows_task(&migration, &task, core.now()))?;
+    let published = Published::of(&migration).ok_or_else(|| none(name))?;
+    let index = published.index(core).await?;
+    let refused = |why| {
+        Problem::new(Code::WrongPhase, "the rollback", why, "`skein rounds` lists what each round changed")
+            .of(&migration.dataset)
+    };
+    let partitions = published.rollback(core, index, Default::default(), &wanted).await?.map_err(refused)?.preview();
+    if !asked.dry_run
+        && let Some(refused) = request(api, caller, vec![migration.id], task, &asked.reason).await?.refused.pop()
+    {
+        return Err(refused.problem.into());
+    }
+    Ok(RollbackPreview { rounds, partitions })
+}
+
+pub(crate) async fn show_retirement(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(query): Params<RetirementQuery>,
+) -> Result<Json<Retirement>, ApiError> {
+    retirement(&api, &caller, &name, query).await.map(Json)
+}
+
+/// The statements that remove a table's source, if that is safe now. Those of a retired table are proved again too.
+///
+/// # Errors
+/// When the caller may not operate the table, or it is not handed over.
+pub async fn retirement(
+    api: &Api,
+    caller: &Caller,
+    name: &str,
+    query: RetirementQuery,
+) -> Result<Retirement, ApiError> {
+    let (migration, may_operate) = table(api, caller, name, "the retirement")?;
+    may_operate?;
+    let Some((handover, published)) = migration.handover().zip(Published::of(&migration)) else {
+        let problem = Problem::new(
+            Code::WrongPhase,
+            "the retirement",
+            "the table is not handed over",
+            "`skein cutover` hands it over",
+        );
+        return Err(problem.of(&migration.dataset).into());
+    };
+    let core = &api.core;
+    let since = query.since.unwrap_or_else(|| core.now());
+    let withheld = |why: String| Retirement { withheld: vec![why], ..Retirement::of(migration.dataset.clone()) };
+    let advice = if let Ok(inventory) = timeout(SLOW, inventory::since(core, since)).await {
+        let record = async {
+            let facts = facts_for_request(core, &migration, &published).await?;
+            advise(core, &migration, facts, &inventory, &caller.rights).await
+        };
+        record.await.map(|record| record.advice).unwrap_or_else(|error| {
+            let Problem { what, why, .. } = error.into_problem();
+            withheld(format!("the source or the new table cannot be checked now: {what}: {why}"))
+        })
+    } else {
+        let why = "the locations of the other tables are still being read; ask again in a few minutes";
+        Retirement { is_pending: true, ..withheld(why.to_owned()) }
+    };
+    let retired_at = handover.retired.map(|(at, _)| at);
+    let mut advice = Retirement { retired_at, is_dropped: handover.is_dropped, since: Some(since), ..advice };
+    advice.warning = advice.is_premature().then(|| NOT_RETIRED.to_owned());
+    Ok(advice)
+}

@@ -1,0 +1,253 @@
+//! The node at a glance: status, health, metrics, documents about the API itself, blobs.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use futures::FutureExt;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use skein_decisions::fleet::outlook::Outlook;
+use skein_ledger::access::Rights;
+use skein_ledger::outage::{Outage, Resource};
+use skein_ledger::{Migration, Phase, State as LedgerState};
+use skein_model::hash::Hash256;
+use skein_model::ids::PolicyName;
+use skein_model::problem::{Code, Problem};
+use skein_node_runtime::core::Core;
+use skein_node_runtime::fleet::view::source;
+use skein_node_runtime::metrics::prometheus::{self, Scrape};
+use skein_protocol::api::Status;
+
+use crate::Api;
+use crate::error::ApiError;
+use crate::request::auth::Caller;
+use crate::request::extract::Params;
+use crate::request::visibility::{sees, sees_policy};
+
+/// What a status is about.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct StatusQuery {
+    /// A policy; by default all.
+    #[serde(default)]
+    policy: Option<PolicyName>,
+}
+
+pub(crate) async fn status(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(query): Params<StatusQuery>,
+) -> Result<Json<Status>, ApiError> {
+    if let Some(name) = &query.policy
+        && !api
+            .core
+            .ledger
+            .read(|state| state.policies().get(name).is_some_and(|record| sees_policy(&caller.rights, record)))
+    {
+        return Err(ApiError::not_found(format!("policy {name}"), "list the policies"));
+    }
+    Ok(Json(status_of(&api.core, query.policy.as_ref(), &caller.rights)))
+}
+
+/// The node at a glance; of one policy's migrations, or of all that `rights` let one see.
+pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> Status {
+    let up = core.env.clock.monotonic().saturating_sub(core.started);
+    let mut status = Status {
+        node: core.node,
+        version: core.config.version.clone(),
+        up_millis: u64::try_from(up.as_millis()).unwrap_or(u64::MAX),
+        slots: u32::try_from(core.config.slots).unwrap_or(u32::MAX),
+        slots_busy: u32::try_from(core.metrics.stats().slots_busy).unwrap_or(u32::MAX),
+        trouble: source::view(core).trouble(),
+        ..Status::default()
+    };
+    let (mut outlook, mut failing) = (Outlook::at(core.now()), Failing::default());
+    core.ledger.read_at(|index, state| {
+        status.applied_index = index;
+        if core.config.scaling.is_some() && status.trouble.is_none() {
+            status.trouble = state.pool().target.trouble.as_ref().map(|trouble| format!("scaling: {trouble}"));
+        }
+        let policies = state.policies().values().filter(|record| sees_policy(rights, record)).count();
+        status.policies = u32::try_from(policies).unwrap_or(u32::MAX);
+        match policy {
+            None => {
+                let seen = state.migrations().values().filter(|one| sees(state, rights, one));
+                seen.for_each(|one| add(&mut status, &mut outlook, &mut failing, state, one));
+            }
+            Some(name) => {
+                let ids = state.policies().get(name).into_iter().flat_map(|record| &record.migrations);
+                ids.filter_map(|id| state.migration(*id))
+                    .for_each(|one| add(&mut status, &mut outlook, &mut failing, state, one));
+            }
+        }
+        let workers = state.active().filter(|member| !member.draining);
+        status.ends_in_seconds = outlook.ends_in(workers.map(|member| member.seat.slots).fold(0, u32::saturating_add));
+    });
+    status.trouble = status.trouble.or_else(|| failing.told());
+    if status.trouble.is_none() && core.now() < core.actor_dying_until.load(std::sync::atomic::Ordering::Relaxed) {
+        let trouble = "INTERNAL: a part of this node keeps crashing; search its log for \"died\", and report this bug";
+        status.trouble = Some(trouble.to_owned());
+    }
+    if let Some(missing) = missing_documents(core, policy, rights) {
+        // It comes first, because other trouble may advise removing the node that has the last copies.
+        status.trouble = Some(status.trouble.map_or(missing.clone(), |other| format!("{missing}. Also, {other}")));
+    }
+    status
+}
+
+fn missing_documents(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> Option<String> {
+    core.ledger.read(|state| {
+        let seen = state.migrations().values().filter(|one| sees(state, rights, one));
+        let of_tables = state.documents_trouble(seen.filter(|one| policy.is_none_or(|name| *name == one.policy)));
+        let of_audit = if policy.is_none() { state.audit_trouble(core.now()) } else { None };
+        of_tables.into_iter().chain(of_audit).reduce(|first, second| format!("{first}. Also, {second}"))
+    })
+}
+
+/// Work that failed and will be tried again.
+#[derive(Default)]
+struct Failing {
+    /// How many migrations wait for each resource, and the outage that began first.
+    outages: BTreeMap<Resource, (u32, Outage)>,
+    /// How many batches failed with each code, and one of their problems.
+    batches: BTreeMap<Code, (u32, Problem)>,
+}
+
+impl Failing {
+    fn add(&mut self, state: &LedgerState, migration: &Migration) {
+        if let Some(outage) = state.outage_of(migration) {
+            let (count, first) =
+                self.outages.entry(outage.cause.resource.clone()).or_insert_with(|| (0, outage.clone()));
+            *count += 1;
+            first.since = first.since.min(outage.since);
+        } else if migration.step() == Phase::Execution {
+            let waiting =
+                migration.stages.iter().flatten().filter(|batch| batch.done.is_none() && batch.running.is_none());
+            for problem in waiting.filter_map(|batch| batch.problem.as_deref()) {
+                let (count, _) = self.batches.entry(problem.code).or_insert_with(|| (0, problem.clone()));
+                *count += 1;
+            }
+        }
+    }
+
+    /// Every outage, or else the most frequent problem of batches, in a line.
+    fn told(self) -> Option<String> {
+        if !self.outages.is_empty() {
+            let lines = self.outages.into_values().map(|(count, outage)| {
+                let Problem { what, why, next, .. } = outage.problem();
+                let tables = if count == 1 { "1 table waits".to_owned() } else { format!("{count} tables wait") };
+                format!("{tables}: {what} ({why}). {next}")
+            });
+            return Some(lines.collect::<Vec<_>>().join(". "));
+        }
+        let (count, Problem { code, why, next, .. }) = self.batches.into_values().max_by_key(|(count, _)| *count)?;
+        let batches = if count == 1 { "1 batch waits".to_owned() } else { format!("{count} batches wait") };
+        Some(format!("{batches} for another try ({code}: {why}); {next}"))
+    }
+}
+
+fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state: &LedgerState, migration: &Migration) {
+    if state.is_superseded(migration) {
+        return;
+    }
+    outlook.add(migration);
+    failing.add(state, migration);
+    status.waiting_for_outages += u32::from(state.outage_of(migration).is_some());
+    *status.phases.entry(migration.phase).or_default() += 1;
+    // Rounds and verifications have batches of their own, by which the totals would shrink.
+    let totals = migration.totals_of(migration.first_stages());
+    for batch in migration.first_stages().iter().flatten() {
+        status.batches += 1;
+        status.batches_done += u64::from(batch.done.is_some());
+    }
+    let has_open_sync = migration.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
+    status.lacking_rows += u32::from(migration.lacks_rows());
+    status.comparisons += u32::from(migration.compares);
+    status.syncing += u32::from(has_open_sync && migration.phase == Phase::Committed && !migration.is_handed_over());
+    if let Some(plan) = migration.first_plan() {
+        status.rows_planned += plan.rows.unwrap_or_default();
+        status.uncounted += u32::from(plan.rows.is_none());
+        status.bytes_planned += plan.bytes;
+    }
+    status.rows_in += totals.rows_in;
+    status.rows_removed += totals.rows_removed;
+    status.rows_out += totals.rows_out;
+    status.bytes_out += totals.bytes_out;
+}
+
+/// The process lives.
+pub(crate) async fn alive() -> &'static str {
+    "alive\n"
+}
+
+/// The node can record facts and act.
+pub(crate) async fn ready(State(api): State<Arc<Api>>) -> Result<&'static str, ApiError> {
+    let stopped = api.core.ledger.stopped().now_or_never();
+    let why = match stopped {
+        Some(error) => error.to_string(),
+        None if !source::has_quorum(&api.core) => {
+            "it knows of no leader that a majority of the voters follows".to_owned()
+        }
+        None if !api.core.may_act() => "it has no session yet, or lost it".to_owned(),
+        None => return Ok("ready\n"),
+    };
+    Err(Problem::new(Code::LedgerUnavailable, "the node", why, "look at the node's log").into())
+}
+
+pub(crate) async fn metrics(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Response {
+    let core = &api.core;
+    let load = *core.fleet.load.borrow();
+    let mut scrape = Scrape {
+        node: core.metrics.stats(),
+        ledger: core.ledger.metrics().stats(),
+        slots: core.config.slots as u64,
+        leads: core.ledger.is_leader(),
+        backlog_seconds: load.backlog_seconds,
+        open_seconds: load.open_seconds,
+        voters: core.ledger.raft_view().voters.len() as u64,
+        quorum: source::has_quorum(core),
+        age_millis: source::age_millis(core),
+        demand: core.config.scaling.is_some().then(|| source::demand(core)),
+        invariants_broken: core.broken.count(),
+        ..Scrape::default()
+    };
+    core.ledger.read_at(|index, state| {
+        scrape.applied_index = index;
+        for migration in state.followed().filter(|migration| sees(state, &caller.rights, migration)) {
+            let lag = migration.following.as_ref().map(|following| following.lag.clone()).unwrap_or_default();
+            let polled = core.poll_times.of(migration.id).map(|time| time.as_of);
+            let as_of = lag.as_of.max(polled.or(migration.committed_at).unwrap_or(0));
+            let [seconds, behind, overdue] = scrape.lags.entry(migration.policy.clone()).or_default();
+            *seconds = (core.now().saturating_sub(as_of) / 1_000).max(*seconds);
+            *behind += u64::from(lag.behind);
+            *overdue += u64::from(lag.overdue_since.is_some());
+        }
+        scrape.policies = state.policies().len() as u64;
+        scrape.messages_waiting = state.outbox().waiting().len() as u64;
+        scrape.messages_dropped = state.outbox().dropped();
+        scrape.nodes_active = state.active().count() as u64;
+        scrape.phases = Phase::ALL.into_iter().map(|phase| (phase, state.count(phase) as u64)).collect();
+    });
+    ([(header::CONTENT_TYPE, prometheus::MEDIA_TYPE)], prometheus::render(&scrape)).into_response()
+}
+
+pub(crate) async fn policy_schema() -> Json<serde_json::Value> {
+    Json(skein_policy::json_schema())
+}
+
+pub async fn blob(State(api): State<Arc<Api>>, Path(hash): Path<String>) -> Result<Response, ApiError> {
+    let hash: Hash256 = hash
+        .parse()
+        .map_err(|error| ApiError::invalid("the blob", format!("{error}"), "take it from a detail or report"))?;
+    let bytes = api.core.ledger.blobs().get(hash).await?;
+    let bytes =
+        bytes.ok_or_else(|| ApiError::not_found(format!("blob {hash}"), "take its hash from a detail or report"))?;
+    // A blob is what its name says, for ever.
+    let headers =
+        [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "private, immutable, max-age=31536000")];
+    Ok((headers, bytes).into_response())
+}

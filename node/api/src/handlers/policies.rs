@@ -1,0 +1,163 @@
+//! Policies: lint, apply, list, show.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::HeaderMap;
+use axum::{Extension, Json};
+use skein_ledger::Entry;
+use skein_ledger::access::{Permission, Rights, forbidden};
+use skein_ledger::entry::{AppliedPolicy, RequestKey};
+use skein_ledger::fold::Fold;
+use skein_ledger::policies::PolicyRecord;
+use skein_model::defects::{self, Defect};
+use skein_model::hash::Hash256;
+use skein_model::ids::PolicyName;
+use skein_model::problem::{Code, Problem};
+use skein_node_cluster::ledger::LedgerError;
+use skein_node_runtime::core::Core;
+use skein_node_runtime::policies;
+use skein_policy::{MAX_DOCUMENT_BYTES, Policy};
+use skein_protocol::api::{ApplyAnswer, ApplyQuery, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow};
+use skein_wire::WireError;
+
+use crate::Api;
+use crate::error::ApiError;
+use crate::request::auth::Caller;
+use crate::request::extract::{Params, idempotency_key, reason, text};
+use crate::request::paging;
+use crate::request::visibility::{hidden_tables, sees_policy};
+use crate::rows::{generations, policy_row};
+use crate::selecting::{applied, targets};
+
+pub(crate) async fn lint(body: Body) -> Result<Json<LintAnswer>, ApiError> {
+    Ok(Json(LintAnswer::of(&text(body, MAX_DOCUMENT_BYTES).await?)))
+}
+
+/// A policy document out of a body.
+pub(crate) async fn document(body: Body) -> Result<(Policy, Hash256), ApiError> {
+    let text = text(body, MAX_DOCUMENT_BYTES).await?;
+    let policy = skein_policy::parse(&text).map_err(ApiError::policy)?;
+    Ok((policy, Hash256::of(text.as_bytes())))
+}
+
+pub(crate) async fn apply(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(query): Params<ApplyQuery>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Json<ApplyAnswer>, ApiError> {
+    let reason = reason(&query.reason)?;
+    let key = idempotency_key(&headers)?;
+    let (policy, hash) = document(body).await?;
+    let key = key.map(|key| RequestKey { key, document: hash });
+    apply_for(&api, &caller, &policy, key, reason).await.map(Json)
+}
+
+/// Applies a policy, if the caller may.
+pub async fn apply_for(
+    api: &Arc<Api>,
+    caller: &Caller,
+    policy: &Policy,
+    key: Option<RequestKey>,
+    reason: String,
+) -> Result<ApplyAnswer, ApiError> {
+    let core = &api.core;
+    let name = policy.metadata.name.clone();
+    may_apply(core, caller, policy)?;
+    let format = core.ledger.read(Fold::format);
+    if let Some(what) = policy.newer_than(format) {
+        return Err(LedgerError::NotStorable { source: WireError::NotInFormat { format: format.0, what } }.into());
+    }
+    let policy = select(core, caller, policy).await?;
+    let entry = Entry::PolicyApplied { policy, owner: core.node, key, reason, accepts: None };
+    if defects::is(Defect::AckBeforeLedger) {
+        let (later, name_of_caller) = (api.clone(), caller.name.clone());
+        tokio::spawn(async move { later.core.ledger.propose(entry, &name_of_caller).await });
+        return Ok(ApplyAnswer { changed: true, ..ApplyAnswer::unchanged(name, Default::default()) });
+    }
+    Ok(policies::record(core, name, entry, &caller.name).await?)
+}
+
+/// Whoever applies a policy acts for its team, and for the one that it belonged to before.
+pub(crate) fn may_apply(core: &Core, caller: &Caller, policy: &Policy) -> Result<(), Problem> {
+    let name = &policy.metadata.name;
+    let what = format!("policy {name}");
+    caller.rights_in(&policy.metadata.owner, Permission::Operate, &what)?;
+    let owner = core.ledger.read(|state| state.policies().get(name).map(|record| record.policy.owner.clone()));
+    owner.map_or(Ok(()), |owner| caller.rights_in(&owner, Permission::Operate, &what).map(drop))
+}
+
+/// A policy with the tables that it selects, if the caller sees all of them.
+pub(crate) async fn select(core: &Core, caller: &Caller, policy: &Policy) -> Result<AppliedPolicy, ApiError> {
+    let applied = applied(core, policy, targets(core, policy).await?)?;
+    let hidden = core.ledger.read(|state| hidden_tables(state, &core.config, caller, &applied.source_connection));
+    if applied.datasets.iter().any(|(dataset, _)| hidden.contains(dataset)) {
+        let (why, next) =
+            ("it selects a table that another team migrates", "narrow spec.source.include to your team's tables");
+        return Err(forbidden(&format!("policy {}", applied.name), why, next).into());
+    }
+    Ok(applied)
+}
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<PolicyFilter>,
+) -> Result<Json<Page<PolicyRow>>, ApiError> {
+    Ok(Json(page(&api.core, &caller.rights, filter)?))
+}
+
+/// Policies by name, page by page.
+pub fn page(core: &Core, rights: &Rights, filter: PolicyFilter) -> Result<Page<PolicyRow>, ApiError> {
+    let limit = paging::limit(filter.limit)?;
+    let labels = paging::labels(filter.label.as_deref())?;
+    let text = paging::text(filter.text);
+    let after = paging::place(filter.cursor.as_deref(), |place| Some(PolicyName(place.to_owned())))?;
+    let wanted = |record: &&PolicyRecord| {
+        let policy = &record.policy;
+        let has = |part: &str, text: &String| part.to_lowercase().contains(text);
+        sees_policy(rights, record)
+            && labels.iter().all(|label| policy.labels.contains(label))
+            && text.as_ref().is_none_or(|text| has(&policy.name.0, text) || has(&policy.owner, text))
+    };
+    Ok(core.ledger.read(|state| {
+        let mut page = Page { items: Vec::new(), total: 0, next: None };
+        for record in state.policies().values().filter(wanted) {
+            page.total += 1;
+            if after.as_ref().is_some_and(|after| record.policy.name <= *after) {
+                continue;
+            }
+            if page.items.len() < limit {
+                page.items.push(policy_row(state, record));
+            } else if page.next.is_none() {
+                page.next = page.items.last().map(|last: &PolicyRow| paging::cursor(&last.name.0));
+            }
+        }
+        page
+    }))
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<PolicyDetail>, ApiError> {
+    Ok(Json(detail(&api.core, &caller.rights, &PolicyName(name))?))
+}
+
+/// One policy, if it is seen.
+pub fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<PolicyDetail, ApiError> {
+    let found = core.ledger.read(|state| {
+        let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
+        seen.map(|record| (policy_row(state, record), generations(state, record), record.policy.document.clone()))
+    });
+    let none = || ApiError::not_found(format!("policy {name}"), "list the policies");
+    let (row, generations, document) = found.ok_or_else(none)?;
+    let document = serde_json::from_str(&document).map_err(|error| {
+        Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
+    })?;
+    Ok(PolicyDetail { row, generations, document })
+}

@@ -1,0 +1,210 @@
+//! A migration's report: folded from the ledger's record and the blobs that it names.
+//!
+//! In: a migration. Out: [`Report`]. Not here: its sentences (`skein_protocol::report`).
+
+use futures::stream::{self, StreamExt, TryStreamExt};
+use skein_decisions::lifecycle::omissions;
+use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
+use skein_decisions::packing;
+use skein_ledger::{BatchState, Migration, Phase};
+use skein_model::data_plane::BatchResult;
+use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
+use skein_model::hash::Hash256;
+use skein_model::ids::{BatchId, BatchNo, StageNo};
+use skein_model::plan::{Batch, Plan};
+use skein_model::printable::printable_script;
+use skein_node_runtime::core::{Core, DocumentError};
+use skein_node_runtime::lifecycle::drift;
+use skein_node_runtime::lifecycle::published::documents;
+use skein_protocol::api::Report;
+
+use super::anomalies::anomalies;
+use super::rows::migration_detail;
+use super::selecting::iceberg;
+pub use skein_decisions::judge;
+pub use skein_protocol::report;
+
+/// Most batches whose evidence a report shows one by one; the table's evidence adds up all of them.
+const MAX_BATCHES: usize = 1000;
+/// Blobs that are read at once.
+const READS_AT_ONCE: usize = 16;
+
+/// The report of a migration as it is now.
+pub async fn report(core: &Core, migration: &Migration) -> Result<Report, DocumentError> {
+    let mut detail = core.ledger.read(|state| migration_detail(state, migration, core.env.clock.wall_millis()));
+    detail.row = core.poll_times.refresh(detail.row);
+    drift::annotate(core, &mut detail.row).await;
+    let (whole, migration) = (migration, &*migration.as_published());
+    let plan = match &migration.plan {
+        Some(plan) => Some(core.document::<Plan>("the plan", plan.hash).await?),
+        None => None,
+    };
+    let Differing { mut table, batch, difference } = match migration.difference {
+        Some(blob) => differing(core, migration, plan.as_ref(), blob).await?,
+        None => Differing::default(),
+    };
+    let is_round = plan.as_ref().is_some_and(|plan| plan.kind().is_round());
+    if let Some(intent) = migration.intent.as_ref().filter(|_| !is_round) {
+        table = Some(core.document("the table's evidence", intent.evidence).await?);
+    }
+    // The query for outsiders is about the rows of the first copy.
+    let is_first = migration.following.as_ref().is_none_or(|following| following.rounds == 0);
+    let outsider =
+        plan.as_ref().zip(table.as_ref()).filter(|_| is_first).and_then(|(plan, table)| report::outsider(plan, table));
+    let mut report = Report {
+        rows: Default::default(),
+        migration: detail,
+        strategy: plan.as_ref().map_or_else(String::new, strategy),
+        notes: plan.iter().flat_map(|plan| plan.notes.iter().cloned()).collect(),
+        omissions: plan.as_ref().map(|plan| plan.omissions.clone()).unwrap_or_default(),
+        verdict: report::verdict(migration, table.as_ref()),
+        // What differs comes first.
+        batches: batch.into_iter().chain(batches(core, migration, plan.as_ref()).await?).collect(),
+        difference,
+        outsider,
+        comparison: comparison(core, migration).await?,
+        readers: readers(core, migration).await,
+        undo: report::undo(migration, plan.as_ref()),
+        anomalies: anomalies(core, whole, plan.as_ref()).await?,
+        grants: plan
+            .iter()
+            .flat_map(|plan| report::grants(plan, published_name(migration)))
+            // The command line of 0.4 prints them as they are.
+            .map(|grant| printable_script(&grant, char::is_control, &[]).text)
+            .collect(),
+        table,
+    };
+    if let Some(first) = plan.filter(|plan| !plan.kind().is_round()) {
+        if let Some(table) = drift::of_migration(core, whole.id).await {
+            report::later::hide_values(&mut report, &first, &table.masked_late);
+        }
+        let index = drift::index_after_rounds(core, whole).await?;
+        let list = omissions::of_table(&first, report.table.as_ref(), index.as_ref());
+        report::later::set_omissions(&mut report, list);
+        let rules = drift::rules_of(core, first, index).await?;
+        if rules.is_revised {
+            report.strategy = strategy(&rules.plan);
+            report::later::note_new_rules(&mut report, &rules.plan);
+        }
+    }
+    report::later::lead_with_warnings(&mut report);
+    report.rows = report.table.as_ref().map(skein_protocol::api::EvidenceRows::of).unwrap_or_default();
+    Ok(report)
+}
+
+/// Everybody who sees a migration gets its report, so it has no sample rows.
+async fn comparison(core: &Core, migration: &Migration) -> Result<Option<VerificationReport>, DocumentError> {
+    let Some(compared) = &migration.compared else { return Ok(None) };
+    let Verification { mut report, .. } = core.document("the comparison", compared.document).await?;
+    report.findings.iter_mut().for_each(|finding| finding.samples.clear());
+    Ok(Some(report))
+}
+
+fn published_name(migration: &Migration) -> &skein_model::ids::TableName {
+    if migration.handover().is_some_and(|handover| handover.is_renamed) {
+        &migration.dataset
+    } else {
+        &migration.target
+    }
+}
+
+fn strategy(plan: &Plan) -> String {
+    format!("{}: {}", plan.strategy.kind.as_str(), plan.strategy.reason)
+}
+
+async fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api::ReaderHint> {
+    let visible = migration.phase == Phase::Committed;
+    let Some(intent) = migration.intent.as_ref().filter(|_| visible) else { return Vec::new() };
+    let Some(connection) = iceberg(&core.config, &migration.target_connection) else {
+        return report::unknown_target(&migration.target_connection);
+    };
+    let name = published_name(migration);
+    let hints = |location: &str| report::readers(connection, name, location);
+    if migration.first_publication().is_none() && !migration.is_change() {
+        return hints(&intent.table.metadata_location);
+    }
+    // Rounds and changes write further metadata files, which only the catalog knows.
+    match core.act(|plane| plane.target_head(migration.target_connection.clone(), name.clone())).await {
+        Ok(head) => head.map(|head| hints(&head.metadata_location)).unwrap_or_default(),
+        Err(failure) => {
+            tracing::warn!(dataset = %migration.dataset, %failure, "a report cannot say how to read the table");
+            Vec::new()
+        }
+    }
+}
+
+/// The evidence of the batches that are done, stage by stage. A packed unit counts as one batch, once all units are done.
+async fn batches(
+    core: &Core,
+    migration: &Migration,
+    plan: Option<&Plan>,
+) -> Result<Vec<(String, BatchEvidence)>, DocumentError> {
+    // A batch of a comparison has one side only.
+    if migration.compares {
+        return Ok(Vec::new());
+    }
+    let is_shown = |id: BatchId| {
+        let Some(plan) = plan else { return true };
+        let is_unit = plan.batch(id).is_some_and(|batch| batch.pack.is_some());
+        let is_repeated = plan.packs() && id.stage.0 as usize + 2 == plan.stages.len();
+        !is_repeated && (!is_unit || migration.open_stage().is_none())
+    };
+    let done = all_batches(migration).into_iter().filter_map(|(id, state)| state.done.map(|(blob, _)| (id, blob)));
+    let mut shown: Vec<(BatchId, Vec<Hash256>)> = Vec::new();
+    for (id, blob) in done.filter(|(id, _)| is_shown(*id)) {
+        let continues = plan.and_then(|plan| plan.batch(id)).is_some_and(Batch::continues_unit);
+        let is_full = shown.len() == MAX_BATCHES;
+        match shown.last_mut() {
+            Some((_, parts)) if continues => parts.push(blob),
+            _ if is_full => break,
+            _ => shown.push((id, vec![blob])),
+        }
+    }
+    let reads = shown.into_iter().map(|(id, parts)| async move {
+        let parts: Vec<BatchResult> = documents(core, "a batch's result", parts).await?;
+        Ok((id.to_string(), packing::unit_of(parts).evidence))
+    });
+    stream::iter(reads).buffered(READS_AT_ONCE).try_collect().await
+}
+
+fn all_batches(migration: &Migration) -> Vec<(BatchId, &BatchState)> {
+    let mut all = Vec::new();
+    for (stage, states) in (0_u32..).map(StageNo).zip(&migration.stages) {
+        all.extend((0_u32..).map(BatchNo).zip(states).map(|(batch, state)| (BatchId { stage, batch }, state)));
+    }
+    all
+}
+
+/// The batch whose difference made the migration pause, if it was a batch's.
+fn stopped_batch(migration: &Migration) -> Option<BatchId> {
+    let code = migration.problem.as_ref()?.code;
+    let stopped =
+        |state: &BatchState| state.done.is_none() && state.problem.as_ref().is_some_and(|one| one.code == code);
+    all_batches(migration).into_iter().find(|(_, state)| stopped(state)).map(|(id, _)| id)
+}
+
+/// What made a migration pause.
+#[derive(Default)]
+struct Differing {
+    table: Option<TableEvidence>,
+    batch: Option<(String, BatchEvidence)>,
+    difference: Option<Difference>,
+}
+
+/// The blob is a batch's result, or the table's evidence.
+async fn differing(
+    core: &Core,
+    migration: &Migration,
+    plan: Option<&Plan>,
+    blob: Hash256,
+) -> Result<Differing, DocumentError> {
+    if let Some(id) = stopped_batch(migration)
+        && let Ok(result) = core.document::<BatchResult>("a batch's result", blob).await
+    {
+        let difference = plan.and_then(|plan| judge::batch(plan, id, &result.evidence));
+        return Ok(Differing { table: None, batch: Some((id.to_string(), result.evidence)), difference });
+    }
+    let evidence: TableEvidence = core.document("the table's evidence", blob).await?;
+    let difference = plan.and_then(|plan| judge::whole(plan, &evidence));
+    Ok(Differing { table: Some(evidence), batch: None, difference })
+}

@@ -1,0 +1,80 @@
+//! What a caller sees: the policies and migrations of the teams that its token holds for.
+//!
+//! What a caller does not see is answered as if it did not exist. Documents by their hashes (`/v1/blobs`) are not asked whose
+//! they are: nobody finds a hash but in what it sees.
+
+use std::collections::BTreeSet;
+
+use skein_ledger::access::{Permission, Rights};
+use skein_ledger::policies::PolicyRecord;
+use skein_ledger::{Migration, Phase, State};
+use skein_model::ids::{ConnectionName, MigrationId, TableName};
+use skein_model::problem::{Code, Problem};
+use skein_node_runtime::config::Config;
+use skein_protocol::api::RefusedAction;
+
+use super::auth::Caller;
+
+/// Whether a policy is seen.
+pub fn sees_policy(rights: &Rights, record: &PolicyRecord) -> bool {
+    rights.cover(&record.policy.owner)
+}
+
+/// Whether a migration is seen.
+pub fn sees(state: &State, rights: &Rights, migration: &Migration) -> bool {
+    rights.teams.is_none() || state.policies().get(&migration.policy).is_some_and(|record| sees_policy(rights, record))
+}
+
+/// The source tables that a person at a portal does not see, because only other teams migrate them.
+///
+/// This holds only for a connection without access rules, of which an operator's token sees all tables.
+pub(crate) fn hidden_tables(
+    state: &State,
+    config: &Config,
+    caller: &Caller,
+    connection: &ConnectionName,
+) -> BTreeSet<TableName> {
+    let Some(grants) = caller.grants.as_ref().filter(|_| config.rules_of(connection).access.is_none()) else {
+        return BTreeSet::new();
+    };
+    let rights = grants.with(Permission::Read);
+    let tables = |seen: bool| -> BTreeSet<&TableName> {
+        let records = state.policies().values().filter(|record| record.policy.source_connection == *connection);
+        let ids = records.filter(|record| sees_policy(&rights, record) == seen).flat_map(|record| &record.migrations);
+        // A table that was selected by mistake is released by cancelling its migration.
+        let migrations = ids.filter_map(|id| state.migration(*id)).filter(|one| seen || one.phase != Phase::Cancelled);
+        migrations.flat_map(Migration::datasets).collect()
+    };
+    tables(false).difference(&tables(true)).map(|table| (*table).clone()).collect()
+}
+
+/// Those of `items` that pass `check`, and refusals of the others. What is not seen does not exist.
+pub(crate) fn sort_out<T>(
+    state: &State,
+    rights: &Rights,
+    items: Vec<T>,
+    id: impl Fn(&T) -> MigrationId,
+    mut check: impl FnMut(&T, &PolicyRecord, &Migration) -> Result<(), Problem>,
+) -> (Vec<T>, Vec<RefusedAction>) {
+    let (mut allowed, mut refused) = (Vec::with_capacity(items.len()), Vec::new());
+    for item in items {
+        let migration = id(&item);
+        let found = state.migration(migration).and_then(|found| Some((found, state.policies().get(&found.policy)?)));
+        let outcome = match found {
+            Some((found, record)) if sees_policy(rights, record) => {
+                check(&item, record, found).map_err(|problem| problem.of(&found.dataset))
+            }
+            _ => Err(unknown(migration)),
+        };
+        match outcome {
+            Ok(()) => allowed.push(item),
+            Err(problem) => refused.push(RefusedAction { migration, problem }),
+        }
+    }
+    (allowed, refused)
+}
+
+fn unknown(migration: MigrationId) -> Problem {
+    let what = format!("migration {migration}");
+    Problem::new(Code::NotFound, what, "there is no such migration", "list the migrations")
+}

@@ -1,0 +1,180 @@
+//! From the ledger's records to the API's types.
+
+use std::collections::BTreeMap;
+
+use skein_ledger::fold::Fold;
+use skein_ledger::migration::BatchState;
+use skein_ledger::outage::Outage;
+use skein_ledger::policies::PolicyRecord;
+use skein_ledger::{Migration, Phase, State};
+use skein_model::ids::{BatchId, BatchNo, Generation, StageNo};
+use skein_model::problem::Code;
+use skein_protocol::api::{
+    Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, MissingRows, PolicyRow,
+};
+use skein_protocol::course;
+use skein_protocol::stage::PolicyScans;
+
+/// Most batches in one migration's detail.
+const MAX_BATCHES: usize = 1000;
+
+/// The code that lists show and filter by: that of the migration's own problem, or else that of its outage.
+pub(super) fn listed_code(state: &State, migration: &Migration) -> Option<Code> {
+    migration.problem_code().or_else(|| state.outage_of(migration).map(|_| Code::ConnectionResting))
+}
+
+pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
+    let problem = listed_code(state, migration);
+    let (follow, run, migration) = (FollowStatus::of(state, migration), migration.run, &*migration.as_published());
+    let ((batches_done, batches), totals) = (migration.batch_counts(), migration.totals());
+    let plan = migration.plan.as_ref();
+    let policy = state.policies().get(&migration.policy).map(|record| &record.policy);
+    MigrationRow {
+        id: migration.id,
+        dataset: migration.dataset.clone(),
+        target: migration.target.clone(),
+        policy: migration.policy.clone(),
+        team: policy.map(|policy| policy.owner.clone()).unwrap_or_default(),
+        source_connection: policy.map(|policy| policy.source_connection.clone()).unwrap_or_default(),
+        target_connection: migration.target_connection.clone(),
+        generation: migration.generation,
+        owner: migration.owner,
+        run,
+        phase: migration.phase,
+        stage: PolicyScans::of(state, &migration.policy).stage(migration),
+        from: migration.from,
+        problem,
+        strategy: plan.map(|plan| plan.strategy.clone()),
+        is_change: migration.is_change(),
+        compares: migration.compares,
+        plan: plan.map(|plan| plan.hash),
+        batches_done,
+        batches,
+        rows_planned: plan.and_then(|plan| plan.rows),
+        rows_in: totals.rows_in,
+        rows_out: totals.rows_out,
+        bytes: plan.map_or(0, |plan| plan.bytes),
+        changed_at: migration.changed_at,
+        follow,
+        old_rules: None,
+        warnings: MissingRows::of(migration).iter().map(MissingRows::warning).collect(),
+    }
+}
+
+/// A migration of `state`, or one that was, at this time (milliseconds since 1970).
+pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> MigrationDetail {
+    let row = migration_row(state, migration);
+    let allowed = Action::ALL.into_iter().filter(|it| state.allows(migration, (*it).into()).is_ok()).collect();
+    let problem = migration.problem.as_deref().cloned().or_else(|| state.documents_problem(migration));
+    let problem = problem.or_else(|| state.outage_of(migration).map(Outage::problem));
+    let waits_for = course::waits_for(state, migration, now);
+    let migration = &*migration.as_published();
+    // Rounds write further metadata files, which only the catalog knows.
+    let visible = migration.phase == Phase::Committed && migration.first_publication().is_none();
+    let published = migration.intent.as_ref().filter(|_| visible);
+    MigrationDetail {
+        merged: migration.merged.clone(),
+        engine: migration
+            .plan
+            .as_ref()
+            .and_then(|plan| plan.spark)
+            .map(|role| skein_protocol::report::engine(role).to_owned()),
+        without_rounds: migration.without_rounds(state.format()).map(str::to_owned),
+        row,
+        owner: migration.owner,
+        epoch: migration.epoch,
+        waits_for,
+        allowed,
+        pace: course::pace(migration, now),
+        spans: course::spans(migration),
+        problem,
+        approved: migration.approved.as_deref().cloned(),
+        difference: migration.difference,
+        batches: batch_rows(migration),
+        metadata_location: published.map(|intent| intent.table.metadata_location.clone()),
+        empty_until: migration.tombstone.as_ref().filter(|standing| standing.placed).map(|standing| standing.until),
+        history: migration.history.clone(),
+    }
+}
+
+fn batch_rows(migration: &Migration) -> Vec<BatchRow> {
+    let rows = batches(migration).take(MAX_BATCHES).map(|(id, batch)| batch_row(id, batch));
+    // The sums of a comparison name partitions of the table, whose values may lack their masks.
+    rows.map(|row| if migration.compares { BatchRow { rows_out: 0, evidence: None, ..row } } else { row }).collect()
+}
+
+/// All batches with their names, stage by stage.
+pub(super) fn batches(migration: &Migration) -> impl Iterator<Item = (BatchId, &BatchState)> {
+    let stages = (0_u32..).map(StageNo).zip(&migration.stages);
+    stages.flat_map(|(stage, batches)| {
+        let numbered = (0_u32..).map(move |number| BatchId { stage, batch: BatchNo(number) });
+        numbered.zip(batches)
+    })
+}
+
+fn batch_row(id: BatchId, batch: &BatchState) -> BatchRow {
+    let (evidence, totals) = batch.done.map_or((None, None), |(blob, totals)| (Some(blob), Some(totals)));
+    let totals = totals.unwrap_or_default();
+    let state = match (evidence.is_some(), batch.running.is_some()) {
+        (true, _) => "done",
+        (false, true) => "running",
+        (false, false) => "waiting",
+    };
+    BatchRow {
+        id: id.to_string(),
+        state: state.to_owned(),
+        node: batch.runner,
+        started_at: Some(batch.started_at).filter(|at| *at > 0),
+        ended_at: Some(batch.ended_at).filter(|at| *at > 0),
+        failures: batch.failures,
+        problem: batch.problem.as_deref().cloned(),
+        rows_in: totals.rows_in,
+        rows_removed: totals.rows_removed,
+        rows_out: totals.rows_out,
+        bytes_out: totals.bytes_out,
+        evidence,
+    }
+}
+
+pub(crate) fn policy_row(state: &State, record: &PolicyRecord) -> PolicyRow {
+    let mut phases: BTreeMap<Phase, u32> = BTreeMap::new();
+    for migration in record.migrations.iter().filter_map(|id| state.migration(*id)) {
+        if !state.is_superseded(migration) {
+            *phases.entry(migration.phase).or_default() += 1;
+        }
+    }
+    let policy = &record.policy;
+    PolicyRow {
+        name: policy.name.clone(),
+        generation: record.generation,
+        owner: policy.owner.clone(),
+        labels: policy.labels.iter().cloned().collect(),
+        priority: policy.priority,
+        applied_by: record.applied_by.clone(),
+        applied_at: record.applied_at,
+        phases,
+    }
+}
+
+/// A policy's generations, the newest first. Of earlier ones the ledger knows what became of their migrations.
+pub(crate) fn generations(state: &State, record: &PolicyRecord) -> Vec<GenerationRow> {
+    let mut known: BTreeMap<Generation, GenerationRow> = BTreeMap::new();
+    let (by, at) = (Some(record.applied_by.clone()), record.applied_at);
+    let present = GenerationRow { generation: record.generation, applied_by: by, applied_at: at, created: 0 };
+    known.insert(record.generation, present);
+    for migration in record.migrations.iter().filter_map(|id| state.migration(*id)) {
+        let row = known.entry(migration.generation).or_insert_with(|| GenerationRow {
+            generation: migration.generation,
+            // The first line of a history is written by whoever applied the policy; long histories lose it.
+            applied_by: migration
+                .history
+                .first()
+                .filter(|first| first.at_millis == migration.created_at)
+                .map(|first| first.actor.clone()),
+            applied_at: migration.created_at,
+            created: 0,
+        });
+        row.created += 1;
+    }
+    known.into_values().rev().collect()
+}

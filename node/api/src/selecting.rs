@@ -1,0 +1,152 @@
+//! From a policy to its datasets and their targets.
+//!
+//! In: a policy. Out: the selected datasets with their targets' names, or why the policy cannot be applied here.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use skein_ledger::entry::AppliedPolicy;
+use skein_model::connection::Connection;
+use skein_model::data_plane::SelectRequest;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::problem::{Code, Problem};
+use skein_node_runtime::config::Config;
+use skein_node_runtime::core::Core;
+use skein_node_runtime::lifecycle::discovery::selection::without_outputs;
+use skein_policy::{Policy, Strategy};
+
+/// Kinds of connections that datasets come from.
+pub(super) const SOURCE_KINDS: [&str; 4] = ["hive-files", "hive-metastore", "glue", "iceberg"];
+/// Kinds of connections that they go to.
+pub(super) const TARGET_KINDS: [&str; 1] = ["iceberg"];
+
+/// Kinds of connections that run SQL: witnesses and Spark.
+const SQL_KINDS: [&str; 1] = ["hiveserver2"];
+
+/// The selected datasets and their targets, sorted by dataset.
+pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableName, TableName)>, Problem> {
+    let (source, target) = (&policy.spec.source.connection, &policy.spec.target.connection);
+    check_connection(&core.config, source, "source", &SOURCE_KINDS)?;
+    check_connection(&core.config, target, "target", &TARGET_KINDS)?;
+    if let Some(witness) = &policy.spec.validate.witness {
+        check_connection(&core.config, &witness.connection, "witness", &SQL_KINDS)?;
+    }
+    if let Some(spark) = &policy.spec.spark {
+        check_connection(&core.config, &spark.connection, "Spark", &SQL_KINDS)?;
+        if let Some(Connection::HiveServer2(server)) = core.config.connections.get(&spark.connection) {
+            spark.check_server(server)?;
+        }
+    }
+    let request = SelectRequest { connection: source.clone(), databases: policy.spec.source.databases() };
+    core.check_approval(policy)?;
+    let team = &policy.metadata.owner;
+    let mut all = core.act(|plane| plane.select(request)).await.map_err(|failure| failure.problem)?;
+    if all.is_empty() {
+        // No database matches. The refusal below names a table that the connection does have.
+        let request = SelectRequest::readable(source.clone());
+        all = core.act(|plane| plane.select(request)).await.map_err(|failure| failure.problem)?;
+    }
+    all.retain(|table| core.config.rules_of(source).allow(team, table));
+    let selected = skein_planner::selected(policy, &all);
+    if selected.is_empty() {
+        let open =
+            core.config.rules_of(source).access.as_ref().map(|_| format!(" that {team} may read")).unwrap_or_default();
+        return Err(Problem::new(
+            Code::NothingSelected,
+            format!("the selection of policy {}", policy.metadata.name),
+            format!("none of the {} tables of connection {source}{open} is included", all.len()),
+            all.iter().find_map(skein_planner::too_high).unwrap_or_else(|| match all.first() {
+                Some(first) => format!("look at include and exclude; patterns are over database.table, as in {first}"),
+                None => format!("check the connection with `skein connections check {source}`"),
+            }),
+        ));
+    }
+    let selected = without_outputs(core, policy, selected, &BTreeSet::new()).await?;
+    if selected.is_empty() {
+        return Err(Problem::new(
+            Code::NothingSelected,
+            format!("the selection of policy {}", policy.metadata.name),
+            "its patterns match only tables that the policy itself writes",
+            "include the tables that it should read",
+        ));
+    }
+    let (included, selected) =
+        (selected.len(), skein_node_runtime::lifecycle::matching::matching(core, policy, selected).await?);
+    if selected.is_empty() {
+        let why = format!("its patterns select {included} tables, and source.match holds for none of them");
+        let next = "compare it with the tables' owners and properties, and with their names in DataHub";
+        return Err(Problem::new(
+            Code::NothingSelected,
+            format!("the selection of policy {}", policy.metadata.name),
+            why,
+            next,
+        ));
+    }
+    // An odd name costs only its own table, which is refused when it is planned. If all are odd, the fault is the policy's.
+    if selected.iter().all(|dataset| skein_planner::target_name(policy, dataset).is_err()) {
+        skein_planner::target_name(policy, &selected[0])?;
+    }
+    let mut owners: BTreeMap<TableName, TableName> = BTreeMap::new();
+    let mut targets = Vec::with_capacity(selected.len());
+    for dataset in selected {
+        let name = policy.spec.target.name.render(&dataset);
+        core.check_table(team, target, &name)?;
+        let mut witness = policy.spec.validate.witness.iter().filter(|witness| witness.is_about(&dataset));
+        witness.try_for_each(|witness| core.check_table(team, &witness.connection, &dataset))?;
+        core.check_spark(policy, &dataset)?;
+        if let Some(other) =
+            owners.insert(name.clone(), dataset.clone()).filter(|_| policy.spec.strategy != Strategy::Merge)
+        {
+            return Err(Problem::new(
+                Code::TargetCollision,
+                format!("target {name}"),
+                format!("{other} and {dataset} would both be published under it"),
+                "let the naming template tell them apart, exclude one of them, or set strategy: merge",
+            )
+            .of(&dataset));
+        }
+        targets.push((dataset, name));
+    }
+    Ok(targets)
+}
+
+/// Refuses a connection that there is not, or that is no `place`.
+pub(super) fn check_connection(
+    config: &Config,
+    name: &ConnectionName,
+    place: &str,
+    kinds: &[&str],
+) -> Result<(), Problem> {
+    let Some(connection) = config.connections.get(name) else {
+        let known: Vec<&str> = config.connections.keys().map(|name| name.0.as_str()).collect();
+        let why = format!("the node's configuration has no connection of this name, only: {}", known.join(", "));
+        let next = "correct the name in the policy, or add the connection and start the node again";
+        return Err(Problem::new(Code::ConnectionUnknown, format!("{place} connection {name}"), why, next));
+    };
+    if kinds.contains(&connection.kind()) {
+        return Ok(());
+    }
+    let why = format!("it is of kind {}; a {place} connection is of kind {}", connection.kind(), kinds.join(" or "));
+    Err(Problem::new(Code::ConnectionKind, format!("{place} connection {name}"), why, "name another connection"))
+}
+
+/// The iceberg connection of this name, if there is one.
+pub(crate) fn iceberg<'a>(
+    config: &'a Config,
+    name: &ConnectionName,
+) -> Option<&'a skein_model::connection::IcebergTarget> {
+    match config.connections.get(name) {
+        Some(Connection::Iceberg(target)) => Some(target),
+        _ => None,
+    }
+}
+
+/// The policy as the ledger keeps it.
+pub(super) fn applied(
+    core: &Core,
+    policy: &Policy,
+    datasets: Vec<(TableName, TableName)>,
+) -> Result<AppliedPolicy, Problem> {
+    AppliedPolicy::of(policy, core.config.batch_memory_bytes, datasets).map_err(|error| {
+        Problem::new(Code::Internal, "the policy", error.to_string(), "report this bug with the policy")
+    })
+}

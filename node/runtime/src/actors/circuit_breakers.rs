@@ -1,0 +1,93 @@
+//! Caution: what a node does not begin because it went wrong lately.
+//!
+//! In: starts and ends of batches. Out: limits for the scheduler. Holds: a circuit breaker for each connection and the ration
+//! of retries; both forget everything when the node starts. Not here: the rules (`fleet::breaker`).
+
+use std::collections::BTreeMap;
+
+use skein_decisions::fleet::breaker::{Allow, Breaker, RetryBudget};
+use skein_decisions::schedule::Limits;
+use skein_ledger::outage::Resource;
+use skein_ledger::{Migration, State};
+use skein_model::ids::{BatchId, ConnectionName, MigrationId};
+
+/// What went wrong lately.
+#[derive(Debug, Default)]
+pub(super) struct CircuitBreakers {
+    breakers: BTreeMap<ConnectionName, Breaker>,
+    retries: RetryBudget,
+}
+
+impl CircuitBreakers {
+    /// Tells the scheduler; returns the time at which there may be more, milliseconds since 1970.
+    pub(super) fn limit(&self, limits: &mut Limits, now: u64) -> Option<u64> {
+        let mut wake_at: Option<u64> = None;
+        let mut wake = |time: u64| wake_at = Some(wake_at.map_or(time, |earliest| earliest.min(time)));
+        for (connection, breaker) in &self.breakers {
+            let most = match breaker.allow(now) {
+                Allow::Yes => continue,
+                Allow::Probe => 1,
+                Allow::NotBefore(time) => {
+                    wake(time);
+                    0
+                }
+            };
+            limits.begin.insert(connection.clone(), most);
+        }
+        let left = self.retries.left(now);
+        limits.retries = Some(left);
+        if left == 0 {
+            wake(RetryBudget::more_at(now));
+        }
+        wake_at
+    }
+
+    /// A batch begins.
+    pub(super) fn began(&mut self, state: &State, id: MigrationId, batch: BatchId, now: u64) {
+        let Some(migration) = state.migration(id) else { return };
+        self.retries.began(migration.batch(batch).is_some_and(|batch| batch.failures > 0), now);
+        for connection in connections(state, id) {
+            if let Some(breaker) = self.breakers.get_mut(&connection) {
+                breaker.began(now);
+            }
+        }
+    }
+
+    /// A batch came to its end. It counts against a connection only if a probe of that connection failed too.
+    pub(super) fn ended(&mut self, state: &State, id: MigrationId, batch: BatchId, now: u64) {
+        let unavailable = state.migration(id).and_then(|migration| unavailable(migration, batch));
+        for connection in connections(state, id) {
+            let breaker = self.breakers.entry(connection.clone()).or_default();
+            let was_open = breaker.is_open();
+            breaker.ended(unavailable != Some(&connection), now);
+            if breaker.is_open() && !was_open {
+                tracing::warn!(%connection, "the connection keeps failing: its work is suspended for a while");
+            }
+        }
+        self.breakers.retain(|_, breaker| *breaker != Breaker::default());
+    }
+
+    /// Connections that are left alone or being tried.
+    pub(super) fn resting(&self) -> usize {
+        self.breakers.values().filter(|breaker| breaker.is_open()).count()
+    }
+}
+
+/// The source's and the target's connection.
+fn connections(state: &State, id: MigrationId) -> [ConnectionName; 2] {
+    let migration = state.migration(id);
+    let record = migration.and_then(|migration| state.policies().get(&migration.policy));
+    [
+        record.map(|record| record.policy.source_connection.clone()).unwrap_or_default(),
+        migration.map(|migration| migration.target_connection.clone()).unwrap_or_default(),
+    ]
+}
+
+/// The connection whose total outage has kept a batch from its end.
+fn unavailable(migration: &Migration, batch: BatchId) -> Option<&ConnectionName> {
+    let cause = &migration.outage.as_ref()?.cause;
+    match &cause.resource {
+        Resource::Connection(name) if cause.is_total && migration.batch(batch)?.done.is_none() => Some(name),
+        _ => None,
+    }
+}

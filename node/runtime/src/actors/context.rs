@@ -1,0 +1,111 @@
+//! What a piece of work needs to know of its migration: a small copy, taken when it begins.
+
+use std::sync::Arc;
+
+use skein_decisions::machine::{self, Precondition};
+use skein_ledger::entry::Fence;
+use skein_ledger::migration::{Intent, RunKind, Tombstone};
+use skein_ledger::{Migration, State};
+use skein_model::data_plane::StagedFile;
+use skein_model::hash::Hash256;
+use skein_model::ids::{BatchId, ConnectionName, MigrationId, StageNo, TableName};
+use skein_model::plan::Plan;
+use tokio::sync::OnceCell;
+
+use super::job::Job;
+
+/// A plan that is read once for all work on its migration.
+pub(super) type PlanCell = Arc<OnceCell<Arc<Plan>>>;
+/// Set once the catalog has created a run's tables. Its batches share it, so only one of them asks.
+pub(super) type ReservedCell = Arc<OnceCell<()>>;
+/// What a stage wrote, read once for all batches of the next.
+pub(super) type PriorCell = Arc<OnceCell<Arc<Vec<StagedFile>>>>;
+
+/// A small copy of a migration.
+#[derive(Debug, Clone)]
+pub(super) struct JobContext {
+    pub(super) id: MigrationId,
+    pub(super) fence: Fence,
+    pub(super) dataset: TableName,
+    pub(super) target_connection: ConnectionName,
+    /// The name under which the work finds the target.
+    pub(super) target: TableName,
+    /// Whether that is the source's, which has its backup name.
+    pub(super) has_swapped_names: bool,
+    /// Hash of the present plan.
+    pub(super) plan: Option<Hash256>,
+    /// Most working memory of a batch, by its policy, bytes.
+    pub(super) memory_bytes: u64,
+    pub(super) next_attempt: skein_model::ids::Attempt,
+    pub(super) work_attempt: skein_model::ids::Attempt,
+    /// Failures of this batch or of this work.
+    pub(super) failures: u32,
+    pub(super) staged_at: u64,
+    pub(super) changed_at: u64,
+    pub(super) created_at: u64,
+    /// When its target was found published.
+    pub(super) committed_at: Option<u64>,
+    pub(super) kind: RunKind,
+    /// Whether its table existed before.
+    pub(super) is_change: bool,
+    /// Whether it is a first copy of one table into a new one, without rejects. Its intent then tells all about its commit.
+    pub(super) is_plain: bool,
+    /// Whether a changed source gets a new plan instead of a pause.
+    pub(super) tolerates_change: bool,
+    pub(super) intent: Option<Intent>,
+    pub(super) tombstone: Option<Tombstone>,
+    /// What must stay true; for a batch it is known once its start is recorded.
+    pub(super) precondition: Option<Precondition>,
+}
+
+impl JobContext {
+    /// The brief for `job`; `None` when it is not what comes next.
+    pub(super) fn of(state: &State, migration: &Migration, job: Job, now: u64) -> Option<Self> {
+        let step = machine::next(migration, now);
+        if !job.fits(&step) {
+            return None;
+        }
+        let failures = match job {
+            Job::Batch(batch) => migration.batch(batch)?.failures,
+            _ => migration.work.failures,
+        };
+        let policy = state.policies().get(&migration.policy);
+        Some(Self {
+            id: migration.id,
+            fence: migration.fence(),
+            dataset: migration.dataset.clone(),
+            target_connection: migration.target_connection.clone(),
+            target: migration.working_name().clone(),
+            has_swapped_names: migration.works_under_swapped_names(),
+            plan: migration.plan.as_ref().map(|plan| plan.hash),
+            memory_bytes: policy.map_or(u64::MAX, |record| record.policy.batch_memory_bytes),
+            next_attempt: migration.next_attempt,
+            work_attempt: migration.work.attempt,
+            failures,
+            staged_at: migration.staged_at(),
+            changed_at: migration.changed_at,
+            created_at: migration.created_at,
+            committed_at: migration.committed_at,
+            is_change: migration.is_change(),
+            is_plain: migration.first_publication().is_none()
+                && migration.plan.as_ref().is_some_and(|plan| plan.without_rounds.is_none()),
+            kind: migration.run_kind(),
+            tolerates_change: migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some())
+                && migration
+                    .earlier
+                    .as_ref()
+                    .is_none_or(|run| run.fruitless < skein_decisions::lifecycle::MAX_FRUITLESS_RUNS),
+            intent: migration.intent.as_deref().cloned(),
+            tombstone: migration.tombstone.as_deref().cloned(),
+            precondition: Precondition::work(migration, &step),
+        })
+    }
+}
+
+/// The blobs of the results of one stage, in the order of its batches.
+pub(super) fn results_of(migration: &Migration, stage: StageNo) -> Vec<(BatchId, Hash256)> {
+    let batches = migration.stages.get(stage.0 as usize).into_iter().flatten();
+    let numbered = (0_u32..).map(|batch| BatchId { stage, batch: skein_model::ids::BatchNo(batch) });
+    let done = numbered.zip(batches).filter_map(|(id, batch)| batch.done.as_ref().map(|(blob, _)| (id, *blob)));
+    done.collect()
+}

@@ -1,0 +1,70 @@
+//! One batch that another node runs: the owner asks, waits, and records.
+
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use skein_model::data_plane::{BatchResult, Failure};
+use skein_model::ids::{BatchId, NodeId, StageNo};
+use skein_model::problem::{Code, Problem};
+use skein_node_cluster::fabric::CallError;
+use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
+use skein_wire::Kind;
+use tokio::time::sleep;
+
+use super::batch::BatchError;
+use super::{Worker, defect};
+use crate::actors::context::results_of;
+use crate::core::DocumentError;
+
+/// As good as no deadline, which a local batch does not have either. A runner that dies is noticed by its connection and its
+/// session, and a transfer that stalls fails on the runner.
+const RUN_DEADLINE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// A dead node's session ends within this many session times, also if it was the leader.
+const SESSIONS_UNTIL_EXPIRY: u64 = 3;
+
+impl Worker {
+    /// Lets `runner` run the batch.
+    pub(super) async fn run_elsewhere(&self, runner: NodeId, batch: BatchId) -> Result<BatchResult, BatchError> {
+        let plan = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
+        let prior = batch.stage.0.checked_sub(1).map(StageNo);
+        let prior = self.core.ledger.read(|state| {
+            let results = state.migration(self.context.id).zip(prior).map(|(one, stage)| results_of(one, stage));
+            results.into_iter().flatten().map(|(_, blob)| blob).collect()
+        });
+        let fence = self.context.fence;
+        let call = BatchCall {
+            owner: self.core.node,
+            migration: fence.migration,
+            plan,
+            run: fence.run,
+            epoch: fence.epoch,
+            batch,
+            attempt: self.attempt,
+            prior,
+            memory_bytes: self.context.memory_bytes,
+        };
+        match self.core.fleet.peers.call(runner, Kind::RunBatch, &call, RUN_DEADLINE).await {
+            Ok(BatchAnswer::Done(json)) => Ok(read(&json)?),
+            Ok(BatchAnswer::Failed(json)) => Err(BatchError::Failed(read(&json)?)),
+            Err(error @ (CallError::Unreachable { .. } | CallError::Refused(_))) => {
+                Err(BatchError::Returned(error.to_string()))
+            }
+            Err(CallError::Unknown { why }) => {
+                // If the runner is gone, the end of its session closes the batch and drops this task. That uses up no attempt,
+                // and lets the ledger see a batch that takes its nodes down.
+                sleep(Duration::from_millis(SESSIONS_UNTIL_EXPIRY * self.core.fleet.config.session_millis)).await;
+                Err(BatchError::Failed(Failure::unknown(Problem::new(
+                    Code::Interrupted,
+                    format!("batch {batch} on node {runner}"),
+                    why,
+                    "nothing: it is retried; look at that node if it persists",
+                ))))
+            }
+        }
+    }
+}
+
+fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, DocumentError> {
+    serde_json::from_slice(json)
+        .map_err(|error| DocumentError::Bad(defect(&format!("a node's answer cannot be decoded: {error}"))))
+}

@@ -1,0 +1,184 @@
+//! Begins and ends the verification of a published table.
+//!
+//! A quick verification and a cut-over's final proof (`verify_final`) are done at once. They compare the source by its metadata
+//! (`verify_source`). A full verification gets a plan, whose batches read the rows of both sides (`verify_rows`).
+
+use std::sync::Arc;
+
+use skein_decisions::lifecycle::compaction::Occasion;
+use skein_decisions::lifecycle::verify::{self, Findings};
+use skein_decisions::lifecycle::{RoundPlanner, TableIndex};
+use skein_ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
+use skein_ledger::{Entry, Migration};
+use skein_model::data_plane::{CheckRequest, Failure, FileReadings, Survey};
+use skein_model::evidence::RuleCheck;
+use skein_model::lifecycle::{Output, PartitionScope, TargetHead, TargetVersion};
+use skein_model::plan::Plan;
+
+use super::verify_source::unreadable_source;
+use crate::actors::work::{WorkError, Worker};
+use crate::lifecycle::list_all;
+use crate::lifecycle::others::{Judgement, RejectsTable};
+use crate::lifecycle::published::{Published, read_files};
+
+impl Worker {
+    /// Ends a verification by metadata, or plans one by rows.
+    pub(super) async fn begin_verification(
+        &self,
+        migration: &Migration,
+        published: &Published,
+        depth: Depth,
+    ) -> Result<Entry, WorkError> {
+        let core = &self.core;
+        let Ok(mut planner) = self.planner(migration, published).await? else {
+            let mut findings = Findings::new(published.index(core).await?, TargetVersion::default());
+            findings.add(Comparison::Differs, "the table was dropped");
+            return self.verified(migration, findings, depth).await;
+        };
+        let others = self.accept_others(published, &mut planner, Some(depth)).await?;
+        let planner = Arc::new(planner);
+        if self.occasion(migration) == Some(Occasion::Cutover)
+            && depth == Depth::Full
+            && published.forgotten_handover(core, &planner.base).is_none()
+            && let Some(entry) = self.plan_compaction(migration, &planner, &others).await?
+        {
+            return Ok(entry);
+        }
+        let (index, Judgement { survey, accepted }) = (&planner.index, &others.target);
+        let mut findings = Findings::new(index.clone(), planner.base.version);
+        if let Some(objection) = &survey.objection {
+            // In an open table, a delete file may be about the rows of others alone.
+            findings.add(if accepted.is_open { Comparison::Unknown } else { Comparison::Differs }, objection);
+            return self.verified(migration, findings, depth).await;
+        }
+        // The source is listed after the files are read, so that a write during a long reading is seen.
+        if depth == Depth::Final {
+            let earlier = self.readings_of_cutover(migration).await?;
+            self.compare_rejects(index, &others.rejects, Some(earlier.clone()), &mut findings).await?;
+            self.read_table(&planner, survey, earlier, &mut findings).await?;
+        }
+        let sources = published.sources(core, index).under(&planner.policy);
+        match list_all(core, &planner.policy.metadata.owner, &sources, PartitionScope::All, None).await {
+            Err(failure) => findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?),
+            Ok(listing) if depth == Depth::Full => {
+                match self.plan_verification(migration, &planner, &sources, listing, &others.target).await? {
+                    Ok(entry) => return Ok(entry),
+                    Err(why) => findings.add(Comparison::Unknown, why),
+                }
+            }
+            Ok(listing) => {
+                self.compare_listing(migration, &planner, &listing, &mut findings).await;
+                self.compare_columns(migration, &planner, &mut findings).await?;
+                self.compare_tables(migration, &sources, &mut findings).await?;
+                if planner.is_upsert() && accepted.has_other_rows {
+                    findings.add(Comparison::Behind, "others have added or removed rows since the last upsert");
+                }
+                if depth == Depth::Final && survey.is_as_known() && !findings.has_difference() {
+                    self.prove(migration, published, &planner, &listing, &mut findings).await?;
+                }
+            }
+        }
+        match depth {
+            Depth::Quick => self.compare_rejects(index, &others.rejects, None, &mut findings).await?,
+            // Without a source there is no plan, and the table is still compared with its index.
+            Depth::Full => {
+                self.compare_rejects(index, &others.rejects, Some(FileReadings::new()), &mut findings).await?;
+                self.read_table(&planner, survey, FileReadings::new(), &mut findings).await?;
+            }
+            Depth::Final => {}
+        }
+        findings.damaged(&survey.damaged);
+        if let Some(why) = accepted.refusal.as_ref().filter(|_| accepted.is_open) {
+            findings.add(Comparison::Differs, why);
+        }
+        findings.foreign(survey);
+        self.verified(migration, findings, depth).await
+    }
+
+    /// Compares every live file with the index.
+    async fn read_table(
+        &self,
+        planner: &RoundPlanner,
+        survey: &Survey,
+        earlier: FileReadings,
+        findings: &mut Findings,
+    ) -> Result<(), Failure> {
+        let files = findings.files_to_read(Output::Target, survey);
+        let readings = read_files(&self.core, &planner.index.rules.target, &planner.base, files, earlier).await?;
+        findings.compare_with_index(survey, readings);
+        Ok(())
+    }
+
+    /// Compares the table of rejects with the index. With `earlier` readings, it reads the files that these do not prove.
+    pub(super) async fn compare_rejects(
+        &self,
+        index: &TableIndex,
+        rejects: &RejectsTable,
+        earlier: Option<FileReadings>,
+        findings: &mut Findings,
+    ) -> Result<(), Failure> {
+        if let Some(why) = rejects.refusal() {
+            findings.add(Comparison::Differs, format!("the table of rejects: {why}"));
+        }
+        match (rejects, index.rules.table(Output::Rejects)) {
+            (RejectsTable::Ahead(_), _) => {
+                findings.add(Comparison::Behind, "the table of rejects has a round that was given up")
+            }
+            (RejectsTable::Judged(head, judged), Some(table)) => {
+                let survey = &judged.survey;
+                let mut readings = None;
+                if let Some(earlier) = earlier.filter(|_| survey.objection.is_none()) {
+                    readings = Some(
+                        read_files(&self.core, table, head, findings.files_to_read(Output::Rejects, survey), earlier)
+                            .await?,
+                    );
+                }
+                findings.compare_rejects(head.version, survey, readings);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    pub(super) async fn run_checks(
+        &self,
+        index: &TableIndex,
+        plan: Arc<Plan>,
+        head: &TargetHead,
+    ) -> Result<Vec<RuleCheck>, Failure> {
+        if plan.checks.sql.is_empty() {
+            return Ok(Vec::new());
+        }
+        let request = CheckRequest {
+            plan,
+            metadata_location: head.metadata_location.clone(),
+            updates: Vec::new(),
+            parts: index.as_one_part(),
+            memory_bytes: self.memory_bytes(),
+        };
+        Ok(self.core.act(|plane| plane.check_table(request)).await?.checks)
+    }
+
+    /// Stores the findings, and returns the entry that ends the verification.
+    pub(super) async fn verified(
+        &self,
+        migration: &Migration,
+        findings: Findings,
+        depth: Depth,
+    ) -> Result<Entry, WorkError> {
+        let at_millis = migration.round().map_or(0, |round| round.opened_at);
+        let mut verification = findings.finish(depth, at_millis);
+        if !self.is_cutting_over(migration) {
+            verification.readings.clear();
+        }
+        let (document, stored) = self.core.store(verification).await?;
+        let (report, rounds) = (stored.report, migration.following.as_ref().map_or(0, |following| following.rounds));
+        let problem = verify::problem(&report, &migration.target);
+        let (result, summary, behind, version) =
+            (report.result, report.summary, report.behind, stored.suspects.version);
+        Ok(self.task_ended(TaskEnd::Verified(
+            Verified { depth, result, summary, at_millis, behind, version, rounds, document },
+            problem,
+        )))
+    }
+}

@@ -1,0 +1,307 @@
+//! The work of one job: act on the data plane, turn the outcome into an entry, record it.
+//!
+//! Every piece of work can be dropped at any point and done again: the next one reads the ledger and the catalog, not memory.
+//! Every run that changes a table is planned (`prepare`, `lifecycle`), validated (`validate`) and committed (`commit`) alike.
+
+mod batch;
+mod checks;
+mod commit;
+mod elsewhere;
+mod error;
+mod guard;
+mod guest;
+mod intent;
+mod lifecycle;
+mod outage;
+mod prepare;
+mod replan;
+mod rest;
+mod stage;
+mod validate;
+mod witness;
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use skein_decisions::machine::outcome;
+use skein_ledger::entry::{Fence, Work};
+use skein_ledger::migration::RunKind;
+use skein_ledger::outage::BlockedJob;
+use skein_ledger::{Entry, Migration, Phase};
+use skein_model::data_plane::{BatchResult, Failure, LoadedTable};
+use skein_model::hash::Hash256;
+use skein_model::ids::{Attempt, BatchId, NodeId, StageNo};
+use skein_model::plan::Plan;
+use skein_model::problem::{Code, Problem};
+use tracing::{Instrument, Span, field};
+
+use super::context::{JobContext, PlanCell, PriorCell, ReservedCell, results_of};
+use super::job::{End, Job, JobError, sort};
+use crate::core::{Core, DocumentError, Recorded};
+use crate::lifecycle::published::{Published, documents};
+use error::WorkError;
+
+/// One job's work.
+pub(super) struct Worker {
+    pub(super) core: Arc<Core>,
+    pub(super) context: JobContext,
+    /// The number of this hand-out.
+    pub(super) attempt: Attempt,
+    /// The other node that runs the batch, if one does.
+    pub(super) runner: Option<NodeId>,
+    pub(super) plan: PlanCell,
+    pub(super) prior: PriorCell,
+    pub(super) reserved: ReservedCell,
+    /// Set when the outcome is being recorded.
+    pub(super) closing: Arc<AtomicBool>,
+}
+
+impl Worker {
+    /// Does the work of `job`, up to the record of its outcome.
+    pub(super) async fn run(self, job: Job) -> Result<End, JobError> {
+        let span = self.span(job);
+        let end = self.perform(job).instrument(span.clone()).await;
+        // Work that is dropped before has no such field: nobody knows how it would have ended.
+        span.record(
+            "end",
+            match &end {
+                Ok(End::Done) => "recorded",
+                Ok(End::Superseded) => "moot",
+                Ok(End::Later(_)) => "later",
+                Err(_) => "error",
+            },
+        );
+        if matches!(end, Ok(End::Done)) && job != Job::Collect {
+            self.trace_run();
+        }
+        end
+    }
+
+    /// Emits the root span of a run that has just been published or has failed for good.
+    fn trace_run(&self) {
+        let Fence { migration, run, .. } = self.context.fence;
+        let ended = self.core.ledger.read(|state| {
+            let now = state
+                .migration(migration)
+                .filter(|now| matches!(now.phase, Phase::Committed | Phase::Compared | Phase::Quarantined))?;
+            let began = now.history.iter().find(|item| item.run == run).map_or(self.core.now(), |item| item.at_millis);
+            Some((now.phase, began))
+        });
+        if let Some((phase, began)) = ended {
+            tracing::info_span!("migration", %migration, dataset = %self.context.dataset, run = run.0, began, %phase);
+        }
+    }
+
+    /// What a trace knows of the work. All spans of one run have its migration and its number, on whatever node they are.
+    fn span(&self, job: Job) -> Span {
+        let Fence { migration, run, epoch } = self.context.fence;
+        let (dataset, run, epoch, attempt) = (&self.context.dataset, run.0, epoch.0, self.attempt.0);
+        match job {
+            Job::Batch(batch) => {
+                let runner = self.runner.unwrap_or(self.core.node).0;
+                tracing::info_span!("batch", %migration, %dataset, run, epoch, %batch, attempt, runner, end = field::Empty)
+            }
+            _ => tracing::info_span!("work", %migration, %dataset, run, epoch, ?job, attempt, end = field::Empty),
+        }
+    }
+
+    async fn perform(&self, job: Job) -> Result<End, JobError> {
+        if let Some(end) = Box::pin(self.wait_for_lake(job)).await {
+            return end;
+        }
+        let since = self.core.env.clock.monotonic();
+        let (waiting, most) = (&self.core.waiting, self.core.config.small_tables);
+        let _beside_slots = self.is_small(job).then(|| match job {
+            Job::Batch(_) => waiting.enter_batch(most, &self.core),
+            _ => waiting.enter(most, &self.core),
+        });
+        // A publication that has its intent reads nothing, and must be finished or rolled back.
+        let end = match (job, self.check_access()) {
+            (Job::Prepare, Err(failure)) => self.failed(Work::Prepare, &failure).await,
+            (Job::Batch(batch), Err(failure)) => self.close(self.batch_failure(batch, &failure)).await,
+            (Job::Validate, Err(failure)) => self.failed(Work::Validate, &failure).await,
+            (Job::Batch(batch), _) => self.batch(batch).await,
+            // Boxed: each of them is large, and every job's future has room for the largest.
+            (Job::Prepare, _) => Box::pin(self.prepare()).await,
+            (Job::Validate, _) => Box::pin(self.validate()).await,
+            (Job::Publish, _) => Box::pin(self.publish()).await,
+            (Job::Withdraw, _) => Box::pin(self.withdraw()).await,
+            (Job::ReleaseTombstone, _) => self.release_tombstone().await,
+            (Job::Collect, _) => self.collect().await,
+        };
+        let took = self.core.env.clock.monotonic().saturating_sub(since);
+        match job {
+            Job::Batch(_) => self.core.metrics.batch_took(took),
+            _ => self.core.metrics.work_took(took),
+        }
+        end
+    }
+
+    /// Whether a job takes a slot although it has little to compute. One that asks a witness gives its slot up by itself.
+    fn is_small(&self, job: Job) -> bool {
+        const SMALL_BYTES: u64 = 4 << 20;
+        let (core, context) = (&self.core, &self.context);
+        let is_small = |state: &skein_ledger::State| {
+            let migration = state.migration(context.id)?;
+            Some(
+                migration.plan.as_ref()?.bytes <= SMALL_BYTES
+                    && core.policy_of(migration, state)?.spec.validate.witness.is_none(),
+            )
+        };
+        let is_plain =
+            job != Job::Prepare && self.runner.is_none() && context.kind == RunKind::First && !context.is_change;
+        core.config.small_tables > 0 && is_plain && core.ledger.read(is_small).unwrap_or(false)
+    }
+
+    /// Refuses work that the connections' rules no longer allow the policy's team.
+    fn check_access(&self) -> Result<(), Failure> {
+        let (core, context) = (&self.core, &self.context);
+        if core.config.connection_rules.is_empty() {
+            return Ok(());
+        }
+        let allowed = core.ledger.read(|state| {
+            let found = state
+                .migration(context.id)
+                .and_then(|migration| Some((migration, state.policies().get(&migration.policy)?)));
+            let (migration, record) = found.ok_or_else(|| defect("its policy is not there"))?;
+            let (team, policy) = (&record.policy.owner, core.policy_of(migration, state));
+            migration
+                .datasets()
+                .try_for_each(|dataset| core.check_table(team, &record.policy.source_connection, dataset))?;
+            core.check_table(team, &context.target_connection, &migration.target)?;
+            let Some(policy) = policy else { return Ok(()) };
+            let mut rejects = policy.spec.rejects.iter().map(|rejects| rejects.name_for(&migration.target));
+            rejects.try_for_each(|name| core.check_table(team, &context.target_connection, &name))?;
+            let witness = policy.spec.validate.witness.as_ref().filter(|witness| witness.is_about(&context.dataset));
+            witness.map_or(Ok(()), |witness| core.check_table(team, &witness.connection, &context.dataset))?;
+            migration.datasets().try_for_each(|dataset| core.check_spark(&policy, dataset))?;
+            core.check_approval(&policy)
+        });
+        allowed.map_err(|problem: Problem| Failure::permanent(problem.of(&context.dataset)))
+    }
+
+    /// Records the outcome.
+    async fn close(&self, entry: Entry) -> Result<End, JobError> {
+        self.closing.store(true, Ordering::Release);
+        let outage = self.core.known_outage(self.context.id);
+        let recorded = self.core.record(entry).await?;
+        self.core.log_end(self.context.id, outage);
+        Ok(match recorded {
+            Recorded::Fact => End::Done,
+            Recorded::Superseded => End::Superseded,
+        })
+    }
+
+    /// Records that work other than a batch failed.
+    async fn failed(&self, work: Work, failure: &Failure) -> Result<End, JobError> {
+        if outcome::is_of_the_fleet(failure) {
+            return Ok(End::Later(failure.problem.clone()));
+        }
+        let failure = &match self.wait_out(BlockedJob::Work(work), failure.clone()).await {
+            ControlFlow::Break(end) => return end,
+            ControlFlow::Continue(failure) => failure,
+        };
+        self.core.metrics.count(|stats| stats.work_failed += 1);
+        tracing::warn!(dataset = %self.context.dataset, ?work, code = %failure.code(), why = %failure.problem.why, "failed");
+        let JobContext { fence, failures, .. } = self.context;
+        let (now, random) = (self.core.now(), self.core.random());
+        self.close(outcome::work_failed(fence, work, failure, failures, now, random)).await
+    }
+
+    /// The migration as it is now, unless this work's run or epoch is over, so that its record is of other work.
+    fn migration(&self) -> Result<Migration, WorkError> {
+        let fence = self.context.fence;
+        let found =
+            self.core.ledger.read(|state| state.migration(fence.migration).filter(|one| one.fence() == fence).cloned());
+        found.ok_or(WorkError::Superseded)
+    }
+
+    /// The results of a plan's last stage.
+    async fn load_last_results(&self, plan: &Plan) -> Result<Vec<BatchResult>, DocumentError> {
+        self.load_results(StageNo(u32::try_from(plan.stages.len().saturating_sub(1)).unwrap_or(u32::MAX))).await
+    }
+
+    /// The migration's present plan.
+    async fn load_plan(&self) -> Result<Arc<Plan>, DocumentError> {
+        let load = || async {
+            let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
+            self.core.executable_plan(hash).await.map(Arc::new)
+        };
+        self.plan.get_or_try_init(load).await.cloned()
+    }
+
+    /// The results of one stage, batch by batch.
+    async fn load_results(&self, stage: StageNo) -> Result<Vec<BatchResult>, DocumentError> {
+        let blobs: Vec<(BatchId, Hash256)> = self.core.ledger.read(|state| {
+            state.migration(self.context.id).map(|migration| results_of(migration, stage)).unwrap_or_default()
+        });
+        documents(&self.core, "a batch's result", blobs.into_iter().map(|(_, blob)| blob).collect()).await
+    }
+
+    /// The table under the target's name.
+    async fn load_target(&self) -> Result<Option<LoadedTable>, Failure> {
+        let (connection, target) = (self.context.target_connection.clone(), self.context.target.clone());
+        self.core.act(|plane| plane.load(connection, target)).await
+    }
+
+    /// The published table, in a run that is a round.
+    fn published(migration: &Migration) -> Result<Published, Failure> {
+        Published::of(migration).ok_or_else(|| Failure::permanent(defect("it has published nothing")))
+    }
+
+    /// The entry that pauses the migration.
+    fn paused(&self, problem: Problem) -> Entry {
+        Entry::Differs {
+            fence: self.context.fence,
+            batch: None,
+            problem: problem.of(&self.context.dataset),
+            evidence: None,
+        }
+    }
+
+    /// The entry that plans the run again.
+    fn replanned(&self, why: impl Into<String>) -> Entry {
+        Entry::Replanned { fence: self.context.fence, batch: None, why: why.into() }
+    }
+
+    /// Records the outcome of work that is not a batch.
+    async fn finish(&self, work: Work, outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
+        if outcome.is_ok()
+            && let Err(gone) = self.core.require_lake(&self.context.target_connection).await
+        {
+            return self.failed(work, &gone).await;
+        }
+        // A source that is down can look like a table that cannot be read, or that has lost its files.
+        if let Ok(Entry::Refused { problem, .. } | Entry::Differs { problem, .. }) = &outcome
+            && let ControlFlow::Break(end) =
+                self.wait_out(BlockedJob::Work(work), Failure::permanent(problem.clone())).await
+        {
+            return end;
+        }
+        match outcome {
+            Ok(entry) => self.close(entry).await,
+            Err(WorkError::Failed(failure)) => self.failed(work, &failure).await,
+            Err(WorkError::Document(error)) => self.undocumented(work, error).await,
+            Err(WorkError::Outdated(problem)) => self.replan(None, problem).await,
+            Err(WorkError::Later(problem)) => Ok(End::Later(problem)),
+            Err(WorkError::Superseded) => Ok(End::Superseded),
+        }
+    }
+
+    /// Most working memory, bytes.
+    fn memory_bytes(&self) -> u64 {
+        self.context.memory_bytes.min(self.core.config.batch_memory_bytes)
+    }
+
+    /// A document that cannot be had makes the work fail for good.
+    async fn undocumented(&self, work: Work, error: DocumentError) -> Result<End, JobError> {
+        let problem = sort(error)?;
+        self.failed(work, &Failure::permanent(problem)).await
+    }
+}
+
+/// Something that the ledger's rules exclude.
+fn defect(why: &str) -> Problem {
+    Problem::new(Code::Internal, "the migration", why, "report this bug with the migration's history")
+}

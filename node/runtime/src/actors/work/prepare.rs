@@ -1,0 +1,100 @@
+//! Preparation: inspect the dataset, plan it, store the plan.
+
+use skein_decisions::machine::outcome;
+use skein_ledger::entry::{RulesApproval, Work};
+use skein_ledger::migration::RunKind;
+use skein_ledger::{Entry, Migration};
+use skein_model::data_plane::Failure;
+use skein_model::hash::Hash256;
+use skein_model::plan::{Plan, Planned};
+use skein_planner::carry;
+use skein_planner::format::approved;
+
+use super::WorkError;
+use super::{Worker, defect};
+use crate::actors::job::{End, JobError};
+use crate::lifecycle::first::{self, FirstPlan};
+use crate::lifecycle::inputs::Subject;
+
+impl Worker {
+    pub(super) async fn prepare(&self) -> Result<End, JobError> {
+        let Ok(migration) = self.migration() else { return Ok(End::Superseded) };
+        let outcome = match &self.context.kind {
+            RunKind::First | RunKind::Comparison => self.plan_first(&migration).await,
+            RunKind::Sync => self.prepare_round(&migration, None).await,
+            RunKind::Task(task) => self.prepare_round(&migration, Some(task)).await,
+        };
+        self.finish(Work::Prepare, outcome).await
+    }
+
+    async fn plan_first(&self, migration: &Migration) -> Result<Entry, WorkError> {
+        let known = self.core.ledger.read(|state| {
+            let migration = state.migration(migration.id)?;
+            Some((self.core.policy_of(migration, state)?, migration.stands_for))
+        });
+        let unknown = || Failure::permanent(defect("its policy is not there, or does not read back"));
+        let (policy, generation) = known.ok_or_else(unknown)?;
+        let subject = Subject::of(migration);
+        match first::plan(&self.core, policy, (&subject, generation), Some(migration.changed_at)).await? {
+            FirstPlan::Made(planned, approval, _) => self.planned(migration, planned, approval).await,
+            FirstPlan::Wait(until, why) => Ok(Entry::Postponed { fence: self.context.fence, until, why }),
+        }
+    }
+
+    /// Stores a plan, with the batches that it can keep of the run before, or a refusal. A plan's blob has the plan's hash.
+    pub(super) async fn planned(
+        &self,
+        migration: &Migration,
+        planned: Planned,
+        approval: Option<RulesApproval>,
+    ) -> Result<Entry, WorkError> {
+        let (core, mut kept) = (&self.core, Vec::new());
+        let (document, planned) = match core.admit_plan(planned) {
+            Planned::Refused(refusal) => {
+                let (hash, refusal) = core.store(refusal).await?;
+                (hash, Planned::Refused(refusal))
+            }
+            Planned::Ready(mut plan) => {
+                if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some)) {
+                    let earlier = core.executable_plan(run.plan).await?;
+                    let may_pack = core.may_pack();
+                    let keep = move || (carry::keep_batches(&mut plan, &earlier, &run.results, may_pack), plan);
+                    (kept, plan) = core.compute(keep).await?;
+                    skein_planner::format::declare(&mut plan);
+                }
+                skein_decisions::lifecycle::add_target_batches(&mut plan);
+                if approval.is_none() {
+                    plan = self.as_approved(migration, plan).await?;
+                }
+                let (hash, plan) = core.store(plan).await?;
+                (hash, Planned::Ready(plan))
+            }
+        };
+        let entry = outcome::prepared(self.context.fence, (&planned, document), approval, kept);
+        if let Planned::Ready(plan) = planned {
+            core.keep_if_large(document, plan);
+        }
+        Ok(entry)
+    }
+
+    /// An approval names a hash. So a plan that was approved before keeps the notes that it had then, if their facts are the same.
+    async fn as_approved(&self, migration: &Migration, mut plan: Box<Plan>) -> Result<Box<Plan>, WorkError> {
+        let core = &self.core;
+        let mut hashes: Vec<Hash256> =
+            core.ledger.read(|state| state.access().approvals(migration.id).iter().map(|given| given.plan).collect());
+        hashes.extend(migration.approved.as_ref().map(|approved| approved.0));
+        let Some(latest) = hashes.first().copied() else { return Ok(plan) };
+        let (is_approved, plan) = core.compute(move || (approved::restore_hash(&mut plan, &hashes), plan)).await?;
+        if is_approved {
+            return Ok(plan);
+        }
+        match core.executable_plan(latest).await {
+            Ok(earlier) => Ok(Box::new(core.compute(move || approved::unless_reworded(*plan, earlier)).await?)),
+            // Nodes may remove the plans of earlier runs.
+            Err(error) => {
+                tracing::info!(%error, "the approved plan cannot be read, so the new plan needs an approval of its own");
+                Ok(plan)
+            }
+        }
+    }
+}

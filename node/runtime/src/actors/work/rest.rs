@@ -1,0 +1,132 @@
+//! What is left after the end of a run: staged files that nothing refers to, a tombstone whose time is over.
+//!
+//! Failures here end nothing, and only outages are recorded: the work is done later.
+
+use skein_ledger::{Entry, Migration};
+use skein_model::data_plane::{BatchResult, CollectRequest, ReplaceRequest, Replaced};
+use skein_model::defects::{self, Defect};
+use skein_model::ids::{Run, StageNo};
+use skein_model::problem::{Code, Problem};
+
+use super::super::job::{End, JobError, sort};
+use super::{WorkError, Worker};
+use crate::actors::context::results_of;
+use crate::core::DocumentError;
+use crate::lifecycle::published::documents;
+
+impl Worker {
+    pub(super) async fn release_tombstone(&self) -> Result<End, JobError> {
+        let fence = self.context.fence;
+        if let Some(tombstone) = &self.context.tombstone {
+            let request = ReplaceRequest {
+                connection: self.context.target_connection.clone(),
+                name: self.context.target.clone(),
+                expected: tombstone.location.clone(),
+                replacement: None,
+            };
+            match self.core.act(|plane| plane.replace(request)).await {
+                // Some catalogs refuse a change for their own reasons: then it stands there as before.
+                Ok(Replaced::Differs { found: Some(found) }) if found == tombstone.location => {
+                    return Ok(End::Later(self.still_there(&found)));
+                }
+                // If something else stands there by now, the tombstone is gone already.
+                Ok(_) => {}
+                Err(failure) => return self.cleanup_failed(failure).await,
+            }
+        }
+        self.close(Entry::TombstoneReleased { fence }).await
+    }
+
+    fn still_there(&self, location: &str) -> Problem {
+        Problem::new(
+            Code::CatalogUnavailable,
+            format!("target {}", self.context.target),
+            format!("the catalog did not take the tombstone {location} away, although nobody has changed the name"),
+            "nothing: it is retried; look at the catalog if it persists",
+        )
+    }
+
+    pub(super) async fn collect(&self) -> Result<End, JobError> {
+        let fence = self.context.fence;
+        let Ok(migration) = self.migration() else { return Ok(End::Superseded) };
+        if migration.compares {
+            return self.collect_scratch().await;
+        }
+        let keep = match self.files_to_keep(&migration).await {
+            Ok(keep) => keep,
+            Err(error) => return self.skip_collection(error).await,
+        };
+        let plan = match self.load_plan().await {
+            Ok(plan) => plan,
+            Err(error) => return self.skip_collection(error).await,
+        };
+        let (mut files, mut bytes) = (0, 0);
+        let runs = migration.earlier.as_ref().map_or(fence.run, |earlier| earlier.first_run).0..=fence.run.0;
+        let tables = [Some(&plan.target), plan.rejects.as_ref().map(|rejects| &rejects.target)];
+        let folders: Vec<_> =
+            runs.flat_map(|run| tables.into_iter().flatten().map(move |table| (run, table))).collect();
+        let may_rename =
+            self.core.config.rules_of(&plan.source.connection).cutover.as_ref().is_some_and(|rights| rights.rename);
+        for (run, table) in folders {
+            let request = CollectRequest {
+                connection: self.context.target_connection.clone(),
+                name: table.name.clone(),
+                renamed: may_rename.then(|| migration.dataset.clone()),
+                table_location: table.location.clone(),
+                migration: fence.migration,
+                run: Run(run),
+                up_to: fence.epoch,
+                keep: keep.clone(),
+            };
+            match self.core.act(|plane| plane.collect(request)).await {
+                Ok(collected) => (files, bytes) = (files + collected.files, bytes + collected.bytes),
+                Err(failure) => return self.cleanup_failed(failure).await,
+            }
+        }
+        if plan.strategy.spark.is_some()
+            && let Err(failure) = self.core.drop_staging(fence).await
+        {
+            return self.cleanup_failed(failure).await;
+        }
+        match self.release_tables(&plan).await {
+            Ok(()) => self.close(Entry::Collected { fence, files, bytes }).await,
+            Err(WorkError::Failed(failure)) => self.cleanup_failed(failure).await,
+            Err(WorkError::Later(problem) | WorkError::Outdated(problem)) => Ok(End::Later(problem)),
+            Err(WorkError::Document(error)) => Ok(End::Later(sort(error)?)),
+            Err(WorkError::Superseded) => Ok(End::Superseded),
+        }
+    }
+
+    /// Only the run's documents tell which of its files are live, so without them every file stays. Waiting for a missing document
+    /// would block the table's next round, and the release of its tombstone.
+    pub(super) async fn skip_collection(&self, error: DocumentError) -> Result<End, JobError> {
+        let problem = sort(error)?;
+        if problem.code != Code::DocumentMissing {
+            return Ok(End::Later(problem));
+        }
+        tracing::warn!(dataset = %self.context.dataset, %problem, "unreferenced files of the run are not removed");
+        self.close(Entry::Collected { fence: self.context.fence, files: 0, bytes: 0 }).await
+    }
+
+    /// Every file in a recorded batch, in the intent, or in a tombstone. An intended table refers to what its last stage
+    /// wrote: nobody needs the files of the stages before it any more.
+    async fn files_to_keep(&self, migration: &Migration) -> Result<Vec<String>, DocumentError> {
+        let stages = u32::try_from(migration.stages.len()).unwrap_or(u32::MAX);
+        let first = if self.context.intent.is_some() { stages.saturating_sub(1) } else { 0 };
+        let mut keep = Vec::new();
+        let first = if defects::is(Defect::CollectReachable) { stages } else { first };
+        for stage in first..stages {
+            let blobs = results_of(migration, StageNo(stage)).into_iter().map(|(_, blob)| blob).collect();
+            let results: Vec<BatchResult> = documents(&self.core, "a batch's result", blobs).await?;
+            keep.extend(
+                results
+                    .into_iter()
+                    .flat_map(|result| result.files.into_iter().chain(result.rejects))
+                    .map(|file| file.location),
+            );
+        }
+        keep.extend(self.context.intent.iter().map(|intent| intent.table.metadata_location.clone()));
+        keep.extend(self.context.tombstone.iter().map(|tombstone| tombstone.location.clone()));
+        Ok(keep)
+    }
+}

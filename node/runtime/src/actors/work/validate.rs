@@ -1,0 +1,220 @@
+//! The validation of every commit: stage each output, read it back, run the checks over the table as it will be, and judge.
+//! `checks` runs the checks, and `intent` makes the entry of a run that has passed.
+
+use std::sync::Arc;
+
+use skein_decisions::anomaly;
+use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest};
+use skein_decisions::machine::outcome;
+use skein_ledger::Entry;
+use skein_ledger::entry::Work;
+use skein_ledger::fold::Fold;
+use skein_ledger::migration::RunKind;
+use skein_ledger::tasks::Task;
+use skein_model::anomaly::Pattern;
+use skein_model::data_plane::{Failure, RegisterRequest};
+use skein_model::defects::{self, Defect};
+use skein_model::evidence::{RejectsEvidence, TableEvidence};
+use skein_model::hash::Hash256;
+use skein_model::ids::TableUuid;
+use skein_model::lifecycle::TargetHead;
+use skein_model::plan::{Plan, PlanKind};
+use skein_model::problem::{Code, Problem};
+
+use super::stage::{SnapshotDraft, Staged};
+use super::witness::Heard;
+use super::{WorkError, Worker, defect};
+use crate::actors::job::{End, JobError};
+
+impl Worker {
+    pub(super) async fn validate(&self) -> Result<End, JobError> {
+        let outcome = match &self.context.kind {
+            RunKind::Task(Task::Verify { .. }) => match self.load_plan().await {
+                // The verification that begins a cut-over compacts the table first.
+                Ok(plan) if matches!(plan.kind(), PlanKind::Compaction { .. }) => self.validate_commit().await,
+                Ok(_) => Box::pin(self.judge_verification()).await,
+                Err(error) => Err(error.into()),
+            },
+            RunKind::Task(Task::Restore(_)) => match self.validate_commit().await {
+                Err(WorkError::Failed(failure)) if failure.code() == Code::StagedFileChanged => {
+                    Ok(self.files_are_gone(&failure.problem.why))
+                }
+                outcome => outcome,
+            },
+            RunKind::Comparison => Box::pin(self.judge_comparison()).await,
+            RunKind::First | RunKind::Sync | RunKind::Task(_) => self.validate_commit().await,
+        };
+        self.finish(Work::Validate, outcome).await
+    }
+
+    async fn validate_commit(&self) -> Result<Entry, WorkError> {
+        let plan = self.load_plan().await?;
+        let is_round = plan.kind().is_round();
+        if !is_round && let Some(problem) = plan.outdated() {
+            return Err(WorkError::Outdated(problem));
+        }
+        // Before anything is written or gathered: it may take long.
+        let has_rows = !is_round || !plan.source.files.is_empty();
+        let heard = if has_rows { self.ask_witness(&plan).await? } else { None };
+        if let Some(Heard::Paused(entry)) = heard {
+            return Ok(*entry);
+        }
+
+        // Decide which files the tables gain and lose, and whether that change is allowed.
+        let mut outcome = self.outcome(&plan).await?;
+        if self.context.kind.copies_late()
+            && let Some(round) = plan.round()
+            && let Some(problem) = Box::pin(self.late_conflict(round, &outcome.target)).await?
+        {
+            return Ok(self.task_refused(problem));
+        }
+        let base = match self.base_of_commit(&plan, &outcome).await? {
+            Ok(base) => base,
+            Err(entry) => return Ok(entry),
+        };
+        if let Some(why) = outcome.damage.take() {
+            return self.damaged("a data file that a compaction must read", why);
+        }
+        let mut outcome = match Box::pin(self.guarded(&plan, outcome)).await? {
+            Ok(outcome) => outcome,
+            Err(entry) => return Ok(entry),
+        };
+
+        // Stage both outputs. A table without rows has had no batch that could have reserved it.
+        self.reserve_tables(&plan).await?;
+        let Some(rejects) = self.stage_rejects(&plan, &outcome).await? else {
+            return self.overtaken("somebody else committed to the table of rejects");
+        };
+        // The target's marker tells the outcome of a round, so it gets a snapshot even if only its rejects change.
+        let commits = outcome.changes_table || rejects.table.is_some();
+        let mut target = match base.clone() {
+            None => self.stage_new_target(&plan, &mut outcome).await?,
+            Some(base) if commits => self.stage_snapshot(self.draft(&plan, &outcome, base)).await?.into(),
+            Some(_) => Staged::default(),
+        };
+
+        // Gather the evidence about the staged table, and judge it.
+        let checks = match (self.check(&plan, &mut outcome, base.as_ref(), &target).await, &base) {
+            (Err(failure), Some(base)) => return self.damage(&outcome, base).await?.ok_or_else(|| failure.into()),
+            (checks, _) => checks?,
+        };
+        let reading = std::mem::take(&mut target.reading);
+        let mut evidence = outcome.evidence(&plan, target.location(), reading, checks);
+        evidence.rejects = plan.rejects.as_ref().map(|planned| RejectsEvidence {
+            table: planned.target.name.clone(),
+            metadata_location: rejects.location().to_owned(),
+            rows: outcome.rejected_rows,
+        });
+        evidence.file_differences.extend(rejects.reading.file_differences);
+        if let Some(heard) = heard {
+            evidence.witness = self.testimony(&plan, heard, &outcome.batches)?;
+        }
+        if plan.anomalies.is_some() {
+            let (plan, expected, now) = (plan.clone(), self.expected(), self.core.now());
+            let format = self.core.ledger.read(Fold::format);
+            (evidence.anomalies, outcome) =
+                self.core.compute(move || (outcome.score(&plan, &expected, now, format), outcome)).await?;
+        }
+        let anomaly = || anomaly::problem(&plan, evidence.anomalies.as_ref()?, &self.expected());
+        if let Some(problem) = outcome::table_problem(&plan, target.table.as_ref(), &evidence).or_else(anomaly) {
+            return self.differs(&plan, problem, evidence).await;
+        }
+
+        if !is_round {
+            return self.intend_first(&plan, target, evidence).await;
+        }
+        self.intend_round(&plan, outcome, target, rejects.snapshot, evidence).await
+    }
+
+    pub(super) fn plan_hash(&self) -> Result<Hash256, Failure> {
+        self.context.plan.ok_or_else(|| Failure::permanent(defect("it has no plan")))
+    }
+
+    /// The changes that the run's batches make to the index that it was planned on.
+    pub(super) async fn outcome(&self, plan: &Arc<Plan>) -> Result<RoundOutcome, WorkError> {
+        let index = if plan.kind().is_round() {
+            Some(Self::published(&self.migration()?)?.index(&self.core).await?)
+        } else {
+            None
+        };
+        let results = self.load_last_results(plan).await?;
+        let (plan, run) = (plan.clone(), self.context.fence.run);
+        let decide =
+            move || RoundOutcome::of(index.unwrap_or_else(|| TableIndex::before(&plan, run)), &plan, run, results);
+        Ok(self.core.compute(decide).await?)
+    }
+
+    /// The state of the target that the commit builds on, `None` for a new table; or the entry for a plan that no longer fits.
+    async fn base_of_commit(
+        &self,
+        plan: &Plan,
+        outcome: &RoundOutcome,
+    ) -> Result<Result<Option<TargetHead>, Entry>, WorkError> {
+        if plan.change.is_some() {
+            let table = self.existing_table(guest::needs_files(plan, &outcome.target)).await?;
+            return Ok(self.fitting_base(plan, &outcome.target, table, &mut outcome.own_files()).await?.map(Some));
+        }
+        let Some(round) = plan.round() else { return Ok(Ok(None)) };
+        let head = self
+            .core
+            .act(|plane| plane.target_head(plan.target.connection.clone(), self.context.target.clone()))
+            .await?;
+        let head = head.filter(|head| head.accepts_commit_on(&round.base));
+        Ok(head.map(Some).ok_or_else(|| self.replanned("somebody else committed to the table")))
+    }
+
+    fn draft<'a>(&self, plan: &Arc<Plan>, outcome: &'a RoundOutcome, base: TargetHead) -> SnapshotDraft<'a> {
+        let Some(round) = plan.round().filter(|_| plan.change.is_none()) else {
+            return self.guest_draft(plan.clone(), &outcome.target, base);
+        };
+        SnapshotDraft {
+            plan: plan.clone(),
+            base,
+            delta: &outcome.target,
+            round: Some(round.number),
+            changes_schema: round.changes_schema,
+            properties: outcome.properties.clone(),
+            last_written: Some(outcome.last_written.clone()),
+        }
+    }
+
+    async fn stage_new_target(&self, plan: &Arc<Plan>, outcome: &mut RoundOutcome) -> Result<Staged, Failure> {
+        let fence = self.context.fence;
+        let uuid = TableUuid::derive(fence.migration, fence.run, &self.plan_hash()?);
+        let staged = self.stage_table(plan, std::mem::take(&mut outcome.target.added), uuid).await?;
+        if defects::is(Defect::PublishBeforeIntent) {
+            let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());
+            let request =
+                RegisterRequest { connection, name, metadata_location: staged.location().to_owned(), replacing: None };
+            self.core.act(|plane| plane.register(request)).await?;
+        }
+        Ok(staged)
+    }
+
+    /// The entry for evidence that is not good.
+    async fn differs(&self, plan: &Plan, problem: Problem, evidence: TableEvidence) -> Result<Entry, WorkError> {
+        if let RunKind::Task(Task::Restore(_)) = self.context.kind {
+            let next =
+                "the table stays as it is. Roll back further partitions with it, or change the policy".to_owned();
+            return Ok(match problem.code {
+                Code::CheckFailed | Code::ToleranceExceeded => {
+                    self.task_refused(Problem { what: "the rollback".to_owned(), next, ..problem })
+                }
+                _ => self.files_are_gone(&problem.why),
+            });
+        }
+        if self.is_witness_outdated(plan, evidence.witness.as_ref()).await? {
+            return Ok(self.replanned("the source changed before the legacy engine answered"));
+        }
+        let evidence = Some(self.core.store(evidence).await?.0);
+        Ok(Entry::Differs { fence: self.context.fence, batch: None, problem, evidence })
+    }
+
+    /// The patterns that people have marked as expected of this table.
+    fn expected(&self) -> Vec<Pattern> {
+        self.core
+            .ledger
+            .read(|state| Some(state.expected_patterns(state.migration(self.context.id)?)))
+            .unwrap_or_default()
+    }
+}

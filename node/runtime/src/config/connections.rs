@@ -1,0 +1,317 @@
+//! The section `connections`: each one by itself, and what they must agree on.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_yaml_ng::{Mapping, Value};
+use skein_ledger::access::tables::{ConnectionRules, EVERY_TEAM};
+use skein_model::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, in_store};
+use skein_model::ids::ConnectionName;
+use skein_policy::MAX_APPROVALS;
+
+use super::ConfigError;
+use super::decode::{check_absolute, plain_name, section};
+use super::hadoop::{self, Lookup};
+use super::reference::Reference;
+use super::tokens::check_teams;
+
+pub(super) fn connections(
+    value: Option<Value>,
+    lookup: Lookup<'_>,
+    errors: &mut Vec<ConfigError>,
+) -> (Connections, BTreeMap<ConnectionName, ConnectionRules>) {
+    let named: BTreeMap<String, Value> = section(value, "connections", errors).unwrap_or_default();
+    let (mut connections, mut all_rules) = (Connections::new(), BTreeMap::new());
+    for (name, mut value) in named {
+        let at = format!("connections.{name}");
+        if let Err(why) = plain_name(&name) {
+            errors.push(ConfigError::new(&at, why, "for example `legacy`"));
+        }
+        if let Err(error) = hadoop::complete(&at, &mut value, lookup) {
+            errors.push(error);
+            continue;
+        }
+        all_rules.extend(rules(&mut value, &at, errors).map(|rules| (ConnectionName(name.clone()), rules)));
+        let before = errors.len();
+        if let Some(connection) = of_kind(value, &at, errors) {
+            check_azure_account(&at, &connection, lookup, errors);
+            check_paths(&at, &connection, errors);
+            errors.extend(connection.unfit_addresses().into_iter().map(|(key, why)| {
+                let is_server = matches!(connection, Connection::HiveServer2(_));
+                let next = if is_server { "write HOST:PORT" } else { "write https://HOST:PORT, or http" };
+                ConfigError::new(format!("{at}.{key}"), why.to_string(), next)
+            }));
+            connections.insert(ConnectionName(name), connection);
+        } else if errors.len() == before {
+            errors.push(ConfigError::new(
+                &at,
+                "it is empty",
+                "write at least its kind: hive-files, hive-metastore, glue, iceberg or hiveserver2",
+            ));
+        }
+    }
+    check_apart(&connections, errors);
+    check_stores(&connections, errors);
+    hadoop::check_agreement(&connections, errors);
+    (connections, all_rules)
+}
+
+/// Decodes a connection by its kind. Serde would do that, too, but forget which key is wrong.
+fn of_kind(mut value: Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<Connection> {
+    let whole = value.clone();
+    let kind = value.as_mapping_mut().and_then(|keys| keys.remove("kind"));
+    // Within an enum, serde reads some values otherwise; where that works, it stays so.
+    if let Ok(connection) = serde_yaml_ng::from_value(whole.clone()) {
+        return Some(connection);
+    }
+    match kind.as_ref().and_then(Value::as_str) {
+        Some("hive-files") => section(Some(value), at, errors).map(Connection::HiveFiles),
+        Some("hive-metastore") => section(Some(value), at, errors).map(Connection::HiveMetastore),
+        Some("glue") => section(Some(value), at, errors).map(Connection::Glue),
+        Some("iceberg") => section(Some(value), at, errors).map(Connection::Iceberg),
+        Some("hiveserver2") => section(Some(value), at, errors).map(Connection::HiveServer2),
+        None if kind.is_some() => {
+            let next = "write one of hive-files, hive-metastore, glue, iceberg, hiveserver2";
+            errors.push(ConfigError::new(format!("{at}.kind"), "it is empty or not a name", next));
+            None
+        }
+        _ => section(Some(whole), at, errors),
+    }
+}
+
+/// Takes `access`, `approval` and `cutover` out of a connection: they are the node's matter, and the engine does not know them.
+fn rules(connection: &mut Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<ConnectionRules> {
+    let keys = connection.as_mapping_mut()?;
+    let own: Mapping = ["access", "approval", "cutover"].into_iter().filter_map(|key| keys.remove_entry(key)).collect();
+    if own.get("access").is_some_and(Value::is_null) {
+        errors.push(ConfigError::new(
+            format!("{at}.access"),
+            "it is empty",
+            "write rules, or [] to allow no team anything",
+        ));
+    }
+    let rules: ConnectionRules = section(Some(own).filter(|own| !own.is_empty()).map(Value::Mapping), at, errors)?;
+    for (index, rule) in rules.access.iter().flatten().enumerate() {
+        let named = rule.teams.iter().filter(|team| *team != EVERY_TEAM).cloned().collect();
+        check_teams(Some(&named).filter(|named| !BTreeSet::is_empty(named)), &format!("{at}.access[{index}]"), errors);
+    }
+    if let Some(program) = rules.cutover.as_ref().and_then(|cutover| cutover.command.first()) {
+        check_absolute(&format!("{at}.cutover.command"), program, errors);
+    }
+    if rules.approval.is_some_and(|approval| approval.count > MAX_APPROVALS) {
+        errors.push(ConfigError::new(
+            format!("{at}.approval.count"),
+            "no policy can ask for so many",
+            format!("write at most {MAX_APPROVALS}"),
+        ));
+    }
+    Some(rules)
+}
+
+/// A location such as `az://container` does not name its storage account, so something else must.
+fn check_azure_account(at: &str, connection: &Connection, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) {
+    let (roots, storage) = connection.stores();
+    let is_bare = |root: &&String| {
+        ["az://", "azure://", "adl://", "abfs://", "abfss://"].iter().any(|scheme| root.starts_with(scheme))
+            && !root.contains('@')
+    };
+    let names_account =
+        |name: &String| ["account_name", "emulator"].iter().any(|word| name.to_ascii_lowercase().contains(word));
+    if let Some(root) = roots.iter().find(is_bare)
+        && !storage.keys().any(names_account)
+        && lookup(&Reference::Env("AZURE_STORAGE_ACCOUNT_NAME".to_owned())).is_err()
+    {
+        let next = "set azure_storage_account_name here, or write abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/…";
+        errors.push(ConfigError::new(format!("{at}.storage"), format!("{root} names no storage account"), next));
+    }
+}
+
+/// Every path of a connection is absolute and says where it leads.
+fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>) {
+    let mut paths: Vec<(String, &str)> = Vec::new();
+    match connection {
+        Connection::HiveFiles(hive) => {
+            paths.push(("warehouse".to_owned(), &hive.warehouse));
+            paths.extend(hive.description.iter().map(|path| ("description".to_owned(), path.as_str())));
+            paths.extend(moved_to(&hive.locations));
+            let roots = hive.allowed_roots.iter().enumerate();
+            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+        }
+        Connection::HiveMetastore(metastore) => {
+            let roots = metastore.allowed_roots.iter().enumerate();
+            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+            paths.extend(metastore.ca_file.iter().map(|path| ("caFile".to_owned(), path.as_str())));
+            paths.extend(moved_to(&metastore.locations));
+            let wrong = metastore.wrong().into_iter();
+            errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+        }
+        Connection::Glue(glue) => {
+            let roots = glue.allowed_roots.iter().enumerate();
+            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+            paths.extend(moved_to(&glue.locations));
+            if glue.allowed_roots.is_empty() || !connection.file_systems().is_empty() {
+                let next = "name the buckets or folders that hold the tables: [s3://BUCKET]";
+                errors.push(ConfigError::new(format!("{at}.allowedRoots"), "it is empty, or on HDFS", next));
+            }
+        }
+        Connection::Iceberg(iceberg) => {
+            if iceberg
+                .rest
+                .as_ref()
+                .is_some_and(|rest| rest.login.is_some() && (rest.token.is_some() || rest.credential.is_some()))
+            {
+                let why = "the catalog also has a token or a credential";
+                errors.push(ConfigError::new(format!("{at}.rest.login"), why, "keep one of them"));
+            }
+            paths.extend(iceberg.catalog_file.iter().map(|path| ("catalogFile".to_owned(), path.as_str())));
+            paths.extend(iceberg.tables_at.iter().map(|path| ("tablesAt".to_owned(), path.as_str())));
+            paths.extend(iceberg.scratch.iter().map(|path| ("scratch".to_owned(), path.as_str())));
+            if iceberg.scratch.as_ref().is_some_and(|scratch| is_below(scratch, &iceberg.warehouse)) {
+                let why = "it is in the warehouse, to which a comparison never writes";
+                errors.push(ConfigError::new(format!("{at}.scratch"), why, "choose a folder beside it"));
+            }
+            paths.push(("warehouse".to_owned(), &iceberg.warehouse));
+            let roots = iceberg.allowed_roots.iter().enumerate();
+            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+            let rest = iceberg.rest.iter().filter_map(|rest| rest.ca_file.as_deref());
+            paths.extend(rest.map(|path| ("rest.caFile".to_owned(), path)));
+            let postgres = iceberg.postgres.iter().filter_map(|postgres| postgres.ca_file.as_deref());
+            paths.extend(postgres.map(|path| ("postgres.caFile".to_owned(), path)));
+            let wrong = connection.metastore().into_iter().flat_map(|hive| hive.wrong());
+            paths.extend(
+                connection.metastore().and_then(|hive| hive.ca_file).map(|path| ("hive.caFile".to_owned(), path)),
+            );
+            errors
+                .extend(wrong.map(|wrong| ConfigError::new(format!("{at}.hive.{}", wrong.key), wrong.why, wrong.next)));
+            let vended = iceberg.rest.as_ref().is_some_and(|rest| rest.vended_credentials);
+            if vended && !in_store(&iceberg.warehouse).is_some_and(|(root, _)| root.starts_with("s3://")) {
+                let why = format!("the warehouse {:?} is not in S3", iceberg.warehouse);
+                let next = "only credentials for S3 are taken from a catalog: write the store's own into `storage`";
+                errors.push(ConfigError::new(format!("{at}.rest.vendedCredentials"), why, next));
+            }
+            if iceberg.catalog().is_none() {
+                let why = "it names no catalog, or more than one";
+                errors.push(ConfigError::new(
+                    at,
+                    why,
+                    "write one of catalogFile, rest, postgres, hive, glue and tablesAt",
+                ));
+            }
+        }
+        Connection::HiveServer2(server) => {
+            paths.extend(server.ca_file.iter().map(|path| ("caFile".to_owned(), path.as_str())));
+            let wrong = server.wrong().into_iter();
+            errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+        }
+    }
+    let section = if matches!(connection, Connection::Glue(_)) { "" } else { ".glue" };
+    for wrong in connection.glue().iter().flat_map(|glue| glue.wrong()) {
+        errors.push(ConfigError::new(format!("{at}{section}.{}", wrong.key), wrong.why, wrong.next));
+    }
+    let hadoop = connection.hadoop();
+    for (key, path) in [
+        ("confDir", &hadoop.conf_dir),
+        ("hiveConfDir", &hadoop.hive_conf_dir),
+        ("kerberos.keytab", &hadoop.kerberos.keytab),
+        ("kerberos.krb5Conf", &hadoop.kerberos.krb5_conf),
+    ] {
+        paths.extend(path.as_deref().map(|path| (format!("hadoop.{key}"), path)));
+    }
+    let wrong = hadoop.wrong(&connection.places()).into_iter();
+    errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+    for (key, path) in paths {
+        check_absolute(&format!("{at}.{key}"), path, errors);
+    }
+}
+
+fn moved_to(locations: &[MovedLocation]) -> impl Iterator<Item = (String, &str)> {
+    locations.iter().enumerate().map(|(index, moved)| (format!("locations[{index}].to"), moved.to.as_str()))
+}
+
+/// Every store is reached in one way, whichever connection names it.
+fn check_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
+    let mut known: BTreeMap<String, (&ConnectionName, &StorageOptions)> = BTreeMap::new();
+    for (name, connection) in connections {
+        let (roots, storage) = connection.stores();
+        for root in roots {
+            let (other, options) = *known.entry(root.clone()).or_insert((name, storage));
+            if options != storage {
+                let why = format!("connection {other} reaches {root} with other options");
+                errors.push(ConfigError::new(format!("connections.{name}.storage"), why, "write the same in both"));
+            }
+        }
+    }
+    check_vended_stores(connections, errors);
+}
+
+/// A warehouse whose catalog gives out its keys is reached by its location: no other connection has that in another store.
+fn check_vended_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
+    let vended = |connection: &Connection| match connection {
+        Connection::Iceberg(target) if target.rest.as_ref().is_some_and(|rest| rest.vended_credentials) => {
+            Some(target.warehouse.clone())
+        }
+        _ => None,
+    };
+    for (name, connection) in connections {
+        let (Some(warehouse), Some(endpoint)) = (vended(connection), connection.store_endpoint()) else { continue };
+        for (other_name, other) in connections.iter().filter(|(other, _)| *other != name) {
+            let Some(elsewhere) = other.store_endpoint().filter(|other| *other != endpoint) else { continue };
+            // Of two such warehouses the pair is looked at once.
+            let theirs = vended(other).filter(|_| other_name > name);
+            let places = other.places().into_iter().chain(theirs);
+            if places.into_iter().any(|place| is_below(&place, &warehouse) || is_below(&warehouse, &place)) {
+                let why = format!("connection {other_name} has {warehouse} in another store, at {elsewhere}");
+                let next = "a node tells stores apart by their buckets: use two nodes, or another bucket";
+                errors.push(ConfigError::new(format!("connections.{name}.storage"), why, next));
+            }
+        }
+    }
+}
+
+/// No target is written below a source: sources stay untouched.
+fn check_apart(connections: &Connections, errors: &mut Vec<ConfigError>) {
+    // One folder of HDFS has several names: with a port, without, through a mount table.
+    let real = |connection: &Connection, place: &str| match connection.hadoop().resolve(place) {
+        Ok(HdfsPlace::Path { service, path }) => format!("hdfs://{service}{path}"),
+        _ => place.to_owned(),
+    };
+    for (target_name, lake) in connections {
+        let written = match lake {
+            Connection::Iceberg(target) => {
+                vec![
+                    ("warehouse", target.tables_at.is_none().then_some(&target.warehouse)),
+                    ("catalogFile", target.catalog_file.as_ref()),
+                    ("scratch", target.scratch.as_ref()),
+                ]
+            }
+            Connection::HiveServer2(server) => vec![("staging", server.staging.as_ref())],
+            _ => continue,
+        };
+        for (source_name, source) in connections {
+            let read: &[String] = match source {
+                Connection::HiveFiles(source) => std::slice::from_ref(&source.warehouse),
+                Connection::HiveMetastore(source) => &source.allowed_roots,
+                Connection::Glue(source) => &source.allowed_roots,
+                Connection::Iceberg(_) | Connection::HiveServer2(_) => continue,
+            };
+            for (key, path) in written.iter().filter_map(|(key, path)| Some((key, (*path)?))) {
+                if read
+                    .iter()
+                    .any(|folder| is_below(path, folder) || is_below(&real(lake, path), &real(source, folder)))
+                {
+                    let why = format!("{path} lies in the warehouse of connection {source_name}, which is only read");
+                    let next = "choose a folder outside of every source";
+                    errors.push(ConfigError::new(format!("connections.{target_name}.{key}"), why, next));
+                }
+            }
+        }
+    }
+}
+
+/// Whether `path` is `folder` or lies in it, by its name alone.
+fn is_below(path: &str, folder: &str) -> bool {
+    let parts = |path: &str| {
+        let path = in_store(path).map_or_else(|| path.to_owned(), |(root, key)| format!("{root}/{key}"));
+        path.split('/').filter(|part| !part.is_empty() && *part != ".").map(str::to_owned).collect::<Vec<_>>()
+    };
+    parts(path).starts_with(&parts(folder))
+}

@@ -1,0 +1,265 @@
+//! The node's configuration: one YAML file, read completely or refused with everything that is wrong with it.
+//!
+//! In: the text, and what a reference (`${env:NAME}`, `${file:PATH}`) stands for. Out: [`Config`], or
+//! [`ConfigError`]s. Holds: the checks that need no disk. Not here: reading the file and resolving references (the
+//! binary does both), opening connections (the data plane).
+
+mod connections;
+mod decode;
+mod engine;
+mod fleet;
+mod groups;
+mod hadoop;
+mod listening;
+mod masking;
+mod outside;
+mod portals;
+mod reference;
+mod scaling;
+mod sections;
+#[cfg(test)]
+mod tests;
+mod tokens;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use skein_decisions::machine::publishing::TOMBSTONE_MILLIS;
+use skein_ledger::access::Rights;
+use skein_ledger::access::groups::GroupRule;
+use skein_ledger::access::tables::ConnectionRules;
+use skein_model::connection::Connections;
+use skein_model::hash::Hash256;
+use skein_model::ids::ConnectionName;
+use skein_node_cluster::ledger::LedgerConfig;
+use skein_wire::Format;
+
+use crate::checks::Checks;
+pub use decode::parse;
+pub use engine::{EngineConfig, Isolation};
+pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig, is_machine_name};
+pub use listening::{ApiCertificate, Listening, TlsConfig};
+pub use masking::MaskingKey;
+pub use outside::agent::AgentConfig;
+pub use outside::alerts::{AlertConfig, Secret};
+pub use outside::data_catalogs::{DataCatalog, DataCatalogKind};
+pub use outside::messages::MessagesConfig;
+pub use outside::service_host;
+pub use outside::sign_in::SignInConfig;
+pub use portals::Portal;
+pub use reference::Reference;
+pub use scaling::check_networks;
+pub use scaling::{KubernetesConfig, PRIVATE_NETWORKS, ProviderConfig, ScalingConfig};
+pub use tokens::NODE_TOKEN_NAME;
+
+/// Where the API listens, unless configured: this machine alone.
+pub const DEFAULT_LISTEN: &str = "127.0.0.1:7400";
+/// Working memory of a batch, unless configured: with two slots a node stays under a gigabyte.
+pub const DEFAULT_BATCH_MEMORY_BYTES: u64 = 256 << 20;
+/// Room for about a million partitions.
+const POLL_CACHE_BYTES: usize = 32 << 20;
+/// Less working memory than this is no use to a batch: readers and writers hold whole row groups.
+pub const MIN_BATCH_MEMORY_BYTES: u64 = 16 << 20;
+/// More slots than this is a slip of the keyboard.
+pub const MAX_SLOTS: usize = 1024;
+/// The version of this program.
+pub const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
+/// A tombstone outlives every request under way; shorter than this is for tests.
+pub const MAX_TOMBSTONE_SECONDS: u64 = 24 * 60 * 60;
+
+/// How a node is run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Config {
+    /// What people call this node.
+    pub name: Option<String>,
+    /// Where the API listens; port 0: any free port.
+    pub listen: SocketAddr,
+    /// How callers reach it.
+    pub api: Listening,
+    /// The folder of ledger and node files, absolute.
+    pub data_dir: String,
+    /// Batches and final work at once.
+    pub slots: usize,
+    /// How many steps of small tables run beside the slots.
+    pub small_tables: usize,
+    /// How long a job waits for an outage before it fails. Only the node of a single command, such as `skein copy`, has a limit.
+    pub outage_patience_millis: Option<u64>,
+    /// Most working memory of a batch, bytes.
+    pub batch_memory_bytes: u64,
+    /// Whether the data plane can run a stage that packs files. Only test doubles cannot.
+    pub packs_files: bool,
+    /// Memory for the partitions of followed tables between their polls.
+    pub poll_cache_bytes: usize,
+    /// How long a tombstone stands.
+    pub tombstone_millis: u64,
+    /// Where data lives.
+    pub connections: Connections,
+    /// Who may use which tables, for the connections that say so.
+    pub connection_rules: BTreeMap<ConnectionName, ConnectionRules>,
+    /// Who may call, besides the holder of the node's own token file.
+    pub tokens: Vec<NamedToken>,
+    /// Programs that may call in people's names.
+    pub portals: Vec<Portal>,
+    /// The keys of keyed hashes, by name.
+    pub masking_keys: BTreeMap<String, MaskingKey>,
+    /// The identity provider at which people sign in.
+    pub sign_in: Option<SignInConfig>,
+    /// Chats and mailboxes that are told what needs a person.
+    pub messages: Option<MessagesConfig>,
+    /// Most batches at once over the whole fleet that read from, or write to, a connection.
+    pub connection_limits: BTreeMap<ConnectionName, u32>,
+    /// The bytes a second that one batch may read from a source.
+    pub batch_read_rates: BTreeMap<ConnectionName, u64>,
+    /// How it takes part in a fleet; none: it is alone.
+    pub fleet: Option<FleetConfig>,
+    /// How the fleet grows and shrinks; none: it keeps its size.
+    pub scaling: Option<ScalingConfig>,
+    /// Whom the node tells when something needs a person.
+    pub alerts: Option<AlertConfig>,
+    /// The proxy of calls to chats, the identity provider and other services outside.
+    pub outgoing_proxy: Option<skein_node_cluster::host::Proxy>,
+    /// The data catalogs that are told of migrations.
+    pub data_catalogs: Vec<DataCatalog>,
+    /// How the agent works.
+    pub agent: AgentConfig,
+    /// Which invariants it checks.
+    pub checks: Checks,
+    /// How the data plane works.
+    pub engine: EngineConfig,
+    /// How its ledger is kept; no file says it.
+    pub ledger: LedgerConfig,
+    /// The version of the program that runs the node, as the fleet sees it; no file says it.
+    pub version: String,
+    /// The newest format that it says it reads; no file says it.
+    pub reads: Format,
+}
+
+/// A token of a person or program. The token itself is nowhere in the configuration.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NamedToken {
+    /// Stands in histories.
+    pub name: String,
+    /// SHA-256 of the token.
+    pub sha256: Hash256,
+    /// What it allows.
+    pub rights: Rights,
+}
+
+/// One thing that is wrong with a configuration.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}{at}: {why}. {next}", line.map(|line| format!("line {line}: ")).unwrap_or_default())]
+pub struct ConfigError {
+    /// Where: `connections.lake.warehouse`.
+    pub at: String,
+    /// The line of that key, or of the nearest one around it; from 1.
+    pub line: Option<u32>,
+    /// What is wrong.
+    pub why: String,
+    /// What to do.
+    pub next: String,
+    /// The cause, where the decoder acts on it.
+    pub(crate) undecoded: Option<Undecoded>,
+}
+
+/// Why the value of a key could not be decoded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Undecoded {
+    /// A key that is required has none.
+    Missing,
+    /// It is a string, and must be a number or a boolean.
+    FoundString,
+}
+
+impl ConfigError {
+    fn new(at: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
+        Self { at: at.into(), line: None, why: why.into(), next: next.into(), undecoded: None }
+    }
+}
+
+impl Config {
+    /// A configuration without connections, for a data plane that needs none: two slots, any free port, plain HTTP.
+    #[must_use]
+    pub fn for_tests() -> Self {
+        Self {
+            name: None,
+            listen: SocketAddr::from(([127, 0, 0, 1], 0)),
+            api: Listening::default(),
+            data_dir: "/nowhere".to_owned(),
+            slots: 2,
+            small_tables: 0,
+            outage_patience_millis: None,
+            batch_memory_bytes: DEFAULT_BATCH_MEMORY_BYTES,
+            packs_files: false,
+            poll_cache_bytes: POLL_CACHE_BYTES,
+            tombstone_millis: TOMBSTONE_MILLIS,
+            connections: Connections::new(),
+            connection_rules: BTreeMap::new(),
+            tokens: Vec::new(),
+            portals: Vec::new(),
+            masking_keys: BTreeMap::new(),
+            sign_in: None,
+            messages: None,
+            connection_limits: BTreeMap::new(),
+            batch_read_rates: BTreeMap::new(),
+            fleet: None,
+            scaling: None,
+            alerts: None,
+            outgoing_proxy: None,
+            data_catalogs: Vec::new(),
+            agent: AgentConfig::default(),
+            checks: Checks::default(),
+            engine: EngineConfig::default(),
+            ledger: LedgerConfig::default(),
+            version: PROGRAM_VERSION.to_owned(),
+            reads: Format::NEWEST,
+        }
+    }
+
+    /// What is allowed and yet worth a second look.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if !self.listen.ip().is_loopback() && self.api.tls.is_none() {
+            let listen = self.listen;
+            warnings
+                .push(format!("node.tls: calls to {listen} are not encrypted: let nobody but the proxies reach it"));
+        }
+        if self.connections.is_empty() {
+            warnings.push("connections: there are none, so no policy can be applied".to_owned());
+        }
+        warnings.extend(self.open_connections(false));
+        warnings
+    }
+
+    /// The rules of a connection; those that allow everything if it has none.
+    #[must_use]
+    pub fn rules_of(&self, connection: &ConnectionName) -> &ConnectionRules {
+        static NONE: ConnectionRules = ConnectionRules { access: None, approval: None, cutover: None };
+        self.connection_rules.get(connection).unwrap_or(&NONE)
+    }
+
+    /// A warning if there are teams and some connections have no access rules. `has_team_tokens` tells of the ledger's tokens.
+    #[must_use]
+    pub fn open_connections(&self, has_team_tokens: bool) -> Option<String> {
+        let mut groups = self
+            .portals
+            .iter()
+            .flat_map(|portal| &portal.groups)
+            .chain(self.sign_in.iter().flat_map(|sign_in| &sign_in.trust.groups));
+        let has_teams = has_team_tokens
+            || self.tokens.iter().any(|token| token.rights.teams.is_some())
+            || groups.any(GroupRule::is_for_teams);
+        // A witness or Spark is asked only about tables that the source's rules allow.
+        let has_tables = self.connections.iter().filter(|(_, connection)| connection.kind() != "hiveserver2");
+        let open: Vec<&str> = has_tables
+            .filter(|(name, _)| self.rules_of(name).access.is_none())
+            .map(|(name, _)| name.0.as_str())
+            .collect();
+        (has_teams && !open.is_empty()).then(|| {
+            format!(
+                "connections without `access` rules ({}): every team can list, copy and write all of their tables; see `skein docs access`",
+                open.join(", ")
+            )
+        })
+    }
+}

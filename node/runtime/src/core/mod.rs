@@ -1,0 +1,501 @@
+//! What all parts of one running node share: its world, its ledger, its counters.
+//!
+//! Holds: [`Core`], and the two ways in which work touches the outside: recording an entry, acting on the data plane.
+//! Not here: decisions, the actors that use it.
+
+mod batches;
+pub(crate) mod drifts;
+pub mod inventory_cache;
+pub mod membership;
+pub(crate) mod outages;
+mod poll_times;
+mod readiness_cache;
+pub(crate) mod supervisor;
+mod surroundings;
+mod table_access;
+mod waiting;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+use futures::FutureExt;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use skein_ledger::documents::missing_document;
+use skein_ledger::{Answer, Entry, Migration, Seat, State};
+use skein_model::connection::Connection;
+use skein_model::data_plane::{DataPlane, Failure};
+use skein_model::hash::{Hash256, canonical_json};
+use skein_model::ids::{NodeId, PolicyName};
+use skein_model::plan::{Plan, Planned};
+use skein_model::problem::{Code, Problem};
+use skein_model::secret::Secrets;
+use skein_node_cluster::env::Env;
+use skein_node_cluster::ledger::{Ledger, LedgerError};
+use skein_node_cluster::pki::{Authority, Identity};
+use skein_policy::Policy;
+use tokio::time::{sleep, timeout};
+
+use crate::checks::Broken;
+use crate::config::Config;
+use crate::journal::Journal;
+use crate::metrics::Metrics;
+use membership::Fleet;
+use supervisor::SupervisorHandle;
+use waiting::Waiting;
+
+/// An effect waits so long for a session before it is refused: an election and a new session fit in.
+const SESSION_WAIT: Duration = Duration::from_secs(15);
+/// Meanwhile it looks this often.
+const SESSION_LOOK: Duration = Duration::from_millis(50);
+/// A document up to this size is parsed sooner than another thread wakes.
+const PARSED_IN_PLACE_BYTES: usize = 16 << 10;
+/// Who proposes what a node does by itself.
+pub const ACTOR: &str = "node";
+
+/// What all parts of one running node share.
+pub struct Core {
+    /// The only way to the machine and to tables.
+    pub env: Env,
+    /// The configuration that the node was started with.
+    pub config: Config,
+    /// This node's replica of the fleet's state.
+    pub ledger: Ledger<State>,
+    /// This node's own id.
+    pub node: NodeId,
+    /// Counters since this start.
+    pub metrics: Metrics,
+    /// Invariants that did not hold.
+    pub broken: Arc<Broken>,
+    /// What happened last.
+    pub journal: Arc<Journal>,
+    /// The state that the fleet's tasks share.
+    pub fleet: Fleet,
+    /// The last polls of followed tables.
+    pub poll_times: poll_times::PollTimes,
+    /// The last plan of very many files that was made here, until its run begins.
+    large_plan: Mutex<Option<(Hash256, Box<Plan>)>>,
+    /// How tables compare with their policies.
+    pub(crate) drifts: drifts::DriftCache,
+    pub(crate) readiness: readiness_cache::ReadinessCache,
+    pub(crate) inventory: inventory_cache::InventoryCache,
+    /// Work that takes no slot at the moment.
+    pub(crate) waiting: Waiting,
+    /// What this node proves to others.
+    pub identity: Arc<Identity>,
+    /// The key with which this node signs, if it has it.
+    pub authority: Option<Arc<Authority>>,
+    /// SHA-256 of this node's API token.
+    pub token_sha256: OnceLock<Hash256>,
+    /// Where the API listens.
+    pub api: OnceLock<SocketAddr>,
+    /// The addresses of members as they were when this node joined.
+    pub(crate) first_peers: Vec<SocketAddr>,
+    /// What is taken out of what the data plane says.
+    pub secrets: Secrets,
+    /// The model that the agent may ask.
+    pub model: Option<skein_agent::Model>,
+    /// When DataHub last failed to answer for a plan, milliseconds since 1970.
+    pub(crate) datahub_failed_at: std::sync::atomic::AtomicU64,
+    /// Until when `status` says that an actor keeps dying, milliseconds since 1970.
+    pub actor_dying_until: std::sync::atomic::AtomicU64,
+    supervisor: OnceLock<SupervisorHandle>,
+    /// Monotonic time of the start.
+    pub started: Duration,
+    /// Parsed policies by name, each with the hash of its document.
+    policies: Mutex<BTreeMap<PolicyName, (Hash256, Arc<Policy>)>>,
+}
+
+/// What a node proves to others, and with what it begins to look for them.
+pub struct NodeCredentials {
+    /// The node's certificate and key, once it has them.
+    pub identity: Arc<Identity>,
+    /// The key that signs certificates, if this node has it.
+    pub authority: Option<Arc<Authority>>,
+    /// The addresses of members that the node had saved before this start.
+    pub first_peers: Vec<SocketAddr>,
+}
+
+/// What the ledger said to an entry.
+#[derive(Debug)]
+pub enum Recorded {
+    /// It is a fact.
+    Fact,
+    /// It came too late: the migration is elsewhere by now. Look at the record.
+    Superseded,
+}
+
+/// Why a document could not be had.
+#[derive(Debug, thiserror::Error)]
+pub enum DocumentError {
+    /// It is not there, or not what it should be: trying again does not help.
+    #[error("{0}")]
+    Bad(Problem),
+    /// The ledger failed.
+    #[error(transparent)]
+    Ledger(#[from] LedgerError),
+}
+
+impl From<DocumentError> for Problem {
+    fn from(error: DocumentError) -> Self {
+        match error {
+            DocumentError::Bad(problem) => problem,
+            DocumentError::Ledger(error) => error.problem(),
+        }
+    }
+}
+
+impl Core {
+    /// Joins the parts of a node whose ledger is open. It starts no task.
+    pub fn new(
+        env: Env,
+        config: Config,
+        ledger: Ledger<State>,
+        standing: NodeCredentials,
+        fleet: Fleet,
+        (broken, journal): (Arc<Broken>, Arc<Journal>),
+    ) -> Self {
+        let NodeCredentials { identity, authority, first_peers } = standing;
+        let secrets = Secrets::new(config.connections.values().flat_map(Connection::secrets));
+        Self {
+            node: ledger.boot().node,
+            started: env.clock.monotonic(),
+            model: config.agent.model.clone().map(skein_agent::Model::new),
+            env,
+            config,
+            ledger,
+            metrics: Metrics::default(),
+            broken,
+            journal,
+            fleet,
+            waiting: Waiting::default(),
+            poll_times: Default::default(),
+            large_plan: Mutex::default(),
+            drifts: Default::default(),
+            readiness: Default::default(),
+            inventory: Default::default(),
+            identity,
+            authority,
+            token_sha256: OnceLock::new(),
+            api: OnceLock::new(),
+            first_peers,
+            secrets,
+            datahub_failed_at: Default::default(),
+            actor_dying_until: Default::default(),
+            supervisor: OnceLock::new(),
+            policies: Mutex::default(),
+        }
+    }
+
+    /// The way to the actors.
+    pub(crate) fn supervisor(&self) -> SupervisorHandle {
+        self.supervisor.get().cloned().unwrap_or_default()
+    }
+
+    /// From now on there are actors.
+    pub(crate) fn set_supervisor(&self, supervisor: SupervisorHandle) {
+        // The node's start does it once.
+        let _ = self.supervisor.set(supervisor);
+    }
+
+    /// Whether this node may act: it has a session, and nobody can have taken its place meanwhile.
+    pub fn may_act(&self) -> bool {
+        self.fleet.may_act(self.env.clock.monotonic())
+    }
+
+    /// The number of the open session.
+    pub(crate) fn session_number(&self) -> Option<skein_model::ids::SessionNo> {
+        self.fleet.session.number()
+    }
+
+    /// Where other nodes reach this one.
+    pub(crate) fn advertised(&self) -> Option<SocketAddr> {
+        let bound = self.fleet.peers.fabric().map(|fabric| fabric.address());
+        self.fleet.config.advertise.or(bound)
+    }
+
+    /// What this node offers.
+    pub(crate) fn seat(&self) -> Seat {
+        Seat {
+            address: self.advertised().map(|address| address.to_string()).unwrap_or_default(),
+            api: self.api.get().map(ToString::to_string).unwrap_or_default(),
+            slots: u32::try_from(self.config.slots).unwrap_or(u32::MAX),
+            zone: self.fleet.config.zone.clone(),
+            version: Seat::version_of(&self.config.version, self.config.reads),
+            token_sha256: self.token_sha256.get().copied().unwrap_or_default(),
+            // A founder opens its first session in the oldest format, which has no place for the name.
+            machine: if self.first_peers.is_empty() { String::new() } else { self.fleet.config.machine.clone() },
+        }
+    }
+
+    /// Where to look for other nodes.
+    pub(crate) fn seeds(&self) -> Vec<SocketAddr> {
+        let mut seeds = self.first_peers.clone();
+        self.ledger.read(|state| {
+            let others = state
+                .members()
+                .values()
+                .filter(|member| member.node != self.node && member.standing != skein_ledger::Standing::Removed);
+            seeds.extend(others.filter_map(|member| member.seat.address.parse::<SocketAddr>().ok()));
+        });
+        seeds
+    }
+
+    /// Whether this node can sign certificates.
+    pub(crate) fn is_signer(&self) -> bool {
+        self.authority.is_some()
+    }
+
+    /// SHA-256 of the fleet's authority; none for a node that is alone.
+    pub(crate) fn authority_hash(&self) -> Option<Hash256> {
+        let credentials = self.identity.present()?;
+        credentials.authorities.first().map(|authority| Hash256::of(authority))
+    }
+
+    /// The fleet's name: the beginning of its authority's hash.
+    pub(crate) fn fleet_name(&self) -> String {
+        self.authority_hash().map(|hash| hash.short()).unwrap_or_default()
+    }
+
+    /// Milliseconds since 1970.
+    pub fn now(&self) -> u64 {
+        self.env.clock.wall_millis()
+    }
+
+    /// A random number, for the spread of retries.
+    pub fn random(&self) -> u64 {
+        self.env.entropy.number()
+    }
+
+    /// Records an entry of the node itself; returns when it was applied, or refused.
+    pub async fn record(&self, entry: Entry) -> Result<Recorded, LedgerError> {
+        if let Entry::Differs { fence, problem, .. } = &entry {
+            self.metrics.count(|stats| stats.differences += 1);
+            tracing::warn!(migration = %fence.migration, code = %problem.code, why = %problem.why, "difference");
+        }
+        let (index, answer) = self.ledger.propose(entry, ACTOR).await?;
+        match answer {
+            Answer::Refused(problem) => {
+                if problem.code == Code::Stale {
+                    self.metrics.count(|stats| stats.stale_entries += 1);
+                    tracing::warn!(index, what = %problem.what, why = %problem.why, "refused: another owner goes on");
+                } else {
+                    tracing::debug!(index, code = %problem.code, what = %problem.what, why = %problem.why, "superseded");
+                }
+                Ok(Recorded::Superseded)
+            }
+            _ => Ok(Recorded::Fact),
+        }
+    }
+
+    /// Lets the data plane do something. A panic in there is a failure like others, of unknown outcome.
+    pub async fn act<'a, T, F>(&'a self, act: impl FnOnce(&'a dyn DataPlane) -> F) -> Result<T, Failure>
+    where
+        F: Future<Output = Result<T, Failure>> + 'a,
+    {
+        // Looked at here, and not only by whoever hands out work: a process that was stopped for a while finds out first.
+        if !self.may_act() && !self.may_act_soon().await {
+            return Err(Failure::transient(Problem::new(
+                Code::NoSession,
+                "the effect",
+                "the node's session is over, or may be",
+                "nothing: the present owner goes on",
+            )));
+        }
+        let acting = AssertUnwindSafe(act(self.env.data_plane.as_ref())).catch_unwind();
+        match acting.await {
+            Ok(Err(failure)) => {
+                let mut problem = self.secrets.hide_in(failure.problem);
+                problem.shorten();
+                Err(Failure { problem, ..failure })
+            }
+            Ok(done) => done,
+            Err(panic) => Err(Failure::unknown(Problem::new(
+                Code::Internal,
+                "the data plane",
+                format!("it panicked: {}", panic_text(panic.as_ref())),
+                "report this bug with the node's log",
+            ))),
+        }
+    }
+
+    /// Waits until this node may act again; whether it may. An effect that waits is not a failed attempt: either the
+    /// leader was silent for a moment and all is as it was, or the work is given up from outside meanwhile.
+    async fn may_act_soon(&self) -> bool {
+        self.metrics.count(|stats| stats.effects_refused += 1);
+        tracing::warn!("this node has no session any more: it does nothing, others may have taken its place");
+        let acts = async {
+            while !self.may_act() {
+                sleep(SESSION_LOOK).await;
+            }
+        };
+        timeout(SESSION_WAIT, acts).await.is_ok()
+    }
+
+    /// Stores a document as a blob, in canonical JSON; it is durable when this returns.
+    pub(crate) async fn store<T: Serialize + Send + 'static>(
+        &self,
+        document: T,
+    ) -> Result<(Hash256, T), DocumentError> {
+        let work = move || canonical_json(&document).map(|json| (json, document));
+        let (json, document) = self.compute(work).await?.map_err(|error| bad("a document", &error))?;
+        match self.ledger.blobs().put(json.into_bytes()).await {
+            Ok(hash) => Ok((hash, document)),
+            Err(LedgerError::BlobTooLarge { bytes, limit }) => Err(DocumentError::Bad(Problem::new(
+                Code::LayoutUnsupported,
+                "a document of the migration",
+                format!("it would have {bytes} bytes, and at most {limit} can be kept; a plan names every file"),
+                "Merge small files, or migrate the table in parts",
+            ))),
+            Err(error @ LedgerError::NotStorable { .. }) => Err(DocumentError::Bad(error.problem())),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Reads a document that was stored as a blob.
+    pub async fn document<T>(&self, what: &'static str, hash: Hash256) -> Result<T, DocumentError>
+    where
+        T: DeserializeOwned + Send + 'static,
+    {
+        self.parsed(what, hash, move |bytes| serde_json::from_slice(bytes).map_err(|error| bad(what, &error))).await
+    }
+
+    /// Reads a plan to work by it. Unlike [`Self::document`], it refuses what this build does not know.
+    pub(crate) async fn executable_plan(&self, hash: Hash256) -> Result<Plan, DocumentError> {
+        let kept = self.large_plan.lock().unwrap_or_else(PoisonError::into_inner).take_if(|(own, _)| *own == hash);
+        match kept {
+            Some((_, plan)) => Ok(*plan),
+            None => {
+                self.parsed("the plan", hash, |bytes| skein_planner::format::read(bytes).map_err(DocumentError::Bad))
+                    .await
+            }
+        }
+    }
+
+    /// Keeps a large plan for its run. The allocator would hold on to its memory anyway, and parse it again into more.
+    pub(crate) fn keep_if_large(&self, hash: Hash256, plan: Box<Plan>) {
+        const LARGE_PLAN_FILES: usize = 50_000;
+        if plan.source.files.len() >= LARGE_PLAN_FILES {
+            *self.large_plan.lock().unwrap_or_else(PoisonError::into_inner) = Some((hash, plan));
+        }
+    }
+
+    /// Refuses a plan that some node of the fleet would not understand, or whose commit the guard would refuse for its locations.
+    pub(crate) fn admit_plan(&self, mut planned: Planned) -> Planned {
+        if let Planned::Ready(plan) = &planned {
+            let surroundings = self.surroundings(plan);
+            planned = skein_decisions::guard::admit(planned, &surroundings);
+        }
+        match &mut planned {
+            Planned::Ready(plan) if self.may_pack() => skein_planner::layout::arrange(plan),
+            Planned::Ready(_) => {}
+            Planned::Refused(refusal) => refusal.problems.iter_mut().for_each(Problem::shorten),
+        }
+        skein_planner::format::admit(planned, self.ledger.read(skein_ledger::fold::Fold::format))
+    }
+
+    /// Whether every node of the fleet can run a stage that packs files.
+    pub(crate) fn may_pack(&self) -> bool {
+        self.config.packs_files && self.has_rounds_for_all()
+    }
+
+    /// Whether every node of the fleet can keep every kind of table in step.
+    pub(crate) fn has_rounds_for_all(&self) -> bool {
+        self.ledger.read(skein_ledger::fold::Fold::format) >= skein_wire::Format::ROUNDS_FOR_ALL
+    }
+
+    /// Whether every node of the fleet knows the features of [`Format::PROGRAMME`](skein_wire::Format::PROGRAMME).
+    pub fn has_programme(&self) -> bool {
+        self.ledger.read(skein_ledger::fold::Fold::format) >= skein_wire::Format::PROGRAMME
+    }
+
+    /// Earlier formats have no code for a missing document, and a failure that cannot be recorded would stay invisible.
+    fn missing_document(&self, what: &str, hash: Hash256) -> Problem {
+        let problem = missing_document(what, hash);
+        let format = self.ledger.read(skein_ledger::fold::Fold::format);
+        if format < skein_wire::Format::MISSING_DOCUMENTS {
+            return Problem { code: Code::Internal, ..problem };
+        }
+        problem
+    }
+
+    async fn parsed<T: Send + 'static>(
+        &self,
+        what: &'static str,
+        hash: Hash256,
+        parse: impl FnOnce(&[u8]) -> Result<T, DocumentError> + Send + 'static,
+    ) -> Result<T, DocumentError> {
+        let bytes = match self.ledger.blobs().get(hash).await {
+            Ok(Some(bytes)) => bytes,
+            Ok(None) | Err(LedgerError::BlobDamaged { .. }) => {
+                return Err(DocumentError::Bad(self.missing_document(what, hash)));
+            }
+            Err(error) => return Err(error.into()),
+        };
+        if bytes.len() <= PARSED_IN_PLACE_BYTES {
+            return parse(&bytes);
+        }
+        self.compute(move || parse(&bytes)).await?
+    }
+
+    /// Runs work that needs the processor for a while. A panic of it is a bad document.
+    pub async fn compute<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, DocumentError> {
+        match self.env.blocking.call(work).await {
+            Ok(result) => Ok(result),
+            Err(skein_node_cluster::host::BlockingError::Panicked(why)) => {
+                Err(bad("a computation", &format!("it panicked: {why}")))
+            }
+            Err(skein_node_cluster::host::BlockingError::Lost) => Err(LedgerError::Stopping.into()),
+        }
+    }
+
+    /// The policy of a migration, parsed; `None` when another generation has taken its place.
+    pub fn policy_of(&self, migration: &Migration, state: &State) -> Option<Arc<Policy>> {
+        let record = state.policies().get(&migration.policy)?;
+        self.parsed_policy(record).filter(|_| record.generation == migration.stands_for)
+    }
+
+    /// A policy as it was applied last, parsed.
+    pub fn parsed_policy(&self, record: &skein_ledger::policies::PolicyRecord) -> Option<Arc<Policy>> {
+        let name = &record.policy.name;
+        let mut cache = self.policies.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((hash, policy)) = cache.get(name)
+            && *hash == record.policy.hash
+        {
+            return Some(policy.clone());
+        }
+        match skein_policy::parse(&record.policy.document) {
+            Ok(policy) => {
+                let policy = Arc::new(policy);
+                cache.insert(name.clone(), (record.policy.hash, policy.clone()));
+                Some(policy)
+            }
+            Err(errors) => {
+                let first = errors.first().map(ToString::to_string).unwrap_or_default();
+                tracing::error!(policy = %name, %first, "an applied policy does not read back");
+                None
+            }
+        }
+    }
+}
+
+fn bad(what: &str, why: &dyn std::fmt::Display) -> DocumentError {
+    DocumentError::Bad(Problem::new(
+        Code::Internal,
+        what,
+        why.to_string(),
+        "check the node's storage, then retry the migration; report a bug if the storage is healthy",
+    ))
+}
+
+/// The words of a panic.
+pub(crate) fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
+    let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
+    text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "without a message".to_owned())
+}

@@ -1,0 +1,161 @@
+//! Gathers the facts that tell an outage from a fault of the table. `skein_decisions::machine::outage` judges them.
+
+use std::collections::BTreeSet;
+
+use skein_decisions::machine::outage;
+use skein_ledger::Entry;
+use skein_ledger::entry::Fence;
+use skein_ledger::fold::Fold;
+use skein_ledger::outage::{BlockedJob, Outage, OutageCause, OutageChange, Resource};
+use skein_model::connection::{Connection, is_object};
+use skein_model::data_plane::{Failure, ProbeRequest, Service};
+use skein_model::ids::{ConnectionName, MigrationId, NodeId};
+use skein_model::plan::Plan;
+use skein_wire::Format;
+
+use super::Core;
+
+/// The job that failed.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FailedJob<'a> {
+    pub(crate) migration: MigrationId,
+    /// The node that ran it.
+    pub(crate) runner: NodeId,
+    /// Whether it needs a target that takes files.
+    pub(crate) writes: bool,
+    /// Its plan, if it has read one.
+    pub(crate) plan: Option<&'a Plan>,
+}
+
+impl Core {
+    /// Fails if a lake that has published tables has lost a local folder. No other call would fail for that: its tables look dropped,
+    /// and new files would create the folder again. So jobs ask before they begin, and before they record what they have found.
+    pub async fn require_lake(&self, connection: &ConnectionName) -> Result<(), Failure> {
+        let Some(Connection::Iceberg(lake)) = self.config.connections.get(connection) else { return Ok(()) };
+        let has_tables = self.ledger.read(|state| outage::has_tables(state, connection, &lake.warehouse));
+        // It changes nothing, so it needs no session.
+        self.env.data_plane.require_lake(connection.clone(), has_tables).await
+    }
+
+    /// The outage behind a failure; `None` if the table is to blame.
+    pub(crate) async fn diagnose(&self, job: FailedJob<'_>, failure: &Failure) -> Option<OutageCause> {
+        if let Some(lake) = self.connection_of(job.migration, Service::Target)
+            && let Err(gone) = self.require_lake(&lake).await
+        {
+            return outage::of_probe(Resource::Connection(lake), gone);
+        }
+        for service in outage::suspects(failure) {
+            let Some(connection) = self.connection_of(job.migration, *service) else { continue };
+            let request = ProbeRequest { connection: connection.clone(), ..self.probe_of(job, *service, failure) };
+            if let Err(probed) = self.act(|plane| plane.probe(request)).await
+                && let Some(cause) = outage::of_probe(Resource::Connection(connection), probed)
+            {
+                return Some(cause);
+            }
+        }
+        let named = failure.unavailable.and_then(|service| match service {
+            Service::NodeDisk => Some(Resource::NodeDisk(job.runner)),
+            _ => self.connection_of(job.migration, service).map(Resource::Connection),
+        });
+        outage::without_probe(failure, named, self.known_outage(job.migration).as_ref())
+    }
+
+    /// The part of a probe that depends on the connection's role.
+    fn probe_of(&self, job: FailedJob<'_>, service: Service, failure: &Failure) -> ProbeRequest {
+        let mut request = ProbeRequest { writes: job.writes && service != Service::Source, ..ProbeRequest::default() };
+        self.ledger.read(|state| match (state.migration(job.migration), service) {
+            (Some(migration), Service::Source) => request.tables = migration.datasets().cloned().collect(),
+            (Some(migration), Service::Target) => {
+                request.tables = vec![migration.working_name().clone()];
+                request.others = outage::other_tables(state, migration, failure);
+            }
+            (None, _) | (_, Service::Staging | Service::NodeDisk) => {}
+        });
+        if let (Some(plan), Service::Source) = (job.plan, service) {
+            request.folders = source_folders(plan);
+        }
+        request
+    }
+
+    fn connection_of(&self, id: MigrationId, service: Service) -> Option<ConnectionName> {
+        self.ledger.read(|state| {
+            let migration = state.migration(id)?;
+            match service {
+                Service::Source => Some(state.policies().get(&migration.policy)?.policy.source_connection.clone()),
+                Service::Target => Some(migration.target_connection.clone()),
+                Service::Staging => Some(self.policy_of(migration, state)?.spec.spark.as_ref()?.connection.clone()),
+                Service::NodeDisk => None,
+            }
+        })
+    }
+
+    /// The outage that the ledger has for a migration.
+    pub(crate) fn known_outage(&self, id: MigrationId) -> Option<Outage> {
+        self.ledger.read(|state| state.migration(id)?.outage.as_deref().cloned())
+    }
+
+    /// Whether the fleet's format has the entries of outages.
+    pub(crate) fn records_outages(&self) -> bool {
+        self.ledger.read(Fold::format) >= Format::OUTAGES
+    }
+
+    /// Records that a poll has met an outage, or no longer does. A poll that finds what the ledger has records nothing.
+    pub(crate) async fn note_poll(&self, fence: Fence, failure: Option<&Failure>) {
+        let job = FailedJob { migration: fence.migration, runner: self.node, writes: false, plan: None };
+        let cause = match failure {
+            Some(failure) => self.diagnose(job, failure).await,
+            None => None,
+        };
+        let gist = |cause: &OutageCause| (cause.resource.clone(), cause.problem.code, cause.is_total);
+        let known = self.known_outage(fence.migration);
+        if known.as_ref().map(|known| gist(&known.cause)) == cause.as_ref().map(gist) || !self.records_outages() {
+            return;
+        }
+        let change = cause.map_or(OutageChange::Over, |cause| {
+            log(fence.migration, &cause);
+            OutageChange::Met { job: BlockedJob::Poll, cause: Box::new(cause), retry_at: 0 }
+        });
+        if let Err(error) = self.record(Entry::Outage(fence, change)).await {
+            tracing::warn!(migration = %fence.migration, %error, "the outage was not recorded; the next poll tries again");
+        }
+        self.log_end(fence.migration, known);
+    }
+
+    /// Logs that a migration no longer waits, if an entry has just ended the outage that was `known` before it.
+    pub(crate) fn log_end(&self, migration: MigrationId, known: Option<Outage>) {
+        let Some(Outage { cause, since }) = known else { return };
+        if self.known_outage(migration).is_some_and(|now| now.cause.resource == cause.resource) {
+            return;
+        }
+        let seconds = self.now().saturating_sub(since) / 1000;
+        match cause.resource {
+            Resource::Connection(connection) => {
+                tracing::info!(%migration, %connection, seconds, "the work no longer waits for the connection");
+            }
+            Resource::NodeDisk(node) => {
+                tracing::info!(%migration, %node, seconds, "the work no longer waits for the node's disk");
+            }
+        }
+    }
+}
+
+/// The folder of a plan's source, and those of its files that are stored elsewhere.
+fn source_folders(plan: &Plan) -> Vec<String> {
+    let paths = plan.source.files.iter().map(|file| file.path.as_str());
+    let elsewhere = paths.filter(|path| path.starts_with('/') || is_object(path));
+    let folders: BTreeSet<&str> = elsewhere.filter_map(|path| Some(path.rsplit_once('/')?.0)).collect();
+    folders.into_iter().chain([plan.source.location.as_str()]).map(str::to_owned).collect()
+}
+
+/// Logs that a migration waits.
+pub(crate) fn log(migration: MigrationId, cause: &OutageCause) {
+    let (code, why) = (cause.problem.code, &cause.problem.why);
+    match &cause.resource {
+        Resource::Connection(connection) => {
+            tracing::warn!(%migration, %connection, %code, %why, "the connection is unavailable; the work waits for it");
+        }
+        Resource::NodeDisk(node) => {
+            tracing::warn!(%migration, %node, %code, %why, "the node's disk is unavailable; the work waits for it");
+        }
+    }
+}

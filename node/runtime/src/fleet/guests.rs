@@ -1,0 +1,176 @@
+//! Batches that are run for other nodes.
+//!
+//! In: calls of owners. Out: results, which the owner records. Holds: how many slots guests have. This node records nothing
+//! about them: a batch that is not wanted any more, or whose owner is gone, leaves files that nothing refers to.
+
+use std::sync::{Arc, PoisonError};
+
+use serde::Serialize;
+use skein_model::data_plane::{BatchRequest, BatchResult, Failure, Outcome, StagedFile};
+use skein_model::hash::Hash256;
+use skein_model::ids::NodeId;
+use skein_model::plan::Plan;
+use skein_model::problem::{Code, Problem};
+use skein_node_cluster::fabric::Peer;
+use skein_node_cluster::ledger::{encode_answer, malformed};
+use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
+use skein_wire::Kind;
+use tracing::{Instrument, field};
+
+use crate::core::{Core, DocumentError};
+
+/// Plans of other nodes' migrations that are kept: as many as large migrations run at once.
+const PLANS_KEPT: usize = 16;
+
+/// Slots that are kept free until this is dropped.
+pub(super) struct Reserved<'a> {
+    core: &'a Core,
+    slots: u32,
+}
+
+/// A slot that a guest has until this is dropped.
+struct BorrowedSlot<'a>(&'a Core);
+
+/// Keeps slots free for guests that are expected.
+pub(super) fn reserve(core: &Core, slots: u32) -> Reserved<'_> {
+    core.fleet.guests.lock().reserved += slots;
+    Reserved { core, slots }
+}
+
+impl Reserved<'_> {
+    /// Fewer are needed.
+    pub(super) fn keep(&mut self, slots: u32) {
+        let over = self.slots.saturating_sub(slots);
+        self.slots -= over;
+        let mut held = self.core.fleet.guests.lock();
+        held.reserved = held.reserved.saturating_sub(over);
+    }
+}
+
+impl Drop for Reserved<'_> {
+    fn drop(&mut self) {
+        {
+            let mut held = self.core.fleet.guests.lock();
+            // Guests that came meanwhile have used up their part.
+            held.reserved = held.reserved.saturating_sub(self.slots);
+        }
+        // Whatever was decided meanwhile left these slots out.
+        self.core.supervisor().wake();
+    }
+}
+
+impl Drop for BorrowedSlot<'_> {
+    fn drop(&mut self) {
+        {
+            let mut slots = self.0.fleet.guests.lock();
+            slots.running = slots.running.saturating_sub(1);
+        }
+        self.0.supervisor().wake();
+    }
+}
+
+/// Takes a slot for a guest, if one is free.
+fn seat(core: &Core) -> Option<BorrowedSlot<'_>> {
+    let most = u32::try_from(core.config.slots).unwrap_or(u32::MAX);
+    let is_seated = core.fleet.guests.lock().seat(most);
+    is_seated.then(|| BorrowedSlot(core))
+}
+
+/// Runs a batch for its owner.
+pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<u8>, Problem> {
+    let call: BatchCall = skein_wire::decode(Kind::RunBatch, frame).map_err(|error| malformed(&error))?;
+    if from.node != Some(call.owner) {
+        let why = "another node asks for it than its owner";
+        return Err(Problem::new(Code::RequestInvalid, format!("batch {}", call.batch), why, "report this bug"));
+    }
+    if !core.may_act() || core.fleet.is_draining(core) {
+        return Err(Problem::new(Code::NoSession, "this node", "it has no session, or is drained", "ask another node"));
+    }
+    let Some(_seated) = seat(core) else {
+        return Err(Problem::new(Code::NodeBusy, "this node", "it has no free slot", "run the batch elsewhere"));
+    };
+    let (batch, attempt) = (call.batch, call.attempt);
+    tracing::info!(migration = %call.migration, %batch, %attempt, owner = %call.owner, "a batch is run for another node");
+    core.metrics.count(|stats| stats.batches_borrowed += 1);
+    let (migration, owner, number, epoch) = (call.migration, call.owner.0, call.run.0, call.epoch.0);
+    let span = tracing::info_span!(
+        "borrowed batch", %migration, owner, run = number, epoch, %batch, attempt = attempt.0, end = field::Empty
+    );
+    let answer = match run(core, call).instrument(span.clone()).await {
+        Ok(result) => {
+            span.record("end", "done");
+            BatchAnswer::Done(json(&result)?)
+        }
+        // The owner may reach the catalog, or hold the keys of the table's folder, where this node does not. An owner of
+        // another release can execute its own plan.
+        Err(failure)
+            if matches!(failure.code(), Code::CatalogUnavailable | Code::PlanChanged)
+                && failure.outcome == Outcome::NotDone =>
+        {
+            span.record("end", "returned");
+            return Err(failure.problem);
+        }
+        Err(failure) => {
+            span.record("end", "failed");
+            BatchAnswer::Failed(json(&failure)?)
+        }
+    };
+    encode_answer(frame, &answer)
+}
+
+fn json<T: Serialize>(document: &T) -> Result<Vec<u8>, Problem> {
+    serde_json::to_vec(document)
+        .map_err(|error| Problem::new(Code::Internal, "the result of a batch", error.to_string(), "report this bug"))
+}
+
+async fn run(core: &Core, call: BatchCall) -> Result<BatchResult, Failure> {
+    let plan = plan(core, &call).await?;
+    if let Some(problem) = plan.outdated() {
+        return Err(Failure::transient(problem));
+    }
+    let mut prior: Vec<StagedFile> = Vec::new();
+    for hash in &call.prior {
+        fetch(core, *hash, call.owner).await;
+        let result: BatchResult = core.document("the result of an earlier stage", *hash).await.map_err(unread)?;
+        prior.extend(result.files);
+    }
+    let request = BatchRequest {
+        plan,
+        run: call.run,
+        epoch: call.epoch,
+        batch: call.batch,
+        attempt: call.attempt,
+        prior: Arc::new(prior),
+        memory_bytes: call.memory_bytes.min(core.config.batch_memory_bytes),
+    };
+    core.run_batch(request).await
+}
+
+async fn plan(core: &Core, call: &BatchCall) -> Result<Arc<Plan>, Failure> {
+    let plans = || core.fleet.guests.plans.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(plan) = plans().get(&call.plan) {
+        return Ok(plan.clone());
+    }
+    fetch(core, call.plan, call.owner).await;
+    let plan = Arc::new(core.executable_plan(call.plan).await.map_err(unread)?);
+    let mut plans = plans();
+    if plans.len() >= PLANS_KEPT {
+        plans.pop_first();
+    }
+    plans.insert(call.plan, plan.clone());
+    Ok(plan)
+}
+
+/// Asks the owner for a document that this node lacks.
+async fn fetch(core: &Core, hash: Hash256, owner: NodeId) {
+    if let Err(error) = core.ledger.blobs().fetch_missing(hash, owner).await {
+        tracing::debug!(%error, %owner, "the owner did not give a document; others are asked");
+    }
+}
+
+fn unread(error: DocumentError) -> Failure {
+    match error {
+        DocumentError::Bad(problem) => Failure::transient(problem),
+        DocumentError::Ledger(error) => Failure::transient(error.problem()),
+    }
+}

@@ -1,0 +1,153 @@
+//! A node's session: it opens one, tells the leader again and again that it lives, and acts for nobody without one.
+//!
+//! In: the leader's answers, the clock. Out: whether this node may act. Holds: the session's number and when the leader
+//! answered last. A node stops by itself before others may take its place: time is looked at again at each effect, so
+//! that a process that was stopped for a minute finds out before it does anything. Not here: expiring others (`leader`).
+
+pub(super) mod naming;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_ledger::{Answer, Entry, Standing};
+use skein_model::ids::SessionNo;
+use skein_model::problem::{Code, Problem};
+use skein_node_cluster::host::FileMode;
+use skein_protocol::rpc::calls::{Heartbeat, Pulse};
+use skein_wire::Kind;
+use tokio::time::sleep;
+
+use crate::core::membership::session::SessionState;
+use crate::core::{ACTOR, Core};
+
+/// Sessions of one start: a node that is expired more often than this within one start is better started anew.
+const SESSION_BITS: u32 = 16;
+/// Heartbeats within one session time: several may be lost.
+const BEATS_PER_SESSION: u32 = 6;
+/// Pause after a session could not be opened.
+const OPEN_PAUSE: Duration = Duration::from_millis(200);
+
+/// Keeps a session for as long as the node runs.
+pub(super) async fn keep(core: Arc<Core>) {
+    let session = &core.fleet.session;
+    let beat = Duration::from_millis(core.fleet.config.session_millis) / BEATS_PER_SESSION;
+    let mut state = session.watch();
+    loop {
+        let now = core.env.clock.monotonic();
+        if core.ledger.read(|state| state.member(core.node).is_some_and(|one| one.standing == Standing::Removed)) {
+            tracing::warn!(node = %core.node, "this node was removed from the fleet");
+            session.removed(now);
+        }
+        session.tell(now);
+        if *state.borrow_and_update() == SessionState::Removed {
+            return;
+        }
+        if session.number().is_none() {
+            if let Err(problem) = open(&core).await {
+                tracing::info!(code = %problem.code, why = %problem.why, "no session yet");
+                sleep(OPEN_PAUSE).await;
+            }
+            continue;
+        }
+        if session.alone {
+            return;
+        }
+        pulse(&core, beat).await;
+        sleep(beat).await;
+    }
+}
+
+/// Opens a session.
+async fn open(core: &Core) -> Result<(), Problem> {
+    let session = &core.fleet.session;
+    let sent = core.env.clock.monotonic();
+    let number = SessionNo(core.ledger.boot().boots << SESSION_BITS | session.count_attempt());
+    let entry = Entry::SessionOpened { node: core.node, session: number, seat: core.seat() };
+    match core.ledger.propose(entry, ACTOR).await {
+        Ok((_, Answer::Refused(problem))) if problem.code == Code::NodeRemoved => {
+            tracing::error!(code = %problem.code, why = %problem.why, next = %problem.next, "this node was removed");
+            session.removed(core.env.clock.monotonic());
+            Err(problem)
+        }
+        Ok((_, Answer::Refused(problem))) => Err(problem),
+        Ok(_) => {
+            session.opened(number, sent);
+            tracing::info!(node = %core.node, session = %number, "session opened");
+            session.tell(core.env.clock.monotonic());
+            remember_peers(core).await;
+            Ok(())
+        }
+        Err(error) => Err(error.problem()),
+    }
+}
+
+/// Writes down where the others are, for a start without a ledger.
+pub(super) async fn remember_peers(core: &Core) {
+    if session_is_alone(core) {
+        return;
+    }
+    let addresses: Vec<String> = core.ledger.read(|state| {
+        let others = state.active().filter(|member| member.node != core.node);
+        others.map(|member| member.seat.address.clone()).collect()
+    });
+    if addresses.is_empty() {
+        return;
+    }
+    let (env, text) = (core.env.clone(), addresses.join("\n") + "\n");
+    let write = move || env.files.write(super::PEERS_FILE, text.as_bytes(), FileMode::Shared);
+    match core.env.blocking.call(write).await {
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => tracing::warn!(%error, "the addresses of the members are not written down"),
+        Err(error) => tracing::warn!(%error, "the addresses of the members are not written down"),
+    }
+}
+
+fn session_is_alone(core: &Core) -> bool {
+    core.fleet.session.alone
+}
+
+/// One heartbeat.
+async fn pulse(core: &Core, deadline: Duration) {
+    let session = &core.fleet.session;
+    let Some(number) = session.number() else { return };
+    let sent = core.env.clock.monotonic();
+    let heartbeat = Heartbeat { node: core.node, session: number };
+    let pulse = match core.ledger.leader() {
+        None => None,
+        Some(leader) if leader == core.node => {
+            // A leader that has lost its quorum believes that it leads for a while.
+            super::has_quorum(core).then(|| beat(core, &heartbeat))
+        }
+        Some(leader) => match core.fleet.peers.call(leader, Kind::Heartbeat, &heartbeat, deadline).await {
+            Ok(pulse) => Some(pulse),
+            Err(error) => {
+                tracing::debug!(%error, %leader, "heartbeat");
+                None
+            }
+        },
+    };
+    let now = core.env.clock.monotonic();
+    match pulse {
+        Some(Pulse::Alive) => session.acked(sent, now),
+        Some(Pulse::Over) => {
+            tracing::warn!(session = %number, "the session is over: work under way is given up, another session is opened");
+            session.over(now);
+        }
+        None => session.tell(now),
+    }
+}
+
+/// What a leader says to a heartbeat.
+pub(super) fn beat(core: &Core, heartbeat: &Heartbeat) -> Pulse {
+    let goes_on = core.ledger.read(|state| {
+        state
+            .member(heartbeat.node)
+            .is_some_and(|member| member.session == heartbeat.session && member.standing == Standing::Active)
+    });
+    if goes_on {
+        core.fleet.heard.note(heartbeat.node, core.env.clock.monotonic());
+        Pulse::Alive
+    } else {
+        Pulse::Over
+    }
+}

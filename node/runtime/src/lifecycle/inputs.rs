@@ -1,0 +1,373 @@
+//! Gathers what a plan depends on, and tries a first plan on real rows.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use skein_decisions::lifecycle::staging;
+use skein_ledger::{Migration, State};
+use skein_model::data_plane::{Class, Failure, InspectRequest};
+use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::lifecycle::{ListRequest, PartitionScope, TargetFile, original_name};
+use skein_model::note::{Warning, WorkNote};
+use skein_model::plan::change::{ChangeMode, ExistingRequest, ExistingTable};
+use skein_model::plan::rejects::PlannedRejects;
+use skein_model::plan::trial::Trial;
+use skein_model::plan::{Plan, PlanSource, Planned};
+use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::source::{InspectionPurpose, KnownColumns};
+use skein_planner::layout::prediction;
+use skein_planner::{abilities, merge, trial};
+use skein_policy::{Policy, Strategy};
+
+use super::{FollowError, MERGED_AT_ONCE};
+use crate::core::Core;
+
+/// How often an upsert's target is read before its writers are given time to pause.
+const TARGET_READS: usize = 3;
+
+/// The partitions that an inspection reads of each table.
+#[derive(Debug, Clone)]
+pub(crate) enum Reach {
+    Scope(PartitionScope),
+    /// A few, which tell its columns.
+    Sample,
+}
+
+/// Knowledge about the tables that an inspection starts from.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Known<'a> {
+    /// Nothing, except that only Spark reads these tables.
+    Opaque(&'a [PlanSource]),
+    /// The tables as they were published.
+    Published(&'a [PlanSource], InspectionPurpose),
+    /// The columns of the table that they are compared with.
+    Compared(&'a KnownColumns),
+}
+
+impl<'a> Known<'a> {
+    fn tables(self) -> &'a [PlanSource] {
+        match self {
+            Self::Opaque(tables) | Self::Published(tables, _) => tables,
+            Self::Compared(_) => &[],
+        }
+    }
+}
+
+/// The tables of one migration.
+#[derive(Debug, Clone)]
+pub struct Subject {
+    /// The id that the migration has, or would have if its policy were applied.
+    pub id: MigrationId,
+    /// The source table, or the first one of a merge.
+    pub dataset: TableName,
+    /// All its tables, if it is a merge.
+    pub merged: Vec<TableName>,
+    /// The name of the Iceberg table.
+    pub target: TableName,
+}
+
+impl Subject {
+    /// The tables of a migration that is in the ledger.
+    pub fn of(migration: &Migration) -> Self {
+        let Migration { id, dataset, merged, target, .. } = migration;
+        Self { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone() }
+    }
+
+    /// Whether a first plan tells the partitions of an Iceberg source apart.
+    pub(crate) fn keeps_labels(&self, core: &Core, policy: &Policy) -> bool {
+        core.has_rounds_for_all() && self.merged.is_empty() && policy.spec.validate.witness.is_none()
+    }
+
+    /// Inspects its tables and their targets. For a preview, a few partitions of each table are enough.
+    pub async fn inspect(
+        &self,
+        core: &Core,
+        policy: &Arc<Policy>,
+        is_preview: bool,
+    ) -> Result<Inspection, FollowError> {
+        let reach = if is_preview { Reach::Sample } else { Reach::Scope(PartitionScope::All) };
+        let inspection = self.inspect_sources(core, policy, reach, Known::Opaque(&[])).await?;
+        self.with_targets(core, policy, inspection, is_preview).await
+    }
+
+    /// Inspects its tables as one source. Each known table stays with the engine that has read it, and in a merge keeps its
+    /// columns if it has neither files nor a description.
+    pub(crate) async fn inspect_sources(
+        &self,
+        core: &Core,
+        policy: &Arc<Policy>,
+        reach: Reach,
+        start: Known<'_>,
+    ) -> Result<Inspection, FollowError> {
+        let reach = &reach;
+        let inspect = |dataset: TableName| async move {
+            let scope = match reach {
+                Reach::Scope(scope) => scope.clone(),
+                Reach::Sample => few_partitions(core, policy, &dataset).await,
+            };
+            let name = original_name(&dataset);
+            let known = start.tables().iter().find(|table| table.dataset == dataset || table.dataset == name);
+            let mut reading = policy.spec.reading_of(&name);
+            if let Some(table) = known {
+                reading.spark = table.reading.spark;
+            }
+            reading.known = match (start, known) {
+                (Known::Published(_, purpose), Some(table)) => {
+                    KnownColumns::published(table, &reading, purpose).map(Box::new)
+                }
+                (Known::Compared(columns), _) => Some(Box::new(columns.clone())),
+                _ => None,
+            };
+            let request = InspectRequest {
+                connection: policy.spec.source.connection.clone(),
+                reading,
+                dataset,
+                target_connection: policy.spec.target.connection.clone(),
+                target: self.target.clone(),
+                scope,
+            };
+            let mut found = core.inspect_for(&policy.metadata.owner, request).await?;
+            if !self.merged.is_empty() {
+                found.remove_labels();
+            }
+            if let Some(table) = known {
+                found.problems.extend(policy.spec.lack_of_spark(table));
+                for problem in
+                    found.problems.iter_mut().filter(|problem| problem.kind() == Some(ProblemKind::SparkCouldRead))
+                {
+                    problem.next.push_str(". Spark takes over a published table only after its rollback and retry");
+                }
+            }
+            let is_blank = !self.merged.is_empty() && found.files.is_empty() && found.columns.is_empty();
+            Ok::<_, Failure>(match known {
+                Some(table) if is_blank && !table.format.is_opaque() => {
+                    Inspection { inputs: found.inputs, ..Inspection::of_source(table, found.target) }
+                }
+                _ => found,
+            })
+        };
+        let first = inspect(self.dataset.clone()).await?;
+        let Some((_, others)) = self.merged.split_first() else { return Ok(first) };
+        let others = stream::iter(others.to_vec()).map(inspect).buffered(MERGED_AT_ONCE).try_collect().await?;
+        let policy = policy.clone();
+        Ok(core.compute(move || merge::unite(&policy, first, others)).await?)
+    }
+
+    /// Completes an inspection of its tables for a first plan.
+    pub(crate) async fn with_targets(
+        &self,
+        core: &Core,
+        policy: &Policy,
+        mut inspection: Inspection,
+        is_preview: bool,
+    ) -> Result<Inspection, FollowError> {
+        if !self.keeps_labels(core, policy) {
+            inspection.remove_labels();
+        }
+        if policy.spec.strategy == Strategy::Compare {
+            // Its rules are planned as for a copy, and nothing is written under either name.
+            inspection.target.occupied_by = None;
+            inspection.inputs.rejects = policy.spec.rejects.as_ref().map(|_| inspection.target.clone());
+            return Ok(inspection);
+        }
+        self.place(policy, &mut inspection.target);
+        inspection.inputs.rejects = self.rejects_state(core, policy, is_preview).await?;
+        let Some(mode) = policy.spec.target.change_mode().filter(|_| inspection.target.occupied_by.is_some()) else {
+            inspection.target.occupied_by.take_if(|_| is_preview);
+            return Ok(inspection);
+        };
+        let connection = &policy.spec.target.connection;
+        let request = ExistingRequest {
+            connection: connection.clone(),
+            name: self.target.clone(),
+            migration: self.id,
+            lists_files: !is_preview,
+        };
+        for _ in 0..TARGET_READS {
+            let Some(table) = core.act(|plane| plane.existing_table(request.clone())).await? else { break };
+            if mode == ChangeMode::Upsert && !is_preview {
+                let Some(rows) = inspect_rivals(core, connection, &self.target, &table).await? else { continue };
+                inspection.inputs.existing_rows = rows;
+            }
+            inspection.inputs.existing = Some(Box::new(table));
+            return Ok(inspection);
+        }
+        Err(moving_target(&self.target).into())
+    }
+
+    /// Gives a new table that will take its source's name a folder outside of the staging database.
+    fn place(&self, policy: &Policy, target: &mut TargetState) {
+        if policy.spec.renames()
+            && target.occupied_by.is_none()
+            && let Some(location) = staging::final_location(&target.location, &self.target, &self.dataset)
+        {
+            target.location = location;
+        }
+    }
+
+    /// The state of the name of the policy's table of rejects. One that an earlier run has left does not occupy it.
+    pub(crate) async fn rejects_state(
+        &self,
+        core: &Core,
+        policy: &Policy,
+        is_preview: bool,
+    ) -> Result<Option<TargetState>, Failure> {
+        let Some(name) = policy.spec.rejects.as_ref().map(|rejects| rejects.name_for(&self.target)) else {
+            return Ok(None);
+        };
+        let connection = &policy.spec.target.connection;
+        skein_planner::check_target_name(&self.dataset, &name)
+            .and_then(|()| core.check_table(&policy.metadata.owner, connection, &name))
+            .map_err(Failure::permanent)?;
+        let mut state = core.act(|plane| plane.target_state(connection.clone(), name.clone())).await?;
+        if state.occupied_by.is_some() {
+            let table = core.act(|plane| plane.load(connection.clone(), name)).await?;
+            state
+                .occupied_by
+                .take_if(|_| is_preview || table.is_none_or(|table| table.uuid == PlannedRejects::uuid(self.id)));
+        }
+        Ok(Some(state))
+    }
+}
+
+/// The first, the middle and the last partition of a table. If it cannot be listed, its inspection says why.
+async fn few_partitions(core: &Core, policy: &Policy, dataset: &TableName) -> PartitionScope {
+    let request =
+        ListRequest::all(policy.spec.source.connection.clone(), dataset.clone(), policy.spec.reading_of(dataset));
+    let Ok(listing) = super::list(core, &policy.metadata.owner, request).await else { return PartitionScope::All };
+    let all: Vec<_> = listing.partitions().into_keys().collect();
+    match all.len() {
+        ..=3 => PartitionScope::All,
+        count => PartitionScope::Only(BTreeSet::from([0, count / 2, count - 1].map(|position| all[position].clone()))),
+    }
+}
+
+/// The failure to read a target that others keep changing.
+pub(crate) fn moving_target(name: &TableName) -> Failure {
+    let next = "nothing: it is retried; pause its writers if it persists";
+    Failure::transient(Problem::new(
+        Code::TargetModified,
+        format!("target {name}"),
+        "it changed while it was read",
+        next,
+    ))
+}
+
+/// Inspects the files of an upsert's target, unless the planner will refuse that table. `None` if it has lost one since.
+pub(crate) async fn inspect_rivals(
+    core: &Core,
+    connection: &ConnectionName,
+    name: &TableName,
+    table: &ExistingTable,
+) -> Result<Option<Option<Box<Inspection>>>, Failure> {
+    if table.layout.is_err() || !table.deletes.is_empty() {
+        return Ok(Some(None));
+    }
+    Ok(inspect_files(core, connection, name, &table.files).await?.map(|rows| Some(Box::new(rows))))
+}
+
+/// Inspects data files of a target as a source; `None` if it has lost one. The caller has checked that the team may write it.
+pub(crate) async fn inspect_files(
+    core: &Core,
+    connection: &ConnectionName,
+    name: &TableName,
+    files: &[TargetFile],
+) -> Result<Option<Inspection>, Failure> {
+    let file_name = |path: &str| path.rsplit('/').next().unwrap_or(path).to_owned();
+    let request = InspectRequest {
+        connection: connection.clone(),
+        dataset: name.clone(),
+        target_connection: connection.clone(),
+        target: name.clone(),
+        scope: PartitionScope::Files(files.iter().map(|file| file_name(&file.location)).collect()),
+        reading: Default::default(),
+    };
+    let mut rows = core.act(|plane| plane.inspect(request)).await?;
+    rows.remove_labels();
+    let found: BTreeSet<_> = rows.files.iter().map(|file| (file_name(&file.path), file.bytes)).collect();
+    let has_all = files.iter().all(|file| found.contains(&(file_name(&file.location), file.bytes)));
+    Ok((has_all || !rows.problems.is_empty()).then_some(rows))
+}
+
+/// Working memory of a policy's batches on this node.
+pub(crate) fn memory_bytes(core: &Core, policy: &Policy) -> u64 {
+    policy.spec.run.memory.map_or(u64::MAX, |memory| memory.bytes()).min(core.config.batch_memory_bytes)
+}
+
+/// The policy of another migration that has published a source of an append in the same table.
+fn earlier_append(state: &State, plan: &Plan) -> Option<PolicyName> {
+    if plan.change_mode() != Some(ChangeMode::Append) {
+        return None;
+    }
+    let is_same = |other: &&Migration| {
+        let source = state.policies().get(&other.policy).map(|record| &record.policy.source_connection);
+        (&other.target_connection, &other.target) == (&plan.target.connection, &plan.target.name)
+            && source == Some(&plan.source.connection)
+            && other.datasets().any(|dataset| plan.sources().iter().any(|table| table.dataset == *dataset))
+    };
+    let mut others = state.migrations().values().filter(|other| other.id != plan.migration && other.is_published());
+    others.find(is_same).map(|other| other.policy.clone())
+}
+
+/// Runs the trials of a plan, asks its catalog what it can do, and DataHub about its columns.
+/// `deletes` are the delete files of an existing target.
+pub(super) async fn tried(
+    core: &Core,
+    policy: Arc<Policy>,
+    planned: Planned,
+    deletes: Vec<(Option<String>, String)>,
+) -> Result<Planned, FollowError> {
+    let Planned::Ready(plan) = planned else { return Ok(planned) };
+    let found = core.act(|plane| plane.abilities(abilities::request(&plan))).await?;
+    let planned = abilities::admit(&policy, plan, &found);
+    let Planned::Ready(mut plan) = planned else { return Ok(planned) };
+    if let Some(hub) = crate::data_catalogs::datahub::Hub::of(core) {
+        let notes = hub.notes(&plan).await;
+        plan.notes.extend(notes);
+    }
+    if let Some(other) = core.ledger.read(|state| earlier_append(state, &plan)) {
+        let warning = Warning::AppendedBefore { policy: other.to_string() };
+        plan.notes.push_front(warning);
+    }
+    if core.may_pack() && plan.strategy.spark.is_none() {
+        plan = with_prediction(core, &policy, plan).await?;
+    }
+    let trials = trial::trials(&policy, &plan);
+    if trials.is_empty() && policy.spec.examples.is_empty() {
+        return Ok(Planned::Ready(plan));
+    }
+    let (shared, mut answers) = (Arc::new((*plan).clone()), Vec::new());
+    for trial in trials {
+        match core.act(|plane| plane.try_plan(shared.clone(), trial.clone(), memory_bytes(core, &policy))).await {
+            Err(failure) if failure.class != Class::Permanent => return Err(failure.into()),
+            Err(failure) if failure.code() == Code::SourceChanged => {
+                return Err(Failure::transient(failure.problem).into());
+            }
+            answer => answers.push((trial, answer)),
+        }
+    }
+    Ok(core.compute(move || trial::conclude(&policy, plan, answers, &deletes)).await?)
+}
+
+/// The plan with the notes on its data files.
+async fn with_prediction(core: &Core, policy: &Policy, plan: Box<Plan>) -> Result<Box<Plan>, Failure> {
+    let plan = Arc::new(*plan);
+    let partitions = match prediction::known_partitions(&plan) {
+        Some(partitions) => Ok(partitions),
+        None => {
+            let sampled = core.act(|plane| plane.try_plan(plan.clone(), Trial::Partitions, memory_bytes(core, policy)));
+            sampled.await.map(|result| result.partitions)
+        }
+    };
+    let notes = match partitions {
+        Ok(partitions) => prediction::notes(&plan, partitions),
+        Err(failure) if failure.class != Class::Permanent => return Err(failure),
+        // The batch that meets it reports it in full.
+        Err(failure) => [WorkNote::FilesNotPredicted { code: failure.code().to_string() }].into_iter().collect(),
+    };
+    let mut plan = Box::new(Arc::unwrap_or_clone(plan));
+    plan.notes.extend(notes);
+    Ok(plan)
+}

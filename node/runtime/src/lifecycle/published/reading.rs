@@ -1,0 +1,35 @@
+//! Reads many of a table's data files or blobs in one call.
+
+use futures::stream::{self, StreamExt, TryStreamExt};
+use skein_model::data_plane::{Failure, FileReadings, ReadFilesRequest};
+use skein_model::hash::Hash256;
+use skein_model::lifecycle::{TargetFile, TargetHead};
+use skein_model::plan::PlanTarget;
+
+use crate::core::{Core, DocumentError};
+
+const READS_AT_ONCE: usize = 16;
+
+/// Reads data files of the table on this node, except those whose `earlier` reading still holds.
+pub(crate) async fn read_files(
+    core: &Core,
+    table: &PlanTarget,
+    head: &TargetHead,
+    files: Vec<TargetFile>,
+    earlier: FileReadings,
+) -> Result<FileReadings, Failure> {
+    if files.is_empty() {
+        return Ok(FileReadings::new());
+    }
+    let request =
+        ReadFilesRequest { target: table.clone(), metadata_location: head.metadata_location.clone(), files, earlier };
+    core.act(|plane| plane.read_files(request)).await
+}
+
+/// Reads several documents, in order.
+pub async fn documents<T>(core: &Core, what: &'static str, blobs: Vec<Hash256>) -> Result<Vec<T>, DocumentError>
+where
+    T: serde::de::DeserializeOwned + Send + 'static,
+{
+    stream::iter(blobs).map(|blob| core.document::<T>(what, blob)).buffered(READS_AT_ONCE).try_collect().await
+}

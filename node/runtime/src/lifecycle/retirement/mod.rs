@@ -1,0 +1,235 @@
+//! Gathers the facts from which `skein_decisions::lifecycle::retire` decides whether a source may be removed.
+
+pub mod inventory;
+mod surroundings;
+
+use skein_decisions::lifecycle::omissions;
+use skein_decisions::lifecycle::retire::{self, EntryNaming, HandoverFacts, Inventory, RetirementRecord};
+use skein_ledger::Migration;
+use skein_ledger::access::Rights;
+use skein_ledger::fold::Fold;
+use skein_model::connection::{Connection, HiveMetastore};
+use skein_model::data_plane::{Class, Failure, FileReading, FileReadings};
+use skein_model::evidence::TableEvidence;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::lifecycle::{
+    ContentsRequest, EntryChange, EntryRequest, ListRequest, PartitionScope, SourceContents, SourceEntry, backup_name,
+};
+use skein_model::note::RetirementNote;
+use skein_model::plan::Plan;
+use skein_model::problem::ProblemKind;
+use skein_wire::Format;
+
+use super::FollowError;
+use super::published::{Published, read_files};
+use crate::core::{Core, DocumentError};
+
+/// A request reads a new table of up to this size. A larger one is read only by the task that retires it.
+const READ_BY_REQUEST_BYTES: u64 = 64 << 20;
+
+/// The name that one of a table's sources has now.
+fn source_name(table: &Migration, dataset: &TableName) -> TableName {
+    if is_renamed(table) { backup_name(dataset) } else { dataset.clone() }
+}
+
+fn is_renamed(table: &Migration) -> bool {
+    table.handover().is_some_and(|handover| handover.is_renamed)
+}
+
+fn entry_naming(core: &Core, table: &Migration, connection: &ConnectionName) -> EntryNaming {
+    match core.config.connections.get(connection) {
+        _ if is_renamed(table) => EntryNaming::RenamedByCutover,
+        Some(Connection::HiveMetastore(_)) => EntryNaming::Original,
+        Some(Connection::Iceberg(catalog)) if catalog.tables_at.is_none() => EntryNaming::Original,
+        Some(Connection::Glue(_)) => EntryNaming::Glue,
+        _ => EntryNaming::NoCatalog,
+    }
+}
+
+/// The team of a table's policy.
+pub(crate) fn team_of(core: &Core, table: &Migration) -> String {
+    let team = core.ledger.read(|state| state.policies().get(&table.policy).map(|record| record.policy.owner.clone()));
+    team.unwrap_or_default()
+}
+
+/// The record of a table's retirement, if it is retired.
+async fn stored_record(core: &Core, table: &Migration) -> Result<Option<RetirementRecord>, DocumentError> {
+    match table.handover().and_then(|handover| handover.retired) {
+        Some((_, document)) => core.document("the retirement", document).await.map(Some),
+        None => Ok(None),
+    }
+}
+
+/// Reads the new table and the source of a table that was handed over. A merge has facts for each of its tables.
+pub(crate) async fn facts(
+    core: &Core,
+    table: &Migration,
+    published: &Published,
+) -> Result<Vec<HandoverFacts>, FollowError> {
+    let index = published.index(core).await?;
+    let mut records = match stored_record(core, table).await? {
+        Some(record) if record.merged.is_empty() => vec![record],
+        record => record.map(|record| record.merged).unwrap_or_default(),
+    }
+    .into_iter();
+    let target_name = if is_renamed(table) { &table.dataset } else { &table.target };
+    let target = core.act(|plane| plane.live_table(target_name.clone(), index.rules.target.clone())).await?;
+    core.require_lake(&published.connection).await?;
+    let sources = published.sources(core, &index);
+    let mut tables = Vec::new();
+    for (source, usual) in index.rules.sources().iter().zip(sources.requests(PartitionScope::All, None)) {
+        let (folders, auxiliary) = records.next().map(|record| (record.folders, record.auxiliary)).unwrap_or_default();
+        let mut facts = HandoverFacts {
+            target: target.clone(),
+            target_name: target_name.clone(),
+            index: index.clone(),
+            uuid: published.uuid,
+            source_name: source_name(table, &source.dataset),
+            entry: SourceEntry::Missing,
+            naming: entry_naming(core, table, &source.connection),
+            is_dropped: table.handover().is_some_and(|handover| handover.is_dropped),
+            contents: SourceContents::default(),
+            listing: None,
+            unreadable: None,
+            auxiliary,
+        };
+        let contents = ContentsRequest {
+            connection: source.connection.clone(),
+            dataset: facts.source_name.clone(),
+            location: source.location.clone(),
+            is_opaque: source.format.is_opaque(),
+            folders: folders.iter().map(|folder| folder.location.clone()).collect(),
+        };
+        let team = team_of(core, table);
+        match read_source(core, &team, contents.clone(), usual.clone(), &mut facts).await {
+            Err(failure) if failure.class == Class::Permanent => facts.unreadable = Some(failure.problem),
+            outcome => outcome?,
+        }
+        let is_entry_gone = !facts.contents.has_table && !facts.is_dropped && facts.unreadable.is_none();
+        if is_entry_gone && facts.naming == EntryNaming::Original && !folders.is_empty() {
+            // The first step of the removal renames the entry of a retired source.
+            let source_name = backup_name(&source.dataset);
+            let contents = ContentsRequest { dataset: source_name.clone(), ..contents };
+            let mut renamed = HandoverFacts { source_name, naming: EntryNaming::SetAside, ..facts.clone() };
+            match read_source(core, &team, contents, usual, &mut renamed).await {
+                Err(failure) if failure.class == Class::Permanent => renamed.unreadable = Some(failure.problem),
+                outcome => outcome?,
+            }
+            if renamed.is_renamed_source(&folders) {
+                facts = renamed;
+            }
+        }
+        if !sources.is_merge() {
+            facts.listing = facts.listing.map(|listing| sources.unite(vec![listing]));
+        }
+        tables.push(facts);
+    }
+    retire::facts_of_merge(&mut tables);
+    Ok(tables)
+}
+
+/// `usual` lists the table under the name with which it was migrated.
+async fn read_source(
+    core: &Core,
+    team: &str,
+    contents: ContentsRequest,
+    usual: ListRequest,
+    facts: &mut HandoverFacts,
+) -> Result<(), Failure> {
+    core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
+    facts.entry = change_entry(core, facts, EntryChange::Read).await?;
+    facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
+    if facts.contents.has_table && !facts.contents.is_set_aside() {
+        let request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
+        facts.listing = Some(super::list(core, team, request).await?);
+    }
+    Ok(())
+}
+
+/// Adds the damage that only a reading of the new table's files shows.
+pub(crate) async fn read_new_table(core: &Core, tables: &mut [HandoverFacts]) -> Result<(), Failure> {
+    let Some(facts) = tables.first().filter(|facts| facts.target_problem().is_none()) else { return Ok(()) };
+    let table = &facts.index.rules.target;
+    let mut target = None;
+    if let Some(head) = core.act(|plane| plane.target_head(table.connection.clone(), facts.target_name.clone())).await?
+    {
+        target.clone_from(&facts.target);
+        for (location, reading) in read_files(core, table, &head, facts.written_files(), FileReadings::new()).await? {
+            if let (FileReading::Damaged(why), Some(live)) = (reading, &mut target) {
+                live.damaged.push(format!("{location}: {why}"));
+            }
+        }
+    }
+    tables.iter_mut().for_each(|facts| facts.target.clone_from(&target));
+    Ok(())
+}
+
+/// The facts that can be had within a request. For a large table, the damage that its last task found still counts.
+pub async fn facts_for_request(
+    core: &Core,
+    table: &Migration,
+    published: &Published,
+) -> Result<Vec<HandoverFacts>, FollowError> {
+    let mut tables = facts(core, table, published).await?;
+    let refusal = table.following.as_ref().and_then(|following| following.task_problem.as_deref());
+    let written = tables.first().map(HandoverFacts::written_files).unwrap_or_default();
+    if written.iter().map(|file| file.bytes).sum::<u64>() <= READ_BY_REQUEST_BYTES {
+        read_new_table(core, &mut tables).await?;
+    } else if let Some(refusal) = refusal.filter(|one| one.kind() == Some(ProblemKind::TargetNotIntact)) {
+        for target in tables.iter_mut().flat_map(|facts| &mut facts.target).filter(|target| target.damaged.is_empty()) {
+            target.damaged.push(format!("the last `skein retire` found that {}", refusal.why));
+        }
+    }
+    Ok(tables)
+}
+
+/// Reads or drops the entry of a table's source.
+pub(crate) async fn change_entry(
+    core: &Core,
+    facts: &HandoverFacts,
+    change: EntryChange,
+) -> Result<SourceEntry, Failure> {
+    let request = EntryRequest {
+        connection: facts.index.rules.source.connection.clone(),
+        dataset: facts.source_name.clone(),
+        target: facts.index.rules.target.name.clone(),
+        uuid: facts.uuid,
+        change,
+    };
+    core.act(|plane| plane.change_entry(request)).await
+}
+
+/// The advice for a table's source. It names only the tables and policies that `rights` show.
+pub async fn advise(
+    core: &Core,
+    table: &Migration,
+    tables: Vec<HandoverFacts>,
+    inventory: &Inventory,
+    rights: &Rights,
+) -> Result<RetirementRecord, FollowError> {
+    let mut first_copy = None;
+    if let Some(first) = table.first_publication() {
+        let plan: Plan = core.document("the plan", first.intent.plan).await?;
+        let evidence: TableEvidence = core.document("the table's evidence", first.intent.evidence).await?;
+        first_copy = Some((plan, evidence));
+    }
+    let connection = tables.first().and_then(|facts| core.config.connections.get(&facts.index.rules.source.connection));
+    let mut records = Vec::new();
+    for mut facts in tables {
+        if let Some((plan, evidence)) = &first_copy {
+            facts.index.omissions = omissions::of_table(plan, Some(evidence), Some(&facts.index));
+        }
+        let surroundings = surroundings::of(core, table, &facts, inventory, rights).await;
+        records.push(core.compute(move || retire::advise(&facts, &surroundings)).await?);
+    }
+    let mut record = retire::advice_for_all(records);
+    if let Some(Connection::HiveMetastore(HiveMetastore { catalog: Some(catalog), .. })) = connection {
+        record.advice.notes.push(RetirementNote::InCatalogOfMetastore { catalog: catalog.clone() });
+    }
+    record.advice.unmoved_consumers = core.ledger.read(|state| state.unmoved_consumers(table));
+    if core.ledger.read(Fold::format) < Format::NOTE_KINDS {
+        record.advice.notes.omit_kinds();
+        record.merged.iter_mut().for_each(|table| table.advice.notes.omit_kinds());
+    }
+    Ok(record)
+}

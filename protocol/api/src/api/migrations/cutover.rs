@@ -1,0 +1,257 @@
+//! Cut-overs in the API, and the tables that they have handed over.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+#[cfg(doc)]
+use skein_decisions::lifecycle::retire::Retirement;
+use skein_decisions::lifecycle::staging;
+use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
+use skein_ledger::{Migration, Phase, State};
+use skein_model::ids::{MigrationId, PolicyName, TableName};
+use skein_model::problem::Problem;
+use skein_model::shown;
+
+use crate::readiness::ReadinessItem;
+
+/// Asks to hand tables of one policy over together.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct CutoverRequest {
+    /// Migrations whose tables are published.
+    pub migrations: Vec<MigrationId>,
+    /// Only tell what it would do, and what is in its way.
+    pub dry_run: bool,
+    /// Go on although scans found writers that have not moved. The history names them.
+    pub ignore_writers: bool,
+    /// Leave out the tables that would keep it from beginning, or that cannot be compared with their sources.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skip_blocked: bool,
+    /// Why, for the history.
+    pub reason: String,
+}
+
+/// A person's decision about a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct CutoverDecisionRequest {
+    /// The decision.
+    pub decision: CutoverDecision,
+    /// Why, for the history.
+    #[serde(default)]
+    pub reason: String,
+}
+
+/// Asks to revert the hand-over of tables, to retire their sources, to detach them from those, or to stop or resume following them.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct HandoverRequest {
+    /// Migrations whose tables are published.
+    pub migrations: Vec<MigrationId>,
+    /// Why, for the history.
+    pub reason: String,
+}
+
+/// A cut-over. Times are milliseconds since 1970.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CutoverView {
+    /// Its number; 0 in a dry run.
+    pub number: u64,
+    /// The policy.
+    pub policy: PolicyName,
+    /// The policy's team.
+    pub team: String,
+    /// Its current step.
+    pub step: CutoverStep,
+    /// Its state, in a sentence.
+    pub summary: String,
+    /// All of its steps.
+    pub steps: Vec<CutoverStepView>,
+    /// Its tables.
+    pub tables: Vec<CutoverTable>,
+    /// Its rules.
+    pub settings: CutoverSettings,
+    /// The caller that requested it.
+    pub requested_by: String,
+    /// Its approvers.
+    pub approved_by: Vec<String>,
+    /// How long the writers have waited, or did in all.
+    pub waited_millis: Option<u64>,
+    /// The decision without which it does not go on.
+    pub waits_for: Option<CutoverDecision>,
+    /// The decisions that the caller may make now.
+    pub allowed: Vec<CutoverDecision>,
+    /// Why it was given up, why it went back to the last round, or why its command fails.
+    pub problem: Option<Problem>,
+    /// In a dry run: the code that still writes the sources, by the last scans.
+    #[serde(default)]
+    pub unmoved_writers: Vec<String>,
+    /// In a dry run: what should hold before it.
+    #[serde(default)]
+    pub readiness: Vec<ReadinessItem>,
+    /// In the answer to a request with `skipBlocked`: the tables that are left out, each with its problem.
+    #[serde(default)]
+    pub skipped: Vec<CutoverTable>,
+}
+
+/// One step of a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CutoverStepView {
+    /// The step.
+    pub step: CutoverStep,
+    /// Its name for people.
+    pub name: String,
+    /// Its description.
+    pub what: String,
+    /// When it last began.
+    pub began_at: Option<u64>,
+}
+
+/// One table of a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CutoverTable {
+    /// Its migration.
+    pub migration: MigrationId,
+    /// The source table.
+    pub dataset: TableName,
+    /// The name under which writers find the new table after the hand-over.
+    pub target: TableName,
+    /// How it stands to its source.
+    pub summary: String,
+    /// The problem that blocks it.
+    pub problem: Option<Problem>,
+}
+
+impl CutoverView {
+    /// A cut-over at `now`, without the caller's decisions.
+    #[must_use]
+    pub fn of(state: &State, cutover: &Cutover, now: u64) -> Self {
+        use CutoverStep as S;
+        let (settings, step) = (cutover.settings, cutover.step);
+        let table = |table: &Migration| CutoverTable {
+            migration: table.id,
+            dataset: table.dataset.clone(),
+            target: if settings.rename { &table.dataset } else { &table.target }.clone(),
+            summary: summary(state, table, &settings),
+            problem: table.problem.as_deref().filter(|_| table.phase != Phase::Committed).cloned(),
+        };
+        let is_given_up = matches!(step, S::Resume | S::Aborted);
+        let is_shown = |one: &S| match one {
+            _ if is_given_up => cutover.began.contains_key(one),
+            S::Approval => settings.approvals > 0,
+            S::Switch => settings.has_command,
+            _ => *one < S::Done,
+        };
+        let steps =
+            [S::Approval, S::Verify, S::Stop, S::LastRound, S::Quiet, S::Proof, S::HandOver, S::Switch, S::Resume];
+        let view = |step: S| CutoverStepView {
+            step,
+            name: step.name().to_owned(),
+            what: what(step, &settings),
+            began_at: cutover.began.get(&step).copied(),
+        };
+        let waits_for = cutover.waits_for();
+        let waited_millis = cutover.waited_millis(now);
+        let waited = waited_millis.map(|millis| {
+            format!(
+                "; writers {} {}",
+                if step.is_end() { "waited" } else { "have been waiting for" },
+                shown::took(millis)
+            )
+        });
+        let standing = match (waits_for, step) {
+            (Some(CutoverDecision::Approve), _) => {
+                format!("waits for approval ({} of {})", cutover.approved_by.len(), settings.approvals)
+            }
+            (Some(_), _) => "verified; waits until somebody confirms that the writers are stopped".to_owned(),
+            (_, S::Approval) => "begins as soon as its tables are idle".to_owned(),
+            (_, S::Done) => format!("handed over at {}", shown::time(cutover.since())),
+            (_, S::Aborted) => format!("given up at {}", shown::time(cutover.since())),
+            _ => step.name().to_owned(),
+        };
+        let mut tables: Vec<CutoverTable> = cutover.migrations(state).map(table).collect();
+        tables.sort_by(|one, other| one.dataset.cmp(&other.dataset));
+        Self {
+            number: cutover.number,
+            policy: cutover.policy.clone(),
+            team: state.policies().get(&cutover.policy).map(|record| record.policy.owner.clone()).unwrap_or_default(),
+            step,
+            summary: standing + &waited.unwrap_or_default(),
+            steps: steps.into_iter().filter(is_shown).map(view).collect(),
+            tables,
+            settings,
+            requested_by: cutover.requested_by.clone(),
+            approved_by: cutover.approved_by.clone(),
+            waited_millis,
+            waits_for,
+            allowed: Vec::new(),
+            problem: cutover.problem.clone(),
+            unmoved_writers: Vec::new(),
+            readiness: Vec::new(),
+            skipped: Vec::new(),
+        }
+    }
+}
+
+fn summary(state: &State, table: &Migration, settings: &CutoverSettings) -> String {
+    let status = super::rounds::FollowStatus::of(state, table);
+    let summary = status.map_or_else(|| table.phase.to_string(), |status| status.summary);
+    if settings.rename
+        && let Some(first) = table.first_publication().map(|first| &first.intent).or(table.intent.as_deref())
+        && let Some(warning) = staging::warning(&first.table.metadata_location, &table.target, &table.dataset)
+    {
+        return format!("{summary}; {warning}");
+    }
+    summary
+}
+
+fn what(step: CutoverStep, settings: &CutoverSettings) -> String {
+    let time = |millis: u64| shown::seconds(millis / 1_000);
+    match step {
+        CutoverStep::Approval => format!("It needs {} of the policy's approvers.", settings.approvals),
+        CutoverStep::Verify => "Every row of source and target is compared, while the writers go on.".to_owned(),
+        CutoverStep::Stop => {
+            let who = if settings.has_command {
+                "The connection's command stops the writers"
+            } else {
+                "People stop the writers, and one confirms it"
+            };
+            format!("{who}. They wait for {} at most.", time(settings.timeout_millis))
+        }
+        CutoverStep::LastRound => "The last changes are copied.".to_owned(),
+        CutoverStep::Quiet => format!("No source may change for {}.", time(settings.quiet_millis)),
+        CutoverStep::Proof => "Sources and data files are listed again, and the policy's checks are run.".to_owned(),
+        CutoverStep::HandOver => {
+            let names = if settings.rename { ", and takes its source's name" } else { "" };
+            format!("Each table gets a tag{names}. Its probation lasts {}.", time(settings.probation_millis))
+        }
+        CutoverStep::Switch => "The command starts the writers on the new tables.".to_owned(),
+        _ => "The command starts the writers on the old tables.".to_owned(),
+    }
+}
+
+/// A table that is handed over. Times are milliseconds since 1970.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct HandoverStatus {
+    /// The time, in milliseconds since 1970.
+    pub at_millis: u64,
+    /// The table's name now.
+    pub name: TableName,
+    /// Id of the snapshot that has the tag.
+    pub snapshot: Option<String>,
+    /// When its source can be retired.
+    pub probation_until: u64,
+    /// When its source was retired.
+    pub retired_at: Option<u64>,
+}
+
+/// The parameters of a request for a [`Retirement`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RetirementQuery {
+    /// Reuse the locations of other tables if they were read at this time or later, in milliseconds since 1970. Without it,
+    /// all connections are read again.
+    pub since: Option<u64>,
+}

@@ -1,0 +1,239 @@
+//! Migrations: a row of a list, one of them whole, its report.
+
+pub(super) mod anomalies;
+pub(super) mod cutover;
+pub(super) mod evidence_rows;
+pub(super) mod missing_rows;
+pub(super) mod rounds;
+pub(super) mod verification;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use skein_ledger::migration::{HistoryItem, Phase};
+use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
+use skein_model::hash::Hash256;
+use skein_model::ids::{ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
+use skein_model::note::Notes;
+use skein_model::problem::{Code, Problem};
+
+use super::Action;
+use crate::course::{Pace, Span};
+use crate::stage::TableStage;
+
+/// A migration in a list.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MigrationRow {
+    /// Its id.
+    pub id: MigrationId,
+    /// The source table.
+    pub dataset: TableName,
+    /// The target table.
+    pub target: TableName,
+    /// The policy.
+    pub policy: PolicyName,
+    /// The team that owns the policy.
+    #[serde(default)]
+    pub team: String,
+    /// The connection of the source table.
+    #[serde(default)]
+    pub source_connection: ConnectionName,
+    /// The connection of the target table.
+    #[serde(default)]
+    pub target_connection: ConnectionName,
+    /// The policy's generation.
+    pub generation: Generation,
+    /// The node that holds it.
+    pub owner: NodeId,
+    /// The run.
+    pub run: Run,
+    /// Its phase.
+    pub phase: Phase,
+    /// Its stage in the programme; null if it was cancelled or superseded.
+    #[serde(default)]
+    pub stage: Option<TableStage>,
+    /// Its phase before it was paused or quarantined.
+    pub from: Option<Phase>,
+    /// The code of its problem. A table with missing rows has `LATE_WRITE` also after it was resumed.
+    pub problem: Option<Code>,
+    /// `copy`, `transform` or `merge`, once planned.
+    pub strategy: Option<String>,
+    /// Whether the plan changes a table that exists. A rollback then reverses the change, and the table stays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_change: bool,
+    /// Whether it only compares the target with the source.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub compares: bool,
+    /// The present plan's hash.
+    pub plan: Option<Hash256>,
+    /// Batches that are done.
+    pub batches_done: u32,
+    /// All batches.
+    pub batches: u32,
+    /// Rows by the footers.
+    pub rows_planned: Option<u64>,
+    /// Rows read so far.
+    pub rows_in: u64,
+    /// Rows written so far.
+    pub rows_out: u64,
+    /// Bytes of the source.
+    pub bytes: u64,
+    /// When its phase changed last, milliseconds since 1970.
+    pub changed_at: u64,
+    /// How its published table stands to the source, if it is followed or was synced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow: Option<super::FollowStatus>,
+    /// In a few words, that its published table lacks the policy's present rules.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_rules: Option<String>,
+    /// Missing rows, masks that an exception drops, rules that the published table lacks, and clear values that it keeps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+}
+
+/// A batch of a migration.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BatchRow {
+    /// `stage.batch`.
+    pub id: String,
+    /// `waiting`, `running` or `done`.
+    pub state: String,
+    /// The node that runs it, or that ran it to its end.
+    #[serde(default)]
+    pub node: Option<NodeId>,
+    /// When that began, milliseconds since 1970.
+    #[serde(default)]
+    pub started_at: Option<u64>,
+    /// When it was done, or failed last, milliseconds since 1970.
+    #[serde(default)]
+    pub ended_at: Option<u64>,
+    /// Attempts that failed.
+    pub failures: u32,
+    /// The last failure.
+    pub problem: Option<Problem>,
+    /// Rows read.
+    pub rows_in: u64,
+    /// Rows removed by rules.
+    pub rows_removed: u64,
+    /// Rows written.
+    pub rows_out: u64,
+    /// Bytes written.
+    pub bytes_out: u64,
+    /// Blob of its evidence.
+    pub evidence: Option<Hash256>,
+}
+
+/// One migration, whole.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MigrationDetail {
+    /// The migration's row.
+    pub row: MigrationRow,
+    /// The owner.
+    pub owner: NodeId,
+    /// The owner's epoch.
+    pub epoch: Epoch,
+    /// The end of the sentence "It waits for …"; absent while it runs and after its end.
+    #[serde(default)]
+    pub waits_for: Option<String>,
+    /// The actions that its phase allows, whatever the caller's rights.
+    #[serde(default)]
+    pub allowed: Vec<Action>,
+    /// How fast its batches are done, once one is: an estimate.
+    #[serde(default)]
+    pub pace: Option<Pace>,
+    /// The phases of all its runs.
+    #[serde(default)]
+    pub spans: Vec<Span>,
+    /// Its problem, or the outage that it waits for (`CONNECTION_RESTING`).
+    pub problem: Option<Problem>,
+    /// The approval that holds: plan, by whom, when.
+    pub approved: Option<(Hash256, String, u64)>,
+    /// Blob of the evidence that made it pause.
+    #[serde(default)]
+    pub difference: Option<Hash256>,
+    /// Batches (the first thousand).
+    pub batches: Vec<BatchRow>,
+    /// The published table's metadata file, where it is visible.
+    pub metadata_location: Option<String>,
+    /// The time until which readers find an empty table under the target's name, in milliseconds since 1970. After a rollback, that table
+    /// blocks late registrations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub empty_until: Option<u64>,
+    /// Its history.
+    pub history: Vec<HistoryItem>,
+    /// All source tables, if it is a merge.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub merged: Vec<TableName>,
+    /// Why its table cannot be synced, verified or cut over, if it cannot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_rounds: Option<String>,
+    /// Spark's part and the proof of it, in words. Absent if Skein's own engine does all the work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub engine: Option<String>,
+}
+
+/// A migration's report with its evidence.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    /// The migration.
+    pub migration: MigrationDetail,
+    /// Strategy and its reason.
+    pub strategy: String,
+    /// Every loss, widening and assumption.
+    #[serde(flatten)]
+    pub notes: Notes,
+    /// What the target lacks of the source. In a comparison, what was not compared as it is stored.
+    #[serde(default)]
+    pub omissions: skein_model::omission::Omissions,
+    /// The verdict in one sentence.
+    pub verdict: String,
+    /// Evidence of the whole table, once validated.
+    pub table: Option<TableEvidence>,
+    /// The same as rows for people.
+    #[serde(default)]
+    pub rows: crate::api::EvidenceRows,
+    /// Evidence batch by batch, as far as they are done: `stage.batch` and the evidence.
+    pub batches: Vec<(String, BatchEvidence)>,
+    /// The first difference, where the migration paused for one.
+    pub difference: Option<Difference>,
+    /// SQL that computes `spark64` on the legacy cluster, and the result that it must have.
+    pub outsider: Option<OutsiderProof>,
+    /// How to read the table.
+    pub readers: Vec<ReaderHint>,
+    /// The findings of a comparison. Sample rows are only in the answer of `…/verification`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comparison: Option<skein_decisions::lifecycle::verify::VerificationReport>,
+    /// How it is undone.
+    pub undo: String,
+    /// Partitions that are unlike the table's history.
+    #[serde(default)]
+    pub anomalies: anomalies::Anomalies,
+    /// The source's grants in its metastore, as statements for the new table. Only a swap of names gives them.
+    #[serde(default)]
+    pub grants: Vec<String>,
+}
+
+/// A query that checks the source's checksum without Skein.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct OutsiderProof {
+    /// The query, for Spark 3.
+    pub query: String,
+    /// Rows that it must give.
+    pub rows: u64,
+    /// Sum that it must give.
+    pub sum: String,
+}
+
+/// How one program reads the published table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ReaderHint {
+    /// The program.
+    pub reader: String,
+    /// The code to run.
+    pub command: String,
+}

@@ -1,0 +1,313 @@
+//! Policies: checked, planned, applied, listed.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use skein_ledger::migration::Phase;
+use skein_model::hash::Hash256;
+use skein_model::ids::{Generation, PolicyName};
+use skein_model::plan::Planned;
+use skein_model::problem::Problem;
+use skein_policy::PolicyError;
+
+/// The answer to a lint.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LintAnswer {
+    /// The policy's name, where the document is valid.
+    pub policy: Option<PolicyName>,
+    /// Every error, in the order of the document.
+    pub errors: Vec<PolicyError>,
+    /// Likely mistakes in a valid document.
+    #[serde(default)]
+    pub warnings: Vec<String>,
+}
+
+impl LintAnswer {
+    /// Checks a document.
+    #[must_use]
+    pub fn of(text: &str) -> Self {
+        match skein_policy::parse(text) {
+            Ok(policy) => {
+                Self { warnings: policy.spec.warnings(), policy: Some(policy.metadata.name), errors: Vec::new() }
+            }
+            Err(errors) => Self { policy: None, errors, warnings: Vec::new() },
+        }
+    }
+}
+
+/// One line of the answer to a plan request (newline-delimited JSON, in the order in which plans are made).
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum PlanLine {
+    /// The first line: what was selected.
+    Selected {
+        /// Number of datasets.
+        datasets: u32,
+        /// Datasets that an applied generation has published or is publishing already; nothing is planned for them.
+        settled: u32,
+        /// Datasets for which the policy changes nothing: they keep the plans, approvals and batches that they have.
+        #[serde(default)]
+        unchanged: u32,
+        /// Whether applying the policy makes a new generation of an existing one.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        revises: bool,
+        /// Likely mistakes in the policy, dropped masks first.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        warnings: Vec<String>,
+        /// Published tables that lack the policy's rules or target, or keep clear values of a masked column.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        published: Vec<skein_decisions::lifecycle::drift::PublishedTable>,
+    },
+    /// One dataset.
+    Dataset(Box<PlannedDataset>),
+    /// A published table that is behind its source. Only sent if the query asks for `lag`.
+    Behind(super::BehindTable),
+    /// What should hold before the cut-over. Only sent if the query asks for `readiness`.
+    Readiness {
+        /// The list.
+        items: Vec<crate::readiness::ReadinessItem>,
+    },
+    /// A failure that ends the answer.
+    Failed(Problem),
+    /// The last line.
+    End(PlanTotals),
+}
+
+/// A plan as `plan` shows it; nothing was recorded.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlannedDataset {
+    /// The plan or the refusal.
+    pub planned: Planned,
+    /// The plan's hash; absent for a refusal.
+    pub hash: Option<Hash256>,
+    /// Estimated seconds of one slot.
+    pub estimated_seconds: u64,
+    /// Bytes that `strategy: adopt` would not copy.
+    #[serde(default)]
+    pub adoptable_bytes: u64,
+}
+
+/// The query of a preview.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct PreviewQuery {
+    /// For a policy: one of its tables; by default the first.
+    pub dataset: Option<skein_model::ids::TableName>,
+    /// How many rows, 1 to 100; by default 10.
+    pub rows: Option<u32>,
+}
+
+/// Sample rows of a table before and after a policy's rules. Duplicates are not removed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RowsPreview {
+    /// The source table; of a merge, the first.
+    pub dataset: skein_model::ids::TableName,
+    /// The target table.
+    pub target: skein_model::ids::TableName,
+    /// The source's columns.
+    pub source_columns: Vec<skein_model::source::SourceColumn>,
+    /// The target's columns.
+    pub target_columns: Vec<skein_model::plan::TargetColumn>,
+    /// Rows on which the rules were tried.
+    pub read: u64,
+    /// How many of them break a rule.
+    pub broken: u64,
+    /// Some of them; up to half are ones that break a rule.
+    pub rows: Vec<skein_model::plan::trial::TrialRow>,
+}
+
+/// A column of a preview, with its positions among the source's and the target's.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PreviewColumn {
+    /// Its name, with what happens to it.
+    pub label: String,
+    /// None if it is new.
+    pub before: Option<usize>,
+    /// None if it is dropped.
+    pub after: Option<usize>,
+}
+
+impl RowsPreview {
+    /// The target's columns, then the dropped ones.
+    #[must_use]
+    pub fn columns(&self) -> Vec<PreviewColumn> {
+        let kept = self.target_columns.iter().enumerate().map(|(after, column)| {
+            let (source, name) = (column.origin.source_column(), &column.name);
+            let label = match source {
+                None => format!("{name} (new)"),
+                Some(source) if source != name => format!("{name} (was {source})"),
+                Some(_) => name.clone(),
+            };
+            PreviewColumn {
+                label,
+                before: self.source_columns.iter().position(|one| Some(one.name.as_str()) == source),
+                after: Some(after),
+            }
+        });
+        let mut all: Vec<PreviewColumn> = kept.collect();
+        for (before, column) in self.source_columns.iter().enumerate() {
+            if all.iter().all(|known| known.before != Some(before)) {
+                all.push(PreviewColumn {
+                    label: format!("{} (dropped)", column.name),
+                    before: Some(before),
+                    after: None,
+                });
+            }
+        }
+        all
+    }
+
+    /// What the sample showed, in a sentence.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let [read, broken] = [self.read, self.broken].map(skein_model::shown::number);
+        format!("The rules were tried on {read} rows, of which {broken} break one. Duplicates are not removed here.")
+    }
+}
+
+/// Totals over planned datasets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlanTotals {
+    /// Datasets that can be migrated.
+    pub ready: u32,
+    /// Datasets that are refused.
+    pub refused: u32,
+    /// Datasets that are settled already.
+    pub settled: u32,
+    /// Datasets for which the policy changes nothing.
+    #[serde(default)]
+    pub unchanged: u32,
+    /// Rows by the footers, where they are known.
+    pub rows: u64,
+    /// Ready datasets that `rows` leaves out, because their files do not count their rows.
+    #[serde(default)]
+    pub uncounted: u32,
+    /// Bytes of the sources.
+    pub bytes: u64,
+    /// Estimated seconds of one slot.
+    pub seconds: u64,
+    /// The same estimate in milliseconds.
+    #[serde(default)]
+    pub millis: u64,
+    /// Bytes that `strategy: adopt` would not copy.
+    #[serde(default)]
+    pub adoptable_bytes: u64,
+}
+
+/// Why a policy is applied; the query of `POST /v1/policies`.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct ApplyQuery {
+    /// The reason, for the audit log.
+    pub reason: String,
+}
+
+/// The answer to an apply.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ApplyAnswer {
+    /// The policy.
+    pub policy: PolicyName,
+    /// Its generation.
+    pub generation: Generation,
+    /// False when the document and its datasets were applied before, as they are.
+    pub changed: bool,
+    /// Migrations that were created.
+    pub created: u32,
+    /// Migrations of earlier generations that were cancelled.
+    pub superseded: u32,
+    /// Migrations of earlier generations that are not superseded: their targets are published or about to be, or nothing changes for
+    /// them.
+    pub kept: u32,
+    /// Likely mistakes in the policy, dropped masks first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// Published tables that lack the policy's rules or target, or keep clear values of a masked column.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub published: Vec<skein_decisions::lifecycle::drift::PublishedTable>,
+}
+
+impl ApplyAnswer {
+    /// The answer to a document that was applied before.
+    #[must_use]
+    pub fn unchanged(policy: PolicyName, generation: Generation) -> Self {
+        Self {
+            policy,
+            generation,
+            changed: false,
+            created: 0,
+            superseded: 0,
+            kept: 0,
+            warnings: Vec::new(),
+            published: Vec::new(),
+        }
+    }
+}
+
+/// A policy in a list.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PolicyRow {
+    /// The policy's name.
+    pub name: PolicyName,
+    /// Generation.
+    pub generation: Generation,
+    /// The responsible team.
+    pub owner: String,
+    /// Labels.
+    pub labels: BTreeMap<String, String>,
+    /// 0 to 100; greater goes first.
+    pub priority: u8,
+    /// The caller that applied it last.
+    pub applied_by: String,
+    /// When, milliseconds since 1970.
+    pub applied_at: u64,
+    /// Its migrations by phase, superseded ones left out.
+    pub phases: BTreeMap<Phase, u32>,
+}
+
+/// One policy, whole.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PolicyDetail {
+    /// The policy's row.
+    pub row: PolicyRow,
+    /// Its generations that made migrations, and the present one; the newest first.
+    #[serde(default)]
+    pub generations: Vec<GenerationRow>,
+    /// The document as applied, with all defaults.
+    pub document: serde_json::Value,
+}
+
+/// A generation of a policy.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct GenerationRow {
+    /// The generation.
+    pub generation: Generation,
+    /// The caller that applied it; absent if the histories no longer say.
+    pub applied_by: Option<String>,
+    /// When, milliseconds since 1970.
+    pub applied_at: u64,
+    /// Migrations that it created.
+    pub created: u32,
+}
+
+/// A filter of policies. All given conditions must hold.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct PolicyFilter {
+    /// `key=value`, comma-separated: labels.
+    pub label: Option<String>,
+    /// A part of the policy's or its owner's name.
+    pub text: Option<String>,
+    /// Items on a page.
+    pub limit: Option<u32>,
+    /// The cursor of the previous page.
+    pub cursor: Option<String>,
+}

@@ -1,0 +1,21 @@
+//! Everything that Skein tells others: the types of the HTTP [API](api), the [calls between nodes](rpc), and the events,
+//! reports, alerts, messages and lineage that are computed from the ledger. Like the crates below it, it has no clocks,
+//! randomness, tasks, sockets or files.
+
+pub mod alert;
+pub mod api;
+pub mod assess;
+pub mod consumers;
+pub mod course;
+pub mod events;
+#[cfg(any(test, feature = "fuzzing"))]
+pub mod fuzzing;
+pub mod lineage;
+pub mod messages;
+pub mod programme;
+pub mod readiness;
+pub mod report;
+pub mod rpc;
+pub mod stage;
+#[cfg(test)]
+mod tests;

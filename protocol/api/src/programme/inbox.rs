@@ -1,0 +1,356 @@
+//! Everything that goes on only when a person acts, with one item for each policy and cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
+use skein_ledger::outage::{Outage, Resource};
+use skein_ledger::policies::PolicyRecord;
+use skein_ledger::proposals::ProposalState;
+use skein_ledger::{Migration, Phase, State};
+use skein_model::ids::{MigrationId, PolicyName, TableName};
+use skein_model::problem::{Code, Problem};
+use skein_model::shown;
+
+use super::tables_of;
+use crate::api::{Filter, MissingRows};
+use crate::stage::PolicyScans;
+
+/// Characters of an example's reason. The table's page has all of it.
+const REASON_CHARS: usize = 200;
+
+/// What an item waits for, the most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum InboxKind {
+    /// A cut-over needs an approval or a confirmation, or its command fails.
+    Cutover,
+    /// Migrations have failed permanently.
+    Quarantined,
+    /// Migrations are paused, also for an anomaly. With the code `DOCUMENT_MISSING`: tables in any phase lack plans or evidence.
+    Paused,
+    /// Followed tables lag by more than their `maxLag`. With the code `LATE_WRITE`: tables lack rows that were written after their cut-over.
+    /// With the code `CONNECTION_RESTING`: tables wait for a connection or a disk that is down, full or read-only.
+    Lagging,
+    /// Plans need an approval.
+    Approval,
+    /// The agent has open proposals.
+    Proposal,
+    /// Partitions were rolled back, and are not followed until their tables are resumed.
+    Held,
+    /// Scans found code that still writes the sources.
+    Writers,
+    /// Probations have ended.
+    Retirement,
+}
+
+impl InboxKind {
+    /// Whether writers may be waiting for it.
+    pub(super) fn is_urgent(self) -> bool {
+        self == Self::Cutover
+    }
+}
+
+/// Tables of one policy that wait for the same thing.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct InboxItem {
+    /// Its kind.
+    pub kind: InboxKind,
+    /// It, in a sentence.
+    pub summary: String,
+    /// The policy.
+    pub policy: PolicyName,
+    /// The policy's team.
+    pub team: String,
+    /// The number of its tables.
+    pub tables: u64,
+    /// Since when the first of them waits, milliseconds since 1970.
+    pub since: u64,
+    /// The code of their problem.
+    pub code: Option<Code>,
+    /// The table that has waited longest.
+    pub example: Option<InboxExample>,
+    /// The number of the cut-over.
+    pub cutover: Option<u64>,
+    /// The narrowest query of `/v1/migrations` that lists all of its tables.
+    pub query: String,
+    /// The arguments of the `skein` command that shows more. It changes nothing.
+    pub command: Vec<String>,
+    /// Whether the caller may act on it.
+    pub is_mine: bool,
+    /// Its tables.
+    #[serde(skip)]
+    pub migrations: Vec<MigrationId>,
+}
+
+/// One table of an item.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct InboxExample {
+    /// Its migration.
+    pub id: MigrationId,
+    /// The source table.
+    pub dataset: TableName,
+    /// The cause of its problem.
+    pub why: Option<String>,
+}
+
+/// What the waits of one item have in common.
+type ItemKey<'a> = (InboxKind, Option<Code>, Option<&'a Resource>);
+
+/// One reason for which a table waits.
+#[derive(Clone, Copy)]
+struct Wait<'a> {
+    table: &'a Migration,
+    kind: InboxKind,
+    since: u64,
+    problem: Option<&'a Problem>,
+    /// Outages share the kind `Lagging` too.
+    outage: Option<&'a Outage>,
+}
+
+impl Wait<'_> {
+    /// Such a table is listed once, by [`of_missing_documents`].
+    fn is_due_to_missing_documents(&self, state: &State) -> bool {
+        if self.kind == InboxKind::Retirement {
+            return state.lacks_essential_documents(self.table);
+        }
+        self.code() == Some(Code::DocumentMissing) && state.documents_problem(self.table).is_some()
+    }
+
+    /// Missing rows share the kind `Lagging`, because released clients fail on a kind that they do not know.
+    fn missing_rows(&self) -> Option<MissingRows> {
+        if self.kind == InboxKind::Lagging && self.outage.is_none() { MissingRows::of(self.table) } else { None }
+    }
+
+    fn code(&self) -> Option<Code> {
+        if self.outage.is_some() {
+            return Some(Code::ConnectionResting);
+        }
+        if self.missing_rows().is_some() { Some(Code::LateWrite) } else { self.problem.map(|problem| problem.code) }
+    }
+}
+
+impl InboxItem {
+    /// Whether its tables lack rows that were written after their cut-over.
+    #[must_use]
+    pub fn is_about_missing_rows(&self) -> bool {
+        self.kind == InboxKind::Lagging && self.code == Some(Code::LateWrite)
+    }
+
+    /// Whether its tables wait for a connection or a disk.
+    #[must_use]
+    pub fn is_about_outage(&self) -> bool {
+        self.kind == InboxKind::Lagging && self.code == Some(Code::ConnectionResting)
+    }
+}
+
+/// The items of these policies, by urgency and age. The caller sets [`InboxItem::is_mine`].
+#[must_use]
+pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<InboxItem> {
+    let mut items = Vec::new();
+    for record in policies {
+        let scans = PolicyScans::of(state, &record.policy.name);
+        let mut causes: BTreeMap<ItemKey<'_>, Vec<Wait<'_>>> = BTreeMap::new();
+        let all = tables_of(state, record).flat_map(|table| waits(state, table, &scans, now));
+        for wait in all.filter(|wait| !wait.is_due_to_missing_documents(state)) {
+            let resource = wait.outage.map(|outage| &outage.cause.resource);
+            causes.entry((wait.kind, wait.code(), resource)).or_default().push(wait);
+        }
+        items.extend(causes.values().filter_map(|waits| of_tables(record, waits)));
+        let cutovers = state.cutovers().values().filter(|one| !one.step.is_end() && one.policy == record.policy.name);
+        items.extend(cutovers.filter_map(|cutover| of_cutover(state, record, cutover)));
+        items.extend(of_proposals(state, record));
+        items.extend(of_missing_documents(state, record));
+    }
+    items.sort_by_key(|item| (item.kind, item.since));
+    items
+}
+
+fn waits<'a>(state: &State, table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wait<'a>> {
+    let mut waits = Vec::new();
+    let outage = state.outage_of(table);
+    if let Some(Outage { since, .. }) = outage {
+        waits.push(Wait { table, kind: InboxKind::Lagging, since: *since, problem: None, outage });
+    }
+    let mut add = |kind, since, problem| waits.push(Wait { table, kind, since, problem, outage: None });
+    match (table.phase, table.handover(), table.following.as_deref()) {
+        (Phase::Approval, ..) => add(InboxKind::Approval, table.changed_at, None),
+        (Phase::Paused, ..) => add(InboxKind::Paused, table.changed_at, table.problem.as_deref()),
+        (Phase::Quarantined, ..) => add(InboxKind::Quarantined, table.changed_at, table.problem.as_deref()),
+        (Phase::Committed, Some(handover), _)
+            if handover.retired.is_none() && handover.probation_until <= now && !table.lacks_rows() =>
+        {
+            add(InboxKind::Retirement, handover.probation_until, None);
+        }
+        (Phase::Committed, None, Some(following)) => {
+            if let Some(since) = following.lag.overdue_since
+                && outage.is_none()
+            {
+                add(InboxKind::Lagging, since, following.lag.problem.as_deref());
+            }
+            if let Some(state) = following.table.filter(|state| state.held > 0) {
+                add(InboxKind::Held, state.at_millis, None);
+            }
+        }
+        _ => {}
+    }
+    if table.lacks_rows() {
+        add(InboxKind::Lagging, table.late_files().map_or(table.changed_at, |files| files.since), None);
+    }
+    let is_retired = table.handover().is_some_and(|handover| handover.retired.is_some());
+    if let Some(since) = table.committed_at
+        && table.is_published()
+        && !is_retired
+        && (table.left_out().is_none() || table.is_handed_over())
+        && scans.unmoved(table).has_writers
+    {
+        add(InboxKind::Writers, since, None);
+    }
+    waits
+}
+
+fn counted(count: usize, one: &str, many: &str) -> String {
+    format!("{} {}", shown::number(count as u64), if count == 1 { one } else { many })
+}
+
+fn words(command: &[&str]) -> Vec<String> {
+    command.iter().copied().map(str::to_owned).collect()
+}
+
+/// The item of some waits with one cause.
+fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
+    let oldest = waits.iter().min_by_key(|wait| wait.since)?;
+    let Wait { table, kind, since, problem, outage } = *oldest;
+    let missing = oldest.missing_rows();
+    let policy = record.policy.name.0.as_str();
+    let code = oldest.code();
+    let (one, many) = match kind {
+        InboxKind::Quarantined if table.compared.is_some() => {
+            ("table differs from its source", "tables differ from their sources")
+        }
+        InboxKind::Quarantined => ("migration failed permanently", "migrations failed permanently"),
+        InboxKind::Paused => ("migration is paused", "migrations are paused"),
+        InboxKind::Lagging if missing.is_some() => (
+            "table lacks rows that were written after its cut-over",
+            "tables lack rows that were written after their cut-over",
+        ),
+        InboxKind::Lagging if outage.is_some() => ("table waits", "tables wait"),
+        InboxKind::Lagging => ("table lags behind its source", "tables lag behind their sources"),
+        InboxKind::Approval => ("plan waits for an approval", "plans wait for an approval"),
+        InboxKind::Held => ("table has partitions that are rolled back", "tables have partitions that are rolled back"),
+        InboxKind::Writers => ("table has writers that have not moved", "tables have writers that have not moved"),
+        InboxKind::Retirement => ("table has ended its probation", "tables have ended their probation"),
+        InboxKind::Cutover | InboxKind::Proposal => ("table waits", "tables wait"),
+    };
+    let mut filter = Filter { policy: Some(policy.to_owned()), ..Filter::default() };
+    match kind {
+        InboxKind::Quarantined | InboxKind::Paused | InboxKind::Approval => {
+            filter.phase = Some(table.phase.to_string());
+            filter.code = code.map(|code| code.to_string());
+        }
+        InboxKind::Lagging if missing.is_some() => {
+            filter.state = Some("attention".to_owned());
+            filter.stage = Some("handed-over,retired".to_owned());
+        }
+        InboxKind::Retirement => filter.stage = Some("handed-over".to_owned()),
+        _ => {}
+    }
+    let command = match kind {
+        InboxKind::Approval => words(&["approvals", "--policy", policy]),
+        InboxKind::Writers => words(&["consumers", "list", "--policy", policy]),
+        InboxKind::Retirement => words(&["retire", "--policy", policy, "--dry-run"]),
+        _ => words(&["show", &table.id.to_string()]),
+    };
+    let why = missing.as_ref().map(|missing| &missing.summary).or(problem.map(|problem| &problem.why));
+    let mut why = why.map(|why| shown::shortened(why, REASON_CHARS));
+    let mut summary = counted(waits.len(), one, many);
+    if let Some(outage) = outage {
+        // The system's error follows a path, so the reason is not cut short.
+        why = Some(outage.problem().why);
+        summary = format!("{summary} for {}", outage.cause.resource);
+    }
+    Some(InboxItem {
+        tables: waits.len() as u64,
+        code,
+        example: Some(InboxExample { id: table.id, dataset: table.dataset.clone(), why }),
+        query: filter.query(),
+        command,
+        migrations: waits.iter().map(|wait| wait.table.id).collect(),
+        ..of_policy(record, kind, summary, since)
+    })
+}
+
+fn of_cutover(state: &State, record: &PolicyRecord, cutover: &Cutover) -> Option<InboxItem> {
+    let runs_command = matches!(cutover.step, CutoverStep::Stop | CutoverStep::Switch | CutoverStep::Resume);
+    let what = match (cutover.waits_for(), &cutover.problem) {
+        (Some(CutoverDecision::Approve), _) => "waits for an approval".to_owned(),
+        (Some(_), _) => "waits until its writers are stopped".to_owned(),
+        (None, Some(problem)) if runs_command => {
+            format!("is held up: {}", shown::shortened(&problem.why, REASON_CHARS))
+        }
+        _ => return None,
+    };
+    let waits: Vec<Wait<'_>> = cutover
+        .migrations(state)
+        .map(|table| Wait { table, kind: InboxKind::Cutover, since: cutover.since(), problem: None, outage: None })
+        .collect();
+    Some(InboxItem {
+        summary: format!("Cut-over {} of {} {what}", cutover.number, counted(waits.len(), "table", "tables")),
+        cutover: Some(cutover.number),
+        command: words(&["cutovers", &cutover.number.to_string()]),
+        ..of_tables(record, &waits)?
+    })
+}
+
+/// The item of a policy's tables that have missing documents, whatever their phases.
+fn of_missing_documents(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+    if !state.has_missing_documents() {
+        return None;
+    }
+    let lacking: Vec<(u64, &Migration)> =
+        tables_of(state, record).filter_map(|table| Some((state.lacks_documents_since(table)?, table))).collect();
+    let (since, table) = *lacking.iter().min_by_key(|(since, _)| *since)?;
+    let why = state.documents_problem(table).map(|problem| problem.why);
+    let summary =
+        counted(lacking.len(), "table has missing plans or evidence", "tables have missing plans or evidence");
+    Some(InboxItem {
+        tables: lacking.len() as u64,
+        code: Some(Code::DocumentMissing),
+        example: Some(InboxExample { id: table.id, dataset: table.dataset.clone(), why }),
+        command: words(&["show", &table.id.to_string()]),
+        migrations: lacking.iter().map(|(_, table)| table.id).collect(),
+        ..of_policy(record, InboxKind::Paused, summary, since)
+    })
+}
+
+fn of_proposals(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+    let own = state.proposals().values().filter(|proposal| proposal.made.policy == record.policy.name);
+    let open: Vec<_> = own.filter(|proposal| proposal.state(state) == ProposalState::Open).collect();
+    let since = open.iter().map(|proposal| proposal.at_millis).min()?;
+    let summary = counted(open.len(), "proposal waits for a decision", "proposals wait for a decision");
+    Some(InboxItem {
+        tables: open.iter().flat_map(|proposal| &proposal.made.tables).collect::<BTreeSet<_>>().len() as u64,
+        command: words(&["proposals", "--policy", &record.policy.name.0]),
+        ..of_policy(record, InboxKind::Proposal, summary, since)
+    })
+}
+
+fn of_policy(record: &PolicyRecord, kind: InboxKind, summary: String, since: u64) -> InboxItem {
+    InboxItem {
+        kind,
+        summary,
+        policy: record.policy.name.clone(),
+        team: record.policy.owner.clone(),
+        tables: 0,
+        since,
+        code: None,
+        example: None,
+        cutover: None,
+        query: Filter { policy: Some(record.policy.name.0.clone()), ..Filter::default() }.query(),
+        command: Vec::new(),
+        is_mine: false,
+        migrations: Vec::new(),
+    }
+}

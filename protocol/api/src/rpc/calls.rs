@@ -1,0 +1,134 @@
+//! What nodes say to each other about work: the payloads of the frames that travel between members.
+//!
+//! In: nothing. Out: serialisable types, each the payload of one [`Kind`](skein_wire::Kind). Documents in here are JSON,
+//! as blobs are: their types do not survive a format that does not describe itself.
+//! Not here: credentials (`peer`), the ledger's own calls.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use skein_decisions::fleet::load::PeerLoad;
+use skein_model::hash::Hash256;
+use skein_model::ids::{Attempt, BatchId, Epoch, MigrationId, NodeId, Run, SessionNo};
+
+/// `Kind::Heartbeat`: a node tells the leader that it lives. The answer is a [`Pulse`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Heartbeat {
+    /// Who.
+    pub node: NodeId,
+    /// Its session.
+    pub session: SessionNo,
+}
+
+/// What a leader says to a heartbeat.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Pulse {
+    /// The session goes on.
+    Alive,
+    /// The session is over: open another.
+    Over,
+}
+
+/// `Kind::Steal`: a node without work asks one that has some. The answer is a [`StealAnswer`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StealRequest {
+    /// The one that asks: how much room it has.
+    pub thief: PeerLoad,
+}
+
+/// What the asked node gives.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct StealAnswer {
+    /// Whole migrations: the ledger says by now that they belong to the one that asked.
+    pub given: u32,
+    /// Batches that will be handed over at once.
+    pub lent: u32,
+}
+
+/// `Kind::RunBatch`: the owner of a migration hands a batch to another node. The answer is a [`BatchAnswer`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BatchCall {
+    /// The owner.
+    pub owner: NodeId,
+    /// The migration.
+    pub migration: MigrationId,
+    /// Its plan, by hash.
+    pub plan: Hash256,
+    /// Its run.
+    pub run: Run,
+    /// The owner's epoch.
+    pub epoch: Epoch,
+    /// The batch.
+    pub batch: BatchId,
+    /// The number of this hand-out: part of the names of what is written.
+    pub attempt: Attempt,
+    /// Results of the stage before, by hash.
+    pub prior: Vec<Hash256>,
+    /// Most working memory, bytes.
+    pub memory_bytes: u64,
+}
+
+/// How a batch ended that was run for another node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BatchAnswer {
+    /// Its result: JSON of [`BatchResult`](skein_model::data_plane::BatchResult).
+    Done(Vec<u8>),
+    /// Why it failed: JSON of [`Failure`](skein_model::data_plane::Failure).
+    Failed(Vec<u8>),
+}
+
+/// How much a line of a log matters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum LogLevel {
+    /// An error that needs attention.
+    Error,
+    /// Something went wrong, and it goes on.
+    Warn,
+    /// Normal progress.
+    Info,
+}
+
+impl LogLevel {
+    /// The level as people write it.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Error => "error",
+            Self::Warn => "warn",
+            Self::Info => "info",
+        }
+    }
+}
+
+/// A line of a node's log that is about one migration.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LogLine {
+    /// When, milliseconds since 1970, by the clock of the node.
+    pub at_millis: u64,
+    /// How much it matters.
+    pub level: LogLevel,
+    /// The message.
+    pub text: String,
+}
+
+/// A node's last poll of a table. `Kind::Polls` asks with the number of the last poll that the caller knows, and is answered with the
+/// number of the newest and a list of these.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PollTime {
+    /// The table's migration.
+    pub migration: MigrationId,
+    /// Every change of the source from before this time is in the table, milliseconds since 1970.
+    pub as_of: u64,
+    /// When every partition was listed last.
+    pub scanned_at: u64,
+}
+
+/// `Kind::LogLines`: what a node wrote into its log about a migration. The answer is a list of [`LogLine`]s, the oldest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogCall {
+    /// The migration.
+    pub migration: MigrationId,
+    /// Most lines; the newest are given.
+    pub most: u32,
+}

@@ -1,0 +1,269 @@
+//! The index of a published table: its approved rules, and which data files hold the rows of which source files.
+
+mod checks;
+pub(super) mod hidden_values;
+mod labels;
+pub(super) mod profiles;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use skein_model::anomaly::PartitionProfile;
+use skein_model::data_plane::{Aggregates, BatchResult};
+use skein_model::defects::{self, Defect};
+use skein_model::ids::Run;
+use skein_model::lifecycle::{
+    FileGroup, Fingerprint, GroupChange, GroupId, GroupKind, Output, Partition, SourceListing, TargetFile,
+};
+use skein_model::omission::Omissions;
+use skein_model::plan::Plan;
+use skein_model::sums::RowCounts;
+
+use super::{HiddenValues, groups, rules};
+use crate::anomaly::{self, history};
+
+/// The index of a published table.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TableIndex {
+    /// The plan of its rows, without files and batches.
+    #[serde(rename = "follow", deserialize_with = "skein_planner::format::understood")]
+    pub rules: Box<Plan>,
+    /// Every live data file is in exactly one of them.
+    pub groups: Vec<FileGroup>,
+    /// Partitions that were rolled back. Rounds leave them alone.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub held: BTreeSet<Partition>,
+    /// The profiles of its newest partitions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub profiles: Vec<PartitionProfile>,
+    /// Columns whose values a change of the rules has replaced. Earlier snapshots have them as they were.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub replaced_columns: BTreeSet<String>,
+    /// What the plans of its first copy and its rounds have left in the source. [`super::omissions::of_table`] completes it.
+    #[serde(default, skip_serializing_if = "Omissions::is_empty")]
+    pub omissions: Omissions,
+    /// The values that rounds have left in the source. The first copy's are found in its plan and evidence.
+    #[serde(default, skip_serializing_if = "HiddenValues::is_empty")]
+    pub hidden_values: HiddenValues,
+    /// The aggregates of the checks over each group's files, by a hash of both.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub aggregates: BTreeMap<String, Aggregates>,
+    /// The names of the partitions that the last copying round changed, and of the last one that it added.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub last_changed: BTreeSet<String>,
+    /// Whether a partition with [labels](Partition) was ever copied. Earlier releases did not record that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub had_labels: bool,
+}
+
+/// What the index knows of a source partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Known {
+    pub(super) fingerprint: Fingerprint,
+    /// The last run that changed it.
+    pub(super) run: Run,
+}
+
+impl TableIndex {
+    /// The index on which the plan of a first copy builds. It has the files of a table that exists.
+    #[must_use]
+    pub fn before(plan: &Plan, run: Run) -> Self {
+        let files = plan.change.iter().flat_map(|change| &change.files);
+        Self {
+            rules: Box::new(rules::of(plan)),
+            groups: groups::one_for_each(GroupId(run, groups::FIRST_OF_OTHERS), GroupKind::Others, files),
+            held: BTreeSet::new(),
+            profiles: Vec::new(),
+            replaced_columns: BTreeSet::new(),
+            omissions: plan.omissions.clone(),
+            hidden_values: HiddenValues::default(),
+            aggregates: BTreeMap::new(),
+            last_changed: BTreeSet::new(),
+            had_labels: false,
+        }
+    }
+
+    /// The index of a first publication, from the results of its last stage.
+    #[must_use]
+    pub fn of_first(plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
+        let mut results = crate::packing::joined(plan, results);
+        let mut index = Self::before(plan, run);
+        index.change(&groups::change_by_batches(&index, &BTreeSet::new(), plan, run, &results));
+        history::update(&mut index.profiles, &plan.source.columns, &anomaly::take_profiles(&mut results));
+        index
+    }
+
+    /// Applies a change.
+    pub fn change(&mut self, change: &GroupChange) {
+        // The change may remove the last group that shows them.
+        self.had_labels = self.has_labels();
+        if !change.removed.is_empty() {
+            let removed: BTreeSet<&GroupId> = change.removed.iter().collect();
+            self.groups.retain(|group| !removed.contains(&group.id));
+        }
+        self.groups.extend_from_slice(&change.added);
+    }
+
+    /// Applies a change, and returns the one that undoes it.
+    pub(super) fn change_undoably(&mut self, change: &GroupChange) -> GroupChange {
+        let added = self.groups_of(&change.removed).cloned().collect();
+        self.change(change);
+        GroupChange { removed: change.added.iter().map(|group| group.id).collect(), added }
+    }
+
+    /// Puts their parts in the place of the groups that have some, and returns these groups.
+    pub(super) fn take_apart(&mut self) -> Vec<FileGroup> {
+        let compacted: Vec<FileGroup> = self.groups.extract_if(.., |group| !group.parts.is_empty()).collect();
+        self.groups.extend(compacted.iter().flat_map(|group| &group.parts).cloned());
+        compacted
+    }
+
+    /// The partitions of a complete listing that differ from the table, each with its fingerprint.
+    #[must_use]
+    pub fn changed(&self, listing: &SourceListing) -> BTreeMap<Partition, Fingerprint> {
+        differences(&self.partitions(), listing)
+    }
+
+    /// Takes out of an earlier `survey` of an output what the index has learned since.
+    pub fn strike_known(&self, output: Output, survey: &mut skein_model::data_plane::Survey) {
+        let known: BTreeSet<&String> = self.files(output).map(|file| &file.location).collect();
+        survey.missing.retain(|location| known.contains(location));
+        survey.unknown.retain(|file| !known.contains(&file.location));
+    }
+
+    /// The partitions that no round copies.
+    pub(super) fn left_alone(&self) -> &BTreeSet<Partition> {
+        static NONE: BTreeSet<Partition> = BTreeSet::new();
+        if defects::is(Defect::RollbackUndone) { &NONE } else { &self.held }
+    }
+
+    /// A source partition's name.
+    #[must_use]
+    pub fn name(&self, partition: &Partition) -> String {
+        skein_model::lifecycle::partition_name(&self.rules.source.columns, partition)
+    }
+
+    /// Why `names` cannot select among `partitions`. Names do not escape `/`, so the value `x/b=y` of the field `a` has the same
+    /// name as the values `x` and `y` of the fields `a` and `b`.
+    pub(super) fn ambiguity<'a>(
+        &self,
+        names: &[String],
+        partitions: impl Iterator<Item = &'a Partition>,
+    ) -> Option<String> {
+        let distinct: BTreeSet<&Partition> = partitions.collect();
+        let mut seen = BTreeSet::new();
+        for name in distinct.into_iter().map(|partition| self.name(partition)) {
+            if names.contains(&name) && !seen.insert(name.clone()) {
+                return Some(format!(
+                    "several partitions have the name {name}, because a partition value contains `/`"
+                ));
+            }
+        }
+        None
+    }
+
+    /// The data files that an output lists.
+    pub fn files(&self, output: Output) -> impl Iterator<Item = &TargetFile> {
+        self.groups.iter().flat_map(move |group| group.files_in(output))
+    }
+
+    /// The groups of one kind.
+    pub fn of_kind(&self, kind: GroupKind) -> impl Iterator<Item = &FileGroup> + Clone {
+        self.groups.iter().filter(move |group| group.kind == kind)
+    }
+
+    /// The target's files with rows of the source.
+    pub fn copied_files(&self) -> impl Iterator<Item = &TargetFile> {
+        self.of_kind(GroupKind::Copied).flat_map(|group| &group.files)
+    }
+
+    /// Whether the table existed before its migration.
+    #[must_use]
+    pub fn is_guest(&self) -> bool {
+        self.rules.change.is_some()
+    }
+
+    /// Whether the target is known to have rows of other writers.
+    #[must_use]
+    pub fn has_rows_of_others(&self) -> bool {
+        self.groups.iter().any(|group| group.kind == GroupKind::Others || group.is_mixed())
+    }
+
+    /// Whether any source file was copied.
+    #[must_use]
+    pub fn has_sources(&self) -> bool {
+        self.groups.iter().any(|group| !group.sources.is_empty())
+    }
+
+    /// The counts of the whole table. A group that an earlier release has copied counts as if no rule had removed a row.
+    #[must_use]
+    pub fn totals(&self) -> RowCounts {
+        let mut totals = RowCounts::default();
+        for group in self.of_kind(GroupKind::Copied) {
+            let mut known = group.sources.iter().filter_map(|source| source.counts.as_ref()).peekable();
+            if known.peek().is_none() {
+                totals.read += group.rows();
+            }
+            known.for_each(|counts| totals.merge(counts));
+        }
+        totals
+    }
+
+    /// Whether a data file is one of the source's, which the table has adopted.
+    #[must_use]
+    pub fn is_shared(&self, file: &TargetFile) -> bool {
+        let path = |location: &'_ str| location.split_once("://").map_or(location, |(_, path)| path).to_owned();
+        let is_adopting = self.rules.strategy.kind == skein_model::plan::StrategyKind::Adopt;
+        is_adopting && !path(&file.location).starts_with(&format!("{}/", path(&self.rules.target.location)))
+    }
+
+    /// The groups with these ids.
+    pub fn groups_of(&self, ids: &[GroupId]) -> impl Iterator<Item = &FileGroup> + use<'_> {
+        let ids: BTreeSet<GroupId> = ids.iter().copied().collect();
+        self.groups.iter().filter(move |group| ids.contains(&group.id))
+    }
+
+    /// The source partitions as they were when they were copied.
+    pub(super) fn partitions(&self) -> BTreeMap<Partition, Known> {
+        // A file that was cut between row groups is in several groups, and counts once.
+        let mut parts: BTreeMap<&Partition, (Vec<u64>, Run)> = BTreeMap::new();
+        for group in &self.groups {
+            for source in &group.sources {
+                let (words, run) = parts.entry(&source.partition).or_default();
+                words.extend(source.files.iter().chain([&source.context]));
+                *run = group.id.0.max(*run);
+            }
+        }
+        let known = parts.into_iter().map(|(partition, (mut words, run))| {
+            words.sort_unstable();
+            words.dedup();
+            (partition.clone(), Known { fingerprint: words.into_iter().fold(0, u64::wrapping_add), run })
+        });
+        known.collect()
+    }
+
+    /// How many partitions of a complete listing differ from the table.
+    #[must_use]
+    pub fn behind(&self, listing: &SourceListing) -> usize {
+        differences(&self.partitions(), listing).len()
+    }
+}
+
+/// The partitions that a listing shows otherwise than they were copied, each with its new fingerprint: 0 if it has no files.
+pub(super) fn differences(
+    known: &BTreeMap<Partition, Known>,
+    listing: &SourceListing,
+) -> BTreeMap<Partition, Fingerprint> {
+    let listed = listing.partitions();
+    let skipped: BTreeSet<&Partition> = listing.skipped.iter().collect();
+    let skips_all = skipped.contains(&Partition::new());
+    let gone = known.keys().filter(|one| !skips_all && !skipped.contains(one) && !listed.contains_key(*one));
+    let mut differing: BTreeMap<Partition, Fingerprint> = gone.map(|partition| (partition.clone(), 0)).collect();
+    for (partition, files) in listed {
+        let fingerprint = files.fingerprint();
+        if known.get(&partition).is_none_or(|known| known.fingerprint != fingerprint) {
+            differing.insert(partition, fingerprint);
+        }
+    }
+    differing
+}

@@ -1,0 +1,156 @@
+//! Chooses the changed partitions that a round takes. One that is being written or is held blocks all that are tied to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use skein_model::lifecycle::{Fingerprint, Partition, SourceListing};
+use skein_model::problem::{Code, Problem};
+use skein_planner::coupling::Coupling;
+
+use super::RoundPlanner;
+use crate::lifecycle::index::{Known, differences};
+use crate::lifecycle::poll::hold;
+use crate::lifecycle::sets::Sets;
+
+/// The partitions that differ, by whether this round takes them.
+#[derive(Debug, Default)]
+pub(super) struct Choice {
+    pub(super) ready: BTreeMap<Partition, Fingerprint>,
+    /// Those that are not ready, and those that must be copied together with one of them.
+    pub(super) blocked: BTreeSet<Partition>,
+    /// The ready ones, and those that may have to be copied with them.
+    pub(super) involved: BTreeSet<Partition>,
+    pub(super) postponed: u32,
+    /// Whether a blocked partition is more than a held one without rows.
+    pub(super) blocks_rewrite: bool,
+    /// A changed partition that is tied to the rows of a held one.
+    pub(super) tied_to_held: Option<Partition>,
+    /// The held partitions with rows, and all that are tied to them.
+    pub(super) by_held: BTreeSet<Partition>,
+    /// The held partitions that others wait for: those with rows, and those that rows may have moved into.
+    pub(super) awaited: BTreeSet<Partition>,
+}
+
+/// A partition, or a class of partitions.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Link<'a> {
+    Partition(&'a Partition),
+    Class(Partition),
+}
+
+impl RoundPlanner {
+    /// `seeds`, and those of `all` that share a data file or a class with one of them.
+    pub(super) fn linked<'a>(
+        &'a self,
+        seeds: impl Iterator<Item = &'a Partition> + Clone,
+        all: impl Iterator<Item = &'a Partition> + Clone,
+    ) -> BTreeSet<Partition> {
+        let coupling = self.coupling();
+        let mut mixed = self.index.groups.iter().filter(|group| group.sources.len() > 1).peekable();
+        // Without a rule that ties partitions, late rows are only added, and no shared data file is replaced.
+        if coupling.is_none() && (self.is_late || mixed.peek().is_none()) {
+            return seeds.cloned().collect();
+        }
+        let mut sets = Sets::new();
+        for pair in mixed.flat_map(|group| group.sources.windows(2)) {
+            sets.join(Link::Partition(&pair[0].partition), Link::Partition(&pair[1].partition));
+        }
+        let all = all.chain(seeds.clone());
+        if let Some(coupling) = coupling {
+            all.clone().for_each(|one| sets.join(Link::Class(coupling.class(one)), Link::Partition(one)));
+        }
+        let wanted: BTreeSet<usize> = seeds.map(|seed| sets.find(Link::Partition(seed))).collect();
+        all.filter(|one| wanted.contains(&sets.find(Link::Partition(one)))).cloned().collect()
+    }
+
+    pub(super) fn coupling(&self) -> Option<Coupling> {
+        let rules = &self.index.rules;
+        let witness = self.policy.spec.validate.witness.as_ref();
+        Coupling::of(
+            &rules.source.columns,
+            &rules.rules,
+            witness.is_some_and(|one| one.is_about(&rules.source.dataset)),
+        )
+    }
+
+    /// `moved` are the partitions that changed between the listing and the inspection.
+    pub(super) fn choose(
+        &self,
+        listing: &SourceListing,
+        known: &BTreeMap<Partition, Known>,
+        moved: &BTreeSet<Partition>,
+    ) -> Choice {
+        let follow = self.policy.spec.follow.unwrap_or_default();
+        let held = self.index.left_alone();
+        let mut differing = differences(known, listing);
+        differing.retain(|partition, _| !held.contains(partition));
+        let is_ready = |partition: &Partition, fingerprint: Fingerprint| {
+            let is_settled = self.settled.as_ref().map(|settled| settled.get(partition) == Some(&fingerprint));
+            let is_written = hold(listing, (partition, fingerprint), &follow, self.now, is_settled.is_none()).is_some();
+            if listing.is_atomic {
+                !self.is_late || is_settled == Some(true)
+            } else {
+                is_settled.unwrap_or(true) && !is_written
+            }
+        };
+        let all = known.keys().chain(differing.keys());
+        let moved_from = self.index.shrunk_labels(listing, |partition| held.contains(partition));
+        let may_double =
+            |one: &&Partition| moved_from.iter().any(|from| self.index.rules.source.can_share_rows(from, one));
+        let held_rows = held.iter().filter(|one| known.contains_key(*one));
+        let mut awaited: BTreeSet<Partition> = held_rows.clone().cloned().collect();
+        let mut may_lose: BTreeSet<&Partition> = BTreeSet::new();
+        let grown = self.index.grown_held_labels(listing);
+        for from in self.index.shrunk_labels(listing, |one| !grown.is_empty() && differing.contains_key(one)) {
+            for to in grown.iter().copied().filter(|to| self.index.rules.source.can_share_rows(from, to)) {
+                may_lose.insert(from);
+                awaited.insert(to.clone());
+            }
+        }
+        let other_ends = differing.keys().filter(|one| may_double(one) || may_lose.contains(*one));
+        let by_held = self.linked(held_rows.chain(other_ends), all.clone());
+        let waiting = differing.iter().filter(|(partition, fingerprint)| !is_ready(partition, **fingerprint));
+        let mut blocked = self.linked(waiting.map(|(partition, _)| partition).chain(moved), all.clone());
+        let tied_to_held = differing.keys().find(|partition| by_held.contains(*partition)).cloned();
+        blocked.extend(by_held.iter().cloned());
+        if tied_to_held.is_some() && self.splits_moved_rows(listing, &differing, &by_held) {
+            blocked.extend(differing.keys().cloned());
+        }
+        let blocks_rewrite = !blocked.is_empty();
+        blocked.extend(held.iter().cloned());
+        let mut ready = differing.clone();
+        ready.retain(|partition, _| !blocked.contains(partition));
+        let count = |partitions: usize| u32::try_from(partitions).unwrap_or(u32::MAX);
+        let seen =
+            count(differing.len() - ready.len() + moved.iter().filter(|one| !differing.contains_key(*one)).count());
+        let unseen = if listing.skipped.is_empty() { 0 } else { self.behind.saturating_sub(count(ready.len())) };
+        let involved = self.linked(ready.keys(), all);
+        Choice { ready, blocked, involved, postponed: seen.max(unseen), blocks_rewrite, tied_to_held, by_held, awaited }
+    }
+
+    /// Whether rows may have moved between a partition that is `waiting` and one of another partition spec that is not. A round
+    /// that took only one of the two would lose or double those rows.
+    fn splits_moved_rows(
+        &self,
+        listing: &SourceListing,
+        differing: &BTreeMap<Partition, Fingerprint>,
+        waiting: &BTreeSet<Partition>,
+    ) -> bool {
+        let source = &self.index.rules.source;
+        let shrunk = self.index.shrunk_labels(listing, |partition| differing.contains_key(partition));
+        shrunk.into_iter().any(|from| {
+            differing.keys().any(|to| waiting.contains(from) != waiting.contains(to) && source.can_share_rows(from, to))
+        })
+    }
+
+    /// The problem of a table whose held rows keep it from following. `change` says what cannot be applied.
+    pub(super) fn held_back(&self, choice: &Choice, change: &str) -> Option<Problem> {
+        let names: Vec<String> = choice.awaited.iter().map(|partition| self.index.name(partition)).collect();
+        let names = Some(names).filter(|names| !names.is_empty())?.join(", ");
+        let why = format!(
+            "{change} would change the rows of {}, which a rollback holds",
+            skein_model::shown::shortened(&names, 300)
+        );
+        let next = "`skein resume` copies the held partitions again from the source, and following goes on";
+        Some(Problem::new(Code::Lagging, "the table cannot follow its source", why, next))
+    }
+}

@@ -1,0 +1,172 @@
+//! Decisions round the one step that makes a target visible, and round taking it back.
+//!
+//! An unknown outcome is never a failure and never a success: look at the name, compare, then register the *same*
+//! location again or stop.
+
+use skein_ledger::migration::{Intent, Migration, Phase, Tombstone};
+use skein_model::data_plane::{LoadedTable, StagedTable};
+use skein_model::defects::{self, Defect};
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
+
+/// How long a registration can be under way that nobody waits for any more, milliseconds: the longest that a call to a catalog may
+/// take (two minutes, to a metastore), as long again for a catalog that goes on without its caller, and a minute for clocks that differ.
+pub const TOMBSTONE_MILLIS: u64 = tombstone_millis(120);
+
+/// The same where a call to a catalog may take so many seconds.
+#[must_use]
+pub const fn tombstone_millis(call_seconds: u64) -> u64 {
+    (2 * call_seconds + 60) * 1000
+}
+
+/// Until when a tombstone stands that is placed now: for `millis` after the last registration was sent. Those of a published table were
+/// all sent before it was found published, at `committed_at`. Where a call of the withdrawal itself had no answer, it counts from now:
+/// what comes late might be the tombstone.
+#[must_use]
+pub fn tombstone_until(committed_at: Option<u64>, all_answered: bool, now: u64, millis: u64) -> u64 {
+    committed_at.filter(|_| all_answered).map_or(now, |at| at.min(now)).saturating_add(millis)
+}
+
+/// Until when readers find an empty table where a migration's target was, milliseconds since 1970. While the target is being taken back
+/// it is what is expected.
+#[must_use]
+pub fn empty_until(migration: &Migration, now: u64, millis: u64) -> Option<u64> {
+    if let Some(standing) = migration.tombstone.as_ref().filter(|tombstone| tombstone.placed) {
+        return Some(standing.until);
+    }
+    let withdrawing = migration.phase == Phase::RollingBack && migration.intent.is_some() && !migration.is_change();
+    withdrawing.then(|| tombstone_until(migration.committed_at, true, now, millis)).filter(|until| *until > now)
+}
+
+/// What the owner of an open intent does after it looked at the target's name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PublishVerdict {
+    /// The name points at the intended metadata file.
+    Committed,
+    /// The name is free, or keeps an own tombstone of an earlier run: register the intended file (again), replacing it.
+    Register {
+        /// The tombstone's metadata file, if one stands there.
+        replacing: Option<String>,
+    },
+    /// Something else stands there; it stays.
+    Taken(Problem),
+}
+
+/// Judges what stands under the target's name while an intent is open. `earlier` is the tombstone of an earlier run of
+/// the same migration.
+#[must_use]
+pub fn publish_verdict(
+    intended: &StagedTable,
+    earlier: Option<&Tombstone>,
+    target: &TableName,
+    found: Option<&LoadedTable>,
+) -> PublishVerdict {
+    let Some(found) = found else { return PublishVerdict::Register { replacing: None } };
+    if found.uuid == intended.uuid && found.shows(&intended.metadata_location) {
+        return PublishVerdict::Committed;
+    }
+    if found.tombstone && earlier.is_some_and(|tombstone| tombstone.location == found.metadata_location) {
+        return PublishVerdict::Register { replacing: Some(found.metadata_location.clone()) };
+    }
+    if defects::is(Defect::PublishOverAnything) {
+        return PublishVerdict::Register { replacing: Some(found.metadata_location.clone()) };
+    }
+    let (why, code) = if found.uuid == intended.uuid {
+        // Our table, with a commit of somebody else on top: published, and used already.
+        (
+            format!("it was changed right after it was published; it points at {}", found.metadata_location),
+            Code::TargetModified,
+        )
+    } else if found.is_unreadable() {
+        return PublishVerdict::Taken(unreadable(target, found));
+    } else {
+        (format!("another table stands there, with metadata {}", found.metadata_location), Code::TargetTaken)
+    };
+    let next =
+        "cancel the migration and choose another name for the target; the table that stands there stays as it is";
+    PublishVerdict::Taken(Problem::new(code, format!("target {target}"), why, next))
+}
+
+/// The problem of a table whose metadata does not tell whose it is.
+#[must_use]
+pub fn unreadable(target: &TableName, found: &LoadedTable) -> Problem {
+    let why = format!(
+        "its metadata {} is missing, out of this node's reach or cannot be parsed, so Skein cannot tell whose table it is",
+        found.metadata_location
+    );
+    let next = "the table stays as it is; make that file readable or drop the table, then try again";
+    Problem::new(Code::TargetModified, format!("target {target}"), why, next)
+}
+
+/// Whether the name may have the run's table although its metadata does not say so. A run that was never found published counts
+/// only metadata beside its own, so that it can be cancelled when a table in another store has taken its name.
+#[must_use]
+pub fn may_be_ours(found: &LoadedTable, tombstone: &Tombstone, was_published: bool) -> bool {
+    let folder = |location: &str| location.rsplit_once('/').map(|(folder, _)| folder.to_owned());
+    found.is_unreadable() && (was_published || folder(&found.metadata_location) == folder(&tombstone.location))
+}
+
+/// What the owner of a withdrawal does after it looked at the target's name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum WithdrawVerdict {
+    /// The name keeps the tombstone: done.
+    Done,
+    /// The name is free: take it with the tombstone, create-if-absent.
+    TakeName,
+    /// The name points at what was published (or at a tombstone of an earlier run): point it at the tombstone if it still does.
+    Replace {
+        /// What it must still point at.
+        expected: String,
+    },
+    /// The name belongs to somebody else; nothing of this run is visible.
+    NotOurs,
+    /// Our table was changed after it was published; it stays.
+    Modified(Problem),
+}
+
+/// Judges what stands under the target's name while a run is being taken back.
+#[must_use]
+pub fn withdraw_verdict(
+    intent: Option<&Intent>,
+    tombstone: &Tombstone,
+    target: &TableName,
+    found: Option<&LoadedTable>,
+) -> WithdrawVerdict {
+    let Some(found) = found else { return WithdrawVerdict::TakeName };
+    if found.metadata_location == tombstone.location {
+        return WithdrawVerdict::Done;
+    }
+    let published = intent.is_some_and(|intent| intent.table.metadata_location == found.metadata_location);
+    if published || found.tombstone {
+        return WithdrawVerdict::Replace { expected: found.metadata_location.clone() };
+    }
+    if intent.is_some_and(|intent| intent.table.uuid == found.uuid) {
+        return WithdrawVerdict::Modified(Problem::new(
+            Code::TargetModified,
+            format!("target {target}"),
+            format!("it was changed after it was published; it points at {}", found.metadata_location),
+            "the table stays; undo the later commits, or drop it yourself",
+        ));
+    }
+    if defects::is(Defect::WithdrawForeign) {
+        return WithdrawVerdict::Replace { expected: found.metadata_location.clone() };
+    }
+    WithdrawVerdict::NotOurs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR: u64 = 3_600_000;
+
+    #[test]
+    fn a_tombstone_stands_until_no_registration_can_be_under_way() {
+        let until = |committed_at, all_answered| tombstone_until(committed_at, all_answered, HOUR, TOMBSTONE_MILLIS);
+        assert_eq!(until(Some(HOUR - 1_000), true), HOUR - 1_000 + TOMBSTONE_MILLIS);
+        assert!(until(Some(0), true) < HOUR, "it was published long ago: its name is free at once");
+        assert_eq!(until(Some(0), false), HOUR + TOMBSTONE_MILLIS, "the tombstone itself may come late");
+        assert_eq!(until(None, true), HOUR + TOMBSTONE_MILLIS, "it was never found published");
+        assert_eq!(until(Some(2 * HOUR), true), HOUR + TOMBSTONE_MILLIS, "another node's clock is ahead");
+    }
+}

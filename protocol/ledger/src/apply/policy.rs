@@ -1,0 +1,315 @@
+//! A policy is applied: a new generation, new migrations, and what becomes of the old ones.
+
+use std::collections::BTreeSet;
+
+use skein_model::defects::{self, Defect};
+use skein_model::hash::Hash256;
+use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
+use skein_model::problem::{Code, Problem};
+
+use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, rounds};
+use crate::due::Place;
+use crate::entry::{Answer, AppliedPolicy, RequestKey};
+use crate::migration::history::HistoryEvent;
+use crate::migration::{Migration, Phase, WorkState};
+use crate::policies::PolicyRecord;
+use crate::proposals::Acceptance;
+use crate::state::{Claim, State, cycle_with};
+
+/// Answers to requests with a key that are remembered: those of the last hours of a busy team.
+const REQUESTS_KEPT: usize = 1000;
+
+pub(super) fn applied(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    policy: &AppliedPolicy,
+    owner: NodeId,
+    key: Option<&RequestKey>,
+) -> Result<Answer, Problem> {
+    let Some(key) = key else { return Ok(apply(state, stamp, policy, owner, false)) };
+    if let Some((document, answer)) = state.request(&key.key).filter(|_| !defects::is(Defect::KeyForgotten)) {
+        if document == key.document {
+            return Ok(answer.clone());
+        }
+        let why = "it was used for another document";
+        return Err(Problem::new(Code::RequestInvalid, "Idempotency-Key", why, "send a new key"));
+    }
+    let answer = apply(state, stamp, policy, owner, false);
+    if matches!(answer, Answer::Refused(_)) {
+        return Ok(answer);
+    }
+    if state.requests.len() >= REQUESTS_KEPT {
+        state.requests.remove(0);
+    }
+    state.requests.push((key.clone(), answer.clone()));
+    Ok(answer)
+}
+
+/// Applies the policy that a proposal has led to.
+pub(super) fn accepted(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    policy: &AppliedPolicy,
+    owner: NodeId,
+    acceptance: Acceptance,
+) -> Result<Answer, Problem> {
+    super::proposals::may_accept(state, &policy.name, acceptance)?;
+    let submitter = state.policies.get(&policy.name).map(|record| record.applied_by.clone());
+    let answer = apply(state, stamp, policy, owner, true);
+    if let Answer::PolicyApplied { generation, .. } = answer {
+        let decided = (Some(stamp.actor.to_owned()), Some(generation));
+        state
+            .proposals
+            .entry(acceptance.proposal)
+            .and_modify(|record| (record.decided_by, record.generation) = decided);
+        // Or else the agent would free a submitter from `notBySubmitter`.
+        if let Some(submitter) = submitter.filter(|_| acceptance.is_unattended) {
+            state.policies.entry(policy.name.clone()).and_modify(|record| record.applied_by = submitter);
+        }
+    }
+    Ok(answer)
+}
+
+fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: NodeId, is_proposal: bool) -> Answer {
+    let known = state.policies.get(&policy.name);
+    let generation = state.generation_of(&policy.name, policy.hash, &policy.datasets);
+    if known.is_some_and(|record| record.generation == generation) {
+        return Answer::Unchanged;
+    }
+    if known.is_some_and(|record| record.policy.compares != policy.compares) {
+        return Answer::Refused(super::comparison::changes_kind(policy));
+    }
+    if let Some(circle) = cycle_with(state, &policy.name, &policy.after) {
+        return Answer::Refused(in_a_circle(policy, &circle));
+    }
+    let earlier = known.map(|record| record.migrations.clone()).unwrap_or_default();
+    let (superseded, kept) = supersede(state, stamp, &earlier, (policy, is_proposal), generation);
+    let kept_datasets: BTreeSet<TableName> =
+        kept.iter().filter_map(|id| state.migrations.get(id)).flat_map(Migration::datasets).cloned().collect();
+    let mut migrations = earlier;
+    let mut created = Vec::new();
+    for (dataset, target, merged) in policy.migrations(|dataset| !kept_datasets.contains(dataset)) {
+        match state.joining(policy, target) {
+            Some(Joining::Now(merge)) => joins::join(state, stamp, merge, merged, policy.follows),
+            // The search for new tables finds them again.
+            Some(Joining::Later(_)) if policy.follows => {}
+            _ => created.push(create(state, stamp, policy, generation, owner, (dataset, merged), target)),
+        }
+    }
+    migrations.extend(&created);
+    ownership::spread(state, &created);
+    let record = PolicyRecord {
+        policy: AppliedPolicy { datasets: Vec::new(), ..policy.clone() },
+        datasets: PolicyRecord::hash_of(&policy.datasets),
+        generation,
+        applied_by: stamp.actor.to_owned(),
+        applied_at: stamp.at_millis,
+        migrations,
+    };
+    state.policies.insert(policy.name.clone(), record);
+    super::tasks::left_out::by_selection(state, stamp, policy, &kept);
+    kept.iter().for_each(|id| rounds::open_if_requested(state, stamp, *id));
+    Answer::PolicyApplied { generation, created, superseded, kept }
+}
+
+/// Makes migrations of tables that have appeared since the policy was applied.
+pub(super) fn tables_found(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    (name, generation): (&PolicyName, Generation),
+    datasets: &[(TableName, TableName)],
+    selection: Hash256,
+) -> Result<Answer, Problem> {
+    let Some(record) = state.policies.get(name).filter(|record| record.generation == generation) else {
+        let why = "the policy has a newer generation";
+        return Err(Problem::new(
+            Code::Stale,
+            format!("new tables of policy {name}"),
+            why,
+            "nothing: it selects again",
+        ));
+    };
+    let (policy, mut known) = (record.policy.clone(), state.datasets_of(record));
+    let Some(owner) = state.active().map(|member| member.node).next() else { return Ok(Answer::Unchanged) };
+    let new = datasets.iter().filter(|(dataset, _)| known.insert(dataset.clone())).cloned().collect();
+    let policy = AppliedPolicy { datasets: new, ..policy };
+    let mut created = Vec::new();
+    let mut kept = Vec::new();
+    for (dataset, target, merged) in policy.migrations(|_| true) {
+        // The next search finds the tables again.
+        if policy.merges && state.waits_to_join(&state.policies[name], target) {
+            continue;
+        }
+        match state.joining(&policy, target) {
+            Some(Joining::Now(merge)) => {
+                joins::join(state, stamp, merge, merged, true);
+                kept.push(merge);
+            }
+            Some(Joining::Later(_) | Joining::Never(_)) | None => {
+                created.push(create(state, stamp, &policy, generation, owner, (dataset, merged), target))
+            }
+        }
+    }
+    if created.is_empty() && kept.is_empty() {
+        return Ok(Answer::Unchanged);
+    }
+    ownership::spread(state, &created);
+    if let Some(record) = state.policies.get_mut(name) {
+        record.migrations.extend(&created);
+        record.datasets = selection;
+    }
+    Ok(Answer::PolicyApplied { generation, created, superseded: Vec::new(), kept })
+}
+
+impl State {
+    /// The datasets that have a migration under a policy's present generation.
+    #[must_use]
+    pub fn datasets_of(&self, record: &PolicyRecord) -> BTreeSet<TableName> {
+        let all = record.migrations.iter().filter_map(|id| self.migrations.get(id));
+        all.filter(|one| one.stands_for == record.generation).flat_map(Migration::datasets).cloned().collect()
+    }
+}
+
+fn is_paused_by_person(migration: &Migration) -> bool {
+    migration.problem.as_ref().is_some_and(|problem| problem.code == Code::ByRequest)
+}
+
+fn in_a_circle(policy: &AppliedPolicy, circle: &[PolicyName]) -> Problem {
+    let names: Vec<&str> = circle.iter().chain(circle.first()).map(|name| name.0.as_str()).collect();
+    Problem::new(
+        Code::PolicyInvalid,
+        format!("spec.run.after of policy {}", policy.name),
+        format!("these policies would wait for each other for ever: {}", names.join(" → ")),
+        "take one of them out of another's `after`",
+    )
+}
+
+/// Ends the migrations of earlier generations, but for those that stay as they are.
+fn supersede(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    earlier: &[MigrationId],
+    (policy, is_proposal): (&AppliedPolicy, bool),
+    generation: Generation,
+) -> (Vec<MigrationId>, Vec<MigrationId>) {
+    let stays = if is_proposal { state.kept_by_proposal(policy) } else { state.kept_by(policy) };
+    let (mut superseded, mut kept) = (Vec::new(), Vec::new());
+    for id in earlier {
+        let Some(migration) = state.migrations.get(id) else { continue };
+        if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) && !stays.contains_key(id) {
+            continue;
+        }
+        if let Some(why) = stays.get(id) {
+            kept.push(*id);
+            state.change(*id, stamp, |migration| {
+                migration.stands_for = generation;
+                // The new version may be meant as the cure for a round that needs a person.
+                let is_stuck = !is_proposal && migration.is_published() && migration.phase != Phase::Committed;
+                if is_stuck
+                    && migration.round().is_some()
+                    && migration.intent.is_none()
+                    && !is_paused_by_person(migration)
+                {
+                    rounds::discard(migration);
+                }
+                Some(match why {
+                    Kept::Settled => HistoryEvent::Kept { generation },
+                    Kept::Unchanged => {
+                        (migration.priority, migration.attempts) = (policy.priority, policy.attempts);
+                        HistoryEvent::LeftUnchanged { generation }
+                    }
+                })
+            });
+            continue;
+        }
+        superseded.push(*id);
+        state.change(*id, stamp, |migration| {
+            end_unpublished(migration, Phase::Cancelled);
+            Some(HistoryEvent::Superseded { generation })
+        });
+    }
+    (superseded, kept)
+}
+
+fn create(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    policy: &AppliedPolicy,
+    generation: Generation,
+    owner: NodeId,
+    (dataset, merged): (&TableName, Vec<TableName>),
+    target: &TableName,
+) -> MigrationId {
+    let id = MigrationId::derive(&policy.name, generation, dataset);
+    let mut migration = Migration {
+        id,
+        policy: policy.name.clone(),
+        generation,
+        stands_for: generation,
+        dataset: dataset.clone(),
+        target_connection: policy.target_connection.clone(),
+        target: target.clone(),
+        priority: policy.priority,
+        attempts: policy.attempts,
+        approval_required: policy.approval_required,
+        owner,
+        epoch: Epoch(1),
+        run: Run(1),
+        phase: Phase::Queued,
+        from: None,
+        problem: None,
+        plan: None,
+        refusal: None,
+        approved: None,
+        stages: Vec::new(),
+        next_attempt: Attempt(1),
+        work: WorkState::default(),
+        executed_at: 0,
+        intent: None,
+        difference: None,
+        withdrawing: None,
+        tombstone: None,
+        uncollected: false,
+        created_at: stamp.at_millis,
+        changed_at: stamp.at_millis,
+        committed_at: None,
+        history: Vec::new(),
+        approved_rules: None,
+        earlier: None,
+        following: None,
+        merged,
+        compares: policy.compares,
+        compared: None,
+        outage: None,
+    };
+    let key = Claim::of(&policy.target_connection, target);
+    let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));
+    let merge = state.joining(policy, target).map(|(Joining::Now(id) | Joining::Later(id) | Joining::Never(id))| id);
+    match merge.as_ref().or(claimed).and_then(|other| state.migrations.get(other)) {
+        _ if policy.compares || policy.changes_tables && merge.is_none() => {}
+        Some(other) => {
+            migration.from = Some(Phase::Queued);
+            migration.phase = Phase::Quarantined;
+            migration.problem = Some(Box::new(
+                Problem::new(
+                    Code::TargetCollision,
+                    format!("target {target}"),
+                    format!("it belongs to the migration of {} under policy {}", other.dataset, other.policy),
+                    match merge {
+                        Some(_) => "tables join a merge only between its publication and its cut-over: apply a new version of the policy then, or exclude this one",
+                        None => "give one of the two another target name, or cancel the other, then retry",
+                    },
+                )
+                .of(dataset),
+            ));
+        }
+        None => {
+            state.claims.insert(key, id);
+        }
+    }
+    remember(&mut migration, stamp, HistoryEvent::Created { generation, policy: policy.name.clone() });
+    state.by_phase.entry(migration.phase).or_default().insert(id);
+    state.due.moved(None, Place::owned(&migration));
+    state.migrations.insert(migration);
+    id
+}

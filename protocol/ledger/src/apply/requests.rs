@@ -1,0 +1,248 @@
+//! What people ask for: approvals, rejections, pause, resume, cancel, retry, rollback.
+
+use std::collections::BTreeMap;
+
+use skein_model::defects::{self, Defect};
+use skein_model::hash::Hash256;
+use skein_model::ids::{MigrationId, PolicyName};
+use skein_model::problem::{Code, Problem};
+use skein_policy::Approval;
+use skein_wire::Format;
+
+use super::{Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, rounds, tasks, unknown};
+use crate::access::Approval as Given;
+use crate::entry::{Answer, Request};
+use crate::migration::history::{HistoryEvent, RequestOutcome, with_reason};
+use crate::migration::{Migration, Phase, WithdrawReason};
+use crate::state::{Claim, State};
+use crate::tasks::Task;
+
+pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationId, Hash256)], reason: &str) -> Answer {
+    // Thousands of plans of one policy may be approved at once: what it wants is read once.
+    let mut rules: BTreeMap<PolicyName, Approval> = BTreeMap::new();
+    each(state, items, |state, (id, hash)| {
+        let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
+        let record = state.policies.get(&migration.policy).ok_or_else(|| unknown(*id))?;
+        let rule = match rules.get(&migration.policy) {
+            Some(rule) => *rule,
+            None => {
+                let rule = record.approval().map_err(|error| unreadable(migration, &error))?;
+                rules.insert(migration.policy.clone(), rule);
+                rule
+            }
+        };
+        state.allows_approval(migration, hash, rule, stamp.actor)?;
+        let given = state.access.approvals.entry(*id).or_default();
+        given.retain(|approval| approval.plan == *hash);
+        given.push(Given { plan: *hash, actor: stamp.actor.to_owned(), at_millis: stamp.at_millis });
+        let (given, wanted) = (given.len(), usize::from(rule.count));
+        if given >= wanted {
+            state.access.approvals.remove(id);
+        }
+        state.change(*id, stamp, |migration| {
+            if given >= wanted {
+                migration.approved = Some(Box::new((*hash, stamp.actor.to_owned(), stamp.at_millis)));
+                let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
+                migration.approved_rules = rules.map(|rules| Box::new(rules.key));
+                progress::begin(migration);
+            }
+            Some(HistoryEvent::Approved { plan: *hash, given, wanted, reason: reason.to_owned() })
+        });
+        Ok(())
+    })
+}
+
+fn unreadable(migration: &Migration, error: &serde_json::Error) -> Problem {
+    let what = format!("the document of policy {}", migration.policy);
+    Problem::new(Code::Internal, what, error.to_string(), "report this defect").of(&migration.dataset)
+}
+
+pub(super) fn rejected(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationId, Hash256)], reason: &str) -> Answer {
+    each(state, items, |state, (id, hash)| {
+        let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
+        state.allows_rejection(migration, hash)?;
+        state.access.approvals.remove(id);
+        state.change(*id, stamp, |migration| {
+            let event = HistoryEvent::Rejected { plan: *hash, reason: reason.to_owned() };
+            if migration.is_published() {
+                let next = "change the source or the policy, then retry; the published table stays as it is";
+                pause(migration, Problem::new(Code::ByRequest, "the round", event.sentence(), next));
+            } else {
+                end_unpublished(migration, Phase::Cancelled);
+            }
+            Some(event)
+        });
+        Ok(())
+    })
+}
+
+pub(super) fn requested(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    migrations: &[MigrationId],
+    request: Request,
+    reason: &str,
+) -> Answer {
+    each(state, migrations, |state, id| {
+        let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
+        state.allows(migration, request)?;
+        if request == Request::Retry && !state.shares_target(migration) {
+            let key = Claim::of(&migration.target_connection, &migration.target);
+            state.claims.insert(key, *id);
+        }
+        state.change(*id, stamp, |migration| {
+            let outcome = match request {
+                Request::Pause => {
+                    let problem = Problem::new(
+                        Code::ByRequest,
+                        "pause",
+                        with_reason("a person asked for it", reason),
+                        "resume it",
+                    );
+                    pause(migration, problem);
+                    RequestOutcome::Paused
+                }
+                Request::Resume if migration.phase == Phase::Committed || is_held_back(migration) => {
+                    if migration.phase == Phase::Paused {
+                        rounds::discard(migration);
+                    }
+                    tasks::begin(migration, stamp, Task::Release);
+                    RequestOutcome::HeldReleased
+                }
+                Request::Resume => resume(migration),
+                Request::Cancel => cancel(migration),
+                Request::Retry if migration.is_published() => {
+                    rounds::discard(migration);
+                    RequestOutcome::RoundRetried
+                }
+                Request::Retry
+                    if stamp.format >= Format::KEPT_BATCHES
+                        && is_paused_by_source(migration)
+                        && !migration.compares =>
+                {
+                    next_run_keeping(migration);
+                    RequestOutcome::Retried
+                }
+                Request::Retry => {
+                    next_run(migration);
+                    RequestOutcome::Retried
+                }
+                Request::Rollback => {
+                    withdraw(migration, WithdrawReason::Rollback);
+                    RequestOutcome::RollbackBegan
+                }
+            };
+            (!defects::is(Defect::HistoryWithoutRequests))
+                .then(|| HistoryEvent::Requested { outcome, reason: reason.to_owned() })
+        });
+        rounds::open_if_requested(state, stamp, *id);
+        Ok(())
+    })
+}
+
+pub(super) fn sync_requested(state: &mut State, stamp: Stamp<'_>, migrations: &[MigrationId]) -> Answer {
+    each(state, migrations, |state, id| {
+        state.allows_sync(state.migrations.get(id).ok_or_else(|| unknown(*id))?)?;
+        state.change(*id, stamp, |migration| {
+            rounds::request_sync(migration, stamp);
+            None
+        });
+        rounds::open_if_requested(state, stamp, *id);
+        Ok(())
+    })
+}
+
+fn is_paused_by_source(migration: &Migration) -> bool {
+    migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::SourceChanged)
+}
+
+/// Whether its held partitions keep it from following. Only nodes of format 8 pause a table for that.
+fn is_held_back(migration: &Migration) -> bool {
+    migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::Lagging)
+}
+
+fn resume(migration: &mut Migration) -> RequestOutcome {
+    let from = migration.from.take().unwrap_or(Phase::Queued);
+    migration.problem = None;
+    // A round that was found to differ after its intent must not be sent, so its commit needs to know.
+    migration.difference = migration.difference.filter(|_| from == Phase::Commit && migration.round().is_some());
+    match from {
+        Phase::Preparation => migration.set_step(Phase::Queued),
+        Phase::Validation | Phase::Commit | Phase::RollingBack => enter(migration, from),
+        other => migration.set_step(other),
+    }
+    for batch in migration.stages.iter_mut().flatten() {
+        batch.not_before = 0;
+    }
+    RequestOutcome::Resumed
+}
+
+fn cancel(migration: &mut Migration) -> RequestOutcome {
+    if migration.is_published() {
+        if migration.open_task().is_some() || migration.phase != Phase::Committed {
+            rounds::discard(migration);
+        }
+        tasks::give_up(migration, "it was cancelled");
+        migration.following.iter_mut().for_each(|following| following.syncs_answered = following.syncs_requested);
+        RequestOutcome::RoundCancelled
+    } else if migration.intent.is_some() && !defects::is(Defect::CancelLeavesTable) {
+        withdraw(migration, WithdrawReason::Cancel);
+        RequestOutcome::CancelledAfterIntent
+    } else {
+        end_unpublished(migration, Phase::Cancelled);
+        RequestOutcome::Cancelled
+    }
+}
+
+fn withdraw(migration: &mut Migration, reason: WithdrawReason) {
+    // A round with an intent stays: its commit may have been applied, and it goes on if the rollback is refused.
+    if migration.round().is_some() && migration.intent.is_none() {
+        rounds::discard(migration);
+    }
+    tasks::give_up(migration, "the table was rolled back");
+    migration.withdrawing = Some(reason);
+    migration.from = None;
+    migration.problem = None;
+    migration.tombstone = None;
+    if defects::is(Defect::RollbackWithoutWithdrawal) {
+        migration.phase = Phase::RolledBack;
+        return;
+    }
+    enter(migration, Phase::RollingBack);
+}
+
+/// Does something for each of many; what is refused for one does not hold up the others.
+pub(super) fn each<T: Item>(
+    state: &mut State,
+    items: &[T],
+    mut act: impl FnMut(&mut State, &T) -> Result<(), Problem>,
+) -> Answer {
+    let mut refused = Vec::new();
+    for item in items {
+        if let Err(problem) = act(state, item) {
+            refused.push((item.migration(), problem));
+        }
+    }
+    match (refused.len(), items.len()) {
+        (0, _) => Answer::Applied,
+        (1, 1) => Answer::Refused(refused.remove(0).1),
+        _ => Answer::Partly(refused),
+    }
+}
+
+/// Items of a bulk entry: each names a migration.
+pub(super) trait Item {
+    fn migration(&self) -> MigrationId;
+}
+
+impl Item for MigrationId {
+    fn migration(&self) -> MigrationId {
+        *self
+    }
+}
+
+impl Item for (MigrationId, Hash256) {
+    fn migration(&self) -> MigrationId {
+        self.0
+    }
+}

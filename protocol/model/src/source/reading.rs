@@ -1,0 +1,54 @@
+//! What a policy says about how a table's files are read, beyond its description.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::note::{Notes, SourceNote};
+
+/// How one table's files are read. The default reads them as Hive does.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ReadOptions {
+    /// Whether files in folders that are no partitions belong to the table.
+    pub subfolders: bool,
+    /// The encoding of text files, in place of the described one.
+    pub encoding: Option<String>,
+    /// New names of Parquet columns, by their exact spelling in the files.
+    pub names: BTreeMap<String, String>,
+    /// Whether timestamps that Parquet and Avro files store as instants are wanted as those. A plan has this in its formats instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub instants: bool,
+    /// Whether Parquet without a description keeps its files' types for instants, UUIDs and partition columns.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub file_types: bool,
+    /// Whether Spark reads them in Skein's place.
+    #[serde(default, skip_serializing_if = "super::SparkReading::is_never")]
+    pub spark: super::SparkReading,
+    /// Dropped columns, which need not be readable. An inspection and a plan keep only those that are not.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub dropped: Vec<String>,
+    /// The columns that inference starts from. Only the request for an inspection has them, and no plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub known: Option<Box<super::KnownColumns>>,
+}
+
+impl ReadOptions {
+    /// Whether the policy says nothing.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// One note for each option.
+    #[must_use]
+    pub fn notes(&self) -> Notes {
+        let subfolders = self.subfolders.then_some(SourceNote::ReadsSubfolders);
+        let encoding = self.encoding.clone().map(|encoding| SourceNote::ReadsEncoding { encoding });
+        let names =
+            self.names.iter().map(|(from, to)| SourceNote::ReadsColumnAs { from: from.clone(), to: to.clone() });
+        subfolders.into_iter().chain(encoding).chain(names).collect()
+    }
+}

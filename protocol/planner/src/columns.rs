@@ -1,0 +1,357 @@
+//! From the source's columns to the target's: lowers the policy's column rules, then finds partition fields and sort order.
+
+use skein_model::expr::{Expression, Kind};
+use skein_model::inspection::Inspection;
+use skein_model::note::{Notes, RuleNote, TargetNote, Warning};
+use skein_model::partitioning::{PartitionField, Transform};
+use skein_model::plan::{Conversion, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
+use skein_policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};
+use skein_policy::{IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules};
+
+use super::{conversion, masked_paths};
+pub(super) use skein_policy::rules::projection::same_name;
+
+/// Names that Iceberg's readers give to columns of their own: a file's name, a row's place in it, and so on.
+pub(super) const RESERVED: [&str; 7] =
+    ["_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number"];
+
+/// The mapping of one dataset's columns, and what was found on the way.
+#[derive(Debug, Default)]
+pub(super) struct Columns {
+    pub(super) target: Vec<TargetColumn>,
+    pub(super) partitioning: Vec<PartitionField>,
+    pub(super) sort: Vec<OrderBy>,
+    pub(super) masking: Masking,
+    /// Those of `problems` that are about masked values in the paths of source files.
+    pub(super) masked_paths: Vec<Problem>,
+    /// Source columns that lose values by a drop or a mask.
+    pub(super) withheld: Vec<String>,
+    /// Checks that an existing table's required columns need.
+    pub(super) required: Vec<SqlCheck>,
+    pub(super) notes: Notes,
+    pub(super) problems: Vec<Problem>,
+}
+
+pub(super) fn find<'a>(columns: &'a [SourceColumn], name: &str) -> Option<&'a SourceColumn> {
+    columns.iter().find(|column| same_name(&column.name, name))
+}
+
+impl Columns {
+    /// Maps the columns of one dataset.
+    pub(super) fn of(policy: &Policy, inspection: &Inspection) -> Self {
+        let mut columns = Self::default();
+        let schema = &policy.spec.schema_of(&inspection.dataset);
+        let mut projection = Projection::of(inspection);
+        for listed in schema.all() {
+            let what = format!("{} of {}", listed.key, listed.rule.column());
+            let is_unread = inspection.inputs.reading.dropped.iter().any(|name| name == listed.rule.column());
+            match (listed.rule.lower(&mut projection), listed.rule.if_missing()) {
+                (Ok(()), _) => projection.notes.extend(listed.rule.warning()),
+                (Err(NotLowered::Missing(_)), _) if is_unread && listed.key == "drop" => {}
+                (Err(NotLowered::Missing(why)), IfMissing::Skip) => {
+                    columns.notes.push(RuleNote::Skipped { rule: what, why: why.to_string() })
+                }
+                // Skipping a mask or a drop would publish values that the rule is meant to withhold.
+                (Err(NotLowered::InDocument(column)), IfMissing::Skip) if !matches!(listed.key, "mask" | "drop") => {
+                    columns.notes.push(RuleNote::SkippedWithoutFields { rule: what, column })
+                }
+                (Err(not), _) => columns.problems.push(problem(listed.key, listed.rule.column(), not)),
+            }
+        }
+        let mut all = std::mem::take(&mut projection.columns);
+        all.sort_by_key(|column| column.rank.unwrap_or(usize::MAX));
+        for column in &all {
+            columns.lower(schema, column, &projection);
+        }
+        columns.notes.append(&mut projection.notes);
+        if let Some(name) = policy.spec.target.origin_column.clone() {
+            let (data_type, doc) = (DataType::String, Some("The table that the row comes from".to_owned()));
+            columns.target.push(TargetColumn {
+                name,
+                data_type,
+                doc,
+                origin: Origin::Table,
+                conversion: Conversion::Add,
+            });
+        }
+        columns.check_unique();
+        columns.check_masking(inspection);
+        columns.masked_paths = masked_paths::problems(schema, inspection);
+        columns.problems.extend(columns.masked_paths.clone());
+        columns.note_reserved();
+        if let Some(layout) = inspection.inputs.existing.as_ref().and_then(|table| table.layout.as_ref().ok()) {
+            columns.fit_into(policy, inspection, layout);
+        } else {
+            columns.partition(policy, inspection);
+            columns.sort_by(&policy.spec.target.sort_by);
+        }
+        columns
+    }
+
+    /// Adds what rules have made of a column.
+    fn lower(&mut self, schema: &SchemaRules, column: &Projected, projection: &Projection<'_>) {
+        let parts = column.with_fields();
+        self.notes.extend(parts.iter().flat_map(|part| part.notes.iter()).cloned());
+        self.masking.hidden.extend(column.source.clone().filter(|_| parts.iter().any(|part| part.is_hidden)));
+        self.withheld
+            .extend(column.source.clone().filter(|_| parts.iter().any(|part| part.is_hidden || part.is_dropped)));
+        if column.is_dropped {
+            return;
+        }
+        match self.target_column(schema, column, projection) {
+            Ok(target) => self.target.push(target),
+            Err(not) => {
+                let rule = if column.cast.is_some() { "cast" } else { "the fields" };
+                self.problems.push(problem(rule, &column.path, not));
+            }
+        }
+    }
+
+    fn target_column(
+        &mut self,
+        schema: &SchemaRules,
+        column: &Projected,
+        projection: &Projection<'_>,
+    ) -> Result<TargetColumn, NotLowered> {
+        let (name, doc) = (column.name.clone(), column.doc.clone());
+        let computed = |sql: String| Origin::Computed { sql, replaces: column.source.clone() };
+        let (origin, from) = match &column.value {
+            _ if !column.fields.is_empty() => {
+                if column
+                    .with_fields()
+                    .iter()
+                    .any(|part| !part.fields.is_empty() && part.fields.iter().all(|field| field.is_dropped))
+                {
+                    return Err(NotLowered::unfit("no field of a struct is left", "drop the struct itself"));
+                }
+                let rebuilt = Expression::of_plan(&column.sql(), Kind::Row)
+                    .map_err(|errors| NotLowered::unfit(errors.to_string(), "compute the column instead"))?;
+                let (sql, data_type) = projection.typed(&rebuilt)?;
+                (computed(sql), data_type.unwrap_or_else(|| column.data_type.clone()))
+            }
+            ColumnValue::Source(_) => (Origin::Source { column: column.path.clone() }, column.data_type.clone()),
+            ColumnValue::Computed(sql) => (computed(sql.clone()), column.data_type.clone()),
+            ColumnValue::Constant(value) => {
+                let (origin, data_type) = (Origin::Constant { value: value.clone() }, column.data_type.clone());
+                return Ok(TargetColumn { name, data_type, doc, origin, conversion: Conversion::Add });
+            }
+        };
+        let is_computed = matches!(origin, Origin::Computed { .. });
+        let (data_type, conversion) = match &column.cast {
+            Some(to) if is_computed && conversion::natural(&from, &schema.types) == *to => {
+                (to.clone(), Conversion::Same)
+            }
+            Some(to) => {
+                let next = "change the cast in the policy, or leave the dataset out";
+                let conversion = conversion::cast(&from, to).map_err(|why| NotLowered::unfit(why, next))?;
+                let loss = if let Conversion::Cast { why } = &conversion { Some(why.clone()) } else { None };
+                self.notes.push(RuleNote::Cast { column: name.clone(), from: from.clone(), to: to.clone(), loss });
+                (to.clone(), conversion)
+            }
+            None => {
+                let (conversion, note) = conversion::natural_conversion(&name, &from, &schema.types);
+                self.notes.extend(note);
+                (conversion::natural(&from, &schema.types), conversion)
+            }
+        };
+        let conversion =
+            if is_computed && !matches!(conversion, Conversion::Cast { .. }) { Conversion::Add } else { conversion };
+        Ok(TargetColumn { name, data_type, doc, origin, conversion })
+    }
+
+    /// Finds the keys of keyed hashes, and the computed columns that read masked values.
+    fn check_masking(&mut self, inspection: &Inspection) {
+        for column in &self.target {
+            let Origin::Computed { sql, replaces } = &column.origin else { continue };
+            let expression = Expression::of_plan(sql, Kind::Row).expect("the planner has parsed it");
+            for key in expression.keys() {
+                match inspection.inputs.masking_keys.get(key) {
+                    Some(fingerprint) => drop(self.masking.keys.insert(key.to_owned(), fingerprint.clone())),
+                    None => self.problems.push(Problem::new(
+                        Code::RuleInapplicable,
+                        format!("keyed hash of {}", column.name),
+                        format!("the node's configuration has no masking key {key:?} that this team may use"),
+                        "correct the key's name, or add it to maskingKeys on every node",
+                    )),
+                }
+            }
+            let others = expression.columns().into_iter().filter(|read| Some(&read.name) != replaces.as_ref());
+            for read in others.filter(|read| self.masking.hides(&read.name)) {
+                self.notes.push(Warning::ComputedFromMasked {
+                    column: column.name.clone(),
+                    masked_column: read.name.clone(),
+                });
+            }
+        }
+    }
+
+    fn check_unique(&mut self) {
+        for (position, column) in self.target.iter().enumerate() {
+            if self.target[..position].iter().any(|earlier| same_name(&earlier.name, &column.name)) {
+                self.problems.push(Problem::duplicate_column(&column.name));
+            }
+        }
+        if self.target.is_empty() && self.problems.is_empty() {
+            let why = "no column is left";
+            self.problems.push(Problem::new(Code::RuleInapplicable, "drop", why, "drop fewer columns"));
+        }
+    }
+
+    fn note_reserved(&mut self) {
+        for column in self.target.iter().filter(|column| RESERVED.iter().any(|name| same_name(name, &column.name))) {
+            self.notes.push(RuleNote::ReservedName { column: column.name.clone() });
+        }
+    }
+
+    fn partition(&mut self, policy: &Policy, inspection: &Inspection) {
+        match &policy.spec.target.partitioning {
+            Partitioning::Mode(PartitioningMode::Keep) => self.keep_partitions(inspection),
+            Partitioning::Mode(PartitioningMode::None) => {
+                if inspection.columns.iter().any(|column| column.partition) {
+                    self.notes.push(TargetNote::PartitionColumnsBecomeOrdinary);
+                }
+                if !inspection.partitioning.is_empty() {
+                    self.notes.push(TargetNote::Unpartitioned);
+                }
+            }
+            Partitioning::Fields(fields) => {
+                for field in fields {
+                    self.partition_by(field);
+                }
+            }
+        }
+    }
+
+    fn keep_partitions(&mut self, inspection: &Inspection) {
+        for source in inspection.columns.iter().filter(|column| column.partition) {
+            let carried = self.target.iter().find(|column| column.origin.source_column() == Some(&source.name));
+            let Some(column) = carried else {
+                self.notes.push(TargetNote::PartitionColumnDropped { column: source.name.clone() });
+                continue;
+            };
+            self.partition_by(&PartitionBy { column: column.name.clone(), transform: Transform::Identity, name: None });
+        }
+        for field in &inspection.partitioning {
+            self.keep_field(field, inspection);
+        }
+    }
+
+    /// Keeps a partition field that the source has over one of its columns.
+    fn keep_field(&mut self, field: &PartitionField, inspection: &Inspection) {
+        if !inspection.columns.iter().any(|column| column.name == field.column) {
+            self.problems.push(Problem::new(
+                Code::RuleInapplicable,
+                format!("partition field {}", field.name),
+                format!("it is over {}, which is not a column but a part of one", field.column),
+                "say by what the target is partitioned, or partitioning: none",
+            ));
+            return;
+        }
+        let carried = self.target.iter().find(|column| column.origin.source_column() == Some(&field.column));
+        let Some(column) = carried else {
+            self.notes.push(TargetNote::PartitionFieldDropped {
+                transform: field.transform.to_string(),
+                column: field.column.clone(),
+            });
+            return;
+        };
+        // A field that has its column's name goes on having it.
+        let name = if field.name == field.column { column.name.clone() } else { field.name.clone() };
+        let column = column.name.clone();
+        self.partition_by(&PartitionBy { column, transform: field.transform, name: Some(name) });
+    }
+
+    fn partition_by(&mut self, field: &PartitionBy) {
+        let Some(column) = self.target.iter().find(|column| same_name(&column.name, &field.column)) else {
+            self.problems.push(missing("partitioning", &field.column));
+            return;
+        };
+        if !applies(field.transform, &column.data_type) {
+            let why = match &column.data_type {
+                DataType::Time | DataType::Uuid => "Skein does not partition by a time or a uuid".to_owned(),
+                other => format!("Iceberg has no such transform of {other}"),
+            };
+            self.problems.push(Problem::transform_does_not_fit(field.transform, &column.name, &why));
+            return;
+        }
+        let name = field.field_name();
+        let clash = self.target.iter().any(|other| same_name(&other.name, &name));
+        if clash && field.transform != Transform::Identity {
+            let why = "a column has the partition field's name";
+            let next = "give the field another name in the policy";
+            self.problems.push(Problem::new(Code::ColumnExists, format!("partition field {name}"), why, next));
+            return;
+        }
+        let column = column.name.clone();
+        self.partitioning.push(PartitionField { column, transform: field.transform, name });
+    }
+
+    fn sort_by(&mut self, terms: &[skein_policy::OrderBy]) {
+        for order in terms {
+            let Some(column) = self.target.iter().find(|column| same_name(&column.name, &order.column)) else {
+                self.problems.push(missing("sort order", &order.column));
+                continue;
+            };
+            if column.data_type.is_primitive() {
+                self.sort.push(term(order, &column.name));
+            } else {
+                self.problems.push(Problem::new(
+                    Code::RuleInapplicable,
+                    format!("sort order by {}", column.name),
+                    "lists, maps and structs have no order",
+                    "sort by a plain column",
+                ));
+            }
+        }
+    }
+}
+
+/// A term of an order, with its column's name as it is.
+pub(super) fn term(order: &skein_policy::OrderBy, column: &str) -> OrderBy {
+    OrderBy {
+        column: column.to_owned(),
+        descending: order.direction == skein_policy::Direction::Desc,
+        nulls_first: order.nulls == skein_policy::Nulls::First,
+    }
+}
+
+fn problem(rule: &str, column: &str, not: NotLowered) -> Problem {
+    match not {
+        NotLowered::Missing(Absent::Column) => missing(rule, column),
+        NotLowered::Missing(Absent::Other(why)) => Problem::rule_lacks_column(rule, column, &why),
+        NotLowered::InDocument(whole) => Problem::rule_does_not_fit(
+            rule,
+            column,
+            &format!("column {whole} has no fields, but its values may be JSON that contains this one"),
+            &format!("mask, drop or compute the whole column {whole}, or describe it as a struct"),
+        ),
+        NotLowered::Unfit(objection) => Problem::rule_does_not_fit(rule, column, &objection.why, &objection.next),
+        NotLowered::Refused(problem) => problem,
+    }
+}
+
+fn missing(rule: &str, column: &str) -> Problem {
+    Problem::rule_lacks_column(rule, column, "the dataset has no such column")
+}
+
+/// Iceberg's table of transforms and source types (table specification, "Partition transforms").
+fn applies(transform: Transform, data_type: &DataType) -> bool {
+    use DataType as T;
+    match transform {
+        Transform::Identity => data_type.is_primitive() && !data_type.has_time_or_uuid(),
+        Transform::Year | Transform::Month | Transform::Day => {
+            matches!(data_type, T::Date | T::Timestamp | T::TimestampTz)
+        }
+        Transform::Hour => matches!(data_type, T::Timestamp | T::TimestampTz),
+        Transform::Bucket(_) => matches!(
+            data_type,
+            T::Int | T::BigInt | T::Decimal { .. } | T::Date | T::Timestamp | T::TimestampTz | T::String | T::Binary
+        ),
+        Transform::Truncate(_) => {
+            matches!(data_type, T::Int | T::BigInt | T::Decimal { .. } | T::String | T::Binary)
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! Unites the tables of a merge, so that the rest of planning sees one source.
+
+use std::collections::BTreeMap;
+
+use skein_model::inspection::Inspection;
+use skein_model::note::{MergeNote, TypeInTable};
+use skein_model::omission::Omission;
+use skein_model::plan::merge::{partition_positions, united_file, united_path};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::SourceColumn;
+use skein_model::types::DataType;
+use skein_policy::{Policy, SchemaRules};
+
+use super::columns::{find, same_name};
+use super::{conversion, masked_paths};
+
+/// The union of `first` and `others`. It has the name and the documentation of `first`.
+#[must_use]
+pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Inspection {
+    let schema = policy.spec.schema_of(&first.dataset);
+    let mut union = Inspection {
+        described_by: first.described_by.without_acid(),
+        columns: Vec::new(),
+        files: Vec::new(),
+        other_formats: Vec::new(),
+        absent_columns: Default::default(),
+        problems: Vec::new(),
+        notes: Default::default(),
+        omissions: Default::default(),
+        ..first.clone()
+    };
+    let tables: Vec<Inspection> = std::iter::once(first).chain(others).collect();
+    for table in &tables {
+        let name = &table.dataset;
+        let own = table
+            .problems
+            .iter()
+            .map(|problem| Problem { what: format!("{name}: {}", problem.what), ..problem.clone() });
+        union.problems.extend(own);
+        union.notes.extend(table.notes.iter().map(|note| note.of_table(name)));
+        let omissions = table.omissions.entries().iter();
+        union.omissions.extend(omissions.map(|omission| Omission { table: Some(name.clone()), ..omission.clone() }));
+        if policy.spec.schema_of(name) != schema {
+            let why = format!(
+                "an exception gives it other column rules than {}, and rules apply to the union",
+                union.dataset
+            );
+            let next = "give all tables of a merge the same rules; `compute` with `coalesce` unites columns of different names";
+            union.problems.push(Problem::new(Code::RuleInapplicable, format!("merge of {name}"), why, next));
+        }
+        for (column, doc) in &table.documentation.columns {
+            union.documentation.columns.entry(column.clone()).or_insert_with(|| doc.clone());
+        }
+        for column in &table.columns {
+            if find(&union.columns, &column.name).is_none() {
+                add_column(&mut union, column, &tables, &schema);
+            }
+        }
+    }
+    union.columns.sort_by_key(|column| column.partition);
+    union.partitioned_columns = tables.iter().flat_map(masked_paths::partitioned_columns).cloned().collect();
+    union.partitioning.retain(|field| tables.iter().all(|table| table.partitioning.contains(field)));
+    for table in &tables {
+        let positions = partition_positions(&union.columns, &table.columns);
+        union.files.extend(table.files.iter().map(|file| united_file(&table.dataset, &positions, file)));
+        union.format = union.format.filter(|_| table.format.is_some());
+    }
+    union.files.sort_by(|one, other| one.path.cmp(&other.path));
+    union.absent_columns = absent_columns(&union, &tables);
+    union.inputs.merged = tables.iter().filter_map(Inspection::as_source).collect();
+    union
+}
+
+/// For each column that some files lack, their positions in the union.
+fn absent_columns(union: &Inspection, tables: &[Inspection]) -> BTreeMap<String, Vec<u32>> {
+    let positions: BTreeMap<&String, u32> = union.files.iter().map(|file| &file.path).zip(0..).collect();
+    let mut absent: BTreeMap<String, Vec<u32>> = BTreeMap::new();
+    for table in tables {
+        let united: Vec<u32> = table.files.iter().map(|file| positions[&united_path(&table.dataset, file)]).collect();
+        for column in &union.columns {
+            let files = match find(&table.columns, &column.name) {
+                None => united.clone(),
+                Some(own) => table
+                    .absent_columns
+                    .get(&own.name)
+                    .into_iter()
+                    .flatten()
+                    .map(|file| united[*file as usize])
+                    .collect(),
+            };
+            absent.entry(column.name.clone()).or_default().extend(files);
+        }
+    }
+    absent.retain(|_, files| !files.is_empty());
+    absent.values_mut().for_each(|files| files.sort_unstable());
+    absent
+}
+
+/// Adds the column that `first` is the first of.
+fn add_column(union: &mut Inspection, first: &SourceColumn, tables: &[Inspection], schema: &SchemaRules) {
+    let name = &first.name;
+    let found: Vec<_> = tables.iter().filter_map(|table| Some((&table.dataset, find(&table.columns, name)?))).collect();
+    let mut kinds = found.clone();
+    kinds.sort_by_key(|(_, column)| column.data_type.to_string());
+    kinds.dedup_by_key(|(_, column)| column.data_type.clone());
+    let types: Vec<TypeInTable> = kinds
+        .iter()
+        .map(|(table, column)| TypeInTable { data_type: column.data_type.clone(), table: (*table).clone() })
+        .collect();
+    let wide = kinds
+        .iter()
+        .try_fold(first.data_type.clone(), |wide, (_, column)| conversion::united(&wide, &column.data_type));
+    let is_ruled = schema
+        .all()
+        .iter()
+        .any(|one| matches!(one.key, "cast" | "drop" | "compute") && same_name(one.rule.column(), name));
+    let have_text =
+        kinds.iter().all(|(_, column)| column.data_type.is_primitive() && column.data_type != DataType::Binary);
+    let data_type = match wide {
+        Some(wide) => {
+            union.notes.extend((kinds.len() > 1).then(|| MergeNote::Widened {
+                column: name.clone(),
+                types,
+                to: wide.clone(),
+            }));
+            wide
+        }
+        None if is_ruled && have_text => {
+            union.notes.push(MergeNote::AsStrings { column: name.clone(), types });
+            DataType::String
+        }
+        None => {
+            let next = if have_text {
+                "cast, compute or drop the column: its rule then gets the values as strings"
+            } else {
+                "merge only tables that agree on it"
+            };
+            let why = format!("it is {}, and no type holds all these values", TypeInTable::list(&types));
+            union.problems.push(Problem::new(Code::RuleInapplicable, format!("merge of column {name}"), why, next));
+            first.data_type.clone()
+        }
+    };
+    if found.len() < tables.len() {
+        union.notes.push(MergeNote::InSomeTables {
+            column: name.clone(),
+            tables: found.len(),
+            all_tables: tables.len(),
+        });
+    }
+    let partition = found.len() == tables.len() && kinds.len() == 1 && found.iter().all(|(_, column)| column.partition);
+    if !partition && found.iter().any(|(_, column)| column.partition) {
+        union.notes.push(MergeNote::NoLongerPartition { column: name.clone() });
+    }
+    union.columns.push(SourceColumn { name: name.clone(), data_type, partition });
+}

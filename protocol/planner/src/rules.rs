@@ -1,0 +1,135 @@
+//! The policy's rules that remove rows, for one dataset: columns resolved, expressions rendered.
+
+use skein_model::expr::Expression;
+use skein_model::expr::typed::NotPlanned;
+use skein_model::inspection::Inspection;
+use skein_model::note::{Notes, RuleNote};
+use skein_model::plan::{PlannedRule, Rule};
+use skein_model::problem::{Code, Problem};
+use skein_model::types::DataType;
+use skein_policy::{CleanRule, IfMissing, KeepOne, Policy, Upsert};
+
+use super::columns::{Columns, find, same_name, term};
+
+/// Planned rules, and what was found on the way.
+#[derive(Debug, Default)]
+pub(super) struct Rules {
+    pub(super) rules: Vec<PlannedRule>,
+    pub(super) notes: Notes,
+    pub(super) problems: Vec<Problem>,
+}
+
+pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns) -> Rules {
+    let mut rules = Rules::default();
+    if let Some(filter) = &policy.spec.filter {
+        rules.filter(filter, inspection);
+    }
+    for (index, rule) in policy.spec.clean.iter().enumerate() {
+        let id = format!("clean[{index}]");
+        match rule {
+            CleanRule::DropDuplicates(_) => rules.rules.push(PlannedRule { id, rule: Rule::DropExactDuplicates }),
+            CleanRule::KeepOne(keep) => rules.keep_one(id, index, keep, inspection),
+        }
+    }
+    let orders = rules
+        .rules
+        .iter()
+        .flat_map(|planned| if let Rule::KeepOne { order, .. } = &planned.rule { order.as_slice() } else { &[] });
+    for term in orders.filter(|term| columns.masking.hides(&term.column)) {
+        let why = "the column is masked, and the values of an order are written to scratch files";
+        rules.problems.push(Problem::new(
+            Code::RuleInapplicable,
+            format!("keepOne: order by {}", term.column),
+            why,
+            "order by another column",
+        ));
+    }
+    if let Some(upsert) = &policy.spec.target.upsert {
+        rules.upsert(upsert, columns);
+    }
+    let keyed = rules.rules.iter().filter(|rule| matches!(rule.rule, Rule::KeepOne { .. })).count();
+    if keyed > 1 {
+        rules.problems.push(Problem::new(
+            Code::RuleInapplicable,
+            "clean",
+            "only one keepOne rule can work on a dataset",
+            "move the second into a policy of its own, over the first one's target",
+        ));
+    }
+    rules
+}
+
+impl Rules {
+    fn upsert(&mut self, upsert: &Upsert, columns: &Columns) {
+        let mut exact = |name: &String| {
+            let found = columns.target.iter().find(|column| same_name(&column.name, name));
+            let (code, why) = match found {
+                Some(column) if column.data_type.is_primitive() => return column.name.clone(),
+                Some(_) => (Code::RuleInapplicable, "arrays, maps and structs are no keys and have no order"),
+                None => (Code::ColumnMissing, "the target has no such column"),
+            };
+            self.problems.push(Problem::new(
+                code,
+                format!("upsert by {name}"),
+                why,
+                "name a primitive column of the target",
+            ));
+            name.clone()
+        };
+        let key = upsert.key.iter().map(&mut exact).collect();
+        let order = upsert.order_by.iter().map(|order| term(order, &exact(&order.column))).collect();
+        self.rules.push(PlannedRule { id: "upsert".to_owned(), rule: Rule::Upsert { key, order } });
+    }
+
+    fn filter(&mut self, filter: &Expression, inspection: &Inspection) {
+        let columns: Vec<(&str, &DataType)> =
+            inspection.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
+        match filter.planned(&columns) {
+            Ok(sql) => {
+                self.notes.push(RuleNote::Filter { sql: sql.clone() });
+                self.rules.push(PlannedRule { id: "filter".to_owned(), rule: Rule::Filter { sql } });
+            }
+            Err(NotPlanned::Columns(unknown)) => self.problems.push(Problem::new(
+                Code::ColumnMissing,
+                "filter",
+                unknown.to_string(),
+                "correct the filter, or leave the dataset out",
+            )),
+            Err(NotPlanned::Meaning(objection)) => {
+                self.problems.push(Problem::new(Code::RuleInapplicable, "filter", objection.why, objection.next));
+            }
+        }
+    }
+
+    fn keep_one(&mut self, id: String, position: usize, keep: &KeepOne, inspection: &Inspection) {
+        let named = keep.key.iter().chain(keep.order_by.iter().map(|order| &order.column));
+        let missing: Vec<&String> = named.filter(|name| find(&inspection.columns, name).is_none()).collect();
+        if !missing.is_empty() {
+            let list = missing.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
+            match keep.if_missing {
+                IfMissing::Skip => self.notes.push(RuleNote::SkippedWithoutColumns {
+                    rule: id,
+                    columns: missing.into_iter().cloned().collect(),
+                }),
+                IfMissing::Refuse => self.problems.push(Problem::keep_one_lacks_column(position, &list)),
+            }
+            return;
+        }
+        let exact =
+            |name: &String| find(&inspection.columns, name).map_or_else(String::new, |column| column.name.clone());
+        for order in &keep.order_by {
+            let column = find(&inspection.columns, &order.column);
+            if column.is_some_and(|column| !column.data_type.is_primitive()) {
+                self.problems.push(Problem::new(
+                    Code::RuleInapplicable,
+                    format!("{id}: order by {}", order.column),
+                    "lists, maps and structs have no order",
+                    "order by a plain column",
+                ));
+            }
+        }
+        let key = keep.key.iter().map(exact).collect();
+        let order = keep.order_by.iter().map(|order| term(order, &exact(&order.column))).collect();
+        self.rules.push(PlannedRule { id, rule: Rule::KeepOne { key, order } });
+    }
+}

@@ -1,0 +1,198 @@
+//! Cuts a source into stages and batches.
+//!
+//! In: the source's files and the rules. Out: [`Stage`]s. A batch never holds files of two partitions in part, so
+//! that exact duplicates (which share a partition) meet in one batch.
+
+use skein_model::lifecycle::overlap_key;
+use skein_model::note::WorkNote;
+use skein_model::plan::{Batch, BatchInput, PlannedRule, Rule, Stage, StageKind};
+use skein_model::source::{SourceColumn, SourceFile};
+
+/// Least bytes of source in a batch, as far as there are that many: smaller ones cost more in files and entries than
+/// they gain.
+const LEAST_BATCH_BYTES: u64 = 32 << 20;
+/// Most bytes of source in a batch of files that can be cut anywhere: what is lost when a node dies.
+const MOST_BATCH_BYTES: u64 = 256 << 20;
+/// A large source is cut into about this many batches at least.
+const BATCHES_PER_SOURCE: u64 = 64;
+/// Most rows whose identities one batch remembers at once, 16 bytes each in a hash set: about 300 MB.
+const MOST_REMEMBERED_ROWS: u64 = 8 << 20;
+/// Rows of identities in one range, sorted in memory: about 50 bytes each.
+const ROWS_PER_RANGE: u64 = 2 << 20;
+/// Bytes of a row in formats that do not tell their rows; low, so that rows are over-estimated.
+const BYTES_PER_UNCOUNTED_ROW: u64 = 24;
+/// Most ranges: each is an open file of every identifying batch.
+const MOST_RANGES: u64 = 256;
+
+/// The stages of a plan, and what people should know of them.
+pub(super) fn stages(
+    files: &[SourceFile],
+    columns: &[SourceColumn],
+    rules: &[PlannedRule],
+) -> (Vec<Stage>, Option<WorkNote>) {
+    let exact = rules.iter().any(|rule| rule.rule == Rule::DropExactDuplicates);
+    let keyed = rules.iter().any(|rule| matches!(rule.rule, Rule::KeepOne { .. } | Rule::Upsert { .. }));
+    let partitions = partitions(files, columns);
+    let fits =
+        partitions.iter().all(|files| files.iter().map(|(_, file)| rows(file)).sum::<u64>() <= MOST_REMEMBERED_ROWS);
+    let write = |batches| Stage { kind: StageKind::Write, batches };
+    if !keyed && (!exact || fits) {
+        let batches = if exact { group(&partitions, files) } else { cut(files) };
+        return (vec![write(batches)], None);
+    }
+    let all_rows: u64 = files.iter().map(rows).sum();
+    let ranges = all_rows.div_ceil(ROWS_PER_RANGE).clamp(1, MOST_RANGES);
+    let ranges = u32::try_from(ranges).expect("it was clamped");
+    let resolve = (0..ranges).map(|range| Batch { range: Some(range), ..Batch::default() }).collect::<Vec<_>>();
+    let batches = cut(files);
+    let stages = vec![
+        Stage { kind: StageKind::Identify { ranges }, batches: batches.clone() },
+        Stage { kind: StageKind::Resolve, batches: if files.is_empty() { Vec::new() } else { resolve } },
+        write(batches),
+    ];
+    (stages, Some(WorkNote::DeduplicationStages { has_keys: keyed }))
+}
+
+/// Adds the work on an upsert's target to the three stages of its source: its keys are matched, and its files with rows that lose
+/// are rewritten. These files are numbered after the source's `first`.
+pub(super) fn add_target(stages: &mut Vec<Stage>, first: usize, files: &[SourceFile]) {
+    let [Stage { kind: StageKind::Identify { ranges }, .. }, _, write] = stages.as_mut_slice() else { return };
+    if first == 0 || files.is_empty() {
+        return;
+    }
+    let whole: Vec<_> = (index(first)..).zip(files).map(|file| vec![file]).collect();
+    let (kind, batches) = (StageKind::Match { ranges: *ranges }, group(&whole, files));
+    write.batches.extend(batches.iter().cloned());
+    stages.insert(1, Stage { kind, batches });
+}
+
+fn rows(file: &SourceFile) -> u64 {
+    file.rows.unwrap_or_else(|| file.bytes.div_ceil(BYTES_PER_UNCOUNTED_ROW))
+}
+
+fn index(position: usize) -> u32 {
+    u32::try_from(position).expect("a table has fewer than 2^32 files")
+}
+
+pub(super) fn batch_bytes(files: &[SourceFile]) -> u64 {
+    let bytes: u64 = files.iter().map(|file| file.bytes).sum();
+    (bytes / BATCHES_PER_SOURCE).clamp(LEAST_BATCH_BYTES, MOST_BATCH_BYTES)
+}
+
+/// The sets of files that can hold equal rows, in the order of the first file of each.
+fn partitions<'a>(files: &'a [SourceFile], columns: &[SourceColumn]) -> Vec<Vec<(u32, &'a SourceFile)>> {
+    let mut groups: Vec<Vec<(u32, &SourceFile)>> = Vec::new();
+    let mut places: std::collections::BTreeMap<&[Option<String>], usize> = std::collections::BTreeMap::new();
+    for (position, file) in files.iter().enumerate() {
+        let place = *places.entry(overlap_key(columns, &file.partition)).or_insert_with(|| {
+            groups.push(Vec::new());
+            groups.len() - 1
+        });
+        groups[place].push((index(position), file));
+    }
+    groups
+}
+
+/// Whole partitions, put together up to the size of a batch and the number of rows that it can remember.
+fn group(partitions: &[Vec<(u32, &SourceFile)>], files: &[SourceFile]) -> Vec<Batch> {
+    let most = batch_bytes(files);
+    let mut batches = Vec::new();
+    let mut open = Building::default();
+    for partition in partitions {
+        let bytes: u64 = partition.iter().map(|(_, file)| file.bytes).sum();
+        let rows: u64 = partition.iter().map(|(_, file)| self::rows(file)).sum();
+        if open.bytes > 0 && (open.bytes + bytes > most || open.estimated + rows > MOST_REMEMBERED_ROWS) {
+            batches.push(std::mem::take(&mut open).build());
+        }
+        for (position, file) in partition {
+            open.add(BatchInput { file: *position, row_groups: None }, file.bytes, file.rows, self::rows(file));
+        }
+    }
+    if !open.inputs.is_empty() {
+        batches.push(open.build());
+    }
+    batches
+}
+
+/// Files one after the other; large ones are cut between row groups.
+fn cut(files: &[SourceFile]) -> Vec<Batch> {
+    cut_some(files, |_| true, true)
+}
+
+/// The same of the files that are `wanted`. Each stays whole unless it `may_be_cut`.
+pub(super) fn cut_some(files: &[SourceFile], wanted: impl Fn(&SourceFile) -> bool, may_be_cut: bool) -> Vec<Batch> {
+    let most = batch_bytes(files);
+    let mut batches = Vec::new();
+    let mut open = Building::default();
+    for (position, file) in files.iter().enumerate().filter(|(_, file)| wanted(file)) {
+        for (input, bytes, rows) in pieces(index(position), file, if may_be_cut { most } else { u64::MAX }) {
+            if open.bytes > 0 && open.bytes + bytes > most {
+                batches.push(std::mem::take(&mut open).build());
+            }
+            open.add(input, bytes, rows, rows.unwrap_or(0));
+        }
+    }
+    if !open.inputs.is_empty() {
+        batches.push(open.build());
+    }
+    batches
+}
+
+/// A batch of one input.
+pub(super) fn batch_of(input: BatchInput, file: &SourceFile) -> Batch {
+    let of_groups = |(first, count): (u32, u32)| file.row_groups.iter().skip(first as usize).take(count as usize).sum();
+    let rows = input.row_groups.map(of_groups).or(file.rows);
+    let share = u128::from(file.bytes) * u128::from(rows.unwrap_or(1)) / u128::from(file.rows.unwrap_or(1).max(1));
+    Batch { inputs: vec![input], rows, bytes: u64::try_from(share).unwrap_or(file.bytes), ..Batch::default() }
+}
+
+fn pieces(position: u32, file: &SourceFile, most: u64) -> Vec<(BatchInput, u64, Option<u64>)> {
+    let whole = |file: &SourceFile| vec![(BatchInput { file: position, row_groups: None }, file.bytes, file.rows)];
+    let Some(all_rows) = file.rows.filter(|rows| *rows > 0 && file.bytes > most && file.row_groups.len() > 1) else {
+        return whole(file);
+    };
+    let bytes_of = |rows: u64| {
+        u64::try_from(u128::from(file.bytes) * u128::from(rows) / u128::from(all_rows)).unwrap_or(file.bytes)
+    };
+    let mut pieces = Vec::new();
+    let (mut first, mut count, mut rows) = (0_u32, 0_u32, 0_u64);
+    for group in &file.row_groups {
+        if count > 0 && bytes_of(rows + group) > most {
+            pieces.push((BatchInput { file: position, row_groups: Some((first, count)) }, bytes_of(rows), Some(rows)));
+            (first, count, rows) = (first + count, 0, 0);
+        }
+        count += 1;
+        rows += group;
+    }
+    pieces.push((BatchInput { file: position, row_groups: Some((first, count)) }, bytes_of(rows), Some(rows)));
+    pieces
+}
+
+#[derive(Default)]
+struct Building {
+    inputs: Vec<BatchInput>,
+    bytes: u64,
+    estimated: u64,
+    rows: Option<u64>,
+    uncounted: bool,
+}
+
+impl Building {
+    fn add(&mut self, input: BatchInput, bytes: u64, rows: Option<u64>, estimated: u64) {
+        self.inputs.push(input);
+        self.bytes += bytes;
+        self.estimated += estimated;
+        match rows {
+            Some(rows) => *self.rows.get_or_insert(0) += rows,
+            None => self.uncounted = true,
+        }
+    }
+
+    fn build(self) -> Batch {
+        let rows = if self.uncounted { None } else { self.rows };
+        Batch { inputs: self.inputs, rows, bytes: self.bytes, ..Batch::default() }
+    }
+}
+
+#[cfg(test)]
+mod tests;

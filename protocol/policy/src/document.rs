@@ -1,0 +1,321 @@
+//! The policy document as types.
+//!
+//! Holds: [`Policy`], [`Metadata`], [`Spec`]. The parts of the specification have modules of their own.
+//! The documentation of types and fields becomes the JSON Schema's.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use skein_model::expr::{Expression, Kind as ExpressionKind};
+use skein_model::ids::{PolicyName, TableName};
+use skein_model::plan::PlanSource;
+use skein_model::problem::{Code, Problem};
+use skein_model::source::{ReadOptions, SourceFormat, SparkReading};
+
+use super::clean::CleanRule;
+use super::criteria::{Approval, Example, Rejects, Run, Validate};
+use super::error::{Path, PolicyCode};
+use super::follow::Follow;
+use super::rules::{Exception, SchemaRules};
+use super::selection::Source;
+use super::target::Target;
+use super::yaml::decode::{Decode, Decoder};
+use super::yaml::names;
+use super::yaml::tree::Node;
+use super::yaml::values::choice;
+use crate::spark::SparkEngine;
+
+/// How a set of datasets is migrated.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Policy {
+    /// Version of the document's form.
+    pub api_version: ApiVersion,
+    /// Kind of the document.
+    pub kind: Kind,
+    /// The policy's name and owner.
+    pub metadata: Metadata,
+    /// The policy's source, target, rules and checks.
+    pub spec: Spec,
+}
+
+choice! {
+    /** Version of the document's form. */
+    ApiVersion {
+        /** The first. */
+        V1 = "skein/v1",
+    } default V1
+}
+
+choice! {
+    /** Kind of the document. */
+    Kind {
+        /** A migration policy. */
+        MigrationPolicy = "MigrationPolicy",
+    } default MigrationPolicy
+}
+
+/// The policy's name and owner.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Metadata {
+    /// Unique in a fleet: 1 to 63 lower-case letters, digits and inner hyphens.
+    #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
+    pub name: PolicyName,
+    /// The team or person whose datasets these are; they approve its plans.
+    #[schemars(regex(pattern = r"^[A-Za-z0-9][A-Za-z0-9_.:/@+-]{0,127}$"))]
+    pub owner: String,
+    /// Labels to find it by. Their values are strings.
+    #[serde(default)]
+    pub labels: BTreeMap<String, String>,
+    /// Its purpose, in a sentence or two.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub description: Option<String>,
+}
+
+/// The policy's source, target, rules and checks. Rows are read, pass `filter`, `clean` and `schema`, are written, and pass
+/// `validate`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Spec {
+    /// Where the data comes from, and which datasets.
+    pub source: Source,
+    /// The target tables.
+    pub target: Target,
+    /// How it is moved.
+    #[serde(default)]
+    pub strategy: Strategy,
+    /// Gives tables to a Spark cluster. By default Skein's own engine copies them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spark: Option<super::SparkEngine>,
+    /// Rules about columns.
+    #[serde(default)]
+    pub schema: SchemaRules,
+    /// Datasets whose columns have rules of their own; the first that a dataset matches goes for it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exceptions: Vec<Exception>,
+    /// Rules that remove duplicates, in the order in which they work.
+    #[serde(default)]
+    pub clean: Vec<CleanRule>,
+    /// A boolean expression over the source's columns, partition columns included. Rows for which it is true are kept;
+    /// those for which it is false or null are not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub filter: Option<Expression>,
+    /// Checks that must hold before a table is published.
+    #[serde(default)]
+    pub validate: Validate,
+    /// Where rows go that break a rule. Without it, such a row stops its table.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejects: Option<Rejects>,
+    /// Rows with what the rules must make of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub examples: Vec<Example>,
+    /// Keeps published tables equal to their sources while these are still written.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow: Option<Follow>,
+    /// Verifies published tables on a schedule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verify: Option<super::Verify>,
+    /// How tables are handed over to their writers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cutover: Option<super::CutoverRules>,
+    /// What the agent may do without a person.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub agent: Option<AgentRules>,
+    /// The approvals that a plan needs.
+    #[serde(default)]
+    pub approval: Approval,
+    /// How much may be used, and in which order.
+    #[serde(default)]
+    pub run: Run,
+}
+
+impl Spec {
+    /// Each set of column rules with its place in the document.
+    pub(super) fn schemas(&self) -> impl Iterator<Item = (Path, &SchemaRules)> {
+        let exceptions = self.exceptions.iter().enumerate();
+        let exceptions =
+            exceptions.map(|(index, one)| (Path::of("spec.exceptions").item(index).key("schema"), &one.schema));
+        std::iter::once((Path::of("spec.schema"), &self.schema)).chain(exceptions)
+    }
+
+    /// What the policy may say and probably does not mean, each with its place.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let all = self.schemas().flat_map(|(at, schema)| {
+            schema
+                .all()
+                .into_iter()
+                .filter_map(move |one| Some(format!("{}: {}", at.key(one.key).item(one.index), one.rule.warning()?)))
+        });
+        self.mask_warnings().into_iter().chain(all).collect()
+    }
+
+    /// How the files of `dataset` are listed and inspected.
+    #[must_use]
+    pub fn reading_of(&self, dataset: &TableName) -> ReadOptions {
+        let instants = self.schema_of(dataset).types.timestamp == super::TimestampRule::TimestampTz;
+        let dropped = self.schema_of(dataset).drop.iter().map(|rule| rule.column.clone()).collect();
+        let spark = if self.spark_for(dataset).is_some() { SparkReading::IfUnreadable } else { SparkReading::Never };
+        ReadOptions { instants, spark, dropped, ..self.source.reading_of(dataset) }
+    }
+
+    /// Whether its tables take their sources' names at the cut-over.
+    #[must_use]
+    pub fn renames(&self) -> bool {
+        self.cutover.as_ref().is_some_and(|rules| rules.rename)
+    }
+
+    /// What happens to the columns of `dataset`.
+    #[must_use]
+    pub fn schema_of(&self, dataset: &TableName) -> Cow<'_, SchemaRules> {
+        let exception = self.exceptions.iter().find(|exception| exception.matches(dataset));
+        exception.map_or(Cow::Borrowed(&self.schema), |exception| exception.rules(&self.schema))
+    }
+}
+
+choice! {
+    /** How the data is moved. */
+    Strategy {
+        /** The plan chooses for each dataset, and says why. */
+        Auto = "auto",
+        /** Rows and values as they are, into new files; refused together with rules that change them. */
+        Copy = "copy",
+        /** Rows through the policy's rules. */
+        Transform = "transform",
+        /** All selected tables with the same target name become one table. */
+        Merge = "merge",
+        /** Parquet files become the table's where they are, with proof. `auto` never chooses it. */
+        Adopt = "adopt",
+        /** Nothing is written: each target exists, and is compared with its source under the rules. */
+        Compare = "compare",
+    } default Auto
+}
+
+super::yaml::keys::keys! {
+    /// What the agent may do without a person.
+    AgentRules {
+        defaults {
+            /// The proposals that are accepted at once.
+            "accept" as "Accept at once" => accept: AutoAccept,
+        }
+    }
+}
+
+choice! {
+    /** The proposals that are accepted at once. */
+    AutoAccept {
+        /** None: each waits for a person. */
+        Never = "never",
+        /** Those for stuck tables that lose no row and no value, rest on no guess, and come from rules and not from a model. */
+        Lossless = "lossless",
+    } default Never
+}
+
+impl Decode for Policy {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        decoder.object(node, |fields| Self {
+            api_version: fields.required("apiVersion"),
+            kind: fields.required("kind"),
+            metadata: fields.required("metadata"),
+            spec: fields.required("spec"),
+        })
+    }
+
+    fn blank() -> Self {
+        Self {
+            api_version: ApiVersion::default(),
+            kind: Kind::default(),
+            metadata: Metadata::blank(),
+            spec: Spec::blank(),
+        }
+    }
+}
+
+impl Decode for Metadata {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        let owner = |node: &Node, decoder: &mut Decoder<'_>| {
+            decoder.parse(node, PolicyCode::PolicyBadName, names::owner).unwrap_or_default()
+        };
+        let description =
+            |node: &Node, decoder: &mut Decoder<'_>| decoder.parse(node, PolicyCode::PolicyOutOfRange, names::prose);
+        decoder.object(node, |fields| Self {
+            name: fields.required("name"),
+            owner: fields.with("owner", owner).unwrap_or_else(|| fields.required("owner")),
+            labels: fields.or("labels", BTreeMap::new()),
+            description: fields.with("description", description).flatten(),
+        })
+    }
+
+    fn blank() -> Self {
+        Self { name: PolicyName::blank(), owner: String::new(), labels: BTreeMap::new(), description: None }
+    }
+}
+
+impl Decode for Spec {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        let filter = |node: &Node, decoder: &mut Decoder<'_>| decoder.predicate(node, ExpressionKind::Row);
+        decoder.object(node, |fields| Self {
+            source: fields.required("source"),
+            target: fields.required("target"),
+            strategy: fields.or("strategy", Strategy::default()),
+            spark: fields.optional("spark"),
+            schema: fields.or("schema", SchemaRules::default()),
+            exceptions: fields.or("exceptions", Vec::new()),
+            clean: fields.or("clean", Vec::new()),
+            filter: fields.with("filter", filter).flatten(),
+            validate: fields.or("validate", Validate::default()),
+            rejects: fields.optional("rejects"),
+            examples: fields.or("examples", Vec::new()),
+            follow: fields.optional("follow"),
+            verify: fields.optional("verify"),
+            cutover: fields.optional("cutover"),
+            agent: fields.optional("agent"),
+            approval: fields.or("approval", Approval::default()),
+            run: fields.or("run", Run::default()),
+        })
+    }
+
+    fn blank() -> Self {
+        Self {
+            source: Source::blank(),
+            target: Target::blank(),
+            strategy: Strategy::default(),
+            spark: None,
+            schema: SchemaRules::default(),
+            exceptions: Vec::new(),
+            clean: Vec::new(),
+            filter: None,
+            validate: Validate::default(),
+            rejects: None,
+            examples: Vec::new(),
+            follow: None,
+            verify: None,
+            cutover: None,
+            agent: None,
+            approval: Approval::default(),
+            run: Run::default(),
+        }
+    }
+}
+
+impl Spec {
+    /// The Spark that may work on `dataset`. Only an inspection tells whether `only_unreadable` leaves it out.
+    #[must_use]
+    pub fn spark_for(&self, dataset: &TableName) -> Option<&SparkEngine> {
+        let spark = self.spark.as_ref()?;
+        (spark.tables.is_empty() || spark.tables.iter().any(|glob| glob.matches(dataset))).then_some(spark)
+    }
+
+    /// The problem if Spark has read a published table, and the policy no longer gives it to Spark.
+    #[must_use]
+    pub fn lack_of_spark(&self, table: &PlanSource) -> Option<Problem> {
+        let (SourceFormat::Opaque(format), None) = (&table.format, self.spark_for(&table.dataset)) else { return None };
+        let what = "The policy no longer gives the table to Spark";
+        let why = format!("Skein cannot read {}", format.what);
+        let next = "Set spec.spark for it again; the published rows stay";
+        Some(Problem::new(Code::FormatUnsupported, what, why, next).of(&table.dataset))
+    }
+}

@@ -1,0 +1,143 @@
+//! The parts of a policy about the end of a migration: scheduled verifications, and the cut-over.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::HOUR;
+use crate::quantity::TimeLimit;
+use crate::yaml::decode::{Decode, Decoder};
+use crate::yaml::tree::Node;
+use crate::yaml::values::choice;
+
+const DAY_SECONDS: u64 = 24 * 3_600;
+
+/// Skein compares each published table with its source again and again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+pub struct Verify {
+    /// The time between two verifications of a table.
+    pub every: TimeLimit,
+    /// Whether metadata alone is compared.
+    pub quick: bool,
+}
+
+impl Default for Verify {
+    fn default() -> Self {
+        Self { every: TimeLimit::of_seconds(7 * DAY_SECONDS), quick: false }
+    }
+}
+
+impl Decode for Verify {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        let usual = Self::default();
+        decoder.object(node, |fields| Self {
+            every: fields.or("every", usual.every),
+            quick: fields.or("quick", usual.quick),
+        })
+    }
+
+    fn blank() -> Self {
+        Self::default()
+    }
+}
+
+/// How `skein cutover` hands tables over to their writers.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+pub struct CutoverRules {
+    /// The way in which the writers are stopped.
+    pub stop: StopWriters,
+    /// How long the source must stay unchanged after the writers were stopped.
+    pub quiet: TimeLimit,
+    /// How long writers wait at most. After that they go on with the source, and so does following.
+    pub timeout: TimeLimit,
+    /// The time between the hand-over and the earliest `skein retire`.
+    pub probation: TimeLimit,
+    /// Whether the Iceberg table takes the source's name. Both must be in one metastore whose connection allows it.
+    pub rename: bool,
+    /// The items of a table's readiness that must be met before its cut-over begins. The others only warn.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub require: Vec<ReadinessKey>,
+}
+
+choice! {
+    /** An item of a table's readiness for its cut-over. */
+    ReadinessKey {
+        /** It equalled its source at the last poll, sync or verification. */
+        InStep = "inStep",
+        /** A full verification since its last round says `equal`. */
+        Verified = "verified",
+        /** Scans of its consumers are recorded, and have understood every file. */
+        ConsumersScanned = "consumersScanned",
+        /** They found no writer that needs an edit. */
+        WritersMoved = "writersMoved",
+        /** They found no reader that needs one. */
+        ReadersMoved = "readersMoved",
+        /** No view on it needs one. */
+        Views = "views",
+        /** It has no grants, or they go with its name. */
+        Grants = "grants",
+        /** Its timestamps keep their meaning. */
+        Timestamps = "timestamps",
+        /** A source that gives up its name is an external table. */
+        External = "external",
+        /** The engines are set up for Iceberg. Skein cannot see that, so it cannot be required. */
+        Engines = "engines",
+        /** The catalog and the connection can do what the hand-over needs. */
+        Catalog = "catalog",
+    } default InStep
+}
+
+impl ReadinessKey {
+    /// The value of `require` in the policies that Skein writes: the items whose neglect changes or erases rows.
+    /// `init`, `assess`, the console and Backstage all take it from here.
+    pub const RECOMMENDED: [Self; 5] =
+        [Self::ConsumersScanned, Self::WritersMoved, Self::Views, Self::Timestamps, Self::External];
+
+    /// [`Self::RECOMMENDED`] as a YAML list on one line.
+    #[must_use]
+    pub fn recommended_yaml() -> String {
+        format!("[{}]", Self::RECOMMENDED.map(Self::as_str).join(", "))
+    }
+}
+
+choice! {
+    /** Who stops the writers of a source. */
+    StopWriters {
+        /** People do, and one of them confirms it. */
+        Confirm = "confirm",
+        /** The command that the source's connection has for it. */
+        Command = "command",
+    } default Confirm
+}
+
+impl Default for CutoverRules {
+    fn default() -> Self {
+        Self {
+            stop: StopWriters::Confirm,
+            quiet: TimeLimit::of_seconds(15 * 60),
+            timeout: HOUR,
+            probation: TimeLimit::of_seconds(14 * DAY_SECONDS),
+            rename: false,
+            require: Vec::new(),
+        }
+    }
+}
+
+impl Decode for CutoverRules {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        let usual = Self::default();
+        decoder.object(node, |fields| Self {
+            stop: fields.or("stop", usual.stop),
+            quiet: fields.or("quiet", usual.quiet),
+            timeout: fields.or("timeout", usual.timeout),
+            probation: fields.or("probation", usual.probation),
+            rename: fields.or("rename", usual.rename),
+            require: fields.or("require", Vec::new()),
+        })
+    }
+
+    fn blank() -> Self {
+        Self::default()
+    }
+}

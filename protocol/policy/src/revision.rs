@@ -1,0 +1,158 @@
+//! What a new version of a policy changes for a dataset.
+//!
+//! In: the versions before and after. Out: whether a dataset is migrated as before, so that its plan, its approvals and its finished
+//! batches stand. Not here: which datasets are selected, and the names of their targets (`planner`).
+
+use std::collections::BTreeMap;
+
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+
+use super::ColumnGlob;
+use super::Follow;
+use super::criteria::Run;
+use super::document::{Policy, Spec};
+use super::rules::SchemaRules;
+use super::spark::SparkEngine;
+use super::target::NameTemplate;
+use super::witness::Witness;
+
+/// Two versions of a policy.
+#[derive(Debug)]
+pub struct Revision {
+    before: Spec,
+    after: Spec,
+    /// Whether what goes for all datasets is the same.
+    same_for_all: bool,
+}
+
+impl Revision {
+    /// Compares two versions.
+    #[must_use]
+    pub fn of(before: Policy, after: Policy) -> Self {
+        let same_for_all = general(before.clone()) == general(after.clone());
+        Self { before: before.spec, after: after.spec, same_for_all }
+    }
+
+    /// Hash of what a policy says is done with `dataset`. It is the same with and without `follow` and `spark`.
+    #[must_use]
+    pub fn key(policy: &Policy, dataset: &TableName) -> Hash256 {
+        let mut spec =
+            Spec { follow: None, examples: Vec::new(), approval: Default::default(), ..general(policy.clone()).spec };
+        let read = policy.spec.source.read.iter().filter(|rule| rule.datasets.iter().any(|glob| glob.matches(dataset)));
+        spec.source.read = read.map(|rule| super::ReadRule { datasets: Vec::new(), ..rule.clone() }).collect();
+        let own = (policy.spec.schema_of(dataset), tolerated(&policy.spec, dataset).collect::<Vec<_>>());
+        Hash256::of_document(&(spec, own)).expect("a policy always has a JSON form")
+    }
+
+    /// True when nothing changes in what is done with `dataset`, and in who approves it.
+    #[must_use]
+    pub fn leaves(&self, dataset: &TableName) -> bool {
+        self.same_for_all
+            && self.before.schema_of(dataset) == self.after.schema_of(dataset)
+            && self.before.source.reading_of(dataset) == self.after.source.reading_of(dataset)
+            && spark_of(&self.before, dataset) == spark_of(&self.after, dataset)
+            && tolerated(&self.before, dataset).eq(tolerated(&self.after, dataset))
+    }
+}
+
+fn spark_of(spec: &Spec, dataset: &TableName) -> Option<SparkEngine> {
+    spec.spark_for(dataset).map(|spark| SparkEngine { tables: Vec::new(), ..spark.clone() })
+}
+
+/// The columns of `dataset` that may lose all values.
+fn tolerated<'a>(spec: &'a Spec, dataset: &'a TableName) -> impl Iterator<Item = &'a ColumnGlob> {
+    spec.validate.tolerances.only_nulls.iter().filter(|column| column.is_of(dataset))
+}
+
+/// What goes for all datasets. Labels and the like are in no plan, `run` is about when and not about what, and selection, names and
+/// columns are compared dataset by dataset.
+fn general(mut policy: Policy) -> Policy {
+    policy.metadata.labels = BTreeMap::new();
+    policy.metadata.description = None;
+    let spec = &mut policy.spec;
+    (spec.source.include, spec.source.exclude) = (Vec::new(), Vec::new());
+    (spec.source.read, spec.source.matching, spec.agent) = (Vec::new(), None, None);
+    spec.spark = None;
+    spec.target.name = NameTemplate::default();
+    spec.validate.tolerances.only_nulls = Vec::new();
+    (spec.schema, spec.exceptions) = (SchemaRules::default(), Vec::new());
+    (spec.run, spec.verify, spec.cutover) = (Run::default(), None, None);
+    spec.follow = spec.follow.map(|_| Follow::default());
+    spec.validate.witness = spec.validate.witness.take().map(Witness::of_plans);
+    policy
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::parse;
+
+    fn policy(metadata: &str, spec: &str) -> Policy {
+        let text = format!(
+            "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: p, owner: team{metadata} }}\n\
+             spec:\n  source: {{ connection: legacy, include: [\"d.*\"] }}\n  target: {{ connection: lake }}\n{spec}"
+        );
+        parse(&text).unwrap_or_else(|errors| panic!("{text}\n{errors:?}"))
+    }
+
+    fn leaves(metadata: &str, spec: &str) -> [bool; 2] {
+        let revision = Revision::of(policy("", ""), policy(metadata, spec));
+        [TableName::new("d", "a"), TableName::new("d", "b")].map(|dataset| revision.leaves(&dataset))
+    }
+
+    #[test]
+    fn who_is_asked_and_when_it_runs_changes_no_plan() {
+        assert_eq!(leaves("", ""), [true; 2]);
+        assert_eq!(leaves(", labels: { wave: \"2\" }, description: all of it", ""), [true; 2]);
+        assert_eq!(leaves("", "  run: { priority: 90, attempts: 2, maxParallel: 3, after: [q] }\n"), [true; 2]);
+    }
+
+    #[test]
+    fn a_rule_for_one_dataset_leaves_the_others() {
+        let rule = "  exceptions: [{ datasets: [d.a], schema: { drop: [x] } }]\n";
+        assert_eq!(leaves("", rule), [false, true]);
+        // An exception that says what goes for all is none.
+        assert_eq!(leaves("", "  exceptions: [{ datasets: [d.a], schema: {} }]\n"), [true; 2]);
+        assert_eq!(leaves("", "  validate: { tolerances: { onlyNulls: [d.a.x] } }\n"), [false, true]);
+    }
+
+    #[test]
+    fn what_goes_for_all_changes_all() {
+        for spec in [
+            "  schema: { drop: [x] }\n",
+            "  filter: x > 1\n",
+            "  clean: [{ dropDuplicates: exact }]\n",
+            "  validate: { checks: [{ sql: count(*) > 1 }] }\n",
+            "  approval: { required: true, count: 2 }\n",
+            "  strategy: copy\n",
+        ] {
+            assert_eq!(leaves("", spec), [false; 2], "{spec}");
+        }
+    }
+
+    #[test]
+    fn how_hard_the_witness_is_asked_changes_no_plan() {
+        let witness = |more: &str| policy("", &format!("  validate: {{ witness: {{ connection: hs2{more} }} }}\n"));
+        let leaves = |more: &str| Revision::of(witness(""), witness(more)).leaves(&TableName::new("d", "a"));
+        assert!(leaves(", atOnce: 9, partitionsAtATime: 5, timeLimit: 5min, ifUnavailable: publish"));
+        assert!(!leaves(", sample: 1GiB") && !leaves(", tables: [d.b]"));
+        assert!(!Revision::of(policy("", ""), witness("")).leaves(&TableName::new("d", "a")));
+    }
+
+    #[test]
+    fn spark_changes_the_plans_of_its_tables_and_no_published_table() {
+        let spark = "  spark: { connection: cluster, tables: [d.a], rangeSize: 1KiB }\n";
+        assert_eq!(leaves("", spark), [false, true]);
+        let key = |spec: &str| Revision::key(&policy("", spec), &TableName::new("d", "a"));
+        assert_eq!(key(spark), key(""));
+        assert_eq!(policy("", spark).newer_than(skein_wire::Format(7)).as_deref(), Some("policy key spark"));
+    }
+
+    #[test]
+    fn another_owner_has_others_who_approve() {
+        let mut after = policy("", "");
+        after.metadata.owner = "others".to_owned();
+        assert!(!Revision::of(policy("", ""), after).leaves(&TableName::new("d", "a")));
+    }
+}

@@ -1,0 +1,278 @@
+//! The numbered formats of stored and sent frames. The ledger's state says which one a fleet uses.
+
+use std::borrow::Cow;
+use std::sync::LazyLock;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use skein_model::hash::Hash256;
+
+use super::older::{self, Layout, Mismatch};
+use super::{Kind, NO_FLAGS, WireError, plain, unframed};
+
+/// A format of everything that nodes store and send: the first byte of each frame.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Format(pub u8);
+
+/// From the oldest format to the newest, whose file a test compares with today's types.
+static LAYOUTS: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0 + 1) as usize] = [
+    LazyLock::new(|| parse(include_str!("../../formats/2.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/3.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/4.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/5.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/6.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/7.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/8.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/9.json"))),
+];
+
+fn parse(file: &str) -> Layout {
+    serde_json::from_str(file).expect("the file is part of the program, and tests read it")
+}
+
+/// What a frame's payload is: named as in the files of `formats/`.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Payload {
+    Of(Kind),
+    AnswerTo(Kind),
+}
+
+impl Payload {
+    pub(super) fn kind(self) -> Kind {
+        match self {
+            Self::Of(kind) => kind,
+            Self::AnswerTo(_) => Kind::Answer,
+        }
+    }
+
+    fn name(self) -> String {
+        match self {
+            Self::Of(kind) => format!("{kind:?}"),
+            Self::AnswerTo(kind) => format!("{kind:?} answer"),
+        }
+    }
+}
+
+/// The gates: a feature is used only when the fleet has its format.
+impl Format {
+    /// Expressions mean what they mean in Hive.
+    pub const HIVE_EXPRESSIONS: Self = Self(3);
+    /// The legacy engine as a witness, and `onlyNulls`.
+    pub const WITNESS: Self = Self(3);
+    /// The fleet records its wanted size.
+    pub const SCALING: Self = Self(4);
+    /// Nodes record their names.
+    pub const NODE_NAMES: Self = Self(5);
+    /// The outbox of messages to people.
+    pub const MESSAGES: Self = Self(5);
+    /// Readers that follow Hive's versions; containers and transactional tables.
+    pub const HIVE_READERS: Self = Self(5);
+    /// The tolerance for strings that are not UTF-8.
+    pub const AGED_TABLES: Self = Self(6);
+    /// Approvals recognise one person behind several names.
+    pub const SAME_PERSON: Self = Self(6);
+    /// Further SerDes and encodings, partitions with other types, and `source.read`.
+    pub const EXTENDED_READERS: Self = Self(7);
+    /// Following, tasks and cut-overs, and the other policy keys that came with them.
+    pub const ROUNDS: Self = Self(7);
+    /// A retry keeps finished batches.
+    pub const KEPT_BATCHES: Self = Self(7);
+    /// Computed and masked columns with their functions, merges, rejects, changes of existing tables.
+    pub const TRANSFORMS: Self = Self(7);
+    /// Files are adopted where they are.
+    pub const ADOPTION: Self = Self(7);
+    /// Partitions are scored against the table's history.
+    pub const ANOMALIES: Self = Self(7);
+    /// The agent's proposals.
+    pub const AGENT: Self = Self(7);
+    /// The outboxes of data catalogs.
+    pub const DATA_CATALOGS: Self = Self(7);
+    /// A message that its receiver refuses for good is dropped.
+    pub const DROPPED_MESSAGES: Self = Self(7);
+    /// Nodes read a plan's format, and refuse fields that they do not know.
+    pub const CHECKED_PLANS: Self = Self(8);
+    /// A node that stops asks the others which of its documents they lack.
+    pub const DOCUMENT_HAND_OVER: Self = Self(8);
+    /// Data catalogs hear of a table that stays published because its cancellation came too late.
+    pub const LATE_CANCELLATIONS: Self = Self(8);
+    /// Merges, tables with rejects and changes of existing tables have rounds, and an index knows the files of others.
+    pub const ROUNDS_FOR_ALL: Self = Self(8);
+    /// Binding readiness, kept instants, late writes, tables that are left out, the priority of cut-overs, and stored assessments.
+    pub const PROGRAMME: Self = Self(8);
+    /// Source files with deleted rows.
+    pub const DELETED_ROWS: Self = Self(8);
+    /// Comparisons with tables that other tools have made.
+    pub const COMPARISONS: Self = Self(8);
+    /// Delta tables as sources.
+    pub const DELTA_TABLES: Self = Self(8);
+    /// Proposals that add columns to a key.
+    pub const LONGER_KEYS: Self = Self(8);
+    /// CSV and JSON lines without Hive's rules.
+    pub const PLAIN_TEXT: Self = Self(8);
+    /// Findings about signs, case and usual values, and about missing and repeated partitions.
+    pub const CONTENT_ANOMALIES: Self = Self(8);
+    /// Work that Spark does.
+    pub const SPARK: Self = Self(8);
+    /// Plans, indexes and migrations record what the target lacks of its source.
+    pub const WHOLE_SOURCE: Self = Self(9);
+    /// Plans and other documents store the kinds of their notes.
+    pub const NOTE_KINDS: Self = Self(9);
+    /// The ledger records which outage a migration waits for.
+    pub const OUTAGES: Self = Self(9);
+    /// Missing documents are recorded. A leader that reads this format gives nodes the documents before they vote.
+    pub const MISSING_DOCUMENTS: Self = Self(9);
+    /// Followed tables move to nodes that have fewer of them.
+    pub const SPREADING: Self = Self(9);
+    /// Problems are stored with their kinds, and entries of a history with their events.
+    pub const KINDS: Self = Self(9);
+}
+
+impl Format {
+    /// The oldest one that this build reads and writes.
+    pub const OLDEST: Self = Self(2);
+    /// The newest one: today's types as they are.
+    pub const NEWEST: Self = Self(9);
+
+    /// The format of a frame, if this build knows it.
+    ///
+    /// # Errors
+    /// When a newer build wrote it, or one from before the first release.
+    pub(super) fn known(version: u8) -> Result<Self, WireError> {
+        let format = Self(version);
+        if (Self::OLDEST..=Self::NEWEST).contains(&format) {
+            Ok(format)
+        } else {
+            Err(WireError::Version { found: version })
+        }
+    }
+
+    /// The format of a frame that was read already.
+    #[must_use]
+    pub fn of(frame: &[u8]) -> Self {
+        frame.first().and_then(|version| Self::known(*version).ok()).unwrap_or(Self::OLDEST)
+    }
+
+    pub(super) fn layout(self) -> &'static Layout {
+        &LAYOUTS[usize::from(self.0.saturating_sub(Self::OLDEST.0))]
+    }
+
+    /// Makes a frame.
+    ///
+    /// # Errors
+    /// When the format has no place for something in the value, or it is larger than its kind allows.
+    pub fn encode<T: Serialize + ?Sized>(self, kind: Kind, value: &T) -> Result<Vec<u8>, WireError> {
+        self.frame(Payload::Of(kind), value)
+    }
+
+    pub(super) fn frame<T: Serialize + ?Sized>(self, payload: Payload, value: &T) -> Result<Vec<u8>, WireError> {
+        let kind = payload.kind();
+        let mut frame = vec![self.0.min(Self::NEWEST.0), kind as u8, NO_FLAGS];
+        self.write(payload, value, &mut frame)?;
+        if frame.len() > kind.max_bytes() {
+            return Err(WireError::TooLarge { kind, bytes: frame.len() });
+        }
+        Ok(frame)
+    }
+
+    fn write<T: Serialize + ?Sized>(self, payload: Payload, value: &T, out: &mut Vec<u8>) -> Result<(), WireError> {
+        let start = out.len();
+        plain::write(value, out).map_err(|why| WireError::NotStorable { kind: payload.kind(), why })?;
+        if self >= Self::NEWEST {
+            return Ok(());
+        }
+        let newest = out.split_off(start);
+        self.downgrade(payload, &newest, out)
+    }
+
+    fn downgrade(self, payload: Payload, newest: &[u8], out: &mut Vec<u8>) -> Result<(), WireError> {
+        let kind = payload.kind();
+        match older::convert(&payload.name(), newest, Self::NEWEST.layout(), self.layout(), out) {
+            Ok(read) if read == newest.len() => Ok(()),
+            Ok(_) => Err(WireError::NotStorable { kind, why: "it is not the type of this kind of frame".to_owned() }),
+            Err(Mismatch::Unknown(what)) => Err(WireError::NotInFormat { format: self.0, what }),
+            Err(Mismatch::Wrong(why)) => Err(WireError::NotStorable { kind, why }),
+        }
+    }
+
+    /// Reads a payload that was written in this format, whole.
+    pub(super) fn read<T: DeserializeOwned>(self, payload: Payload, bytes: &[u8]) -> Result<T, WireError> {
+        let kind = payload.kind();
+        let newest = self.upgrade(payload, bytes)?;
+        let (value, read) = plain::read(&newest).map_err(|why| WireError::Damaged { kind, why })?;
+        check_end(kind, &newest, read).map(|()| value)
+    }
+
+    fn upgrade(self, payload: Payload, bytes: &[u8]) -> Result<Cow<'_, [u8]>, WireError> {
+        if self >= Self::NEWEST {
+            return Ok(Cow::Borrowed(bytes));
+        }
+        let kind = payload.kind();
+        let mut newest = Vec::with_capacity(bytes.len());
+        let read = older::convert(&payload.name(), bytes, self.layout(), Self::NEWEST.layout(), &mut newest)
+            .map_err(|mismatch| WireError::Damaged { kind, why: mismatch.to_string() })?;
+        check_end(kind, bytes, read).map(|()| Cow::Owned(newest))
+    }
+
+    /// Makes a frame, and gives back the value as its readers will have it: its frame is the same again.
+    ///
+    /// What was stored and does not read back would stop its node at every start, so this is asked first.
+    ///
+    /// # Errors
+    /// When the value does not encode, is too large, or does not come back.
+    pub fn check_storable<T: Serialize + DeserializeOwned>(
+        self,
+        kind: Kind,
+        value: &T,
+    ) -> Result<(Vec<u8>, T), WireError> {
+        let frame = self.encode(kind, value)?;
+        let back = self.check_reads_back::<T>(kind, &frame)?;
+        Ok((frame, back))
+    }
+
+    /// Makes sure that a frame, just encoded from a `T`, reads back as one whose frame is the same again.
+    ///
+    /// # Errors
+    /// When it does not.
+    pub fn check_reads_back<T: Serialize + DeserializeOwned>(self, kind: Kind, frame: &[u8]) -> Result<T, WireError> {
+        let back: T = super::decode(kind, frame)
+            .map_err(|error| WireError::NotStorable { kind, why: format!("it does not read back: {error}") })?;
+        if self.encode(kind, &back)? == frame {
+            return Ok(back);
+        }
+        Err(WireError::NotStorable { kind, why: "it reads back as another value".to_owned() })
+    }
+
+    /// SHA-256 over a proposal as a frame has it, without the frame's header. Proposals of any length have one.
+    ///
+    /// # Errors
+    /// When the proposal does not encode.
+    pub fn digest<T: Serialize + ?Sized>(self, proposal: &T) -> Result<Hash256, WireError> {
+        let mut payload = Vec::new();
+        self.write(Payload::Of(Kind::Proposal), proposal, &mut payload)?;
+        Ok(Hash256::of(&payload))
+    }
+}
+
+fn check_end(kind: Kind, payload: &[u8], read: usize) -> Result<(), WireError> {
+    match payload.len() - read {
+        0 => Ok(()),
+        bytes => Err(WireError::Trailing { kind, bytes }),
+    }
+}
+
+/// Answers a call: in the format of its frame, which whoever asked reads.
+///
+/// # Errors
+/// As of [`Format::encode`].
+pub fn answer<T: Serialize + ?Sized>(question: &[u8], answer: &T) -> Result<Vec<u8>, WireError> {
+    Format::of(question).frame(Payload::AnswerTo(super::kind_of(question)?), answer)
+}
+
+/// Reads the answer to a call of a kind.
+///
+/// # Errors
+/// As of [`decode`](super::decode).
+pub fn decode_answer<T: DeserializeOwned>(to: Kind, frame: &[u8]) -> Result<T, WireError> {
+    let (format, payload) = unframed(Kind::Answer, frame)?;
+    format.read(Payload::AnswerTo(to), payload)
+}
