@@ -420,3 +420,26 @@ fn a_newer_policy_leaves_alone_what_is_about_to_be_published() {
     scenario.policy("p", &["t"], |policy| policy.hash = Hash256::of(b"another document"));
     assert_eq!(scenario.migration(id).phase, Phase::Commit);
 }
+
+#[test]
+fn a_round_that_outlives_a_refused_rollback_does_not_end_a_later_task() {
+    use crate::following::{RecordedRound, TableState};
+    use crate::tasks::{Restore, Task};
+    let (mut scenario, id) = crate::scenario::documents::published();
+    let ask = |task| Entry::TaskRequested { migrations: vec![id], task, reason: String::new() };
+    scenario.fact(ask(Task::Detach));
+    scenario.plan(id, 1, 1);
+    let started = scenario.start(id, 0);
+    scenario.finish(id, started);
+    scenario.intend(id);
+    scenario.request(id, Request::Rollback);
+    scenario.fact(Entry::WithdrawRefused { fence: scenario.fence(id), problem: io() });
+
+    let later = Task::Restore(Restore::default());
+    scenario.fact(ask(later.clone()));
+    assert_eq!(scenario.migration(id).open_task(), None);
+    let round =
+        RecordedRound { record: Hash256::default(), index: None, table: TableState::default(), is_committed: true };
+    scenario.fact(Entry::RoundClosed { fence: scenario.fence(id), recorded: Some(round), behind: Some(0) });
+    assert_eq!(scenario.migration(id).task(), Some(&later));
+}

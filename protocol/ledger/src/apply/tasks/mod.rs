@@ -179,6 +179,12 @@ fn request_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId, task: &Ta
 pub(super) fn begin(migration: &mut Migration, stamp: Stamp<'_>, task: Task) {
     let following = migration.following.get_or_insert_default();
     (following.task, following.task_problem) = (Some(task), None);
+    // A round that is already open was not opened for this task, so its end must not end the task.
+    if stamp.format >= Format::KINDS
+        && let Some(round) = &mut following.round
+    {
+        round.is_task = false;
+    }
     stamp.actor.clone_into(&mut following.requested_by);
 }
 
