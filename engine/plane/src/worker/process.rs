@@ -20,8 +20,8 @@ use super::frame;
 use super::message::{Done, Order, Report};
 use super::program::WorkerProgram;
 
-/// Bytes of a worker's last words that are kept: a panic's message and what the runtime says of it.
-const LAST_WORDS_BYTES: usize = 4 << 10;
+/// Bytes of a worker's last words that are kept. With `RUST_BACKTRACE` set, a long backtrace follows the message that matters.
+const LAST_WORDS_BYTES: usize = 128 << 10;
 /// Bytes of its words that are passed on at once.
 const WORDS_BYTES: usize = 4 << 10;
 /// How often a worker that was told to end is looked for, and how long between two looks: it is gone within milliseconds, unless
