@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use serde_json::{Value, json};
 use skein_tests::{Program, World, contents, sized, until};
 
-use crate::site::Metastore;
+use crate::site::{CALL_SECONDS, Metastore};
 use crate::support::{Fleet, Options, Random};
 
 const STEPS: [&str; 9] = ["approval", "verify", "stop", "last_round", "quiet", "proof", "hand_over", "switch", "done"];
@@ -19,11 +19,11 @@ const COMMAND: &str =
 fn start(spark: &Metastore, world: &World) -> Fleet {
     let lake = world.lake().display().to_string();
     let connections = format!(
-        "connections:\n  legacy:\n{}    cutover: {}\n  cutsql: {}\n  cuthive: {}\n",
+        "connections:\n  legacy:\n{}    callSeconds: {CALL_SECONDS}\n    cutover: {}\n  cutsql: {}\n  cuthive: {}\n",
         spark.source(),
         json!({ "command": ["/bin/sh", "-c", COMMAND, world.root()], "rename": true, "drop": true }),
         json!({ "kind": "iceberg", "catalogFile": world.catalog(), "catalogName": "cutsql", "warehouse": format!("{lake}/sql") }),
-        json!({ "kind": "iceberg", "hive": { "uris": [spark.uri()] }, "warehouse": format!("{lake}/hive") }),
+        json!({ "kind": "iceberg", "hive": { "uris": [spark.uri()], "callSeconds": CALL_SECONDS }, "warehouse": format!("{lake}/hive") }),
     );
     for (catalog, kind, uri) in [
         ("cutsql", "jdbc", format!("jdbc:sqlite:{}", world.catalog().display())),

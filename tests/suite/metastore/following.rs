@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use serde_json::{Value, json};
 use skein_tests::{Program, Service, World, sized, until};
 
-use crate::site::Metastore;
+use crate::site::{CALL_SECONDS, Metastore};
 use crate::support::{Fleet, Options, Random};
 
 /// Connections of the nodes, and catalogs of Spark. A SQL catalog must have the name under which its rows are stored.
@@ -42,7 +42,7 @@ impl Site {
             spark.source(),
             json!({ "kind": "iceberg", "catalogFile": world.catalog(), "catalogName": "jdbc", "warehouse": format!("{lake}/sql") }),
             json!({ "kind": "iceberg", "rest": { "uri": rest.text("uri") }, "warehouse": format!("{lake}/rest") }),
-            json!({ "kind": "iceberg", "hive": { "uris": [spark.uri()] }, "warehouse": format!("{lake}/hive") }),
+            json!({ "kind": "iceberg", "hive": { "uris": [spark.uri()], "callSeconds": CALL_SECONDS }, "warehouse": format!("{lake}/hive") }),
         );
         let set = |catalog: &str, key: &str, value: &str| {
             spark.run(&format!("SET `spark.sql.catalog.{catalog}{key}`={value}"))

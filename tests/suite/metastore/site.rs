@@ -11,6 +11,10 @@ use std::sync::{LazyLock, Mutex, OnceLock, PoisonError};
 use serde_json::{Value, json};
 use skein_tests::{Node, Options, World, spark, without_clouds};
 
+/// `callSeconds` of fleets whose nodes are killed. A dead node's table lock stays for twice this time, which must be well
+/// within the four minutes that a test waits.
+pub(crate) const CALL_SECONDS: u64 = 40;
+
 static SHARED: LazyLock<Metastore> = LazyLock::new(|| Metastore::start(&[]));
 /// The client's end of a connection keeps a port where nothing listens. A port that is merely free can go to another test's node,
 /// whose HTTP reads as an invalid version of Thrift.

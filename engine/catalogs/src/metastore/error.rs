@@ -4,6 +4,7 @@
 
 use skein_engine_storage::kerberos::KerberosError;
 use skein_model::data_plane::{Failure, Service};
+use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 
 /// An error of a session.
@@ -47,6 +48,14 @@ pub enum MetastoreError {
         call: &'static str,
         /// The exception's message.
         why: String,
+    },
+    /// A table's lock was not granted in time.
+    #[error("another writer holds the lock of {table} in {address}")]
+    Locked {
+        /// The metastore.
+        address: String,
+        /// The table.
+        table: TableName,
     },
     /// The call ended in an error that Thrift reported in the metastore's place.
     #[error("{address} answered {call}: {why}")]
@@ -94,6 +103,11 @@ impl MetastoreError {
                 "The metastore refuses to answer",
                 "Look at the metastore's log; Skein retries automatically",
             )),
+            Self::Locked { .. } => Failure::transient(problem(
+                Code::CatalogUnavailable,
+                "The table is locked",
+                "Skein removes the lock of a node that died after twice callSeconds. SHOW LOCKS names any other holder; Skein retries automatically",
+            )),
             Self::NoWriteIds(_) => Failure::permanent(problem(
                 Code::SourceUnreadable,
                 "The table is transactional, and the metastore does not tell which writes are committed",
@@ -113,8 +127,10 @@ impl MetastoreError {
         if self.is_outage() { failure.outage_of(Service::Target) } else { failure }
     }
 
-    /// Whether no call can succeed. An exception or a broken connection may be about one table.
+    /// Whether waiting is the only cure. An exception or a broken connection may be a fault of one table.
+    ///
+    /// The lock of a dead node stays for longer than a table's attempts last, so a held lock must not use them up.
     pub(crate) fn is_outage(&self) -> bool {
-        matches!(self, Self::Unreachable { .. } | Self::Kerberos(_))
+        matches!(self, Self::Unreachable { .. } | Self::Kerberos(_) | Self::Locked { .. })
     }
 }

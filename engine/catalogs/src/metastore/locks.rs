@@ -189,7 +189,7 @@ impl Session {
     fn wait_for_lock(&mut self, name: &TableName, id: i64) -> Result<(), MetastoreError> {
         let began = Instant::now();
         let mut next_sweep = began;
-        while began.elapsed() < PATIENCE {
+        while began.elapsed() < PATIENCE.min(self.call_time) {
             if Instant::now() >= next_sweep {
                 let locks = self.locks_of(name)?;
                 abandoned(&locks, id, self.call_time).into_iter().try_for_each(|other| self.unlock(other))?;
@@ -202,11 +202,7 @@ impl Session {
                 return Ok(());
             }
         }
-        Err(MetastoreError::Told {
-            address: self.address.to_string(),
-            call: "lock",
-            why: format!("another writer holds the lock of {name}"),
-        })
+        Err(MetastoreError::Locked { address: self.address.to_string(), table: name.clone() })
     }
 
     /// A call that changes a table. Within [`Self::locked`], it is sent only if the lock still holds.
@@ -236,6 +232,7 @@ impl Session {
 #[cfg(test)]
 mod tests {
     use skein_engine_testing::metastore::{self as stand_in, Reaction, config, exception, reply};
+    use skein_model::data_plane::Service;
 
     use super::*;
 
@@ -275,6 +272,22 @@ mod tests {
             let changed = session.locked(&TableName::new("db", "t"), without, Session::databases);
             assert_eq!(changed.ok(), (!has_locks).then_some(Ok(Vec::new())));
         }
+    }
+
+    #[test]
+    fn a_lock_that_another_writer_holds_is_waited_out_like_an_outage() {
+        const WAITING: i32 = 2;
+        let address = stand_in::start(|call, sequence| {
+            let waiting = |output: &mut stand_in::Output<'_>| {
+                structure(output, |output| field(output, 2, TType::I32, |output| output.write_i32(WAITING))).unwrap();
+            };
+            Reaction::Send(reply(call, sequence, TType::Struct, waiting))
+        });
+        let mut session = Session::open(config(&[address]).service()).unwrap();
+        session.call_time = Duration::from_secs(3);
+        let locked = session.locked(&TableName::new("db", "t"), WithoutLocks::Fail, |_| ());
+        let failure = locked.unwrap_err().into_failure();
+        assert_eq!(failure.unavailable, Some(Service::Target), "{failure:?}");
     }
 
     #[test]

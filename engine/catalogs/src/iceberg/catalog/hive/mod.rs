@@ -231,7 +231,11 @@ impl Catalog for HiveCatalog {
         if commit.property(LOCK_ENABLED).is_some_and(|enabled| enabled.eq_ignore_ascii_case("false")) {
             return self.advance(&mut session, commit, &location);
         }
-        let unlocked = |why: String| {
+        let unlocked = |error: MetastoreError| {
+            if error.is_outage() {
+                return error.into_failure();
+            }
+            let why = error.to_string();
             let next = format!(
                 "Check the metastore's locks (SHOW LOCKS). If it has none and is 2.3.10, 4.0 or later, set the table property \
                 {LOCK_ENABLED} to false; Skein retries automatically"
@@ -239,7 +243,7 @@ impl Catalog for HiveCatalog {
             Failure::transient(Problem::new(Code::CatalogUnavailable, "locking the table failed", why, next))
         };
         let advance = |session: &mut Session| self.advance(session, commit, &location);
-        session.locked(commit.name, WithoutLocks::Fail, advance).map_err(|error| unlocked(error.to_string()))?
+        session.locked(commit.name, WithoutLocks::Fail, advance).map_err(unlocked)?
     }
 
     fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
