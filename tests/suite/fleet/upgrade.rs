@@ -238,4 +238,12 @@ fn a_released_command_line_works_with_this_node() {
         let shown = cli.run_released(&["show", table, "--plan"]).ended_with(0);
         assert!(shown.stdout.contains(hash.as_str().unwrap()), "the hash of {table} is not shown: {shown:?}");
     }
+
+    // A script passes on the hash that the released command line has computed itself.
+    lake.write("reviewed", 1);
+    cli.run_released(&["apply", &file("reviewed", waiting("reviewed", "reviewed.*")), "--wait"]).ended_with(3);
+    let shown = cli.run_released(&["show", "reviewed.t_0000", "--plan"]).ended_with(0);
+    let printed = shown.stdout.lines().find_map(|line| line.strip_prefix("plan ")).unwrap().trim();
+    cli.run_released(&["approve", "reviewed.t_0000", "--plan", printed]).ended_with(0);
+    cli.run_released(&["wait", "reviewed"]).ended_with(0);
 }

@@ -34,11 +34,21 @@ pub fn admit(mut planned: Planned, fleet: Format) -> Planned {
         let target = Some(plan.target.name);
         return Planned::Refused(Refusal { dataset: plan.source.dataset, target, problems, notes: plan.notes });
     }
+    omit_newer_fields(&mut plan, fleet);
+    declare(&mut plan);
+    Planned::Ready(plan)
+}
+
+/// Removes the fields that `format` lacks and that no batch needs.
+pub fn omit_newer_fields(plan: &mut Plan, format: Format) {
+    if format < Format::NOTE_KINDS {
+        plan.notes.omit_kinds();
+    }
     // The list changes nothing that a node does, and the notes repeat it. So it is left out instead of refusing the plan.
-    if fleet < Format::WHOLE_SOURCE {
+    if format < Format::WHOLE_SOURCE {
         plan.omissions = Omissions::default();
         // No batch needs the reused names of partition fields either.
-        let Plan { source, merged, comparison, .. } = &mut *plan;
+        let Plan { source, merged, comparison, .. } = plan;
         let compared = comparison.iter_mut().map(|comparison| &mut comparison.table);
         for table in merged.iter_mut().chain([source]).chain(compared) {
             if let SourceFormat::Iceberg(format) = &mut table.format {
@@ -46,8 +56,6 @@ pub fn admit(mut planned: Planned, fleet: Format) -> Planned {
             }
         }
     }
-    declare(&mut plan);
-    Planned::Ready(plan)
 }
 
 /// Gives a plan the format that it needs.

@@ -12,14 +12,19 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Answer, Entry, Migration};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
+use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::fleet::view::source;
 use skein_policy::Approval;
-use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest};
+use skein_protocol::api::compatibility::is_printed_hash;
+use skein_protocol::api::{
+    ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction, Seen, SyncRequest,
+};
 
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
+use crate::request::compatibility::HashingClient;
 use crate::request::extract::{json, reason};
 use crate::request::visibility::sort_out;
 
@@ -94,9 +99,27 @@ pub(super) async fn operate(
 pub(crate) async fn decide(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
+    hashing: Option<Extension<HashingClient>>,
     body: Body,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    decide_on(&api, &caller, json(body).await?).await.map(Json)
+    let mut request: DecisionRequest = json(body).await?;
+    if let (Some(_), [item]) = (hashing, request.items.as_mut_slice()) {
+        item.plan = meant_plan(&api, &caller, item).await?;
+    }
+    decide_on(&api, &caller, request).await.map(Json)
+}
+
+/// The plan that `approve --plan` of 0.3 or 0.4 means. Those command lines print a hash of their own for most newer plans.
+async fn meant_plan(api: &Api, caller: &Caller, item: &PlanDecision) -> Result<Hash256, ApiError> {
+    // The decision itself refuses a migration that the caller cannot see, or that has no plan.
+    let Ok((Some(present), _)) = super::documents(api, &caller.rights, &item.migration.to_string()) else {
+        return Ok(item.plan);
+    };
+    if present == item.plan {
+        return Ok(present);
+    }
+    let planned = super::shown(Planned::Ready(api.core.document("the plan", present).await?));
+    Ok(if is_printed_hash(&planned, item.plan) { present } else { item.plan })
 }
 
 /// Approves or rejects plans that the caller may decide about.

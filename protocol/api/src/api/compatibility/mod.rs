@@ -18,7 +18,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
 pub use additions::{ADDITIONS, Addition, ForOlder};
-pub use plan_hash::note_true_hash;
+pub use plan_hash::{is_printed_hash, note_true_hash};
 pub use shape::Shape;
 use shape::{Outcome, Reader};
 pub use stand_ins::stand_in_for_unknown;

@@ -1,13 +1,15 @@
 //! Tells the command lines of 0.3 and 0.4 the hash of a plan that they cannot hash correctly.
 //!
 //! They print the hash of the plan as they have parsed it, and not the hash that the node sends. A stand-in or a field that they drop
-//! changes it. They also print the plan's notes, so a note can correct them.
+//! changes it. They also print the plan's notes, so a note can correct them. An approval may name either hash.
 
 use std::sync::LazyLock;
 
 use skein_model::hash::{Hash256, canonical_json};
 use skein_model::note::WorkNote;
 use skein_model::plan::{Plan, Planned};
+use skein_planner::format::omit_newer_fields;
+use skein_wire::Format;
 
 use super::{ApiVersion, Downgrade, Shape};
 use crate::api::PlannedDataset;
@@ -19,22 +21,35 @@ static PLAN: LazyLock<Shape> = LazyLock::new(Shape::of::<Plan>);
 /// The note changes the printed hash too, so a plan that 0.4 hashes correctly must not get one.
 pub fn note_true_hash(planned: &mut PlannedDataset, caller: ApiVersion) {
     let (Planned::Ready(plan), Some(hash)) = (&mut planned.planned, planned.hash) else { return };
-    if !is_hashed_correctly(plan, hash, caller) {
+    if printed_hash(plan, caller) != Some(hash) {
         let note = WorkNote::TrueHash { hash: hash.to_string() };
         plan.notes.push_front(note);
     }
 }
 
-fn is_hashed_correctly(plan: &Plan, hash: Hash256, caller: ApiVersion) -> bool {
-    let Ok(json) = canonical_json(plan) else { return false };
-    // A comparison is shown without its masked partition values.
-    let is_as_stored = Hash256::of(json.as_bytes()) == hash;
-    // The fields that plans have gained since 0.4. The last can be in any of a plan's sources.
-    let has_new_fields =
-        plan.notes.writes_kinds() || !plan.omissions.is_empty() || json.contains(r#""reusedFields":["#);
-    let has_stand_ins =
-        Downgrade::to(caller).is_some_and(|downgrade| !matches!(downgrade.apply(&PLAN, &json), Ok(None)));
-    is_as_stored && !has_new_fields && !has_stand_ins
+/// Whether a released command line prints `hash` for this plan, so that its approval with `hash` means this plan.
+///
+/// Such a hash covers the note with the true hash, and through that note the fields that the command line drops.
+#[must_use]
+pub fn is_printed_hash(planned: &PlannedDataset, hash: Hash256) -> bool {
+    // The command line of 0.4 gets the values of either release, depending on the route.
+    [ApiVersion::V0_3, ApiVersion::V0_4].into_iter().any(|caller| {
+        let mut sent = planned.clone();
+        note_true_hash(&mut sent, caller);
+        matches!(&sent.planned, Planned::Ready(plan) if printed_hash(plan, caller) == Some(hash))
+    })
+}
+
+/// The hash that the command line of 0.4 computes after getting the values of `caller`.
+fn printed_hash(plan: &Plan, caller: ApiVersion) -> Option<Hash256> {
+    let mut parsed = plan.clone();
+    omit_newer_fields(&mut parsed, Format(8));
+    if let Some(downgrade) = Downgrade::to(caller)
+        && let Some(json) = downgrade.apply(&PLAN, &canonical_json(&parsed).ok()?).ok()?
+    {
+        parsed = serde_json::from_str(&json).ok()?;
+    }
+    Some(parsed.hash())
 }
 
 #[cfg(test)]
@@ -45,13 +60,17 @@ mod tests {
 
     use super::*;
 
-    fn is_noted(plan: &Plan, caller: ApiVersion) -> bool {
-        let unchanged = PlannedDataset {
+    fn as_sent(plan: &Plan) -> PlannedDataset {
+        PlannedDataset {
             planned: Planned::Ready(Box::new(plan.clone())),
             hash: Some(plan.hash()),
             estimated_seconds: 0,
             adoptable_bytes: 0,
-        };
+        }
+    }
+
+    fn is_noted(plan: &Plan, caller: ApiVersion) -> bool {
+        let unchanged = as_sent(plan);
         let mut planned = unchanged.clone();
         note_true_hash(&mut planned, caller);
         let Planned::Ready(sent) = &planned.planned else { panic!("it was ready") };
@@ -76,5 +95,20 @@ mod tests {
         let mut incomplete = plain;
         incomplete.omissions.add(Omission::other("an index"));
         assert!(is_noted(&incomplete, ApiVersion::V0_4));
+    }
+
+    #[test]
+    fn the_hash_that_a_released_command_line_prints_names_only_that_plan() {
+        let planned = as_sent(&ready(""));
+        let mut sent = planned.clone();
+        note_true_hash(&mut sent, ApiVersion::V0_4);
+        let mut parsed = serde_json::json!(sent.planned)["ready"].take();
+        parsed.as_object_mut().unwrap().remove("noteKinds").unwrap();
+        let printed = Hash256::of_document(&parsed).unwrap();
+        assert!(is_printed_hash(&planned, printed));
+
+        let mut other = ready("");
+        other.omissions.add(Omission::other("an index"));
+        assert!(!is_printed_hash(&as_sent(&other), printed), "the plans differ only in a field that it drops");
     }
 }
