@@ -39,6 +39,7 @@ fn main() -> ExitCode {
         }
     };
     output::repeat_options(arguments.repeated.clone());
+    output::set_verbose(arguments.verbose);
     match dispatch::run(arguments) {
         Ok(exit) => exit,
         Err(error) if output::is_broken_pipe(&error) => Exit::Success,

@@ -57,6 +57,9 @@ pub(crate) struct Arguments {
     /// Output format.
     #[arg(short, long, global = true, help_heading = GLOBAL, value_enum, default_value_t = Format::Table)]
     pub(crate) output: Format,
+    /// Show details as well as the result.
+    #[arg(short, long, global = true, help_heading = GLOBAL)]
+    pub(crate) verbose: bool,
     #[command(subcommand)]
     pub(crate) command: Command,
 }
@@ -504,9 +507,6 @@ pub(crate) struct DemoArgs {
     /// Write to the warehouse after the migration, and show how the fleet follows.
     #[arg(long, conflicts_with = "elastic")]
     pub(crate) live: bool,
-    /// Also show each plan, a script, a report with its evidence, and a proposal in full.
-    #[arg(long)]
-    pub(crate) verbose: bool,
     /// Stop the nodes at the end.
     #[arg(long)]
     pub(crate) exit: bool,

@@ -36,6 +36,7 @@ const SHOWN_PLANS: usize = 15;
 const COUNTED_MIGRATIONS: u32 = 200;
 
 pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
+    crate::progress::only_on_terminal();
     let layout = Layout::prepare(&arguments.dir)?;
     if arguments.elastic && layout.config(1).exists() && !layout.root().join("machines").exists() {
         bail!(
@@ -60,7 +61,8 @@ pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
 }
 
 fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<Exit> {
-    let DemoArgs { kill_one, elastic, verbose, .. } = *arguments;
+    let DemoArgs { kill_one, elastic, .. } = *arguments;
+    let verbose = output::is_verbose();
     let client = &fleet.client.clone();
     let policy = layout.write_policy(arguments.live)?;
     step("Assess it");

@@ -6,6 +6,7 @@ mod next;
 mod omissions;
 mod reasons;
 mod table;
+mod verdict;
 mod wrap;
 
 use anyhow::{Context, Result, bail};
@@ -24,6 +25,7 @@ pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of};
 pub(crate) use skein_model::shown::{bytes, number, seconds, shortened, time};
 pub(crate) use skein_terminal::{one_line, tell};
 pub(crate) use table::{Cell, Table};
+pub(crate) use verdict::{Tone, is_verbose, set_verbose, tinted, verdict};
 pub(crate) use wrap::{field, fitted, fitted_lines, hanging, hanging_within, width};
 
 /// Prints one paragraph to standard error, within the terminal's width.
