@@ -99,6 +99,12 @@ pub fn data_type(arrow: &ArrowType) -> Option<DataType> {
     })
 }
 
+/// The SQL name of an Arrow type, for messages. A type that no column has keeps Arrow's name.
+#[must_use]
+pub fn sql_name(arrow: &ArrowType) -> String {
+    data_type(arrow).map_or_else(|| arrow.to_string(), |known| known.to_string())
+}
+
 /// The schema of batches that hold all `columns` of a source, in their order; every column is nullable.
 #[must_use]
 pub fn source_schema(columns: &[SourceColumn]) -> SchemaRef {

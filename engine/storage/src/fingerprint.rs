@@ -51,11 +51,11 @@ impl Identity {
     /// What differs from `file`, in words.
     pub fn difference(&self, file: &SourceFile) -> String {
         if self.bytes != file.bytes {
-            format!("it has {} bytes, {} were planned", self.bytes, file.bytes)
+            format!("a source file has {} bytes, but had {} when it was planned", self.bytes, file.bytes)
         } else if self.modified_nanos != file.modified_nanos {
-            "it was modified".to_owned()
+            "a source file was modified after it was planned".to_owned()
         } else {
-            "it was replaced by another file of the same size and modification time".to_owned()
+            "a source file was replaced by another file of the same size and modification time".to_owned()
         }
     }
 }

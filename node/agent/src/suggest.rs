@@ -50,11 +50,7 @@ pub async fn suggest(bench: &dyn Workbench, policy: &PolicyText, tables: &Tables
         for idea in ideas(&policy.policy, table, &sample).into_iter().take(MAX_SUGGESTIONS) {
             let change = PolicyChange { edits: idea.edits, scope: EditScope::Tables(vec![table.clone()]) };
             let mut advice = if idea.is_general && tables.selected > 1 {
-                let mut advice = Advice {
-                    summary: format!("{}: {}", table, change.summary()),
-                    tables: vec![table.clone()],
-                    ..Advice::default()
-                };
+                let mut advice = Advice { summary: change.summary(), tables: vec![table.clone()], ..Advice::default() };
                 advice.body.next = Some(format!(
                     "This would hold for all {} tables of the policy. Give {table} a policy of its own for it.",
                     tables.selected
@@ -68,6 +64,9 @@ pub async fn suggest(bench: &dyn Workbench, policy: &PolicyText, tables: &Tables
                     Err(Setback::Obstacle(_)) => continue,
                 }
             };
+            if tables.selected > 1 {
+                advice.summary = format!("{table}: {}", advice.summary);
+            }
             advice.body.findings.insert(0, format!("{table}: {}.", idea.finding));
             advice.body.doubts.extend(idea.doubt.map(|doubt| sentence(&doubt)));
             all.push(advice);
@@ -110,8 +109,9 @@ fn ideas(policy: &Policy, table: &TableName, sample: &Sample) -> Vec<Idea> {
 fn personal(column: &SourceColumn, sample: &Sample) -> Option<Idea> {
     let sign =
         personal_sign(&column.name, &sample.values(&column.name)).filter(|_| column.data_type != DataType::Boolean)?;
-    let edits = vec![PolicyEdit::Mask { column: column.name.clone(), with: MaskWith::Hash, last: 0 }];
-    let doubt = Some("whoever can guess a value can confirm it by its hash; keyedHash prevents that".to_owned());
+    // There are so few birth dates, phone numbers and names that hashing them all reverses an unkeyed hash.
+    let edits = vec![PolicyEdit::Mask { column: column.name.clone(), with: MaskWith::Redact, last: 0 }];
+    let doubt = Some("if queries join or group by this column, mask it with keyedHash instead".to_owned());
     Some(Idea { edits, finding: format!("column {} {sign}", column.name), doubt, is_general: false })
 }
 
@@ -190,7 +190,7 @@ fn key(sample: &Sample) -> Option<Idea> {
     let column = columns
         .find(|column| is_named(&column.name) && rows >= MIN_VALUES && distinct(sample, &column.name).len() == rows)?;
     let finding =
-        format!("column {} has another value in each of {rows} sampled rows, so it may be a key", column.name);
+        format!("column {} has a different value in each of {rows} sampled rows, so it may be a key", column.name);
     let doubt = Some("if a value occurs twice in other rows, the check pauses the table".to_owned());
     Some(Idea { edits: vec![PolicyEdit::CheckKey { column: column.name.clone() }], finding, doubt, is_general: true })
 }

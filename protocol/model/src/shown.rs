@@ -48,14 +48,22 @@ pub fn bytes(bytes: u64) -> String {
     }
 }
 
-/// Seconds as people say them.
+/// A count with its noun, which must form its plural with "s".
+#[must_use]
+pub fn counted(count: u64, noun: &str) -> String {
+    if count == 1 { format!("1 {noun}") } else { format!("{} {noun}s", number(count)) }
+}
+
+/// A duration in its largest unit, and in the next one unless that part is zero.
 #[must_use]
 pub fn seconds(seconds: u64) -> String {
-    match seconds {
-        0..60 => format!("{seconds} s"),
-        60..3600 => format!("{} min {} s", seconds / 60, seconds % 60),
-        _ => format!("{} h {} min", seconds / 3600, seconds % 3600 / 60),
-    }
+    let (whole, rest, unit) = match seconds {
+        0..60 => return format!("{seconds} s"),
+        60..3600 => (format!("{} min", seconds / 60), seconds % 60, "s"),
+        3600..86_400 => (format!("{} h", seconds / 3600), seconds % 3600 / 60, "min"),
+        _ => (counted(seconds / 86_400, "day"), seconds % 86_400 / 3600, "h"),
+    };
+    if rest == 0 { whole } else { format!("{whole} {rest} {unit}") }
 }
 
 /// How long something took, in milliseconds.
@@ -106,6 +114,15 @@ pub fn form(value: &str) -> String {
     shortened(&value.chars().map(masked).collect::<String>(), 60)
 }
 
+/// Names a value by its [`form`], and explains the notation.
+#[must_use]
+pub fn value_like(value: &str) -> String {
+    format!("a value like {:?} {FORM_LEGEND}", form(value))
+}
+
+/// Follows a [`form`] in a message, so that nobody searches the data for it.
+pub const FORM_LEGEND: &str = "(digits shown as 9, letters as a)";
+
 /// A path, or a message with paths, in which folders such as `email=a@b.org` show only the [`form`] of their values.
 #[must_use]
 pub fn without_folder_values(text: &str) -> String {
@@ -119,7 +136,7 @@ pub fn without_folder_values(text: &str) -> String {
 /// A number of partitions in words.
 #[must_use]
 pub fn partitions(count: u64) -> String {
-    if count == 1 { "1 partition".to_owned() } else { format!("{} partitions", number(count)) }
+    counted(count, "partition")
 }
 
 #[cfg(test)]
@@ -139,5 +156,6 @@ mod tests {
         assert_eq!(time(0), "1970-01-01 00:00:00Z");
         assert_eq!(time(951_827_696_000), "2000-02-29 12:34:56Z");
         assert_eq!([seconds(59), seconds(61), seconds(7260)], ["59 s", "1 min 1 s", "2 h 1 min"]);
+        assert_eq!([900, 3600, 93_600, 14 * 86_400].map(seconds), ["15 min", "1 h", "1 day 2 h", "14 days"]);
     }
 }

@@ -145,7 +145,7 @@ impl Columns {
                 (to.clone(), Conversion::Same)
             }
             Some(to) => {
-                let next = "change the cast in the policy, or leave the dataset out";
+                let next = "change the cast in the policy, or exclude the table";
                 let conversion = conversion::cast(&from, to).map_err(|why| NotLowered::unfit(why, next))?;
                 let loss = if let Conversion::Cast { why } = &conversion { Some(why.clone()) } else { None };
                 self.notes.push(RuleNote::Cast { column: name.clone(), from: from.clone(), to: to.clone(), loss });
@@ -334,7 +334,7 @@ fn problem(rule: &str, column: &str, not: NotLowered) -> Problem {
 }
 
 fn missing(rule: &str, column: &str) -> Problem {
-    Problem::rule_lacks_column(rule, column, "the dataset has no such column")
+    Problem::rule_lacks_column(rule, column, "the table has no such column")
 }
 
 /// Iceberg's table of transforms and source types (table specification, "Partition transforms").

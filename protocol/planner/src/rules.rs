@@ -52,7 +52,7 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
         rules.problems.push(Problem::new(
             Code::RuleInapplicable,
             "clean",
-            "only one keepOne rule can work on a dataset",
+            "only one keepOne rule can work on a table",
             "move the second into a policy of its own, over the first one's target",
         ));
     }
@@ -93,7 +93,7 @@ impl Rules {
                 Code::ColumnMissing,
                 "filter",
                 unknown.to_string(),
-                "correct the filter, or leave the dataset out",
+                "correct the filter, or exclude the table",
             )),
             Err(NotPlanned::Meaning(objection)) => {
                 self.problems.push(Problem::new(Code::RuleInapplicable, "filter", objection.why, objection.next));

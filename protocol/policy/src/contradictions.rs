@@ -141,7 +141,7 @@ impl Finder<'_> {
             self.say(Path::of("spec.rejects.table"), message, Some("for example \"{database}.{table}_rejects\""));
         }
         if !one && !spec.target.name.has_table() && spec.strategy != Strategy::Merge {
-            let message = "several datasets can be selected, and all would get one name: `{table}` is missing";
+            let message = "several tables can be selected, and all would get one name: `{table}` is missing";
             self.say(
                 Path::of("spec.target.name"),
                 message,

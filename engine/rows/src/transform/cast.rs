@@ -36,7 +36,7 @@ pub fn cast(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError
             column: field.name().clone(),
             value: show(values, row),
             to: field.data_type().clone(),
-            why: format!("it would become {}", show(&cast, row)),
+            why: Some(format!("it would become {}", show(&cast, row))),
             row: Some(row),
         }),
     }
@@ -62,7 +62,8 @@ fn refused(field: &Field, values: &ArrayRef, why: &str) -> TransformError {
         column: field.name().clone(),
         value: row.map_or_else(|| "a value".to_owned(), |row| show(values, row)),
         to: field.data_type().clone(),
-        why: why.to_owned(),
+        // For a known row, Arrow's error only repeats the value, with its own name for the type.
+        why: row.is_none().then(|| why.to_owned()),
         row,
     }
 }

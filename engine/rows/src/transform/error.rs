@@ -5,7 +5,9 @@ use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
 use skein_model::plan::trial::MASKED;
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::shown::form;
+use skein_model::shown::{FORM_LEGEND, form};
+
+use crate::types::sql_name;
 
 /// Characters of a value that an error shows; values can be whole documents.
 const MAX_SHOWN: usize = 120;
@@ -14,7 +16,7 @@ const MAX_SHOWN: usize = 120;
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum TransformError {
     /// A value does not fit the target's type.
-    #[error("column {column}: {value} cannot become {to}: {why}")]
+    #[error("column {column}: {value} cannot be cast to {}{}", sql_name(.to), after_colon(.why.as_deref()))]
     Cast {
         /// The target column.
         column: String,
@@ -22,8 +24,8 @@ pub enum TransformError {
         value: String,
         /// The target's type.
         to: ArrowType,
-        /// What would be lost, or what Arrow said.
-        why: String,
+        /// What would be lost, or Arrow's error if no single value is at fault.
+        why: Option<String>,
         /// The row, where it is known.
         row: Option<usize>,
     },
@@ -56,7 +58,7 @@ pub enum TransformError {
         fingerprint: String,
     },
     /// No cast exists between two types.
-    #[error("column {column}: there is no cast from {from} to {to}")]
+    #[error("column {column}: there is no cast from {} to {}", sql_name(.from), sql_name(.to))]
     NoCast {
         /// The target column.
         column: String,
@@ -107,7 +109,9 @@ impl TransformError {
     pub(super) fn hidden(self) -> Self {
         let why = "the details would show a masked value".to_owned();
         match self {
-            Self::Cast { column, to, row, .. } => Self::Cast { column, value: MASKED.to_owned(), to, why, row },
+            Self::Cast { column, to, row, .. } => {
+                Self::Cast { column, value: MASKED.to_owned(), to, why: Some(why), row }
+            }
             Self::Expression { rule, column, row, .. } => Self::Expression { rule, column, why, row },
             other => other,
         }
@@ -118,8 +122,8 @@ impl TransformError {
         match self {
             Self::Cast { column, value, to, row, .. } if value != MASKED => {
                 let value =
-                    if value.starts_with('"') { format!("a value of the form {}", form(&value)) } else { value };
-                Self::Cast { column, value, to, why: "the type cannot hold it".to_owned(), row }
+                    if value.starts_with('"') { format!("a value like {} {FORM_LEGEND}", form(&value)) } else { value };
+                Self::Cast { column, value, to, why: None, row }
             }
             Self::Expression { rule, column, row: row @ Some(_), .. } => Self::Expression {
                 rule,
@@ -140,10 +144,17 @@ impl TransformError {
     #[must_use]
     pub fn into_failure(self, plan: &Plan, place: Option<&str>) -> Failure {
         let (code, what, next) = match &self {
+            Self::Cast { to: ArrowType::Date32 | ArrowType::Timestamp(..), .. } => (
+                Code::CastFailed,
+                "A cast of the policy",
+                "Give the cast a `format` that matches the values, such as `format: dd.MM.yyyy`, or set invalid rows \
+                 aside with spec.rejects; then apply the policy again",
+            ),
             Self::Cast { .. } => (
                 Code::CastFailed,
                 "A cast of the policy",
-                "Correct the value in the source, filter or reject such rows, or cast to a type that holds them; then plan again",
+                "Cast to a type that holds the value, convert it with schema.compute, or set such rows aside with \
+                 spec.rejects; then apply the policy again",
             ),
             Self::NoCast { .. } => {
                 (Code::CastFailed, "A cast of the policy", "Choose another type in the policy; then plan again")
@@ -175,6 +186,10 @@ impl TransformError {
             None => problem,
         })
     }
+}
+
+fn after_colon(why: Option<&str>) -> String {
+    why.map(|why| format!(": {why}")).unwrap_or_default()
 }
 
 /// A value as errors show it.

@@ -2,6 +2,7 @@
 
 mod alike;
 mod casts;
+mod formats;
 mod keys;
 mod lossless;
 mod names;
@@ -23,6 +24,7 @@ use crate::model::{Question, without_values};
 use crate::values::same_name;
 use crate::verify::{self, Focus, Obstacle, Sample, Setback};
 use crate::{Advice, Model, PolicyText, Workbench, effect};
+pub(crate) use formats::infer_format;
 use lossless::{CastProof, TriedChange};
 pub use people::advise;
 use rules::{Cure, Evidence, Fix};

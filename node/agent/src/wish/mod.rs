@@ -9,7 +9,7 @@ use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceColumn;
 use skein_policy::{EditScope, PolicyChange, PolicyEdit};
 
-use crate::mend::sentence;
+use crate::mend::{infer_format, sentence};
 use crate::model::{self, Question};
 use crate::values::find;
 use crate::verify::{self, Focus, Sample, Setback};
@@ -83,13 +83,19 @@ async fn answer(
     };
     let rules = &policy.policy.spec.schema_of(&readable.tried[0]);
     let problem = match phrases::read(wish, &columns, rules) {
-        Ok(understood) => match verified(understood.edits).await {
-            Ok(mut advice) => {
-                advice.body.doubts.extend(understood.doubts);
-                return Ok(advice);
+        Ok(mut understood) => {
+            for edit in &mut understood.edits {
+                let doubts = infer_format(bench, &policy.policy, &samples, edit).await;
+                understood.doubts.extend(doubts.map_err(|failure| failure.problem)?);
             }
-            Err(setback) => setback.into_problem(),
-        },
+            match verified(understood.edits).await {
+                Ok(mut advice) => {
+                    advice.body.doubts.extend(understood.doubts);
+                    return Ok(advice);
+                }
+                Err(setback) => setback.into_problem(),
+            }
+        }
         Err(why) => {
             let next = "use the phrases that `skein docs agent` lists, or have an administrator configure a model";
             Problem::new(Code::RequestInvalid, "the wish", why, next)

@@ -27,7 +27,7 @@ use skein_protocol::assess::estimate::{self, Estimate, NodeCosts};
 use skein_protocol::assess::{
     self, AssessProgress, AssessRequest, AssessedTable, Assessment, TableStatus, WaveSettings,
 };
-use skein_protocol::readiness::{ReadinessItem, ReadinessTable, shares_names};
+use skein_protocol::readiness::{ReadinessItem, ReadinessTable, StoredTimes, shares_names};
 use tokio::sync::watch;
 
 use super::{connections, reports};
@@ -216,11 +216,16 @@ impl Job {
     async fn readiness(&self, assessment: &Assessment) -> Vec<ReadinessItem> {
         let first = assessment.waves.iter().flat_map(|wave| &wave.policies).next();
         let Some(Ok(policy)) = first.map(|first| skein_policy::parse(&first.document)) else { return Vec::new() };
+        let has_programme = self.core.has_programme();
         let tables = assessment.tables.iter().filter(|table| table.batches > 0).map(|table| ReadinessTable {
             datasets: vec![table.name.clone()],
             migration: None,
             has_old_rules: false,
-            times: table.times,
+            times: match table.times {
+                // Its own wave's policy, which may not be the first, reads these as timestamptz.
+                Some(times) if times.needs_file_types() && has_programme => Some(StoredTimes::Absent),
+                times => times,
+            },
         });
         let tables: Vec<ReadinessTable> = tables.collect();
         readiness::judge(&self.core, &policy, &tables, readiness::Freshness::Now).await.items

@@ -25,7 +25,7 @@ pub fn shares_names(source: Option<&Connection>, target: Option<&Connection>) ->
 #[must_use]
 pub fn commit_obstacle(commits: &Ability) -> Option<Problem> {
     let Ability::Missing(why) = commits else { return None };
-    let why = format!("the catalog takes no commit to the table, so it cannot record the hand-over: {why}");
+    let why = format!("the catalog takes no commit to the table, so it cannot record the cut-over: {why}");
     let next = "grant the right to change the table, or migrate it into another catalog";
     Some(Problem::new(Code::WrongPhase, "the cut-over", why, next))
 }
@@ -35,10 +35,10 @@ pub(super) fn gap(facts: &ReadinessFacts<'_>, migration: Option<MigrationId>) ->
     if let Some(Err(refusal)) =
         spec.cutover.as_ref().map(|rules| facts.rules.check_cutover(&spec.source.connection, rules))
     {
-        return open(refusal.why);
+        return open(format!("{}: {}", refusal.why, refusal.next));
     }
     let Some(Connection::Iceberg(target)) = facts.target else {
-        return unknown(format!("this node has no target {}", spec.target.connection));
+        return unknown(format!("add the target connection {} to this node's configuration", spec.target.connection));
     };
     let are_metastores = target.hive.is_some() && matches!(facts.source, Some(Connection::HiveMetastore(_)));
     if spec.renames() && !are_metastores {
@@ -46,20 +46,22 @@ pub(super) fn gap(facts: &ReadinessFacts<'_>, migration: Option<MigrationId>) ->
             "a table takes the old name only within one Hive Metastore: choose such a target, or leave cutover.rename out",
         )
     } else if spec.renames() && !shares_names(facts.source, facts.target) {
-        unknown("source and target have other addresses or catalogs; the dry run tells whether they are one metastore")
+        unknown(
+            "source and target have different addresses or catalogs: `skein cutover --dry-run` shows whether they are one metastore",
+        )
     } else if target.rest.is_some() {
+        let check = format!("`skein connections check {} --database NAME`", spec.target.connection);
         match migration.and_then(|id| facts.commits.get(&id)) {
             Some(Ability::Present) => None,
             Some(Ability::Missing(why)) => {
-                open(format!("the hand-over needs a commit, and the catalog takes none: {why}"))
+                open(format!("the catalog refuses commits ({why}): grant Skein the right to change the table"))
             }
             Some(Ability::Unknown(why)) => {
-                unknown(format!("the catalog does not tell whether it takes commits: {why}"))
+                unknown(format!("it is not known whether the catalog accepts commits ({why}): run {check}"))
             }
-            None => unknown(format!(
-                "it is asked once the table is published; `skein connections check {} --database NAME` tries it now",
-                spec.target.connection
-            )),
+            None => {
+                unknown(format!("Skein checks the catalog once the table is published. To check it now, run {check}"))
+            }
         }
     } else {
         None

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use skein_ledger::consumers::{ConsumerState, MOVE_WRITERS, VIEWS_REPOSITORY, view_file};
 use skein_ledger::tasks::{Comparison, Depth};
 use skein_ledger::{Migration, Phase, State};
-use skein_model::ids::TableName;
+use skein_model::ids::{PolicyName, TableName};
 use skein_model::shown;
 use skein_policy::ReadinessKey;
 
@@ -13,7 +13,7 @@ use super::{ReadinessFacts, ReadinessState, ReadinessTable, catalog, timestamps}
 use crate::stage::{PolicyScans, is_in_step};
 
 pub(super) const NAMES: [(ReadinessKey, &str); 11] = [
-    (ReadinessKey::InStep, "in step"),
+    (ReadinessKey::InStep, "in sync"),
     (ReadinessKey::Verified, "verified"),
     (ReadinessKey::ConsumersScanned, "consumers scanned"),
     (ReadinessKey::WritersMoved, "writers moved"),
@@ -21,8 +21,8 @@ pub(super) const NAMES: [(ReadinessKey, &str); 11] = [
     (ReadinessKey::Views, "views"),
     (ReadinessKey::Grants, "grants"),
     (ReadinessKey::Timestamps, "timestamps"),
-    (ReadinessKey::External, "external"),
-    (ReadinessKey::Engines, "engines"),
+    (ReadinessKey::External, "external table"),
+    (ReadinessKey::Engines, "query engines"),
     (ReadinessKey::Catalog, "catalog"),
 ];
 
@@ -61,19 +61,20 @@ impl<'a> Judge<'a> {
     /// `None` if the item is met.
     pub(super) fn gap(&self, key: ReadinessKey, table: &ReadinessTable) -> Option<Gap> {
         let migration = table.migration.and_then(|id| self.state.migration(id));
+        let policy = &self.facts.policy.metadata.name;
         let is_scanned = || migration.is_some_and(|migration| self.scans.cover(migration));
         let unmoved = || migration.map(|migration| self.scans.unmoved(migration)).unwrap_or_default();
         let moved = |is_left: bool, cure: &str| match (is_left, is_scanned()) {
             (true, _) => open(cure),
-            (false, false) => unknown("scan them"),
+            (false, false) => unknown(format!("run {}", self.scan_command())),
             (false, true) => None,
         };
         let worst = |judge: &dyn Fn(&TableName) -> Option<Gap>| {
             table.datasets.iter().filter_map(judge).max_by_key(|gap| gap.state)
         };
         match key {
-            ReadinessKey::InStep => in_step(migration, table.has_old_rules),
-            ReadinessKey::Verified => verified(migration),
+            ReadinessKey::InStep => in_step(migration, table.has_old_rules, policy),
+            ReadinessKey::Verified => verified(migration, policy),
             ReadinessKey::ConsumersScanned if is_scanned() => None,
             ReadinessKey::ConsumersScanned => {
                 let harm = if self.renames {
@@ -82,29 +83,39 @@ impl<'a> Judge<'a> {
                     ""
                 };
                 open(format!(
-                    "run `skein consumers scan --report` on each repository, until every file is understood{harm}"
+                    "run {} on each code repository, until every file is understood{harm}",
+                    self.scan_command()
                 ))
             }
             ReadinessKey::WritersMoved => moved(unmoved().has_writers, MOVE_WRITERS),
-            ReadinessKey::ReadersMoved => {
-                moved(unmoved().has_readers, "merge what `skein consumers rewrite` proposes, and scan again")
-            }
+            ReadinessKey::ReadersMoved => moved(
+                unmoved().has_readers,
+                &format!("merge the edits of `skein consumers rewrite FOLDER --policy {policy}`, and scan again"),
+            ),
             ReadinessKey::Views => worst(&|dataset| self.views(dataset)),
             ReadinessKey::Grants => worst(&|dataset| self.grants(dataset)),
             ReadinessKey::Timestamps => worst(&|dataset| timestamps::gap(table.times, self.facts, dataset)),
             ReadinessKey::External => worst(&|dataset| self.external(dataset)),
             ReadinessKey::Engines if self.renames => unknown(
-                "each must read Iceberg under the old name, Spark with SparkSessionCatalog: `skein docs engines`",
+                "check that each engine reads Iceberg under the old name, Spark with SparkSessionCatalog: `skein docs engines`",
             ),
-            ReadinessKey::Engines => unknown("each needs the target's catalog: `skein docs engines`"),
+            ReadinessKey::Engines => unknown("add the target's catalog to each engine: `skein docs engines`"),
             ReadinessKey::Catalog => catalog::gap(self.facts, table.migration),
         }
+    }
+
+    fn scan_command(&self) -> String {
+        format!("`skein consumers scan FOLDER --policy {} --report NAME`", self.facts.policy.metadata.name)
+    }
+
+    fn check_command(&self) -> String {
+        format!("`skein connections check {}`", self.facts.policy.spec.source.connection)
     }
 
     fn views(&self, dataset: &TableName) -> Option<Gap> {
         let views = match self.facts.views {
             Ok(views) => views,
-            Err(why) => return unknown(format!("they could not be read: {why}")),
+            Err(why) => return unknown(format!("the views could not be read ({why}): run {}", self.check_command())),
         };
         let mut unmoved = Vec::new();
         let mut unscanned = Vec::new();
@@ -119,11 +130,15 @@ impl<'a> Judge<'a> {
         }
         let listed = |names: &[String]| shown::shortened(&names.join(", "), 300);
         if !unmoved.is_empty() {
-            open(format!("replace {} as `skein consumers views --all` prints, and scan again", listed(&unmoved)))
+            open(format!(
+                "replace {} with the statements of `skein consumers views --all --policy {}`, and scan again",
+                listed(&unmoved),
+                self.facts.policy.metadata.name
+            ))
         } else if !unscanned.is_empty() {
-            unknown(format!("read by {}; `skein consumers scan --report` checks views too", listed(&unscanned)))
+            unknown(format!("read by {}: run {}, which also checks views", listed(&unscanned), self.scan_command()))
         } else if has_foreign {
-            unknown("read by views that its team may not see; an administrator's `skein assess` lists them")
+            unknown("read by views that its team may not see: ask an administrator to list them with `skein assess`")
         } else {
             None
         }
@@ -131,9 +146,11 @@ impl<'a> Judge<'a> {
 
     fn grants(&self, dataset: &TableName) -> Option<Gap> {
         match self.facts.entries.get(dataset).and_then(|entry| entry.has_grants) {
-            None => unknown("they could not be read; give the new table the old one's"),
+            None => {
+                unknown("the old table's grants could not be read: grant the same rights on the new table yourself")
+            }
             Some(true) if !self.renames => {
-                unknown("give them to the new table: `skein report TABLE` prints the statements")
+                unknown("copy the grants to the new table: `skein report TABLE` prints the statements")
             }
             Some(_) => None,
         }
@@ -144,33 +161,35 @@ impl<'a> Judge<'a> {
             _ if !self.renames => None,
             Some(true) => None,
             Some(false) => open(
-                "Hive would move its files with its name. Unless it is transactional, run in Hive: ALTER TABLE … SET TBLPROPERTIES ('EXTERNAL'='TRUE')",
+                "Hive would move its files when it is renamed. Unless it is transactional, run in Hive: ALTER TABLE … SET TBLPROPERTIES ('EXTERNAL'='TRUE')",
             ),
-            None => unknown("its entry in a metastore could not be read"),
+            None => unknown(format!("its metastore entry could not be read: run {}", self.check_command())),
         }
     }
 }
 
-fn in_step(migration: Option<&Migration>, has_old_rules: bool) -> Option<Gap> {
-    let Some(table) = migration.filter(|table| table.is_published()) else { return open("publish it") };
+fn in_step(migration: Option<&Migration>, has_old_rules: bool, policy: &PolicyName) -> Option<Gap> {
+    let Some(table) = migration.filter(|table| table.is_published()) else {
+        return open("it is not published yet: `skein status` shows the next step");
+    };
     let was_compared = table.following.as_ref().is_some_and(|one| one.lag.as_of > 0 || one.lag.behind > 0);
     if table.phase != Phase::Committed {
         open("`skein inbox` shows what it waits for")
     } else if has_old_rules || was_compared && !is_in_step(table) {
-        open("run `skein sync`")
+        open(format!("run `skein sync --policy {policy}`"))
     } else if was_compared {
         None
     } else {
-        unknown("run `skein sync`")
+        unknown(format!("run `skein sync --policy {policy}`"))
     }
 }
 
-fn verified(migration: Option<&Migration>) -> Option<Gap> {
+fn verified(migration: Option<&Migration>, policy: &PolicyName) -> Option<Gap> {
     let following = migration.and_then(|table| table.following.as_deref());
     let last = following.and_then(|one| one.verified.as_ref().filter(|last| last.rounds == one.rounds));
     match last.map(|last| (last.result, last.depth)) {
         Some((Comparison::Equal, Depth::Full | Depth::Final)) => None,
-        Some((Comparison::Differs, _)) => open("run `skein verify --repair`"),
-        _ => unknown("run `skein verify`, or let the cut-over do it"),
+        Some((Comparison::Differs, _)) => open("it differs from its source: run `skein verify TABLE --repair`"),
+        _ => unknown(format!("run `skein verify --policy {policy}`, or let the cut-over do it")),
     }
 }

@@ -64,6 +64,14 @@ pub struct ReadinessItem {
     pub tables: Vec<TableName>,
 }
 
+impl ReadinessItem {
+    /// Whether to act on it before the first copy, because the same change would later copy every partition again.
+    #[must_use]
+    pub fn is_due_before_copy(&self) -> bool {
+        self.key == ReadinessKey::Timestamps && self.state != ReadinessState::Met
+    }
+}
+
 /// What is known of one table beside the ledger.
 #[derive(Debug, Clone)]
 pub struct ReadinessTable {
@@ -143,8 +151,9 @@ impl Readiness {
     pub fn obstacle(&self, migration: MigrationId, ignores_writers: bool) -> Option<Problem> {
         let mut unmet = self.unmet.get(&migration)?.iter();
         let (key, why) = unmet.find(|(key, _)| !(ignores_writers && *key == ReadinessKey::WritersMoved))?;
-        let next =
-            format!("cure it, leave the table out with --skip-blocked, or take {key} out of spec.cutover.require");
+        let next = format!(
+            "resolve this item, leave the table out with --skip-blocked, or remove {key} from spec.cutover.require"
+        );
         Some(Problem::new(Code::WrongPhase, "the cut-over", why, next))
     }
 }

@@ -4,7 +4,7 @@ use skein_model::connection::Connection;
 use skein_model::ids::TableName;
 use skein_model::note::{NoteKind, TimestampNote};
 use skein_model::plan::Plan;
-use skein_model::source::SourceFormat;
+use skein_model::source::{DescribedBy, SourceFormat};
 use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
 
@@ -26,9 +26,19 @@ pub enum StoredTimes {
     Instants,
     /// As instants that Spark wrote.
     OfSpark,
+    /// As instants that Spark wrote, in Parquet files without a description.
+    OfSparkUndescribed,
+    /// As instants that are marked as UTC, in Parquet files without a description, such as those of pandas.
+    MarkedUtc,
 }
 
 impl StoredTimes {
+    /// Whether the timestamps lose their time zone unless the policy sets `source.read.fileTypes`.
+    #[must_use]
+    pub fn needs_file_types(self) -> bool {
+        matches!(self, Self::MarkedUtc | Self::OfSparkUndescribed)
+    }
+
     /// What the inspection for a first plan has found.
     #[must_use]
     pub fn of(plan: &Plan) -> Self {
@@ -47,12 +57,18 @@ impl StoredTimes {
         });
         let mut types = plan.source.columns.iter().map(|column| &column.data_type);
         let has_instants = matches!(plan.source.format.base(), SourceFormat::Parquet(_) | SourceFormat::Avro(_));
+        // Other instants, such as Hive's, would still lack a zone under `fileTypes`.
+        let do_file_types_suffice = plan.source.described_by == DescribedBy::Footers
+            && matches!(plan.source.format.base(), SourceFormat::Parquet(_))
+            && !is_noted(|note| matches!(note, N::ZoneAssumed { .. }));
         if !types.any(|one| one.has_timestamps() && *one != DataType::TimestampTz) {
             Self::Absent
         } else if is_noted(|note| matches!(note, N::WallClocksAsUtc { .. })) {
             Self::WallClocks
         } else if is_noted(|note| matches!(note, N::SparkInstants { .. })) {
-            Self::OfSpark
+            if do_file_types_suffice { Self::OfSparkUndescribed } else { Self::OfSpark }
+        } else if do_file_types_suffice && is_noted(|note| matches!(note, N::ZoneDropped { .. })) {
+            Self::MarkedUtc
         } else if has_unnamed_zone {
             if has_instants { Self::Instants } else { Self::AssumedWallClocks }
         } else if has_instants && has_named_zone {
@@ -66,23 +82,40 @@ impl StoredTimes {
 /// The policy and the connection count as they are now: rounds apply a change of either.
 pub(super) fn gap(times: Option<StoredTimes>, facts: &ReadinessFacts<'_>, dataset: &TableName) -> Option<Gap> {
     use StoredTimes as T;
-    let Some(times) = times else { return unknown("its plan will tell") };
+    let Some(times) = times else {
+        return unknown("the table has no plan yet: `skein inbox` shows whether it is stuck");
+    };
     let zone = match facts.source {
         Some(Connection::HiveFiles(source)) => source.writer_zones().of(dataset).cloned(),
         Some(Connection::HiveMetastore(source)) => source.writer_zones().of(dataset).cloned(),
         Some(Connection::Glue(source)) => source.clone().reading().writer_zones().of(dataset).cloned(),
         _ => None,
     };
-    match (times, facts.policy.spec.reading_of(dataset).instants) {
+    let reading = facts.policy.spec.reading_of(dataset);
+    let connection = &facts.policy.spec.source.connection;
+    match (times, reading.instants) {
         _ if zone.as_ref().is_some_and(Zone::is_utc) => None,
-        (T::Instants | T::AssumedWallClocks, false) if zone.is_some() => None,
-        (T::OfSpark, false) => open("Spark wrote instants: set schema.types.timestamp to timestamptz"),
-        (T::Instants | T::AssumedWallClocks, false) => unknown(
-            "nothing names their writer's zone: for Hive set the connection's writerTimeZone, for Spark schema.types.timestamp to timestamptz",
+        _ if times.needs_file_types() && reading.file_types => None,
+        (T::Instants | T::MarkedUtc | T::AssumedWallClocks, false) if zone.is_some() => None,
+        // Unlike `schema.types.timestamp`, this leaves the local times of other columns and tables as they are.
+        (T::MarkedUtc | T::OfSparkUndescribed, false) => open(
+            "UTC timestamps lose their time zone. To keep them as timestamptz, add \
+             `read: [{ datasets: [\"*.*\"], fileTypes: true }]` to the policy's spec.source",
         ),
-        (T::WallClocks | T::AssumedWallClocks, true) => unknown(
-            "the files hold wall clocks, and timestamptz takes them as UTC: if they are, set writerTimeZone to UTC; else use timestamp",
+        (T::OfSpark, false) => open(
+            "Spark wrote instants: set schema.types.timestamp to timestamptz, in spec.exceptions if other tables have \
+             local times",
         ),
-        (T::Absent | T::ZonedInstants, _) | (T::WallClocks, false) | (T::Instants | T::OfSpark, true) => None,
+        (T::Instants | T::AssumedWallClocks, false) => unknown(format!(
+            "the files do not name their writer's time zone: set writerTimeZone in the connection {connection}, for \
+             example to UTC (`skein docs readiness`)"
+        )),
+        (T::WallClocks | T::AssumedWallClocks, true) => unknown(format!(
+            "the files have local times, which timestamptz reads as UTC. If they are UTC, set `writerTimeZone: UTC` in \
+             the connection {connection}; otherwise set schema.types.timestamp to timestamp for this table"
+        )),
+        (T::Absent | T::ZonedInstants, _)
+        | (T::WallClocks, false)
+        | (T::Instants | T::MarkedUtc | T::OfSpark | T::OfSparkUndescribed, true) => None,
     }
 }

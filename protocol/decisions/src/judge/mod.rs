@@ -243,11 +243,11 @@ fn sums(counted: bool, summed: bool, sums: &Sums<'_>) -> Option<Difference> {
     if summed && !defects::is(Defect::CountsOnly) {
         let lossless = sums
             .lossless
-            .map(|(source, target)| ("row128 of unchanged columns, source against read-back", source, target));
+            .map(|(source, target)| ("checksum of unchanged columns, source against read-back", source, target));
         let equations = [
-            Some(("row128 of rows read, against rows kept and removed", sums.source, &accounted)),
+            Some(("checksum of rows read, against rows kept and removed", sums.source, &accounted)),
             lossless,
-            Some(("row128 of transformed rows, against rows read back", sums.expected, sums.found)),
+            Some(("checksum of transformed rows, against rows read back", sums.expected, sums.found)),
         ];
         for (what, must, is) in equations.into_iter().flatten() {
             if must != is {

@@ -42,7 +42,11 @@ pub fn demand(state: &State, settings: &Settings, now: u64) -> Demand {
     let (runnable_seconds, blocked_seconds) = (work.runnable_seconds.ceil() as u64, work.blocked_seconds.ceil() as u64);
     let mut reasons = vec![match runnable_seconds {
         0 => "no work can run".to_owned(),
-        seconds => format!("{} of work, {} wished", roughly(seconds), roughly(settings.finish_within_millis / 1000)),
+        seconds => format!(
+            "{} of work, {} wished",
+            shown::seconds(seconds),
+            shown::seconds(settings.finish_within_millis / 1000)
+        ),
     }];
     reasons.extend(limits);
     if machines > needed {
@@ -105,9 +109,4 @@ fn slots_in_time(work: &PolicyWork, settings: &Settings, shortest_seconds: f64, 
 fn machine_slots(state: &State, settings: &Settings) -> u32 {
     let known = state.members().values().filter(|member| member.pooled && member.seat.slots > 0);
     known.max_by_key(|member| member.admitted_at).map_or(settings.slots, |member| member.seat.slots).max(1)
-}
-
-fn roughly(seconds: u64) -> String {
-    let exact = shown::seconds(seconds);
-    exact.trim_end_matches(" 0 s").trim_end_matches(" 0 min").to_owned()
 }

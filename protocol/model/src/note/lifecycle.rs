@@ -1,7 +1,7 @@
 //! Notes of rounds, comparisons and retirements.
 
-use super::phrases::counted;
 use crate::ids::{ConnectionName, Generation, TableName};
+use crate::shown::counted;
 use crate::types::DataType;
 
 sentences! {

@@ -48,16 +48,16 @@ impl Notes {
         self.kinds().any(|known| known == kind)
     }
 
-    /// The sentences, for showing them.
+    /// The stored sentences.
     #[must_use]
     pub fn sentences(&self) -> Vec<String> {
         self.iter().map(Note::to_string).collect()
     }
 
-    /// The sentences that do not repeat one of `omissions`, for a view that shows both.
+    /// The [shown](Note::shown) sentences that do not repeat one of `omissions`, for a view that shows both.
     #[must_use]
     pub fn sentences_beside(&self, omissions: &Omissions) -> Vec<String> {
-        self.iter().filter(|note| !note.kind.repeats(omissions)).map(Note::to_string).collect()
+        self.iter().filter(|note| !note.kind.repeats(omissions)).map(Note::shown).collect()
     }
 
     /// Adds a note after all others.

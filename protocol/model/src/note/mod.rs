@@ -12,6 +12,7 @@ mod list;
 mod listing;
 mod phrases;
 mod rules;
+mod shown;
 mod source;
 mod target;
 #[cfg(test)]

@@ -4,8 +4,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::shown;
-
 /// How sentences name the option that keeps the types of Parquet files.
 pub const FILE_TYPES: &str = "`skein copy --file-types` (in a policy, source.read.fileTypes)";
 
@@ -35,10 +33,6 @@ impl fmt::Display for NameList {
 
 pub(super) fn optional(is_shown: bool, words: &str) -> &str {
     if is_shown { words } else { "" }
-}
-
-pub(super) fn counted(count: u64, noun: &str) -> String {
-    if count == 1 { format!("1 {noun}") } else { format!("{} {noun}s", shown::number(count)) }
 }
 
 pub(super) fn quoted(names: &[String]) -> String {

@@ -99,3 +99,11 @@ fn placeholders_replace_sentences_and_leave_kinds() {
     assert_eq!(notes.sentences(), [wording::PLACEHOLDER]);
     assert!(notes.has(&cut().into()));
 }
+
+#[test]
+fn a_view_names_a_rule_while_the_document_keeps_its_released_sentence() {
+    let skipped = RuleNote::SkippedWithoutColumns { rule: "clean[0]".to_owned(), columns: vec!["id".to_owned()] };
+    let notes = Notes::from_iter([skipped]);
+    assert_eq!(json!(notes)["notes"][0], "the rule clean[0] does nothing: there is no column id");
+    assert_eq!(notes.sentences_beside(&Omissions::default()), ["keepOne is skipped: the table has no column id"]);
+}

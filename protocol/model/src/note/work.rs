@@ -1,8 +1,8 @@
 //! Notes on how a plan's work is done, and on the trials that were run for it.
 
-use super::phrases::{counted, optional};
+use super::phrases::optional;
 use crate::ids::ConnectionName;
-use crate::shown;
+use crate::shown::{self, counted};
 
 sentences! {
     /// Adoption, stages, Spark and the witness.

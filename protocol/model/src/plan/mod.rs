@@ -12,6 +12,7 @@ mod masking;
 pub mod merge;
 pub mod pack;
 pub mod rejects;
+mod rule_names;
 pub mod source_changes;
 mod stage;
 mod strategy;

@@ -16,7 +16,7 @@ impl Problem {
     /// A rule is about a column that the table lacks.
     #[must_use]
     pub fn rule_lacks_column(rule: &str, column: &str, why: &str) -> Self {
-        let next = "correct the name, leave the dataset out, or let the rule skip such datasets (ifMissing: skip)";
+        let next = "correct the name, exclude the table, or let the rule skip such tables (ifMissing: skip)";
         Self::new(Code::ColumnMissing, format!("{rule} of {column}"), why, next)
             .with_kind(ProblemKind::RuleLacksColumn { rule: rule.to_owned(), column: column.to_owned() })
     }
@@ -24,7 +24,7 @@ impl Problem {
     /// A check reads a column that the table lacks.
     #[must_use]
     pub fn check_lacks_column(check: &str, why: &str) -> Self {
-        let next = "correct the check, or let it skip such datasets (ifMissing: skip)";
+        let next = "correct the check, or let it skip such tables (ifMissing: skip)";
         Self::new(Code::ColumnMissing, format!("check {check}"), why, next)
             .with_kind(ProblemKind::CheckLacksColumn { check: check.to_owned() })
     }
@@ -32,10 +32,9 @@ impl Problem {
     /// A `keepOne` rule names columns that the table lacks.
     #[must_use]
     pub fn keep_one_lacks_column(position: usize, columns: &str) -> Self {
-        let why = format!("the dataset has no column {columns}");
-        let next = "correct the rule, or let it skip such datasets (ifMissing: skip)";
-        Self::new(Code::ColumnMissing, format!("clean[{position}]"), why, next)
-            .with_kind(ProblemKind::KeepOneLacksColumn { position })
+        let why = format!("the table has no column {columns}");
+        let next = "correct the rule, or let it skip such tables (ifMissing: skip)";
+        Self::new(Code::ColumnMissing, "keepOne", why, next).with_kind(ProblemKind::KeepOneLacksColumn { position })
     }
 
     /// An example names a column that its `side`, the source or the target, lacks.
@@ -72,7 +71,7 @@ impl Problem {
     /// A rule adds a column that the source has.
     #[must_use]
     pub fn added_column_exists(column: &str) -> Self {
-        let next = "rename one of the two, or let the rule skip such datasets (ifExists: skip)";
+        let next = "rename one of the two, or let the rule skip such tables (ifExists: skip)";
         Self::new(Code::ColumnExists, format!("added column {column}"), "the source has a column of that name", next)
             .with_kind(ProblemKind::AddedColumnExists { column: column.to_owned() })
     }
@@ -103,7 +102,7 @@ impl Problem {
     /// A path is outside the connection's allowed roots.
     #[must_use]
     pub fn outside_roots(path: &impl Display) -> Self {
-        let why = "with links resolved it lies outside the connection's allowed roots";
+        let why = "with links resolved, it is outside the connection's allowed roots";
         let next = "Add its folder to allowedRoots of the connection if the data there may be migrated";
         Self::new(Code::LocationForbidden, format!("{path} may not be read"), why, next)
             .with_kind(ProblemKind::OutsideRoots)

@@ -42,11 +42,10 @@ impl FromStr for ColumnGlob {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let parts = text.match_indices('.').nth(1).map(|(dot, _)| (&text[..dot], &text[dot + 1..]));
         let Some((datasets, column)) = parts.filter(|(_, column)| !column.is_empty()) else {
-            let bad =
-                BadText::new(format!("{text:?} is not a column of a dataset: `database.table.column` is expected"));
+            let bad = BadText::new(format!("{text:?} is not a column of a table: `database.table.column` is expected"));
             let column = text.rsplit('.').next().filter(|name| !name.is_empty());
             return Err(match column {
-                Some(column) => bad.hint(format!("for this column of every dataset: \"*.*.{column}\"")),
+                Some(column) => bad.hint(format!("for this column of every table: \"*.*.{column}\"")),
                 None => bad,
             });
         };
@@ -102,8 +101,8 @@ mod tests {
     #[test]
     fn what_names_no_dataset_is_refused_with_what_to_write() {
         let hint = |text: &str| text.parse::<ColumnGlob>().unwrap_err().hint;
-        assert_eq!(hint("rating").as_deref(), Some("for this column of every dataset: \"*.*.rating\""));
-        assert_eq!(hint("plays.rating").as_deref(), Some("for this column of every dataset: \"*.*.rating\""));
+        assert_eq!(hint("rating").as_deref(), Some("for this column of every table: \"*.*.rating\""));
+        assert_eq!(hint("plays.rating").as_deref(), Some("for this column of every table: \"*.*.rating\""));
         assert_eq!(hint("music.plays."), None);
         assert!("a b.c.d".parse::<ColumnGlob>().is_err());
     }

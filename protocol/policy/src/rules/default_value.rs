@@ -100,7 +100,7 @@ fn canonical(text: &str, meaning: Meaning, data_type: &DataType) -> Result<Strin
     match data_type {
         DataType::String if meaning == Meaning::Text => Ok(text.to_owned()),
         DataType::String => {
-            refused("a text is expected").map_err(|bad| bad.hint(format!("put it in quotes: \"{text}\"")))
+            refused("a string is expected").map_err(|bad| bad.hint(format!("put it in quotes: \"{text}\"")))
         }
         DataType::Boolean => match text.to_ascii_lowercase().as_str() {
             truth @ ("true" | "false") => Ok(truth.to_owned()),

@@ -51,7 +51,7 @@ fn whole_documents_that_cannot_be_read() {
         ("a: *x", "1:4 while parsing node, found unknown anchor"),
         ("a: &x [*x]", "1:8 the alias refers to a value that contains it"),
         ("a: !secret x", "1:12 the tag `!secret` is not allowed"),
-        ("[a]: b", "1:1 a key must be a text"),
+        ("[a]: b", "1:1 a key must be a string"),
         ("a: \u{0}b", "1:4 the character U+0000 is not allowed"),
     ] {
         let errors = parse(text).unwrap_err();
@@ -357,4 +357,12 @@ fn what_is_broken_already_is_not_called_a_contradiction() {
         ),
         ("  clean: [{ keepOne: ‸1 }, { keepOne: ‸2 }]\n", &["WRONG_TYPE", "WRONG_TYPE"]),
     ]);
+}
+
+#[test]
+fn a_boolean_in_place_of_a_keyword_is_answered_with_the_keywords() {
+    let errors = said(&minimal("  clean: [{ dropDuplicates: true }]"));
+    assert_eq!(errors[0].hint.as_deref(), Some("write `exact`, or remove the key"));
+    let errors = said(&minimal("  validate: { anomalies: false }"));
+    assert!(errors[0].hint.as_ref().unwrap().starts_with("one of: "), "{errors:?}");
 }

@@ -67,12 +67,12 @@ impl<'t> Decoder<'t> {
 
     /// A text; absent when it is something else, which is noted.
     pub(crate) fn text<'n>(&mut self, node: &'n Node) -> Option<&'n str> {
-        let scalar = self.scalar(node, "a text")?;
+        let scalar = self.scalar(node, "a string")?;
         if scalar.meaning() == Meaning::Text {
             return Some(scalar.text());
         }
         let hint = format!("put it in quotes: \"{}\"", scalar.text());
-        let message = format!("a text is expected, and this is {}", scalar.meaning().noun());
+        let message = format!("a string is expected, and this is {}", scalar.meaning().noun());
         self.report(node.at, PolicyCode::PolicyWrongType, message, Some(hint));
         None
     }
@@ -114,12 +114,24 @@ impl<'t> Decoder<'t> {
     /// One of the texts of `choices`.
     pub(crate) fn choice<T: Copy>(&mut self, node: &Node, choices: &[(&'static str, T)]) -> Option<T> {
         let names = || choices.iter().map(|(name, _)| *name);
+        let listed = || format!("one of: {}", names().collect::<Vec<_>>().join(", "));
+        let scalar = self.scalar(node, "a string")?;
+        // Quotes would not help, as they do for other strings.
+        if scalar.meaning() != Meaning::Text && !names().any(|name| name == scalar.text()) {
+            let hint = match choices {
+                [(only, _)] => format!("write `{only}`, or remove the key"),
+                _ => listed(),
+            };
+            let message = format!("a keyword is expected, and this is {}", scalar.meaning().noun());
+            self.report(node.at, PolicyCode::PolicyWrongType, message, Some(hint));
+            return None;
+        }
         let text = self.text(node)?;
         if let Some((_, value)) = choices.iter().find(|(name, _)| *name == text) {
             return Some(*value);
         }
         let close = nearest(text, names()).map(|name| format!("did you mean `{name}`? "));
-        let hint = format!("{}one of: {}", close.unwrap_or_default(), names().collect::<Vec<_>>().join(", "));
+        let hint = format!("{}{}", close.unwrap_or_default(), listed());
         self.report(
             node.at,
             PolicyCode::PolicyUnknownValue,

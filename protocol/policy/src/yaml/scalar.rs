@@ -45,7 +45,7 @@ impl Meaning {
             Self::Null => "nothing",
             Self::Boolean(_) => "a boolean",
             Self::Integer(_) | Self::Fraction => "a number",
-            Self::Text => "a text",
+            Self::Text => "a string",
         }
     }
 }

@@ -159,7 +159,7 @@ fn syntax(text: &str, error: &ScanError) -> PolicyError {
     let hint = if info.contains("tab") {
         Some("indent with spaces")
     } else if info.contains("mapping values are not allowed") {
-        Some("a text that contains `: ` needs quotes; or the indentation is wrong")
+        Some("a string that contains `: ` needs quotes; or the indentation is wrong")
     } else if info.contains("Unicode") {
         Some("write the character itself")
     } else {
@@ -283,7 +283,7 @@ impl Builder<'_> {
                 None => match node.value {
                     Value::Scalar(scalar) => *key = Some((scalar.into_text(), node.at)),
                     Value::List(_) | Value::Map(_) => {
-                        return Err(fault(PolicyCode::PolicySyntax, node.at, "a key must be a text", None));
+                        return Err(fault(PolicyCode::PolicySyntax, node.at, "a key must be a string", None));
                     }
                 },
                 Some((key, key_at)) => match entries.iter().find(|entry| entry.key == key) {

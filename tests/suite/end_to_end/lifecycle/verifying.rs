@@ -84,7 +84,7 @@ fn a_changed_byte_is_found_by_reading() {
 fn a_deleted_row_and_a_foreign_row_are_shown() {
     with_both_kinds(|world, cli| {
         world.outside(&["delete", PLAYS, "id = 205"]);
-        assert_eq!(verify(cli, &["--quick"], 3)["summary"], "different: dt=2: somebody else has deleted 1 row");
+        assert_eq!(verify(cli, &["--quick"], 3)["summary"], "different: dt=2: another writer has deleted 1 row");
         assert_eq!(
             verify(cli, &[], 3)["findings"][0]["samples"],
             json!([{ "isSource": true, "values": ["205", "song 5", "2"] }])

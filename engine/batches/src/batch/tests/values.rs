@@ -128,6 +128,8 @@ fn a_value_that_cannot_be_cast_is_named_with_its_column_file_and_row() {
         assert_eq!(failure.code(), Code::CastFailed, "{failure}");
         let why = &failure.problem.why;
         assert!(why.contains("column n") && why.contains(shown) && why.contains("row 21 of part-0"), "{why}");
+        assert!(why.contains(&format!("cannot be cast to {to}")), "{why}");
+        assert_eq!(failure.problem.next.contains("`format`"), ["date", "timestamp"].contains(&to));
     }
 }
 

@@ -126,7 +126,10 @@ fn a_value_that_does_not_fit_its_described_type_is_an_error() {
     let columns = [SourceColumn { name: "B".to_owned(), data_type: DataType::Int, partition: false }];
     let format = detect(bytes, &PlainSettings::default()).unwrap();
     let error = PlainReader::new(stream(bytes), &columns, &format).unwrap().next_batch(9).unwrap_err();
-    assert_eq!(error.to_string(), "line 3: column \"B\": a value of the form \"9.9\" cannot be read as int");
+    assert_eq!(
+        error.to_string(),
+        "line 3: column \"B\": a value like \"9.9\" (digits shown as 9, letters as a) cannot be read as int"
+    );
 }
 
 /// The files' columns as `name type`, starting from the `known` ones, which are written as the fields of a struct.

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use chrono::{Datelike, NaiveDate};
 use skein_model::evidence::ColumnReading;
-use skein_model::shown::form;
+use skein_model::shown::value_like;
 use skein_model::types::DataType;
 
 use crate::schema::scalars::{Read, Scalar, integer_range};
@@ -224,7 +224,7 @@ pub(super) fn push(
     match scalar(text, data_type, mark).or_else(|| scalar(text.trim(), data_type, mark)) {
         Some(value) => column.push_scalar(Read { value, shortened: false }, tally),
         None if text.is_empty() => column.push_null(),
-        None => return Err(format!("a value of the form {:?} cannot be read as {data_type}", form(text))),
+        None => return Err(format!("{} cannot be read as {data_type}", value_like(text))),
     }
     Ok(())
 }

@@ -71,7 +71,7 @@ impl Worker {
                     harmless.extend(new.iter().map(TargetFile::key));
                     return Ok(Ok(table.head));
                 }
-                "somebody else has written rows that may have the source's keys".to_owned()
+                "another writer has written rows that may have the source's keys".to_owned()
             }
         };
         Ok(Err(self.overtaken(&why)?))

@@ -83,7 +83,7 @@ impl Worker {
         // Stage both outputs. A table without rows has had no batch that could have reserved it.
         self.reserve_tables(&plan).await?;
         let Some(rejects) = self.stage_rejects(&plan, &outcome).await? else {
-            return self.overtaken("somebody else committed to the table of rejects");
+            return self.overtaken("another writer committed to the table of rejects");
         };
         // The target's marker tells the outcome of a round, so it gets a snapshot even if only its rejects change.
         let commits = outcome.changes_table || rejects.table.is_some();
@@ -160,7 +160,7 @@ impl Worker {
             .act(|plane| plane.target_head(plan.target.connection.clone(), self.context.target.clone()))
             .await?;
         let head = head.filter(|head| head.accepts_commit_on(&round.base));
-        Ok(head.map(Some).ok_or_else(|| self.replanned("somebody else committed to the table")))
+        Ok(head.map(Some).ok_or_else(|| self.replanned("another writer committed to the table")))
     }
 
     fn draft<'a>(&self, plan: &Arc<Plan>, outcome: &'a RoundOutcome, base: TargetHead) -> SnapshotDraft<'a> {

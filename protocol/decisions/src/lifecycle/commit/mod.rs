@@ -136,7 +136,7 @@ pub fn rejects_verdict(
         _ if found.shows(intended) => RejectsVerdict::Published,
         true if has_commits => taken(
             Code::TargetModified,
-            format!("somebody else has committed to it; it points at {location}"),
+            format!("another writer has committed to it; it points at {location}"),
             "that table stays as it is; rename or drop it, then resume",
         ),
         true => RejectsVerdict::Replace(location),

@@ -78,19 +78,21 @@ pub fn fit(plan: &Plan, change: &PlannedChange, delta: &FileDelta, table: Option
         let gone = change.files.iter().find(|file| matters(&file.partition) && !live.contains(&file.key()));
         if change.mode == ChangeMode::Upsert {
             if let Some(file) = gone {
-                return ChangeFit::Overtaken(format!("somebody else has removed {}", file.location));
+                return ChangeFit::Overtaken(format!("another writer has removed {}", file.location));
             }
         } else if let Some(TargetFile { partition, location, .. }) = gone.or(new.first()) {
-            return conflict(format!("somebody else has written to partition {partition} since the plan ({location})"));
+            return conflict(format!(
+                "another writer has written to partition {partition} since the plan ({location})"
+            ));
         }
     }
     if !table.head.accepts_commit_on(&change.base) {
         let gone = delta.removed.iter().find(|file| !live.contains(&file.key()));
         if let Some(file) = gone.or(added.iter().find(|file| live.contains(&file.key()))) {
-            return conflict(format!("somebody else has removed or restored {}", file.location));
+            return conflict(format!("another writer has removed or restored {}", file.location));
         }
         if let Some(file) = deletes_in(table, &delta.removed) {
-            return conflict(format!("somebody else has deleted rows ({file})"));
+            return conflict(format!("another writer has deleted rows ({file})"));
         }
     }
     ChangeFit::Fits(new)

@@ -286,9 +286,9 @@ pub fn foreign_changes(index: &TableIndex, survey: &Survey) -> BTreeMap<String, 
     }
     let counted = |count: u64| format!("{} {}", shown::number(count), if count == 1 { "row" } else { "rows" });
     let said = |[removed, added]: [u64; 2]| match added.abs_diff(removed) {
-        0 => format!("somebody else has rewritten {}", counted(added)),
-        more if added > removed => format!("somebody else has added {}", counted(more)),
-        fewer => format!("somebody else has deleted {}", counted(fewer)),
+        0 => format!("another writer has rewritten {}", counted(added)),
+        more if added > removed => format!("another writer has added {}", counted(more)),
+        fewer => format!("another writer has deleted {}", counted(fewer)),
     };
     rows.into_iter().map(|(partition, counts)| (partition.clone(), said(counts))).collect()
 }

@@ -2,6 +2,7 @@
 
 mod legacy;
 mod sentence;
+mod shown;
 #[cfg(test)]
 mod tests;
 

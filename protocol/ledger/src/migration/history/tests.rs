@@ -91,3 +91,14 @@ fn json_has_events_and_kinds_only_where_they_are_stated() {
         assert_eq!(problem.get("kind"), event.map(|_| json!({ "exhausted": { "last": "IO" } })).as_ref());
     }
 }
+
+#[test]
+fn an_entry_of_an_earlier_release_is_shown_in_the_words_of_the_glossary() {
+    let shown = |what: &str| {
+        let stored =
+            json!({ "index": 1, "at_millis": 0, "actor": "node", "run": 1, "phase": "committed", "what": what });
+        serde_json::from_value::<HistoryItem>(stored).unwrap().shown()
+    };
+    assert_eq!(shown("handed over as shop.orders"), "cut over to shop.orders");
+    assert_eq!(shown("resumed: handed over to Ada"), "resumed: handed over to Ada");
+}

@@ -219,7 +219,7 @@ impl Goal for OwnSnapshot {
             }
             (CommitVerdict::Committed, _) => return Ok(Verdict::End(Ok(()))),
             (CommitVerdict::Overtaken, _) => {
-                return Ok(Verdict::End(Err(worker.replanned("somebody else committed to the table"))));
+                return Ok(Verdict::End(Err(worker.replanned("another writer committed to the table"))));
             }
             (CommitVerdict::Send, _) => {}
         }

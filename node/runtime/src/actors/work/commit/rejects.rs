@@ -45,7 +45,7 @@ impl Goal for IntendedRejects {
                 CommitVerdict::Send if sent.unsendable.is_some() => Verdict::End(Err(worker.given_up())),
                 CommitVerdict::Send => Verdict::Send(worker.own_snapshot(Output::Rejects, name, staged.clone()).await?),
                 CommitVerdict::Overtaken => {
-                    Verdict::End(Err(worker.replanned("somebody else committed to the table of rejects")))
+                    Verdict::End(Err(worker.replanned("another writer committed to the table of rejects")))
                 }
             });
         }

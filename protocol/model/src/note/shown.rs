@@ -1,0 +1,119 @@
+//! Plainer sentences for common notes, which views show in place of the stored ones.
+//!
+//! The stored sentences stay as they were released. A plan's hash covers them, so a plan that was approved at format 8 would
+//! need a new approval if it were made again with other words.
+
+use super::{
+    ColumnNote, FILE_TYPES, ListingNote, Note, NoteKind, RoundNote, RuleNote, SourceNote, StringReason, TargetNote,
+    TextNote, TimestampNote, WorkNote,
+};
+use crate::shown::{counted, value_like};
+use crate::wording;
+
+impl Note {
+    /// The note for people to read.
+    #[must_use]
+    pub fn shown(&self) -> String {
+        reworded(&self.kind).map_or_else(|| self.sentence.clone(), wording::sentence)
+    }
+}
+
+fn reworded(kind: &NoteKind) -> Option<String> {
+    Some(match kind {
+        NoteKind::MergedTable { table, note } => format!("{table}: {}", reworded(note)?),
+        NoteKind::Timestamps(note) => timestamps(note)?,
+        NoteKind::Columns(note) => columns(note)?,
+        NoteKind::Rule(note) => rule(note)?,
+        NoteKind::Round(note) => round(note)?,
+        NoteKind::Source(SourceNote::Undescribed) => {
+            "the schema is inferred from the files, and partition columns are strings".to_owned()
+        }
+        NoteKind::Listing(ListingNote::EmptyFiles { files, first_file }) => {
+            format!("Skein skips {} ({first_file:?}).", counted(*files as u64, "empty file"))
+        }
+        NoteKind::Text(TextNote::StaysString { column, why: StringReason::UnclearForm { form } }) => {
+            format!("Column {column:?} stays a string: {} is not clearly a number or a date.", value_like(form))
+        }
+        NoteKind::Text(TextNote::StaysString { column, why: StringReason::StringsAmongOthers { form } }) => {
+            format!("Column {column:?} stays a string: among its numbers, times or booleans is {}.", value_like(form))
+        }
+        NoteKind::Target(TargetNote::RoundsChangeExistingTable { may_displace }) => {
+            let displaced = if *may_displace { "; a row that it replaced returns only with a rollback" } else { "" };
+            format!("later rounds keep these rows in sync, and delete a row that is deleted from the source{displaced}")
+        }
+        NoteKind::Work(WorkNote::DeduplicationStages { has_keys }) => {
+            let why = if *has_keys { "a key may occur in any file" } else { "a partition is too large for one batch" };
+            format!("finding duplicates takes two extra stages, because {why}")
+        }
+        NoteKind::Work(WorkNote::WitnessBeforeRules { .. }) => {
+            "the witness checks all source rows, because its SQL cannot express every rule that removes rows".to_owned()
+        }
+        _ => return None,
+    })
+}
+
+fn timestamps(note: &TimestampNote) -> Option<String> {
+    let (sentence, columns) = match note {
+        TimestampNote::ZoneDropped { columns } => {
+            return Some(format!(
+                "UTC timestamps lose their time zone ({}). {FILE_TYPES} keeps them as timestamptz.",
+                columns.join(", ")
+            ));
+        }
+        TimestampNote::CutToMicroseconds { columns } => {
+            ("Timestamps are truncated to microseconds if the files have nanoseconds", columns)
+        }
+        TimestampNote::WallClocksAsUtc { columns } => {
+            ("Some files have timestamps without a time zone, which timestamptz reads as UTC", columns)
+        }
+        TimestampNote::ZoneAssumed { columns } => (
+            "The files do not name their writer's time zone, so Skein assumes UTC. If Hive runs in another zone, set \
+             writerTimeZone in the connection and plan again",
+            columns,
+        ),
+        _ => return None,
+    };
+    Some(format!("{sentence} ({}).", columns.join(", ")))
+}
+
+fn columns(note: &ColumnNote) -> Option<String> {
+    Some(match note {
+        ColumnNote::UntypedNulls { column } => format!(
+            "Column {column:?} has nulls or empty lists without a type. They become strings, unless the table has a \
+             type for them."
+        ),
+        ColumnNote::TimesOfDay { column } => format!(
+            "Column {column:?} has times of day. Spark cannot read a table with the type time: if you use Spark, \
+             convert the column with schema.cast to string."
+        ),
+        _ => return None,
+    })
+}
+
+fn rule(note: &RuleNote) -> Option<String> {
+    Some(match note {
+        RuleNote::Filter { sql } => format!("the filter keeps only rows where {sql}"),
+        // The planner makes this note only for `keepOne`.
+        RuleNote::SkippedWithoutColumns { columns, .. } => {
+            format!("keepOne is skipped: the table has no column {}", columns.join(", "))
+        }
+        RuleNote::PaddingKept { column, from } => {
+            format!("column {column}: {from} becomes string, and keeps its trailing spaces")
+        }
+        _ => return None,
+    })
+}
+
+fn round(note: &RoundNote) -> Option<String> {
+    Some(match note {
+        RoundNote::ApprovalOfRules => "the approval also covers later rounds with the same rules".to_owned(),
+        RoundNote::CopiesWholeTable => {
+            "every change of the source copies the whole table again, because deduplication or the witness needs all rows".to_owned()
+        }
+        RoundNote::PartitionsLeftToRounds { partitions, first_partition } => format!(
+            "a job is still writing to {} ({first_partition}), which a later round will copy",
+            counted(*partitions as u64, "partition")
+        ),
+        _ => return None,
+    })
+}

@@ -1,0 +1,50 @@
+//! The cut-over's gate on timestamps, for a policy with both UTC and local times.
+
+use serde_json::{Value, json};
+use skein_tests::{World, policy};
+
+use super::NO_APPROVAL;
+
+fn gate(answer: &Value) -> &Value {
+    let items = answer["readiness"].as_array().expect("it has a checklist");
+    items.iter().find(|item| item["key"] == "timestamps").expect("every item is listed")
+}
+
+#[test]
+fn the_cure_that_the_first_plan_names_opens_the_gate_and_leaves_local_times_alone() {
+    let world = World::with(&[
+        (
+            "air.db/flights/x",
+            "SELECT TIMESTAMPTZ '2013-01-01 10:00:00+00' AS utc, TIMESTAMP '2013-01-01 05:00:00' AS clock",
+        ),
+        ("air.db/shifts/x", "SELECT TIMESTAMP '2013-01-01 05:00:00' AS clock"),
+    ]);
+    let node = world.start();
+    let cli = &node.cli;
+    let plan = |document: &str| cli.run_with(&["plan", "-", "-o", "json"], document).ended_with(2).json();
+    let dry_run = |code| cli.run(&["cutover", "--policy", "air", "--dry-run", "-o", "json"]).ended_with(code).json();
+    let plain = policy("air", "air.*", &format!("{NO_APPROVAL}\ncutover: {{ require: [timestamps] }}"));
+
+    let first = plan(&plain);
+    assert_eq!(gate(&first)["tables"], json!(["air.flights"]));
+    let cure = gate(&first)["cure"].as_str().unwrap().split('`').nth(1).unwrap();
+    let cured = plain.replace("connection: legacy", &format!("connection: legacy, {cure}"));
+    assert_eq!(gate(&plan(&cured))["state"], "met");
+
+    let assessment = cli.document(&["assess", "legacy"]);
+    assert_eq!(gate(&assessment)["state"], "met");
+    let wave = assessment["waves"][0]["policies"][0]["document"].as_str().unwrap();
+    assert_eq!(gate(&plan(wave))["state"], "met", "{wave}");
+
+    // The same cure works for a user who has copied the tables without it.
+    cli.apply(&plain);
+    assert_eq!(world.tables()["air.flights"]["columns"]["utc"], "timestamp");
+    assert_eq!(gate(&dry_run(1))["state"], "open");
+    cli.apply(&cured);
+    cli.run(&["sync", "air.flights", "--wait"]).ended_with(3);
+    cli.approve("air.flights");
+    assert_eq!(gate(&dry_run(0))["state"], "met");
+    let tables = world.tables();
+    assert_eq!(tables["air.flights"]["columns"], json!({ "utc": "timestamptz", "clock": "timestamp" }));
+    assert_eq!(tables["air.shifts"]["columns"], json!({ "clock": "timestamp" }));
+}
