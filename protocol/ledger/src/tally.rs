@@ -1,11 +1,11 @@
-//! How many batches run, and how much is through, policy by policy.
+//! How many batches run, and how much is through, policy by policy; and which migrations write each table.
 //!
 //! In: a migration before and after a change. Out: counts. Holds: [`Tally`], which the fold keeps in step, so that a decision
 //! counts policies and not the migrations in execution. It follows from the migrations and is stored nowhere.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use skein_model::ids::{ConnectionName, PolicyName};
+use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 
 use crate::migration::{Migration, Phase};
 
@@ -16,6 +16,8 @@ pub(super) struct Tally {
     running: BTreeMap<PolicyName, BTreeMap<ConnectionName, u32>>,
     /// Committed migrations.
     committed: BTreeMap<PolicyName, u64>,
+    /// The migrations that have published a table or have a plan to change it, by the table's name.
+    writers: BTreeMap<TableName, BTreeSet<MigrationId>>,
 }
 
 /// What one migration counts.
@@ -23,12 +25,14 @@ pub(super) struct Tally {
 pub(super) struct Part {
     running: u32,
     committed: bool,
+    is_writer: bool,
 }
 
 impl Part {
     pub(super) fn of(migration: &Migration) -> Self {
         let running = if migration.step() == Phase::Execution { migration.running() } else { 0 };
-        Self { running, committed: migration.phase == Phase::Committed }
+        let is_writer = migration.committed_at.is_some() || migration.is_change();
+        Self { running, committed: migration.phase == Phase::Committed, is_writer }
     }
 }
 
@@ -36,7 +40,7 @@ impl Tally {
     /// The counts of all that there is.
     pub(super) fn of<'a>(migrations: impl Iterator<Item = &'a Migration>) -> Self {
         let mut tally = Self::default();
-        let nothing = Part { running: 0, committed: false };
+        let nothing = Part { running: 0, committed: false, is_writer: false };
         migrations.for_each(|migration| tally.changed(migration, nothing, Part::of(migration)));
         tally
     }
@@ -54,6 +58,17 @@ impl Tally {
                 }
             }
         }
+        if before.is_writer != after.is_writer {
+            let writers = self.writers.entry(migration.target.clone()).or_default();
+            if after.is_writer {
+                writers.insert(migration.id);
+            } else {
+                writers.remove(&migration.id);
+            }
+            if writers.is_empty() {
+                self.writers.remove(&migration.target);
+            }
+        }
         if before.committed != after.committed {
             let count = self.committed.entry(migration.policy.clone()).or_default();
             *count = (*count + u64::from(after.committed)).saturating_sub(u64::from(before.committed));
@@ -67,6 +82,11 @@ impl Tally {
     pub(super) fn running(&self) -> impl Iterator<Item = (&PolicyName, &ConnectionName, u32)> {
         let each = |(policy, counts)| std::iter::repeat(policy).zip(counts);
         self.running.iter().flat_map(each).map(|(policy, (connection, count))| (policy, connection, *count))
+    }
+
+    /// The migrations that write a table of this name, in any connection.
+    pub(super) fn writers(&self, target: &TableName) -> impl Iterator<Item = &MigrationId> {
+        self.writers.get(target).into_iter().flatten()
     }
 
     /// Committed migrations of a policy, those of earlier generations too.

@@ -229,6 +229,12 @@ impl State {
         self.due.of(owner, phase).filter_map(|id| self.migrations.get(&id))
     }
 
+    /// The migrations that have published the target of `migration` or have a plan to change it, even if that was rolled back.
+    pub fn writers_of_target<'a>(&'a self, migration: &'a Migration) -> impl Iterator<Item = &'a Migration> {
+        let writers = self.tally.writers(&migration.target).filter_map(|id| self.migrations.get(id));
+        writers.filter(|writer| writer.target_connection == migration.target_connection)
+    }
+
     /// How many batches run, by policy and target connection.
     pub fn running_batches(&self) -> impl Iterator<Item = (&PolicyName, &ConnectionName, u32)> {
         self.tally.running()
