@@ -10,6 +10,7 @@ mod playbook;
 mod programs;
 mod readers;
 mod services;
+pub mod snapshot;
 mod store;
 mod world;
 

@@ -22,7 +22,6 @@ mod lifecycle;
 mod output;
 mod released;
 mod rules;
-mod snapshot;
 mod source_changes;
 mod spreadsheets;
 mod transforming;

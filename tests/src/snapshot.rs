@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use regex::Regex;
-use skein_tests::{Cli, run};
+
+use crate::{Cli, run};
 
 const WIDTH: usize = 80;
 
@@ -20,7 +21,7 @@ const VARYING: [(&str, &str); 7] = [
 
 /// Runs a shell line in `folder`, expects the exit `code`, and returns both streams in the order in which they were written.
 #[track_caller]
-pub(crate) fn raw_screen(cli: &Cli, folder: &Path, line: &str, code: i32) -> String {
+pub fn raw_screen(cli: &Cli, folder: &Path, line: &str, code: i32) -> String {
     let mut shell = cli.shell(&format!("exec 2>&1\n{line}"));
     shell.current_dir(folder).env("COLUMNS", WIDTH.to_string());
     run(shell, "").ended_with(code).stdout
@@ -28,12 +29,12 @@ pub(crate) fn raw_screen(cli: &Cli, folder: &Path, line: &str, code: i32) -> Str
 
 /// The same, [`normalised`].
 #[track_caller]
-pub(crate) fn screen(cli: &Cli, folder: &Path, line: &str, code: i32) -> String {
+pub fn screen(cli: &Cli, folder: &Path, line: &str, code: i32) -> String {
     normalised(&raw_screen(cli, folder, line, code), folder)
 }
 
 /// Drops lines of progress, and replaces `folder`, ids, hashes, times, durations, sizes and addresses by placeholders.
-pub(crate) fn normalised(screen: &str, folder: &Path) -> String {
+pub fn normalised(screen: &str, folder: &Path) -> String {
     let mut screen = screen.replace(&folder.display().to_string(), "[DIR]");
     for (pattern, placeholder) in VARYING {
         screen = Regex::new(pattern).expect("it is a pattern").replace_all(&screen, placeholder).into_owned();
