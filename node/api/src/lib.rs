@@ -86,6 +86,7 @@ pub struct Api {
     listings: connections::Listings,
     assessments: handlers::assessments::Assessments,
     wishes: handlers::proposals::Wishes,
+    diffs: handlers::plans::diffs::DiffCache,
     /// The OpenAPI document, once somebody asked for it.
     document: OnceLock<String>,
 }
@@ -113,6 +114,7 @@ pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Rout
         listings: connections::Listings::default(),
         assessments: handlers::assessments::Assessments::default(),
         wishes: handlers::proposals::Wishes::default(),
+        diffs: handlers::plans::diffs::DiffCache::default(),
         document: OnceLock::new(),
     });
     let mut all = Router::new();

@@ -16,7 +16,7 @@ use skein_model::printable::printable_script;
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::lifecycle::drift;
 use skein_node_runtime::lifecycle::published::documents;
-use skein_protocol::api::Report;
+use skein_protocol::api::{EvidenceRows, Report};
 
 use super::anomalies::anomalies;
 use super::rows::migration_detail;
@@ -74,21 +74,21 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
             .collect(),
         table,
     };
-    if let Some(first) = plan.filter(|plan| !plan.kind().is_round()) {
+    if let Some(first) = plan.as_ref().filter(|plan| !plan.kind().is_round()) {
         if let Some(table) = drift::of_migration(core, whole.id).await {
-            report::later::hide_values(&mut report, &first, &table.masked_late);
+            report::later::hide_values(&mut report, first, &table.masked_late);
         }
         let index = drift::index_after_rounds(core, whole).await?;
-        let list = omissions::of_table(&first, report.table.as_ref(), index.as_ref());
+        let list = omissions::of_table(first, report.table.as_ref(), index.as_ref());
         report::later::set_omissions(&mut report, list);
-        let rules = drift::rules_of(core, first, index).await?;
+        let rules = drift::rules_of(core, first.clone(), index).await?;
         if rules.is_revised {
             report.strategy = strategy(&rules.plan);
             report::later::note_new_rules(&mut report, &rules.plan);
         }
     }
     report::later::lead_with_warnings(&mut report);
-    report.rows = report.table.as_ref().map(skein_protocol::api::EvidenceRows::of).unwrap_or_default();
+    report.rows = report.table.as_ref().map(|table| EvidenceRows::of(table, plan.as_ref())).unwrap_or_default();
     Ok(report)
 }
 

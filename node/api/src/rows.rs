@@ -13,6 +13,7 @@ use skein_protocol::api::{
     Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, MissingRows, PolicyRow,
 };
 use skein_protocol::course;
+use skein_protocol::lake::TableRows;
 use skein_protocol::stage::PolicyScans;
 
 /// Most batches in one migration's detail.
@@ -25,8 +26,10 @@ pub(super) fn listed_code(state: &State, migration: &Migration) -> Option<Code> 
 
 pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
     let problem = listed_code(state, migration);
+    let rows = TableRows::of(state, migration);
     let (follow, run, migration) = (FollowStatus::of(state, migration), migration.run, &*migration.as_published());
-    let ((batches_done, batches), totals) = (migration.batch_counts(), migration.totals());
+    let (batches_done, batches) = migration.batch_counts();
+    let totals = migration.totals_of(migration.first_stages());
     let plan = migration.plan.as_ref();
     let policy = state.policies().get(&migration.policy).map(|record| &record.policy);
     MigrationRow {
@@ -50,6 +53,8 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         plan: plan.map(|plan| plan.hash),
         batches_done,
         batches,
+        rows: rows.count(),
+        rows_note: rows.note().map(str::to_owned),
         rows_planned: plan.and_then(|plan| plan.rows),
         rows_in: totals.rows_in,
         rows_out: totals.rows_out,
@@ -74,11 +79,7 @@ pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> Migra
     let published = migration.intent.as_ref().filter(|_| visible);
     MigrationDetail {
         merged: migration.merged.clone(),
-        engine: migration
-            .plan
-            .as_ref()
-            .and_then(|plan| plan.spark)
-            .map(|role| skein_protocol::report::engine(role).to_owned()),
+        engine: migration.plan.as_ref().and_then(|plan| plan.spark).map(|role| role.description().to_owned()),
         without_rounds: migration.without_rounds(state.format()).map(str::to_owned),
         row,
         owner: migration.owner,
@@ -94,6 +95,7 @@ pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> Migra
         metadata_location: published.map(|intent| intent.table.metadata_location.clone()),
         empty_until: migration.tombstone.as_ref().filter(|standing| standing.placed).map(|standing| standing.until),
         history: migration.history.clone(),
+        next: None,
     }
 }
 

@@ -17,7 +17,9 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures::stream;
+use skein_ledger::State;
 use skein_ledger::access::Rights;
+use skein_ledger::proposals::ProposalState;
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{EVENT_STREAM, GAP_EVENT, LAST_EVENT_ID};
 use skein_protocol::events::Selection;
@@ -26,6 +28,7 @@ use tokio::time::{sleep, timeout};
 
 use super::Api;
 use super::error::ApiError;
+use super::request::visibility::sees_policy;
 use super::server::serve::Hangup;
 
 /// Streams at once; a quarter of the connections stays free for other calls.
@@ -108,8 +111,15 @@ pub fn answer(api: &Arc<Api>, wanted: Wanted) -> Response {
         return ([(RETRY_AFTER, "10")], ApiError::from(problem)).into_response();
     };
     let (to, from) = mpsc::channel::<Bytes>(WAITING);
-    let telling =
-        OpenStream { api: api.clone(), at: wanted.after, wanted, closed: api.core.journal.closed(), to, _place: place };
+    let telling = OpenStream {
+        api: api.clone(),
+        at: wanted.after,
+        wanted,
+        closed: api.core.journal.closed(),
+        to,
+        eventless: EventlessFacts::default(),
+        _place: place,
+    };
     tokio::spawn(telling.run());
     let body = stream::unfold(from, async |mut from| Some((Ok::<_, Infallible>(from.recv().await?), from)));
     let headers = [
@@ -129,7 +139,34 @@ struct OpenStream {
     at: u64,
     closed: watch::Receiver<bool>,
     to: mpsc::Sender<Bytes>,
+    eventless: EventlessFacts,
     _place: OwnedSemaphorePermit,
+}
+
+/// Proposals and scans change a page's next step, but have no events. A stream of changes compares them instead.
+#[derive(Default, PartialEq, Eq)]
+struct EventlessFacts {
+    open_proposals: Vec<u64>,
+    /// Only for a stream about one policy or table.
+    scan_times: Vec<u64>,
+}
+
+impl EventlessFacts {
+    fn of(state: &State, rights: &Rights, selection: &Selection) -> Self {
+        let policy = selection.policy.as_ref().or_else(|| Some(&state.migration(selection.migration?)?.policy));
+        let open = state.proposals().iter().filter(|(_, one)| {
+            policy.is_none_or(|policy| *policy == one.made.policy)
+                && rights.cover(&one.made.team)
+                && one.state(state) == ProposalState::Open
+        });
+        let record =
+            policy.and_then(|policy| state.policies().get(policy)).filter(|record| sees_policy(rights, record));
+        let scans = record.into_iter().flat_map(|record| state.repositories(&record.policy.name));
+        Self {
+            open_proposals: open.map(|(number, _)| *number).collect(),
+            scan_times: scans.map(|scan| scan.at_millis).collect(),
+        }
+    }
 }
 
 impl OpenStream {
@@ -187,6 +224,12 @@ impl OpenStream {
             if !chunk.more {
                 break;
             }
+        }
+        if matches!(self.wanted.tells, StreamContent::Changes) {
+            let (index, facts) =
+                core.ledger.read_at(|index, state| (index, EventlessFacts::of(state, rights, selection)));
+            changed |= index > self.wanted.after && facts != self.eventless;
+            self.eventless = facts;
         }
         if changed {
             text.push_str(&message("changed", self.at, &self.at));

@@ -58,6 +58,7 @@ pub(super) static SCRIPTS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
             concat!(
                 include_str!("script/live.js"),
                 include_str!("script/times.js"),
+                include_str!("script/clocks.js"),
                 include_str!("script/controls.js")
             ),
         ),

@@ -34,6 +34,8 @@ pub(crate) struct Visitor {
     pub(crate) csrf: String,
     /// The last entry that was applied when the page was asked for: what comes later makes live parts anew.
     pub(crate) seen: u64,
+    /// The node's clock when the page was requested, in milliseconds since 1970.
+    pub(crate) now: u64,
     /// What waits for the visitor.
     pub(crate) waiting: Waiting,
 }
@@ -70,6 +72,10 @@ pub(crate) struct Waiting {
     quarantined: usize,
     /// Cut-overs that need a decision.
     cutovers: usize,
+    /// Inbox items that the visitor may act on.
+    inbox: usize,
+    /// Open proposals of the agent.
+    proposals: usize,
 }
 
 /// A page, or why there is none.

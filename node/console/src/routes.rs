@@ -103,7 +103,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         form("/console/approvals", "a decision about plans", &[Decide], post(approvals::decide)),
         page("/console/approvals/{id}", "a plan to approve", get(approvals::review)),
         page("/console/quarantine", "the quarantine", get(quarantine::list)),
-        form("/console/quarantine", "replaying and discarding", &[Operate], post(quarantine::act)),
+        form("/console/quarantine", "retrying and discarding", &[Operate], post(quarantine::act)),
         form_page("/console/migrations/{id}/mapping", "a migration's mapping", &[Operate], get(new::mapping::show)),
         form("/console/migrations/{id}/mapping", "a change of the mapping", &[Operate], post(new::mapping::change)),
         form_page("/console/assessments", "an assessment", &[Operate], get(assessment::list)),

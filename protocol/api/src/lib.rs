@@ -10,8 +10,10 @@ pub mod course;
 pub mod events;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
+pub mod lake;
 pub mod lineage;
 pub mod messages;
+pub mod next_step;
 pub mod programme;
 pub mod readiness;
 pub mod report;

@@ -49,7 +49,15 @@ impl TableStage {
     /// In words.
     #[must_use]
     pub fn name(self) -> String {
-        self.as_str().replace('-', " ")
+        let name = match self {
+            Self::Planned => "planned",
+            Self::Copied => "published",
+            Self::InStep => "in sync",
+            Self::ConsumersMoved => "consumers moved",
+            Self::HandedOver => "cut over",
+            Self::Retired => "retired",
+        };
+        name.to_owned()
     }
 }
 

@@ -49,7 +49,7 @@ fn the_witness_computes_the_same_whatever_the_rules_do() {
             assert_eq!(said["queries"], 4, "12 of its partitions have rows: {dataset}");
         }
     }
-    let report = node.cli.run(&["report", "hub.many"]).ended_with(0).stdout;
+    let report = node.cli.run(&["report", "hub.many", "--verbose"]).ended_with(0).stdout;
     assert!(report.contains("the legacy engine itself computed the same: Spark"), "{report}");
     assert!(report.contains("FROM `hub`.`many`"), "{report}");
 }

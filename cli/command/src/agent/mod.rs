@@ -6,17 +6,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use skein_ledger::proposals::{ProposalEffect, ProposalState};
+use skein_ledger::proposals::{ProposalEffect, ProposalKind, ProposalState};
 use skein_model::ids::PolicyName;
 use skein_protocol::api::{AgentRequest, ApplyAnswer, ProposalDecision, ProposalDetail, ProposalRow};
 
 use crate::args::{AgentArgs, ProposalsArgs, ProposalsCommand};
 use crate::client::Client;
-use crate::commands::preview;
+use crate::commands::{next_step, preview};
 use crate::exit::Exit;
 use crate::input::{confirm, read_policy};
 use crate::output::Format;
-use crate::output::{self, Table, counted, one_line};
+use crate::output::{self, Table, Tone, counted, note, one_line};
 use crate::progress::Progress;
 
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -41,7 +41,7 @@ pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Res
         dataset: dataset.clone(),
     };
     let rows: Vec<ProposalRow> = client.post("/v1/proposals", &request)?;
-    let Some(row) = rows.first().filter(|row| row.kind == skein_ledger::proposals::ProposalKind::Wish) else {
+    let Some(row) = rows.first().filter(|row| row.kind == ProposalKind::Wish) else {
         return list(&rows, format);
     };
     let (mut progress, mut detail) = (Progress::new(), get(client, row.number)?);
@@ -64,8 +64,14 @@ pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Res
 
 fn suggest_next(detail: &ProposalDetail, file: &str) {
     let number = detail.row.number.to_string();
+    let is_unasked_loss = detail.row.kind != ProposalKind::Wish && detail.row.effect == Some(ProposalEffect::Loses);
     match detail.row.state {
         _ if detail.body.change.is_none() => {}
+        ProposalState::Open if is_unasked_loss => {
+            note!(
+                "\nThis proposal drops data or loosens a check. If you want that, run `skein proposals accept {number}`."
+            );
+        }
         ProposalState::Open => output::next("accept it", &["proposals", "accept", &number]),
         _ => output::next("write it into your policy file", &["proposals", "patch", &number, file]),
     }
@@ -106,16 +112,15 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
             }
             let answer: ApplyAnswer = client.post(&format!("/v1/proposals/{number}/accept"), &decision)?;
             if !output::document(format, &answer)? {
-                output::print(&crate::commands::warnings::of_policy(&answer.warnings, &answer.published))?;
                 let planned = counted(answer.created.into(), "table is", "tables are");
-                output::say(&format!(
-                    "policy {} is at generation {}: {planned} planned again\n",
-                    answer.policy, answer.generation
-                ))?;
-                output::next(
-                    "if you keep the policy in a file, bring it up to date",
-                    &["proposals", "patch", &number.to_string(), "FILE"],
-                );
+                let ApplyAnswer { policy, generation, .. } = &answer;
+                output::verdict(
+                    Tone::Good,
+                    &format!("policy {policy} is at generation {generation}: {planned} planned again"),
+                )?;
+                output::print(&crate::commands::warnings::of_policy(&answer.warnings, &answer.published))?;
+                note!("If you keep the policy in a file, update it with `skein proposals patch {number} FILE`.");
+                next_step::of_policy(client, &policy.0);
             }
         }
         Some(ProposalsCommand::Dismiss { number, reason }) => {
@@ -153,13 +158,17 @@ fn patch(client: &Client, detail: &ProposalDetail, file: &Path) -> Result<String
 }
 
 pub(crate) fn table(rows: &[ProposalRow]) -> String {
-    let mut table = Table::new(&[">NUMBER", "?POLICY", "??STATE", ">TABLES", "EFFECT", "~PROPOSAL"]);
+    let mut table = Table::new(&[">NUMBER", "?POLICY", "??STATE", "TABLES", "EFFECT", "~PROPOSAL"]);
     for row in rows {
         let cells = [
             row.number.to_string(),
             row.policy.to_string(),
             row.state.label().to_owned(),
-            row.tables.len().to_string(),
+            match row.tables.as_slice() {
+                [] => String::new(),
+                [table] => table.to_string(),
+                [first, others @ ..] => format!("{first} +{}", others.len()),
+            },
         ];
         let cells = cells.into_iter().chain([ProposalEffect::label(row.effect).to_owned(), one_line(&row.summary)]);
         table.row(cells.map(Into::into).collect());

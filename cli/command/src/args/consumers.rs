@@ -96,9 +96,9 @@ pub(crate) struct CodeArgs {
     pub(crate) paths: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) tables: TablesArgs,
-    /// Record the findings on the node, as those of the repository of this name.
+    /// Record the findings on the node, as those of the repository of this name. The default is the absolute path of the first PATH.
     #[arg(long, value_name = "NAME")]
-    pub(crate) report: Option<String>,
+    pub(crate) report: Option<Option<String>>,
 }
 
 /// Which tables move, and how the code names them.

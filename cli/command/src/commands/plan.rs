@@ -1,6 +1,5 @@
 //! `plan`: what a policy would do.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, bail};
@@ -9,17 +8,19 @@ use skein_model::note::{NoteKind, Warning};
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::Problem;
 use skein_model::shown::partitions;
-use skein_protocol::api::{BehindTable, PlanLine, PlanTotals, PlannedDataset};
+use skein_protocol::api::{BehindTable, DiffGroup, PlanDiff, PlanLine, PlanTotals, PlannedDataset};
 use skein_protocol::readiness::ReadinessItem;
-use skein_protocol::report;
 
 use super::warnings;
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::input::{again, read_policy};
 use crate::output::Format;
-use crate::output::{self, Cell, Table};
+use crate::output::{self, Cell, Table, Tone};
 use crate::progress::Progress;
+
+/// Tables that get a line for being behind their sources, unless the output is verbose.
+const SHOWN_BEHIND: usize = 5;
 
 /// The parts of a plan's answer that are not about tables to migrate.
 #[derive(Default)]
@@ -62,7 +63,10 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         }
         return Ok(code);
     }
-    add_lost_masks(&mut warnings, &planned);
+    // People get the tables that lose a mask in the diffs, where they are grouped.
+    if format != Format::Table {
+        add_lost_masks(&mut warnings, &planned);
+    }
     // As a tree of JSON values, a plan takes several times its own memory.
     let answer = || {
         serde_json::json!({
@@ -70,34 +74,65 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
             "readiness": readiness,
         })
     };
-    if format == Format::Table || !output::document(format, &answer())? {
-        output::print(&warnings::of_policy(&warnings, &published))?;
-        output::print(&table(&planned))?;
-        if !readiness.is_empty() {
-            output::print(&format!("\n{}", super::migrations::lifecycle::cutover::readiness(&readiness)))?;
-        }
-        output::say_lines(&summary(&PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals }))?;
-        for count in warnings::counts(&published) {
-            output::say(&format!("{count}\n"))?;
-        }
-        for BehindTable { dataset, partitions: count, problem } in &behind {
-            output::say(&match problem {
-                None => format!("{dataset} is published, and {} behind its source\n", partitions(*count)),
-                Some(problem) => format!("{dataset} is published; its source cannot be compared: {}\n", problem.why),
-            })?;
-        }
-        if let Some(first) = behind.iter().find(|table| table.problem.is_none()) {
-            output::next("catch up", &["sync", &first.dataset.to_string(), "--wait"]);
-        }
-        if let Some(first) = planned.iter().find(|one| matches!(one.planned, Planned::Ready(_))) {
-            let file = again(file);
-            output::next("read a whole plan, with its notes and script", &["plan", &file, "--dataset", &name(first)]);
-            output::next("submit the policy", &["apply", &file, "--wait"]);
-        } else if changes_published {
-            output::next("submit the policy", &["apply", &again(file)]);
-        }
+    if format != Format::Table && output::document(format, &answer())? {
+        return Ok(code);
+    }
+    let totals = PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals };
+    let tone = if totals.refused > 0 { Tone::Bad } else { Tone::Good };
+    output::verdict(tone, &format!("Plan: {}", verdict(&totals, warnings::counts(&published))))?;
+    output::print(&warnings::of_policy(&warnings, &published))?;
+    output::print(&table(&planned))?;
+    if output::is_verbose() && !readiness.is_empty() {
+        output::print(&format!("\n{}", super::migrations::lifecycle::cutover::readiness(&readiness)))?;
+    }
+    let advice = lag(&behind) + &before_copy(&readiness) + &costs(&totals);
+    if !advice.is_empty() {
+        output::print(&format!("\n{advice}"))?;
+    }
+    if totals.ready > 0 {
+        let has_findings = totals.refused > 0 || readiness.iter().any(ReadinessItem::is_due_before_copy);
+        let purpose = if has_findings { "edit the policy, or submit it as it is" } else { "submit the policy" };
+        output::next(purpose, &["apply", &again(file), "--wait"]);
+    } else if changes_published {
+        output::next("submit the policy", &["apply", &again(file)]);
+    } else if let Some(first) = behind.iter().find(|table| table.problem.is_none()) {
+        output::next("catch up", &["sync", &first.dataset.to_string(), "--wait"]);
     }
     Ok(code)
+}
+
+/// The published tables that are behind their sources, or whose sources cannot be listed.
+fn lag(behind: &[BehindTable]) -> String {
+    let failed = behind.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
+    let mut text = output::by_cause("could not be compared with the source, and failed", failed);
+    let lagging: Vec<&BehindTable> = behind.iter().filter(|table| table.problem.is_none()).collect();
+    if lagging.len() > SHOWN_BEHIND && !output::is_verbose() {
+        let names: Vec<String> = lagging.iter().map(|table| table.dataset.to_string()).collect();
+        return text + &output::fitted(&format!("Published, and behind their sources: {}\n", output::some_of(&names)));
+    }
+    for BehindTable { dataset, partitions: count, .. } in lagging {
+        text += &output::fitted(&format!("{dataset} is published, and {} behind its source\n", partitions(*count)));
+    }
+    text
+}
+
+/// The items of the readiness list that would take a second copy to meet later.
+fn before_copy(readiness: &[ReadinessItem]) -> String {
+    let due = readiness.iter().filter(|item| item.is_due_before_copy());
+    due.map(|item| output::fitted(&format!("Before the first copy: {}\n", item.cure))).collect()
+}
+
+/// The estimated time, and what adopting the files would save.
+fn costs(totals: &PlanTotals) -> String {
+    let mut text = String::new();
+    if output::is_verbose() && totals.ready > 0 {
+        text += &format!("Copying takes about {} on one core.\n", output::seconds(totals.seconds));
+    }
+    if totals.adoptable_bytes > 0 {
+        let saved = output::bytes(totals.adoptable_bytes);
+        text += &output::fitted(&format!("`strategy: adopt` would not copy {saved}; see `skein docs adopt`\n"));
+    }
+    text
 }
 
 /// Names each table that loses a mask: the policy's own warnings name only patterns.
@@ -140,7 +175,8 @@ fn ask(
                 }
                 PlanLine::Dataset(one) => {
                     planned.push(*one);
-                    progress.show(&format!("planned {} of {selected} tables", planned.len()));
+                    let line = format!("planned {} of {selected} tables", planned.len());
+                    progress.show_share(planned.len() as u64, selected.into(), &line);
                 }
                 PlanLine::Behind(table) => remarks.behind.push(table),
                 PlanLine::Readiness { items } => remarks.readiness = items,
@@ -166,8 +202,29 @@ fn name(one: &PlannedDataset) -> String {
     }
 }
 
-/// One line for each dataset; below them each reason once.
+/// The refusals by cause, then the grouped diffs.
 pub(crate) fn table(planned: &[PlannedDataset]) -> String {
+    let mut problems = Vec::new();
+    let mut diffs = Vec::new();
+    for one in planned {
+        match &one.planned {
+            Planned::Ready(plan) => diffs.push(DiffGroup::of_plan(plan, one.diff.as_ref())),
+            Planned::Refused(refusal) => problems.extend(refusal.problems.first().map(|problem| (name(one), problem))),
+        }
+    }
+    let mut text = String::new();
+    if !problems.is_empty() {
+        text += &format!("\n{}", output::by_cause("refused", problems));
+    }
+    text += &output::diff::grouped(diffs, PlanDiff::UNCHANGED);
+    if output::is_verbose() && !planned.is_empty() {
+        text += &format!("\n{}", sizes(planned));
+    }
+    text
+}
+
+/// One line for each table.
+fn sizes(planned: &[PlannedDataset]) -> String {
     let is_renamed = |one: &PlannedDataset| match &one.planned {
         Planned::Ready(plan) => plan.target.name != plan.source.dataset,
         Planned::Refused(refusal) => refusal.target.as_ref().is_some_and(|target| *target != refusal.dataset),
@@ -178,7 +235,7 @@ pub(crate) fn table(planned: &[PlannedDataset]) -> String {
         target,
         "STRATEGY",
         "??>FILES",
-        "?>ROWS",
+        "?>SOURCE ROWS",
         "?>SIZE",
         "???>BATCHES",
         "??>NOTES",
@@ -190,41 +247,7 @@ pub(crate) fn table(planned: &[PlannedDataset]) -> String {
             Planned::Refused(refusal) => refused_row(refusal),
         });
     }
-    if planned.is_empty() { String::new() } else { format!("{}\n{}", table.render(), reasons(planned)) }
-}
-
-fn reasons(planned: &[PlannedDataset]) -> String {
-    let mut strategies: BTreeMap<(String, &str), Vec<String>> = BTreeMap::new();
-    let mut engines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    let mut problems = Vec::new();
-    for one in planned {
-        match &one.planned {
-            Planned::Ready(plan) => {
-                if let Some(role) = plan.strategy.spark_role() {
-                    engines.entry(report::engine(role)).or_default().push(name(one));
-                }
-                strategies.entry((strategy(plan), &plan.strategy.reason)).or_default().push(name(one))
-            }
-            Planned::Refused(refusal) => problems.extend(refusal.problems.first().map(|problem| (name(one), problem))),
-        }
-    }
-    let mut text = String::new();
-    for ((strategy, reason), names) in &strategies {
-        let which = if strategies.len() > 1 { format!(" ({})", output::some_of(names)) } else { String::new() };
-        text += &output::fitted(&format!("{} by {strategy}: {reason}{which}\n", output::number(names.len() as u64)));
-    }
-    for (engine, names) in &engines {
-        text += &output::fitted(&format!("{engine} ({})\n", output::some_of(names)));
-    }
-    let plans = planned.iter().filter_map(|one| match &one.planned {
-        Planned::Ready(plan) => Some((&plan.source.dataset, &plan.omissions)),
-        Planned::Refused(_) => None,
-    });
-    text + &output::omissions(plans) + &output::by_cause("refused", problems)
-}
-
-fn strategy(plan: &Plan) -> String {
-    format!("{:?}", plan.strategy.kind).to_lowercase()
+    table.render()
 }
 
 fn row(one: &PlannedDataset, plan: &Plan) -> Vec<Cell> {
@@ -232,7 +255,7 @@ fn row(one: &PlannedDataset, plan: &Plan) -> Vec<Cell> {
     vec![
         plan.source.dataset.to_string().into(),
         plan.target.name.to_string().into(),
-        strategy(plan).into(),
+        plan.strategy.kind.as_str().into(),
         output::number(plan.source.files.len() as u64).into(),
         plan.source_rows().map_or_else(|| "?".to_owned(), output::number).into(),
         output::bytes(plan.source_bytes()).into(),
@@ -247,36 +270,33 @@ fn refused_row(refusal: &Refusal) -> Vec<Cell> {
     vec![refusal.dataset.to_string().into(), target.into(), "refused".into()]
 }
 
-/// The last line.
+/// The verdict on plans alone.
 pub(crate) fn summary(totals: &PlanTotals) -> String {
-    let PlanTotals { ready, refused, settled, unchanged, rows, uncounted, bytes, seconds, .. } = totals;
-    let mut text = format!(
-        "\n{} to migrate ({}, {}, about {} of one slot)",
-        output::bold(&output::counted((*ready).into(), "table", "tables")),
-        skein_model::shown::rows_but(*rows, *uncounted),
-        output::bytes(*bytes),
-        output::seconds(*seconds)
-    );
-    if *refused > 0 {
-        text.push_str(&format!(", {refused} refused"));
-    }
-    if *settled > 0 {
-        text.push_str(&format!(", {settled} migrated already"));
-    }
-    if *unchanged > 0 {
-        text.push_str(&format!(", {unchanged} for which nothing changes"));
-    }
-    text.push('\n');
-    if totals.adoptable_bytes > 0 {
-        text.push_str(&format!(
-            "`strategy: adopt` would not copy {}; see `skein docs adopt`\n",
-            output::bytes(totals.adoptable_bytes)
-        ));
-    }
-    text
+    verdict(totals, Vec::new())
 }
 
-/// A whole plan for people.
+/// The first line. `outdated` counts the published tables that lack the policy's rules.
+fn verdict(totals: &PlanTotals, outdated: Vec<String>) -> String {
+    let mut clauses = Vec::new();
+    if totals.ready > 0 {
+        let tables = output::counted(totals.ready.into(), "table", "tables");
+        let rows = skein_model::shown::rows_but(totals.rows, totals.uncounted);
+        clauses.push(format!("{tables} to migrate ({rows}, {})", output::bytes(totals.bytes)));
+    } else if outdated.is_empty() {
+        clauses.push("nothing to migrate".to_owned());
+    }
+    clauses.extend(outdated);
+    for (count, fate) in
+        [(totals.refused, "refused"), (totals.settled, "already published"), (totals.unchanged, "unchanged")]
+    {
+        if count > 0 {
+            clauses.push(format!("{} {fate}", output::number(count.into())));
+        }
+    }
+    clauses.join(", ") + "."
+}
+
+/// One table's diff and notes. Verbose output adds its locations and its script.
 pub(crate) fn whole(one: &PlannedDataset) -> String {
     let plan = match &one.planned {
         Planned::Ready(plan) => plan,
@@ -289,19 +309,19 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
             return text;
         }
     };
-    let mut text = output::fitted(&format!("{} -> {}\n", plan.source.dataset, plan.target.name));
+    let mut text = output::diff::group(&DiffGroup::of_plan(plan, one.diff.as_ref()), PlanDiff::UNCHANGED) + "\n";
     let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
-    // The plan of a later release has another hash once this one has read it.
-    line("plan", &one.hash.unwrap_or_else(|| plan.hash()).to_string());
-    line("strategy", &format!("{}: {}", strategy(plan), plan.strategy.reason));
-    line("source", &plan.source.location.to_string());
-    line("target", &plan.target.location.to_string());
-    for sentence in plan.omissions.sentences() {
-        line("omitted", &output::one_line(&sentence));
-    }
-    for note in &plan.notes.sentences_beside(&plan.omissions) {
+    for note in &PlanDiff::further_notes(plan) {
         line("note", note);
     }
+    // The plan of a later release has another hash once this one has read it.
+    line("plan", &one.hash.unwrap_or_else(|| plan.hash()).to_string());
+    if !output::is_verbose() {
+        return text;
+    }
+    line("strategy", &format!("{}: {}", plan.strategy.kind.as_str(), plan.strategy.reason));
+    line("source", &plan.source.location);
+    line("target", &plan.target.location);
     line("undo", &plan.undo);
     format!("{text}\n{}", output::sql(&plan.script))
 }

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use skein_ledger::Phase;
 use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
 
-use super::{wait, warnings};
+use super::{next_step, wait, warnings};
 use crate::args::{PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
@@ -76,7 +76,6 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
         return Ok(());
     }
     let ApplyAnswer { policy, generation, changed, created, superseded, kept, warnings, published } = answer;
-    output::tell(&warnings::of_policy(warnings, published));
     let kept = kept.saturating_sub(warnings::outdated(published));
     let text = if *changed {
         let created = output::counted((*created).into(), "migration", "migrations");
@@ -92,6 +91,7 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
         format!("policy {policy}, generation {generation}: nothing to do, it was applied before")
     };
     note!("{}", [vec![text], warnings::counts(published)].concat().join(", "));
+    output::tell(&warnings::of_policy(warnings, published));
     Ok(())
 }
 
@@ -107,10 +107,10 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
     if output::document(format, &detail)? {
         return Ok(Exit::Success);
     }
-    let PolicyDetail { row, generations, document } = &detail;
-    let head = format!("{} of {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
+    let PolicyDetail { row, generations, document, next } = &detail;
+    let head = format!("policy {}, team {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
     let mut text = output::fitted(&head);
-    let mut phases = Table::new(&["PHASE", ">MIGRATIONS"]);
+    let mut phases = Table::new(&["PHASE", ">TABLES"]);
     for (phase, count) in &row.phases {
         phases.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);
     }
@@ -126,6 +126,7 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
     let document = output::yaml(document)?;
     text.push_str(&format!("{}\n{}\n{document}", phases.render(), applied.render()));
     output::print(&text)?;
+    next_step::print(next.as_ref(), Some(policy));
     Ok(Exit::Success)
 }
 
@@ -134,8 +135,7 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) 
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
-    let mut table =
-        Table::new(&["POLICY", "?>GENERATION", "OWNER", "??>PRIORITY", ">MIGRATIONS", ">COMMITTED", "?APPLIED"]);
+    let mut table = Table::new(&["POLICY", "?>GENERATION", "TEAM", "??>PRIORITY", ">TABLES", ">PUBLISHED", "?APPLIED"]);
     for row in &page.items {
         let all: u32 = row.phases.values().sum();
         let committed = row.phases.get(&Phase::Committed).copied().unwrap_or(0);

@@ -3,14 +3,19 @@
 use std::path::Path;
 
 use anyhow::Result;
-use skein_model::plan::trial::RowFate;
-use skein_protocol::api::RowsPreview;
+use skein_model::plan::trial::{RowFate, TrialRow};
+use skein_protocol::api::{PreviewColumn, RowsPreview};
 
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::input::read_policy;
 use crate::output::Format;
 use crate::output::{self, Table};
+
+/// Values are not cut shorter than this, however narrow the terminal is.
+const LEAST_VALUE_CHARS: usize = 12;
+/// The columns of a line that the mark, the gaps, the quotes and the ellipses take.
+const FRAME_CHARS: usize = 13;
 
 pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, rows: u32, format: Format) -> Result<Exit> {
     let rows = rows.to_string();
@@ -32,24 +37,36 @@ fn show(preview: &RowsPreview, format: Format) -> Result<Exit> {
 }
 
 pub(crate) fn render(preview: &RowsPreview) -> String {
-    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&preview.dataset.to_string()), preview.target));
-    let value = |value: &Option<String>| value.as_ref().map_or_else(|| "null".to_owned(), |text| format!("\"{text}\""));
+    let mut text = output::fitted(&format!("{}: {}\n", preview.dataset, preview.summary()));
     let columns = preview.columns();
     for row in &preview.rows {
         let reason = row.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
         let head = format!("row {} of {}: {}{reason}", row.row, row.file, row.fate.as_str());
-        let mut table = Table::new(&[" ", "COLUMN", "~BEFORE", "~AFTER"]);
-        for column in &columns {
-            let (before, after) =
-                (column.before.and_then(|at| row.before.get(at)), column.after.and_then(|at| row.after.get(at)));
-            table.row(vec![
-                if after.is_some_and(|cell| cell.changed) { "*" } else { "" }.into(),
-                column.label.as_str().into(),
-                before.map(value).unwrap_or_default().into(),
-                after.map(|cell| value(&cell.value)).unwrap_or_default().into(),
-            ]);
-        }
-        text += &format!("\n{}\n{}", output::fitted(&output::one_line(&head)), table.render());
+        text += &format!("\n{}\n{}", output::fitted(&output::one_line(&head)), values(row, &columns));
     }
-    text + &output::fitted(&format!("\n{} A * marks a changed value.\n", preview.summary()))
+    let cut = if output::is_verbose() { "" } else { " --verbose shows long values whole." };
+    text + &output::fitted(&format!("\nA * marks a changed value.{cut}\n"))
+}
+
+/// One line for each column. A long value such as a hash is cut, because it would turn every line of the table into a block.
+fn values(row: &TrialRow, columns: &[PreviewColumn]) -> String {
+    let labels = columns.iter().map(|column| column.label.chars().count()).fold("COLUMN".len(), usize::max);
+    let room = (output::width().saturating_sub(labels + FRAME_CHARS) / 2).max(LEAST_VALUE_CHARS);
+    let value = |value: &Option<String>| match value {
+        None => "null".to_owned(),
+        Some(text) if output::is_verbose() => format!("\"{text}\""),
+        Some(text) => format!("\"{}\"", output::shortened(text, room)),
+    };
+    let mut table = Table::new(&["   COLUMN", "~BEFORE", "~AFTER"]);
+    for column in columns {
+        let before = column.before.and_then(|at| row.before.get(at));
+        let after = column.after.and_then(|at| row.after.get(at));
+        let mark = if after.is_some_and(|cell| cell.changed) { '*' } else { ' ' };
+        table.row(vec![
+            format!("{mark}  {}", column.label).into(),
+            before.map(value).unwrap_or_default().into(),
+            after.map(|cell| value(&cell.value)).unwrap_or_default().into(),
+        ]);
+    }
+    table.render()
 }

@@ -1,15 +1,17 @@
 //! `report`: the evidence of one migration.
 
 use anyhow::Result;
-use skein_model::evidence::RuleCheck;
+use skein_ledger::Phase;
+use skein_model::evidence::{RuleCheck, TableEvidence};
+use skein_model::sums::RowSum;
 use skein_model::witness::{Testimony, pairs};
-use skein_protocol::api::Report;
+use skein_protocol::api::{EvidenceRows, MigrationRow, Report};
 use skein_protocol::report;
 
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table, field, fitted};
+use crate::output::{self, Table, Tone, field, fitted};
 
 const SHOWN_ANOMALIES: usize = 5;
 
@@ -33,12 +35,18 @@ pub(crate) fn get(client: &Client, migration: &str) -> Result<Report> {
     Ok(report)
 }
 
-/// A report for people.
+/// A report for people. Checksums, queries and the checks that hold are shown with `--verbose` or with the batches.
 pub(crate) fn render(report: &Report, batches: bool) -> String {
+    let is_detailed = batches || output::is_verbose();
     let row = &report.migration.row;
-    let head = format!("{} -> {}\n", output::bold(&row.dataset.to_string()), row.present_name());
-    let mut text = super::warnings::of_row(row) + &fitted(&head) + &fitted(&format!("{}\n\n", report.verdict));
-    text.push_str(&field("strategy", 10, &report.strategy));
+    let mut text = fitted(&output::tinted(tone(row), &report.verdict)) + "\n";
+    text.push_str(&super::warnings::of_row(row));
+    text.push('\n');
+    text.push_str(&field("source", 10, &row.dataset.to_string()));
+    text.extend(row.rows_text().map(|rows| field("rows", 10, &rows)));
+    if is_detailed {
+        text.push_str(&field("strategy", 10, &report.strategy));
+    }
     for sentence in report.omissions.sentences() {
         text.push_str(&field("omitted", 10, &output::one_line(&sentence)));
     }
@@ -51,47 +59,14 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text.push_str(&fitted(&format!("  {difference}\n")));
     }
     if let Some(comparison) = &report.comparison {
-        let mut sums = Table::new(&["~ROWS", ">COUNT", "ROW128"]);
-        for (side, sum) in &comparison.sums {
-            sums.row(vec![side.clone().into(), output::number(sum.rows).into(), sum.sum.to_string().into()]);
-        }
-        text.push_str(&format!("\n{}", sums.render()));
-        text.extend(comparison.checks.iter().map(|check| fitted(&check_line(check))));
-        text.extend(comparison.witness.iter().map(testimony));
+        text.push_str(&format!("\n{}", sums("~SIDE", &comparison.sums, is_detailed)));
+        text.push_str(&checks(&comparison.checks, is_detailed));
+        text.extend(comparison.witness.iter().map(|witness| testimony(witness, is_detailed)));
         text.push_str(&super::migrations::lifecycle::verify::findings(&row.dataset, comparison));
     }
     if let Some(table) = &report.table {
-        text.push_str(&format!("\n{}\n", output::bold("evidence")));
-        let mut sums = Table::new(&["~ROWS", ">COUNT", "ROW128"]);
-        // A node of an earlier release sends no rows.
-        let rows = skein_protocol::api::EvidenceRows::of(table);
-        for (step, sum) in rows.sums {
-            sums.row(vec![step.into(), output::number(sum.rows).into(), sum.sum.to_string().into()]);
-        }
-        text.push_str(&sums.render());
-        text.extend(rows.accounts.iter().map(|(what, rows)| fitted(&format!("{what}: {rows}\n"))));
-        text.push_str(&fitted(&format!(
-            "{} data files, {} compared byte for byte with the ledger's record; manifests say {} rows, the snapshot {}\n",
-            table.files,
-            table.files_compared,
-            output::number(table.manifest_rows),
-            output::number(table.summary_rows),
-        )));
-        let misfits: Vec<Option<String>> = table.columns.iter().map(|column| column.reading.misfits()).collect();
-        let heads = ["COLUMN", ">NULLS EXPECTED", ">NULLS FOUND", "~VALUES THAT DO NOT FIT"];
-        let mut columns = Table::new(&heads);
-        for (column, misfits) in table.columns.iter().zip(misfits) {
-            let [expected, found] = [column.nulls_expected, column.nulls_found].map(output::number);
-            let misfits = misfits.unwrap_or_default();
-            columns.row(vec![column.column.clone().into(), expected.into(), found.into(), misfits.into()]);
-        }
-        text.push_str(&format!("\n{}", columns.render()));
-        for check in &rows.checks {
-            text.push_str(&fitted(&check_line(check)));
-        }
-        if let Some(witness) = &table.witness {
-            text.push_str(&testimony(witness));
-        }
+        // Counts alone may not show what differs.
+        text.push_str(&evidence(report, table, is_detailed || report.difference.is_some()));
     }
     if report.table.is_some() && !report.anomalies.summary.is_empty() {
         let anomalies = super::migrations::anomalies::render(&report.anomalies, SHOWN_ANOMALIES);
@@ -102,7 +77,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text.push_str(&format!("\n{head}\n{}\n", output::sql(&report.grants.join("\n"))));
     }
     if batches {
-        let mut table = Table::new(&["BATCH", "?>READ", "?>KEPT", ">WRITTEN", "ROW128 EXPECTED", "ROW128 FOUND"]);
+        let mut table = Table::new(&["BATCH", "?>READ", "?>KEPT", ">WRITTEN", "CHECKSUM EXPECTED", "CHECKSUM FOUND"]);
         for (id, batch) in &report.batches {
             table.row(vec![
                 id.clone().into(),
@@ -120,7 +95,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
             }
         }
     }
-    if let Some(proof) = &report.outsider {
+    if is_detailed && let Some(proof) = &report.outsider {
         text.push_str(&format!(
             "\n{}\n{}\n",
             output::bold("to check with Spark on the legacy cluster"),
@@ -132,18 +107,76 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         let head = output::bold(&format!("to read it with {}", hint.reader));
         text.push_str(&format!("\n{head}\n{}\n", output::reader(hint)));
     }
-    text.push_str(&format!("\n{}", field("undo", 10, &report.undo)));
+    if is_detailed {
+        text.push_str(&format!("\n{}", field("undo", 10, &report.undo)));
+    }
     text
 }
 
+fn tone(row: &MigrationRow) -> Tone {
+    if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
+        Tone::Bad
+    } else if row.phase.is_success() && row.problem.is_none() && row.warnings.is_empty() {
+        Tone::Good
+    } else {
+        Tone::Attention
+    }
+}
+
+fn evidence(report: &Report, table: &TableEvidence, is_detailed: bool) -> String {
+    // A node of an earlier release sends no steps.
+    let rows = if report.rows.steps.is_empty() { &EvidenceRows::of(table, None) } else { &report.rows };
+    let title = format!("evidence of {}", report.subject_of_evidence());
+    let mut text = format!("\n{}\n{}", output::bold(&title), sums("~STEP", &rows.steps, is_detailed));
+    text.extend(rows.accounts.iter().map(|(what, rows)| fitted(&format!("{what}: {rows}\n"))));
+    if is_detailed {
+        text.push_str(&fitted(&format!(
+            "{} data files, {} compared byte for byte with the ledger's record; manifests say {} rows, the snapshot {}\n",
+            table.files,
+            table.files_compared,
+            output::number(table.manifest_rows),
+            output::number(table.summary_rows),
+        )));
+    }
+    if is_detailed || !rows.misfits.is_empty() {
+        let mut columns = Table::new(&["COLUMN", ">NULLS EXPECTED", ">NULLS FOUND", "~VALUES THAT DO NOT FIT"]);
+        for column in table.columns.iter().filter(|column| is_detailed || column.reading.misfits().is_some()) {
+            let [expected, found] = [column.nulls_expected, column.nulls_found].map(output::number);
+            let misfits = column.reading.misfits().unwrap_or_default();
+            columns.row(vec![column.column.clone().into(), expected.into(), found.into(), misfits.into()]);
+        }
+        text.push_str(&format!("\n{}", columns.render()));
+    }
+    text.push_str(&checks(&rows.checks, is_detailed));
+    text.extend(table.witness.iter().map(|witness| testimony(witness, is_detailed)));
+    text
+}
+
+fn sums(head: &str, sums: &[(String, RowSum)], is_detailed: bool) -> String {
+    let heads = [head, ">ROW COUNT", "CHECKSUM"];
+    let mut table = Table::new(if is_detailed { &heads[..] } else { &heads[..2] });
+    for (name, sum) in sums {
+        let mut cells = vec![name.clone().into(), output::number(sum.rows).into()];
+        if is_detailed {
+            cells.push(sum.sum.to_string().into());
+        }
+        table.row(cells);
+    }
+    table.render()
+}
+
+fn checks(checks: &[RuleCheck], is_detailed: bool) -> String {
+    checks.iter().filter(|check| is_detailed || !check.holds).map(|check| fitted(&check_line(check))).collect()
+}
+
 /// What the legacy engine said: in full where it differs.
-fn testimony(witness: &Testimony) -> String {
+fn testimony(witness: &Testimony, is_detailed: bool) -> String {
     let mut text = format!("\n{}\n{}\n", output::bold("witness"), fitted(&report::witness(witness)));
-    if !witness.query.is_empty() {
+    if is_detailed && !witness.query.is_empty() {
         text.push_str(&output::sql(&witness.query));
         text.push('\n');
     }
-    if witness.queries > 1 {
+    if is_detailed && witness.queries > 1 {
         text.push_str(&format!("and {} more queries, about other partitions and columns\n", witness.queries - 1));
     }
     let mut differing = Table::new(&["COLUMN", "~", "~LEGACY ENGINE", "~SKEIN"]);

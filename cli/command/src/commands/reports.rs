@@ -1,15 +1,20 @@
 //! `report` without a migration: what became of many in a period.
 
+use std::collections::BTreeMap;
+
 use anyhow::Result;
 use skein_ledger::Phase;
-use skein_protocol::api::{Milestones, PolicyTotals, Programme, Summary, Totals};
+use skein_protocol::api::{Milestones, PolicyTotals, Programme, Proofs, Summary};
+use skein_protocol::lake::LakeTotal;
 use skein_protocol::stage::TableStage;
 
 use crate::args::ReportArgs;
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table};
+use crate::output::{self, Table, Tone, field};
+
+const LABEL_WIDTH: usize = 14;
 
 pub(crate) fn run(client: &Client, arguments: &ReportArgs, format: Format) -> Result<Exit> {
     let ReportArgs { policy, team, from, to, details, .. } = arguments;
@@ -25,78 +30,148 @@ pub(crate) fn run(client: &Client, arguments: &ReportArgs, format: Format) -> Re
     }
     let summary: Summary = client.get("/v1/reports", &query)?;
     if !output::document(format, &summary)? {
-        output::say_lines(&text(&summary))?;
+        let (tone, verdict) = verdict(&summary);
+        output::verdict(tone, &verdict)?;
+        output::print(&text(&summary, *details || output::is_verbose()))?;
     }
     Ok(Exit::Success)
 }
 
-/// A report for people; datasets are in the other forms.
-fn text(summary: &Summary) -> String {
+fn verdict(summary: &Summary) -> (Tone, String) {
+    let totals = &summary.totals;
+    if totals.phases.is_empty() {
+        return (Tone::Attention, "No migration ended or ran in this period.".to_owned());
+    }
+    let lacking = summary.datasets.iter().filter(|line| line.missing_rows.is_some()).count() as u64;
+    // A published table may also have stopped. It is named in brackets, so that the other numbers add up.
+    let mut stopped = BTreeMap::new();
+    let mut others = totals.phases.clone();
+    for table in summary.datasets.iter().filter(|table| table.published_at.is_some()) {
+        *stopped.entry(table.phase).or_default() += 1;
+        others.entry(table.phase).and_modify(|count| *count = count.saturating_sub(1));
+    }
+    let mut published = format!("{} published", output::counted(totals.published_tables(), "table", "tables"));
+    let stopped = outcomes(&stopped);
+    if !stopped.is_empty() {
+        published.push_str(&format!(" ({})", stopped.join(", ")));
+    }
+    let mut parts = vec![published];
+    parts.extend(outcomes(&others));
+    let mut verdict = parts.join(", ") + ".";
+    if lacking > 0 {
+        verdict.push_str(&format!(" {} rows.", output::counted(lacking, "table lacks", "tables lack")));
+    }
+    let tone = if lacking > 0 || totals.count(Phase::Quarantined) > 0 {
+        Tone::Bad
+    } else if totals.phases.keys().all(|phase| phase.is_success()) {
+        Tone::Good
+    } else {
+        Tone::Attention
+    };
+    (tone, verdict)
+}
+
+/// The tables in each phase other than `committed`, in words.
+fn outcomes(phases: &BTreeMap<Phase, u64>) -> Vec<String> {
+    let count = |phase| phases.get(&phase).copied().unwrap_or(0);
+    let running = phases.iter().filter(|(phase, _)| phase.is_active()).map(|(_, count)| count).sum();
+    let all = [
+        (count(Phase::Compared), "compared and equal"),
+        (count(Phase::Quarantined), "failed"),
+        (count(Phase::Paused), "paused"),
+        (count(Phase::Approval), "awaiting approval"),
+        (running, "in progress"),
+        (count(Phase::RolledBack), "rolled back"),
+        (count(Phase::Cancelled), "cancelled"),
+    ];
+    all.iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, what)| format!("{} {what}", output::number(*count)))
+        .collect()
+}
+
+fn line(label: &str, text: &str) -> String {
+    field(label, LABEL_WIDTH, &output::one_line(text))
+}
+
+/// The report below its verdict, failures first. Single tables are in the other forms.
+fn text(summary: &Summary, is_detailed: bool) -> String {
+    let totals = &summary.totals;
+    let mut text = "\n".to_owned();
+    for failures in &summary.failures {
+        let code = failures.code.map_or_else(|| "(retried since)".to_owned(), |code| format!("with {code}"));
+        text.push_str(&line("failed", &format!("{} {code}", output::counted(failures.migrations, "table", "tables"))));
+    }
+    for table in &summary.datasets {
+        if let Some(missing) = &table.missing_rows {
+            text.push_str(&line("missing", &format!("{}: {}", table.dataset, missing.summary)));
+        }
+    }
+    if totals.differences > 0 {
+        let found = output::number(totals.differences);
+        text.push_str(&line("differences", &format!("{found} found; each stopped its migration")));
+    }
+    if totals.published_tables() > 0 {
+        text.extend(totals.lake.iter().map(|lake| line("rows", &lake.text())));
+        let [read, removed, written] = [totals.rows_read, totals.rows_removed, totals.rows_written].map(output::number);
+        let copied = format!("{read} rows read, {removed} removed by rules, {written} written");
+        text.push_str(&line("first copies", &copied));
+    }
+    text.extend(summary.proofs.iter().map(|all| proofs(all, is_detailed)));
     let from = summary.from.map_or_else(|| "the beginning".to_owned(), output::time);
-    let mut text = format!("from {from} until {}\n\n", output::time(summary.to));
-    let mut table = Table::new(&[
-        "POLICY",
-        ">PUBLISHED",
-        ">ROLLED BACK",
-        ">FAILED",
-        "?>DIFFERENCES",
-        ">ROWS",
-        "?>REMOVED",
-        "?>WRITTEN",
-        "?>MEDIAN TIME",
-    ]);
-    let mut line = |name: &str, totals: &Totals| {
-        let phase = |phase| output::number(totals.phases.get(&phase).copied().unwrap_or_default());
+    text.push_str(&line("period", &format!("from {from} until {}", output::time(summary.to))));
+    if is_detailed || summary.policies.len() > 1 {
+        text.push_str(&format!("\n{}", policies(&summary.policies)));
+    }
+    if is_detailed {
+        text.push_str(&format!("\n{}", programme(&summary.programme)));
+    }
+    text
+}
+
+fn proofs(proofs: &Proofs, is_detailed: bool) -> String {
+    let tables = |count| output::counted(count, "table", "tables");
+    let mut text = String::new();
+    for removed in proofs.removed_by_rule().iter().filter(|removed| is_detailed || removed.rows > 0) {
+        let what = removed.what.as_ref().map(|what| format!(": {what}")).unwrap_or_default();
+        let rows = output::number(removed.rows);
+        text.push_str(&line(
+            "removed",
+            &format!("{rows} by {} in policy {}{what}", removed.rule_name(), removed.policy),
+        ));
+    }
+    if let Some(nulled) = &proofs.nulled {
+        let values = output::counted(nulled.values, "value", "values");
+        text.push_str(&line("read as null", &format!("{values} of the wrong type, in {}", tables(nulled.tables))));
+    }
+    if proofs.missing > 0 {
+        text.push_str(&line("unreadable", &format!("the evidence of {}", tables(proofs.missing))));
+    }
+    if proofs.read_by_spark > 0 {
+        let which = format!("{}, which only Spark could read", tables(proofs.read_by_spark));
+        text.push_str(&line("weaker proof", &which));
+    }
+    if is_detailed {
+        text.extend(proofs.checks.iter().map(|one| line("equal", &format!("{}: {}", tables(one.tables), one.check))));
+    }
+    text
+}
+
+fn policies(policies: &[PolicyTotals]) -> String {
+    let mut table =
+        Table::new(&["POLICY", ">PUBLISHED", ">ROLLED BACK", ">FAILED", ">ROWS", "?>FIRST COPIES", "?>MEDIAN TIME"]);
+    for PolicyTotals { policy, totals, .. } in policies {
         table.row(vec![
-            name.into(),
-            phase(Phase::Committed).into(),
-            phase(Phase::RolledBack).into(),
-            phase(Phase::Quarantined).into(),
-            output::number(totals.differences).into(),
-            output::number(totals.rows_written).into(),
-            output::number(totals.rows_removed).into(),
+            policy.0.as_str().into(),
+            output::number(totals.published_tables()).into(),
+            output::number(totals.count(Phase::RolledBack)).into(),
+            output::number(totals.count(Phase::Quarantined)).into(),
+            totals.lake.as_ref().map(LakeTotal::cell).unwrap_or_default().into(),
             output::bytes(totals.bytes_written).into(),
             output::seconds(totals.durations.median_seconds).into(),
         ]);
-    };
-    for PolicyTotals { policy, totals, .. } in &summary.policies {
-        line(&policy.0, totals);
     }
-    if summary.policies.len() != 1 {
-        line("all", &summary.totals);
-    }
-    text.push_str(&table.render());
-    if let Some(equal) = summary.totals.phases.get(&Phase::Compared) {
-        text.push_str(&format!("\ncompared  {} equal", output::counted(*equal, "table is", "tables are")));
-    }
-    for failures in &summary.failures {
-        let code = failures.code.map_or_else(|| "(retried since)".to_owned(), |code| code.to_string());
-        text.push_str(&format!("\nfailed    {} with {code}", output::number(failures.migrations)));
-    }
-    for line in &summary.datasets {
-        if let Some(missing) = &line.missing_rows {
-            let said = output::one_line(&format!("{}: {}", line.dataset, missing.summary));
-            text.push_str(&format!("\nmissing   {said}"));
-        }
-    }
-    if let Some(proofs) = &summary.proofs {
-        for removed in &proofs.removed {
-            let what = output::one_line(removed.what.as_deref().unwrap_or_default());
-            let rows = output::number(removed.rows);
-            text.push_str(&format!("\nremoved   {rows} by {} of {}: {what}", removed.rule, removed.policy));
-        }
-        if let Some(nulled) = &proofs.nulled {
-            let (values, tables) = (output::number(nulled.values), output::number(nulled.tables));
-            text.push_str(&format!(
-                "\nnull      {values} values of {tables} tables, because they do not fit their columns"
-            ));
-        }
-        for check in &proofs.checks {
-            let checked = output::one_line(&check.check);
-            text.push_str(&format!("\nequal     {} tables: {checked}", output::number(check.tables)));
-        }
-    }
-    format!("{}\n\n{}\neach table: -o csv, -o json\n", text.trim_end(), programme(&summary.programme))
+    table.render()
 }
 
 /// Tables and bytes at each milestone: of all, by team, by wave, and at five points in time.

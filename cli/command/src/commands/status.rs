@@ -4,32 +4,30 @@ use anyhow::Result;
 use skein_ledger::Phase;
 use skein_protocol::api::Status;
 
-use super::fleet;
 use super::migrations::attention;
+use super::{fleet, next_step};
 use crate::client::Client;
 use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Cell, Table};
+use crate::output::{self, Cell, Table, Tone};
 
 pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Result<Exit> {
     let status = get(client, policy)?;
     if output::document(format, &status)? {
         return Ok(Exit::Success);
     }
-    output::say_lines(&text(&status, &Names::get(client)))?;
+    print_verdict(&status)?;
+    if output::is_verbose() {
+        output::say_lines(&details(&status, &Names::get(client)))?;
+    }
+    attention::tell(client, &status, policy);
     if status.trouble.is_some() {
         suggest_for_trouble(client, &status);
-    }
-    if attention::tell(client, &status, policy) || status.trouble.is_some() {
-        return Ok(Exit::Success);
-    }
-    if status.policies == 0 {
+    } else if status.policies == 0 {
         output::suggest_first();
-    } else if status.phases.iter().any(|(phase, count)| phase.is_active() && *count > 0) {
-        output::next_within(policy, "follow the work", &["status", "--watch"]);
     } else {
-        output::next_within(policy, "see what was migrated", &["report"]);
+        next_step::print(status.next.as_ref(), policy);
     }
     Ok(Exit::Success)
 }
@@ -54,60 +52,71 @@ pub(crate) fn get(client: &Client, policy: Option<&str>) -> Result<Status> {
     client.get("/v1/status", &query)
 }
 
+fn count(status: &Status, phases: &[Phase]) -> u64 {
+    phases.iter().filter_map(|phase| status.phases.get(phase)).copied().map(u64::from).sum()
+}
+
+/// How far the tables are, and how many of them need a person.
+pub(crate) fn verdict(status: &Status) -> String {
+    let all = count(status, &Phase::ALL);
+    let share = |part: u64, of: u64| format!("{} of {}", output::number(part), output::counted(of, "table", "tables"));
+    let compared = u64::from(status.comparisons).min(all);
+    let mut parts = Vec::new();
+    if compared < all {
+        parts.push(format!("{} published", share(status.published(), all - compared)));
+    }
+    if compared > 0 {
+        parts.push(format!("{} equal", share(count(status, &[Phase::Compared]), compared)));
+    }
+    let others = [
+        (count(status, &[Phase::Quarantined, Phase::Paused]), "needs attention", "need attention"),
+        (status.lacking_rows.into(), "lacks rows", "lack rows"),
+        (count(status, &[Phase::Approval]), "awaits approval", "await approval"),
+        (count(status, &[Phase::Cancelled]), "cancelled", "cancelled"),
+        (count(status, &[Phase::RolledBack]), "rolled back", "rolled back"),
+    ];
+    for (count, one, several) in others.into_iter().filter(|(count, ..)| *count > 0) {
+        parts.push(output::counted(count, one, several));
+    }
+    parts.extend(status.ends_in_seconds.map(|seconds| format!("about {} left", output::seconds(seconds))));
+    if all == 0 { "tables: none yet".to_owned() } else { parts.join(", ") }
+}
+
+/// Prints the fleet's trouble, the verdict and the rows in the lake.
+pub(crate) fn print_verdict(status: &Status) -> Result<()> {
+    if let Some(trouble) = &status.trouble {
+        output::verdict(Tone::Bad, trouble)?;
+    }
+    let tone = if status.lacking_rows > 0 || count(status, &[Phase::Quarantined]) > 0 {
+        Tone::Bad
+    } else if count(status, &[Phase::Committed, Phase::Compared]) < count(status, &Phase::ALL) {
+        Tone::Attention
+    } else {
+        Tone::Good
+    };
+    output::verdict(tone, &verdict(status))?;
+    match &status.lake {
+        Some(lake) if lake.tables > 0 => output::print(&output::field("rows", 6, &lake.text())),
+        _ => Ok(()),
+    }
+}
+
 /// A status in one line, the most important first: a terminal may not have room for its end.
 pub(crate) fn line(status: &Status) -> String {
-    let all: u32 = status.phases.values().sum();
-    let troubled: u32 = [Phase::Quarantined, Phase::Paused].iter().filter_map(|phase| status.phases.get(phase)).sum();
-    let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
-    let equal = status.phases.get(&Phase::Compared).copied().unwrap_or(0);
-    let mut line = match status.comparisons {
-        0 => format!("{committed} of {all} committed"),
-        compared if compared >= all => format!("{equal} of {all} equal"),
-        compared => format!("{committed} of {} committed, {equal} of {compared} equal", all - compared),
-    };
-    if troubled > 0 {
-        line.push_str(&format!(", {}", output::counted(troubled.into(), "needs attention", "need attention")));
-    }
-    if status.lacking_rows > 0 {
-        line.push_str(&format!(", {}", output::counted(status.lacking_rows.into(), "lacks rows", "lack rows")));
-    }
-    if let Some(seconds) = status.ends_in_seconds {
-        line.push_str(&format!(", about {} left", output::seconds(seconds)));
-    }
-    line.push_str(&format!(
-        ", {} of {} batches, {} rows read, {} written",
-        status.batches_done,
-        status.batches,
-        output::number(status.rows_in),
-        output::number(status.rows_out),
-    ));
+    let line = format!("{}, {} of {} batches", verdict(status), status.batches_done, status.batches);
     match &status.trouble {
         Some(trouble) => format!("{trouble}. {line}"),
         None => line,
     }
 }
 
-fn text(status: &Status, names: &Names) -> String {
-    let trouble = status.trouble.as_ref().map(|trouble| format!("{}\n\n", output::bold(trouble))).unwrap_or_default();
-    let mut text = format!(
-        "{trouble}node {} (version {}), up {}, {} of {} slots busy, entry {}\n\n",
-        output::one_line(&names.label(status.node)),
-        status.version,
-        output::seconds(status.up_millis / 1000),
-        status.slots_busy,
-        status.slots,
-        output::number(status.applied_index),
-    );
-    if status.phases.is_empty() {
-        return text + "migrations: none yet\n";
-    }
-    let mut table = Table::new(&["PHASE", ">MIGRATIONS"]);
+fn details(status: &Status, names: &Names) -> String {
+    let mut phases = Table::new(&["PHASE", ">TABLES"]);
     for (phase, count) in &status.phases {
-        table.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);
+        phases.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);
     }
-    text.push_str(&table.render());
-    text.push_str(&format!(
-        "\nbatches  {} of {}\nrows     {} read, {} removed by rules, {} written\nbytes    {} in the sources, {} written\n",
+    let copies = format!(
+        "{} of {} batches; {} rows read, {} removed by rules, {} written; {} in the sources, {} written",
         output::number(status.batches_done),
         output::number(status.batches),
         output::number(status.rows_in),
@@ -115,13 +124,15 @@ fn text(status: &Status, names: &Names) -> String {
         output::number(status.rows_out),
         output::bytes(status.bytes_planned),
         output::bytes(status.bytes_out),
-    ));
-    if status.lacking_rows > 0 {
-        let tables = output::counted(status.lacking_rows.into(), "table lacks", "tables lack");
-        text.push_str(&format!("missing  {tables} rows that were written after the cut-over\n"));
-    }
-    if let Some(seconds) = status.ends_in_seconds {
-        text.push_str(&format!("left     about {} at the current rate\n", output::seconds(seconds)));
-    }
-    text
+    );
+    let node = format!(
+        "{} (version {}), up {}, {} of {} slots busy, ledger entry {}",
+        names.label(status.node),
+        status.version,
+        output::seconds(status.up_millis / 1000),
+        status.slots_busy,
+        status.slots,
+        output::number(status.applied_index),
+    );
+    format!("\n{}\n{}{}", phases.render(), output::field("first copies", 14, &copies), output::field("node", 14, &node))
 }

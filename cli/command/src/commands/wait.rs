@@ -9,7 +9,7 @@ use skein_protocol::api::{MigrationRow, Status};
 
 use super::migrations::attention;
 use crate::client::Client;
-use crate::commands::status;
+use crate::commands::{next_step, status};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, note};
@@ -54,17 +54,17 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
             LISTED,
         )?;
         output::document(format, &WaitResult { outcome, waiting: waiting.items, status: &status })?;
+        note!("{}", status::verdict(&status));
+    } else {
+        status::print_verdict(&status)?;
     }
-    match exit {
-        Exit::Success if format == Format::Table => {
-            let what = if has(Phase::Compared) { "see what was compared" } else { "see what was migrated" };
-            output::next(what, &["report", "--policy", policy])
-        }
-        Exit::TimedOut => note!("the time is up; the migrations go on"),
-        Exit::NotCommitted if !attention::tell(client, &status, Some(policy)) => {
-            output::next("see those that were cancelled or rolled back", &["list", "--policy", policy]);
-        }
-        _ => {}
+    if matches!(exit, Exit::TimedOut) {
+        note!("the time is up; the migrations go on");
+        return Ok(exit);
+    }
+    attention::tell(client, &status, Some(policy));
+    if format == Format::Table {
+        next_step::print(status.next.as_ref(), Some(policy));
     }
     Ok(exit)
 }
@@ -82,17 +82,11 @@ pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> boo
             progress.end(status.trouble.as_deref().unwrap_or_default());
         }
         had_outage = has_outage;
-        // Until a batch has ended, the estimate rests on no measurement.
-        let ends_in_seconds = if status.batches_done == 0 { None } else { status.ends_in_seconds };
-        let line = status::line(&Status { ends_in_seconds, ..status.clone() });
         if done(&status) {
-            progress.end(&line);
+            progress.end("");
             return Ok(status);
         }
-        // Tables that are not planned yet have no batches, and count as one each.
-        let unplanned: u32 =
-            [Phase::Queued, Phase::Preparation].iter().filter_map(|phase| status.phases.get(phase)).sum();
-        progress.show_share(status.batches_done, status.batches + u64::from(unplanned), &line);
+        progress.show_status(&status);
         let for_size = (INTERVAL_PER_TABLE * status.phases.values().sum()).min(LONGEST_INTERVAL);
         let usual = (began.elapsed() / 20).clamp(FIRST_INTERVAL, LAST_INTERVAL).max(for_size);
         let active = status.phases.iter().filter(|(phase, _)| phase.is_active()).map(|(_, count)| count).sum();

@@ -1,10 +1,14 @@
 //! The warnings that precede a command's result: dropped masks, and published tables under a changed policy.
 
+use std::collections::BTreeMap;
+
 use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect};
-use skein_model::plan::difference::PlanChange;
-use skein_protocol::api::MigrationRow;
+use skein_protocol::api::{MigrationRow, PlanDiff};
 
 use crate::output;
+
+/// Published tables with the same change whose warnings are shown, unless the output is verbose.
+const SHOWN_ALIKE: usize = 3;
 
 /// A warning is never wrapped: it may hold statements to paste.
 fn line(warning: &str) -> String {
@@ -14,12 +18,37 @@ fn line(warning: &str) -> String {
 /// The warnings of a policy, then those of its published tables with the rules that differ.
 pub(crate) fn of_policy(warnings: &[String], published: &[PublishedTable]) -> String {
     let mut text: String = warnings.iter().map(|warning| line(warning)).collect();
+    let mut alike: BTreeMap<_, Vec<&PublishedTable>> = BTreeMap::new();
     for table in published {
-        let own = table.warnings.iter().map(|warning| format!("{}: {warning}", table.dataset));
-        text.extend(own.filter(|warning| !warnings.contains(warning)).map(|warning| line(&warning)));
-        text.push_str(&changes(&table.changes));
+        let lines = PlanDiff::of_changes(&table.changes).lines;
+        alike.entry((lines, table.effect.summary(), &table.masked_late, table.warnings.len())).or_default().push(table);
+    }
+    for ((lines, ..), tables) in alike {
+        let most = if output::is_verbose() || lines.is_empty() { usize::MAX } else { SHOWN_ALIKE };
+        let (shown, others) = tables.split_at(tables.len().min(most));
+        for table in shown {
+            let own = table.warnings.iter().map(|warning| format!("{}: {warning}", table.dataset));
+            text.extend(own.filter(|warning| !warnings.contains(warning)).map(|warning| line(&warning)));
+        }
+        if !others.is_empty() {
+            let names: Vec<String> = others.iter().map(|table| table.dataset.to_string()).collect();
+            text +=
+                &line(&format!("the same change affects {}; --verbose shows their warnings", output::some_of(&names)));
+        }
+        text += &output::diff::lines(&PlanDiff { lines });
     }
     text
+}
+
+/// The warnings of many migrations, each once with its tables.
+pub(crate) fn of_rows<'a>(rows: impl IntoIterator<Item = &'a MigrationRow>) -> String {
+    let mut tables: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for row in rows {
+        for warning in &row.warnings {
+            tables.entry(warning).or_default().push(row.dataset.to_string());
+        }
+    }
+    tables.iter().map(|(warning, names)| line(&format!("{}: {warning}", output::some_of(names)))).collect()
 }
 
 /// The warnings of a migration.
@@ -31,20 +60,6 @@ pub(crate) fn of_row(row: &MigrationRow) -> String {
 pub(crate) fn missing_rows(rows: &[MigrationRow]) -> String {
     let warning = |row: &MigrationRow| Some(line(&format!("{}: {}", row.dataset, row.missing_rows()?.warning())));
     rows.iter().filter_map(warning).collect()
-}
-
-/// Changed parts of a plan, as patches show them.
-pub(crate) fn changes(changes: &[PlanChange]) -> String {
-    let mut text = String::new();
-    for change in changes {
-        text.push_str(&format!("{} {}\n", change.part.as_str(), output::one_line(&change.name)));
-        for (sign, value) in [('-', &change.before), ('+', &change.after)] {
-            if let Some(value) = value {
-                text.push_str(&output::hanging(&format!("  {sign} "), value));
-            }
-        }
-    }
-    text
 }
 
 /// The clauses of a summary that count published tables which lack the policy's rules.

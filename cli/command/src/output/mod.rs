@@ -1,6 +1,7 @@
 //! What people and programs see: tables, documents, colours, numbers.
 
 mod code;
+pub(crate) mod diff;
 mod markdown;
 mod next;
 mod omissions;

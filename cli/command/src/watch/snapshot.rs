@@ -60,7 +60,7 @@ impl Snapshot {
 
     /// All of it as text, for a log.
     pub(super) fn text(&self) -> String {
-        let mut policies = Table::new(&["POLICY", ">MIGRATIONS", ">COMMITTED", ">RUNNING", ">WAITING", ">TROUBLED"]);
+        let mut policies = Table::new(&["POLICY", ">TABLES", ">DONE", ">RUNNING", ">WAITING", ">TROUBLED"]);
         for policy in &self.policies {
             let counts = Counts::of(policy);
             let number = |count: u32| Cell::from(output::number(u64::from(count)));

@@ -61,6 +61,8 @@ fn problem(number: u64) -> MigrationRow {
         plan: None,
         batches_done: 0,
         batches: 1,
+        rows: None,
+        rows_note: None,
         rows_planned: None,
         rows_in: 0,
         rows_out: 0,
@@ -117,8 +119,8 @@ fn press(screen: &mut Screen, key: KeyCode) -> Next {
 fn nodes_policies_and_problems_are_all_on_one_screen() {
     let text = drawn(&mut Screen::new(snapshot(3, 2)), 160, 30);
     for part in [
-        "leader 1 · term 3 · quorum",
-        "5 of 10 committed",
+        "leader 1 · quorum",
+        "5 of 10 tables published",
         "■■□□ 2/4",
         "1 min 1 s",
         "expired",
@@ -180,7 +182,7 @@ fn a_node_that_does_not_answer_is_said_beside_the_last_figures() {
     let mut screen = Screen::new(snapshot(3, 0));
     screen.show(Err(anyhow::anyhow!("no node answers at http://a\nnext: start one")));
     let text = drawn(&mut screen, 120, 24);
-    assert!(text.contains("no node answers at http://a") && text.contains("5 of 10 committed"), "{text}");
+    assert!(text.contains("no node answers at http://a") && text.contains("5 of 10 tables published"), "{text}");
     let mut later = snapshot(3, 0);
     later.at += 500;
     later.status.rows_in = 1_000;

@@ -64,11 +64,16 @@ fn draw_head(frame: &mut Frame<'_>, area: Rect, screen: &Screen) {
     let leader =
         fleet.leader.map_or_else(|| "no leader".to_owned(), |leader| format!("leader {}", names.label(leader)));
     let quorum = if fleet.quorum { "quorum".green() } else { "NO QUORUM".red().bold() };
+    let position = if output::is_verbose() {
+        format!(" · term {} · entry {}", fleet.term, output::number(snapshot.status.applied_index))
+    } else {
+        String::new()
+    };
     let first = Line::from(vec![
         " Skein ".bold(),
-        Span::raw(one_line(&format!("fleet {} · {leader} · term {} · ", fleet.fleet, fleet.term))),
+        Span::raw(one_line(&format!("fleet {} · {leader} · ", fleet.fleet))),
         quorum,
-        Span::raw(format!(" · entry {}", output::number(snapshot.status.applied_index))),
+        Span::raw(position),
         Span::raw(format!(" · node {} · {}", one_line(&names.label(fleet.answered_by)), output::time(snapshot.at)))
             .dim(),
     ]);
@@ -162,7 +167,7 @@ fn slots(row: &NodeRow) -> String {
 }
 
 fn draw_policies(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
-    let heads = ["POLICY", "COMMITTED", "", "RUNNING", "WAITING", "APPROVAL", "TROUBLED"];
+    let heads = ["POLICY", "DONE", "", "RUNNING", "WAITING", "APPROVAL", "TROUBLED"];
     let widths = [
         Constraint::Min(16),
         Constraint::Length(u16::try_from(BAR).unwrap_or(u16::MAX) + 5),
@@ -211,8 +216,8 @@ fn problem_row(row: &MigrationRow) -> Row<'static> {
     Row::new(vec![
         Cell::from(output::time(row.changed_at)),
         Cell::from(one_line(&row.dataset.to_string())),
-        Cell::from(row.phase.as_str()).style(Style::new().fg(colour)),
-        Cell::from(row.from.map(|phase| phase.as_str()).unwrap_or_default()),
+        Cell::from(row.phase.label()).style(Style::new().fg(colour)),
+        Cell::from(row.from.map(Phase::label).unwrap_or_default()),
         Cell::from(row.problem.map(|code| code.to_string()).unwrap_or_default()),
         Cell::from(one_line(&row.policy.0)),
     ])

@@ -21,6 +21,7 @@ use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::metrics::prometheus::{self, Scrape};
 use skein_protocol::api::Status;
+use skein_protocol::lake::LakeCounter;
 
 use crate::Api;
 use crate::error::ApiError;
@@ -50,7 +51,13 @@ pub(crate) async fn status(
     {
         return Err(ApiError::not_found(format!("policy {name}"), "list the policies"));
     }
-    Ok(Json(status_of(&api.core, query.policy.as_ref(), &caller.rights)))
+    let status = status_of(&api.core, query.policy.as_ref(), &caller.rights);
+    let next = api.core.ledger.read(|state| {
+        let seen = state.policies().values().filter(|record| sees_policy(&caller.rights, record));
+        let asked = seen.filter(|record| query.policy.as_ref().is_none_or(|name| *name == record.policy.name));
+        skein_protocol::next_step::of_policies(state, asked, api.core.now())
+    });
+    Ok(Json(Status { next, ..status }))
 }
 
 /// The node at a glance; of one policy's migrations, or of all that `rights` let one see.
@@ -73,17 +80,22 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         }
         let policies = state.policies().values().filter(|record| sees_policy(rights, record)).count();
         status.policies = u32::try_from(policies).unwrap_or(u32::MAX);
+        let mut lake = LakeCounter::default();
+        let count = |migration: &Migration| {
+            add(&mut status, &mut outlook, &mut failing, state, migration);
+            lake.add(state, migration);
+        };
         match policy {
             None => {
                 let seen = state.migrations().values().filter(|one| sees(state, rights, one));
-                seen.for_each(|one| add(&mut status, &mut outlook, &mut failing, state, one));
+                seen.for_each(count);
             }
             Some(name) => {
                 let ids = state.policies().get(name).into_iter().flat_map(|record| &record.migrations);
-                ids.filter_map(|id| state.migration(*id))
-                    .for_each(|one| add(&mut status, &mut outlook, &mut failing, state, one));
+                ids.filter_map(|id| state.migration(*id)).for_each(count);
             }
         }
+        status.lake = Some(lake.total());
         let workers = state.active().filter(|member| !member.draining);
         status.ends_in_seconds = outlook.ends_in(workers.map(|member| member.seat.slots).fold(0, u32::saturating_add));
     });
@@ -158,6 +170,10 @@ fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state:
     failing.add(state, migration);
     status.waiting_for_outages += u32::from(state.outage_of(migration).is_some());
     *status.phases.entry(migration.phase).or_default() += 1;
+    status.comparisons += u32::from(migration.compares);
+    if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) {
+        return;
+    }
     // Rounds and verifications have batches of their own, by which the totals would shrink.
     let totals = migration.totals_of(migration.first_stages());
     for batch in migration.first_stages().iter().flatten() {
@@ -166,7 +182,6 @@ fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state:
     }
     let has_open_sync = migration.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
     status.lacking_rows += u32::from(migration.lacks_rows());
-    status.comparisons += u32::from(migration.compares);
     status.syncing += u32::from(has_open_sync && migration.phase == Phase::Committed && !migration.is_handed_over());
     if let Some(plan) = migration.first_plan() {
         status.rows_planned += plan.rows.unwrap_or_default();

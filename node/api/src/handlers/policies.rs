@@ -20,6 +20,7 @@ use skein_node_runtime::core::Core;
 use skein_node_runtime::policies;
 use skein_policy::{MAX_DOCUMENT_BYTES, Policy};
 use skein_protocol::api::{ApplyAnswer, ApplyQuery, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow};
+use skein_protocol::next_step;
 use skein_wire::WireError;
 
 use crate::Api;
@@ -159,5 +160,6 @@ pub fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<PolicyD
     let document = serde_json::from_str(&document).map_err(|error| {
         Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
     })?;
-    Ok(PolicyDetail { row, generations, document })
+    let next = core.ledger.read(|state| next_step::of_policy(state, state.policies().get(name)?, core.now()));
+    Ok(PolicyDetail { row, generations, document, next })
 }

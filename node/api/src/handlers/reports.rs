@@ -3,6 +3,7 @@
 //! In: a query. Out: [`Summary`]. Everything but the proofs comes from the ledger's state in one look; the proofs need one document
 //! for each published table, which are read if they are few or wished for. Not here: adding up (`skein_protocol::report`).
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -15,10 +16,10 @@ use skein_ledger::access::Rights;
 use skein_model::evidence::TableEvidence;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, PolicyName};
+use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_runtime::core::Core;
-use skein_policy::Policy;
 use skein_protocol::api::{DatasetLine, Proofs, ReportQuery, Summary};
 use skein_protocol::report::period;
 use skein_protocol::report::proofs::Adding;
@@ -82,48 +83,69 @@ pub async fn of(core: &Core, rights: &Rights, query: &ReportQuery) -> Result<Sum
         }
         Ok(summary(state, &wanted, |record| sees_policy(rights, record)))
     })?;
-    let published = all.datasets.iter().filter(|line| line.phase == Phase::Committed);
-    let published: Vec<Published> =
-        published.filter_map(|line| Some((line.policy.clone(), line.generation, line.evidence?))).collect();
+    let published: Vec<Published> = all.datasets.iter().filter_map(Published::of).collect();
     if query.details.unwrap_or(published.len() <= READ_UNASKED) {
         all.proofs = Some(proofs(core, published).await);
     }
     Ok(all)
 }
 
-/// A published table: its policy, that one's generation, the document with its evidence.
-type Published = (PolicyName, Generation, Hash256);
+/// A published table, with the documents of its first copy.
+struct Published {
+    policy: PolicyName,
+    generation: Generation,
+    plan: Hash256,
+    evidence: Hash256,
+}
+
+impl Published {
+    fn of(line: &DatasetLine) -> Option<Self> {
+        line.published_at?;
+        Some(Self {
+            policy: line.policy.clone(),
+            generation: line.generation,
+            plan: line.plan?,
+            evidence: line.evidence?,
+        })
+    }
+}
 
 /// Reads what proves these tables.
 async fn proofs(core: &Core, published: Vec<Published>) -> Proofs {
-    let reads = published.into_iter().map(|(policy, generation, evidence)| async move {
-        (policy, generation, core.document::<TableEvidence>("the table's evidence", evidence).await)
+    let reads = published.into_iter().map(|table| async move {
+        let read = core.document::<TableEvidence>("the table's evidence", table.evidence).await;
+        (table, read)
     });
     let mut reads = stream::iter(reads).buffered(READS_AT_ONCE);
     let mut adding = Adding::default();
-    while let Some((policy, generation, read)) = reads.next().await {
+    while let Some((Published { policy, generation, plan, .. }, read)) = reads.next().await {
         match read {
-            Ok(evidence) => adding.add(&policy, generation, &evidence),
+            Ok(evidence) => adding.add(&policy, generation, plan, &evidence),
             Err(error) => {
                 tracing::warn!(%policy, %error, "evidence cannot be read for a report");
                 adding.miss();
             }
         }
     }
-    adding.proofs(|name, generation| document(core, name, generation))
+    with_rule_names(core, adding).await
 }
 
-/// The document of a policy, if it still has this generation.
-pub fn document(core: &Core, name: &PolicyName, generation: Generation) -> Option<Policy> {
-    let document = core.ledger.read(|state| {
-        let record = state.policies().get(name).filter(|record| record.generation == generation)?;
-        Some(record.policy.document.clone())
-    })?;
-    skein_policy::parse(&document).ok()
+/// The sums of some evidence. A rule whose plan cannot be read keeps its id in place of a name.
+pub async fn with_rule_names(core: &Core, adding: Adding) -> Proofs {
+    let mut rules = BTreeMap::new();
+    for hash in adding.plans() {
+        match core.document::<Plan>("the plan", hash).await {
+            Ok(plan) => {
+                rules.insert(hash, plan.rules);
+            }
+            Err(error) => tracing::warn!(%error, "a plan cannot be read for a report"),
+        }
+    }
+    adding.proofs(&rules)
 }
 
 /// The columns of the CSV form.
-const COLUMNS: [&str; 23] = [
+const COLUMNS: [&str; 24] = [
     "dataset",
     "target",
     "policy",
@@ -147,6 +169,7 @@ const COLUMNS: [&str; 23] = [
     "plan",
     "evidence",
     "proven",
+    "rows",
 ];
 
 /// One line for each dataset (RFC 4180).
@@ -168,7 +191,7 @@ pub(super) fn write_csv<const N: usize>(
     String::from_utf8(bytes).map_err(|error| failed(error.to_string()))
 }
 
-fn cells(line: &DatasetLine) -> [String; 23] {
+fn cells(line: &DatasetLine) -> [String; 24] {
     let moved = |value: fn(&skein_protocol::api::Moved) -> u64| {
         line.moved.as_ref().map(value).map_or_else(String::new, |value| value.to_string())
     };
@@ -197,6 +220,7 @@ fn cells(line: &DatasetLine) -> [String; 23] {
         text(line.plan.as_ref().map(|hash| hash as _)),
         text(line.evidence.as_ref().map(|hash| hash as _)),
         if line.phase == Phase::Committed && line.evidence.is_some() { "yes" } else { "no" }.to_owned(),
+        text(line.rows.as_ref().map(|rows| rows as _)),
     ]
 }
 
@@ -226,6 +250,9 @@ mod tests {
             phase: Phase::Queued,
             since: 0,
             seconds: None,
+            published_at: None,
+            rows: None,
+            rows_note: None,
             moved: None,
             differences: 0,
             problem: None,

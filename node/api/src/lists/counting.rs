@@ -27,6 +27,7 @@ const STATE: Fails = bit(FacetName::State) | bit(FacetName::Phase);
 /// Counts over all rows.
 pub(crate) struct Counts {
     total: u64,
+    abandoned: u64,
     /// Migrations of each family that match, and those that fail nothing but one condition of their family.
     families: Vec<(u64, u64)>,
     /// What each family fails.
@@ -45,6 +46,7 @@ impl Conditions {
         let mut matcher = self.over(rows, state);
         let mut counts = Counts {
             total: 0,
+            abandoned: 0,
             families: vec![(0, 0); rows.families.len()],
             fails: matcher.families.clone(),
             states: Default::default(),
@@ -69,6 +71,7 @@ impl Counts {
     fn add(&mut self, fails: Fails, row: &Row) {
         if fails & !STATE == 0 {
             self.states[row.state as usize] += 1;
+            self.abandoned += u64::from(matches!(row.phase, Phase::Cancelled | Phase::RolledBack));
         }
         let family = &mut self.families[row.family as usize];
         match fails.count_ones() {
@@ -136,7 +139,7 @@ impl Counts {
             (FacetName::Owner, nodes),
         ];
         let facets = all.into_iter().filter_map(|(name, counts)| facet(name, counts, conditions));
-        Facets { total: self.total, facets: facets.collect() }
+        Facets { total: self.total, abandoned: self.abandoned, facets: facets.collect() }
     }
 
     /// Migrations by something that their family has: its values, and the condition that is left out.

@@ -13,6 +13,7 @@ use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName};
 use skein_model::problem::Code;
 use skein_protocol::api::ListState;
+use skein_protocol::lake::TableRows;
 use skein_protocol::stage::{PolicyScans, TableStage};
 
 use super::merging::key;
@@ -71,7 +72,7 @@ pub(crate) struct Row {
     pub(crate) id: MigrationId,
     pub(crate) changed_at: u64,
     pub(crate) bytes: u64,
-    /// By the footers.
+    /// Of the published table, or else of the source.
     pub(crate) rows: Option<u64>,
     pub(crate) family: u32,
     /// Place in the order of datasets, generations and ids.
@@ -108,6 +109,7 @@ impl Rows {
             families.iter().map(|family| PolicyScans::of(state, &family.policy)).collect();
         for (row, migration) in rows.iter_mut().zip(state.migrations().values()) {
             row.update(migration, families, nodes, strategies);
+            row.rows = TableRows::of(state, migration).count().or(row.rows);
             row.code = crate::rows::listed_code(state, migration);
             row.stage = scans[row.family as usize].stage(migration);
             row.have_consumers_moved = row.stage >= Some(TableStage::ConsumersMoved)

@@ -81,8 +81,8 @@ pub(super) async fn of(
         let bytes = gathered.document("evidence.json", intent.evidence).await?;
         let evidence = bytes.and_then(|bytes| serde_json::from_slice::<TableEvidence>(&bytes).ok());
         match evidence {
-            _ if migration.phase != Phase::Committed => {}
-            Some(evidence) => proofs.add(&migration.policy, migration.generation, &evidence),
+            _ if !migration.is_published() => {}
+            Some(evidence) => proofs.add(&migration.policy, migration.generation, intent.plan, &evidence),
             None => proofs.miss(),
         }
     }

@@ -134,7 +134,7 @@ impl Work {
         }
         let Some(mut summary) = self.summary.take() else { return Ok(None) };
         let proofs = std::mem::take(&mut self.proofs);
-        summary.proofs = Some(proofs.proofs(|name, generation| reports::document(&self.core, name, generation)));
+        summary.proofs = Some(reports::with_rule_names(&self.core, proofs).await);
         files::summed(&summary).map(Some)
     }
 }

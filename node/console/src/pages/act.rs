@@ -8,6 +8,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
+use skein_ledger::tasks::Task;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_node_api::Api;
@@ -20,11 +21,11 @@ use skein_protocol::api::{
 
 use super::bulk::{Words, words};
 use super::lifecycle::whole_policy::PolicyTables;
-use super::lifecycle::{cutovers, missing_rows, tasks};
+use super::lifecycle::{consequence, cutovers, missing_rows, tasks};
 use super::migration::Subject;
 use crate::Visitor;
 use crate::parts::back::{self, BACK};
-use crate::parts::confirm::{CONFIRMED, Question};
+use crate::parts::confirm::{CONFIRMED, Question, lacks_comment};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::{Done, empty_until};
 use crate::parts::page::{ErrorPage, explained, inside};
@@ -77,7 +78,7 @@ impl Asked {
             [(id, _)] => Subject::find(api, visitor, &id.to_string())
                 .await
                 .map_or_else(|_| "1 migration".to_owned(), |subject| subject.detail.row.dataset.to_string()),
-            several => format!("{} migrations", several.len()),
+            several => format!("{} tables", several.len()),
         }
     }
 }
@@ -106,12 +107,17 @@ pub(crate) async fn act(
             .await
             .map_err(oops);
     }
+    let consequence = consequence::of(&api, &visitor, &asked.verb, &migrations);
+    let names = consequence::table_list(&api, &visitor, &migrations);
     if let Some((task, button, does)) = tasks::of_verb(&asked.verb) {
         let acting = visitor.authorized(Permission::Operate, button)?;
-        let (at, address, title) =
-            ("/console/migrations", "/console/act", format!("{button} {}?", asked.subject(&api, &visitor).await));
-        let question = does.map(|does| Question { at, address, title, does, button, ends: true, back: &asked.back });
-        if let Some(page) = question.and_then(|question| question.page(&visitor, &fields)) {
+        let (at, address) = ("/console/migrations", "/console/act");
+        let of = if matches!(task, Task::CopyLate(_)) { " of" } else { "" };
+        let title = format!("{button}{of} {}?", asked.subject(&api, &visitor).await);
+        let ends = !matches!(task, Task::CopyLate(_) | Task::Detach);
+        let does = does.map(|general| consequence.as_deref().unwrap_or(general));
+        let question = does.map(|does| Question { at, address, title, does, button, ends, back: &asked.back });
+        if let Some(page) = question.and_then(|question| question.page_with(&visitor, &fields, names)) {
             return Ok(page.into_response());
         }
         let answer = request_task(&api, &acting.caller, migrations, task, &asked.reason).await.map_err(oops)?;
@@ -134,8 +140,8 @@ pub(crate) async fn act(
     })?;
     let Words { button, does, ends } = words(verb);
     let acting = visitor.authorized(verb.permission(), button)?;
-    // A pause takes nothing away and publishes nothing.
-    if verb != BulkAction::Pause {
+    // A pause takes nothing away and publishes nothing, so its page only collects the comment.
+    if verb != BulkAction::Pause || lacks_comment(&fields) {
         let title = format!("{button} {}?", asked.subject(&api, &visitor).await);
         let (at, address) = ("/console/migrations", "/console/act");
         let mut missing = Vec::new();
@@ -143,10 +149,9 @@ pub(crate) async fn act(
             let request = PreviewRequest { action: verb, migrations, filter: None };
             missing = bulk::preview_of(&api, &acting.caller, request).map_err(oops)?.still_missing;
         }
-        let does =
-            if !missing.is_empty() && missing.len() == asked.chosen.len() { missing_rows::RESUME_DOES } else { does };
+        let does = consequence.as_deref().unwrap_or(does);
         let question = Question { at, address, title, does, button, ends, back: &asked.back };
-        if let Some(page) = question.page_with(&visitor, &fields, missing_rows::notice(&missing)) {
+        if let Some(page) = question.page_with(&visitor, &fields, html! { (missing_rows::notice(&missing)) (names) }) {
             return Ok(page.into_response());
         }
     }

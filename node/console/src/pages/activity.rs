@@ -145,7 +145,7 @@ fn line(event: &Event) -> Markup {
                 }
                 @if named.is_none() && !event.migrations.is_empty() { (several(event)) }
             }
-            small { (event.kind.as_str().replace('_', " ")) " · " (event.actor) " · entry " (event.index) }
+            small { (event.kind.as_str().replace('_', " ")) " · " (event.actor) }
         }
     }
 }

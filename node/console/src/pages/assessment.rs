@@ -8,17 +8,17 @@ use axum::extract::{Path, State};
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, REFRESH};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use skein_model::ids::TableName;
-use skein_model::shown::{bytes, number, time};
+use skein_model::ids::{PolicyName, TableName};
+use skein_model::shown::{bytes, number};
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::{assessments, connections};
 use skein_node_api::request::auth::Caller;
-use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus};
+use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus, WavePolicy};
 
 use crate::parts::chart::{self, Part};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
-use crate::parts::page::{ErrorPage, counted, encoded, inside, progress};
+use crate::parts::page::{ErrorPage, counted, encoded, inside, local_time, progress, prose, time};
 use crate::session::check_form;
 use crate::{Page, Visitor, assets};
 
@@ -82,12 +82,38 @@ pub(crate) async fn show(
     let assessment =
         assessments::result(&api, &visitor.caller, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
     let content = html! {
+        (next_wave(&api, &assessment))
         p.screen-only { @for (file, label) in [("html", "As one HTML file"), ("csv", "All tables (CSV)"), ("json", "As JSON")] {
             a.button href={ (own) "/assessment." (file) } { (label) } " "
         } }
         (whole(&assessment, Some(&own)))
     };
     Ok(inside(&visitor, AT, &title, content).into_response())
+}
+
+fn form_address(assessment: &Assessment, policy: &WavePolicy) -> String {
+    format!("/console/new?assessment={}&policy={}", encoded(&assessment.connection.0), encoded(&policy.name))
+}
+
+/// Offers the first of the waves' policies that has not been submitted.
+fn next_wave(api: &Api, assessment: &Assessment) -> Markup {
+    let is_open = |policy: &&WavePolicy| {
+        !api.core.ledger.read(|state| state.policies().contains_key(&PolicyName(policy.name.clone())))
+    };
+    let first = assessment.waves.iter().find_map(|wave| Some((wave, wave.policies.iter().find(is_open)?)));
+    html! { @if !assessment.waves.is_empty() { div #next-step.screen-only role="group" aria-label="Next step" {
+        @if let Some((wave, policy)) = first {
+            p {
+                "Wave " (wave.number) " is next, with " (counted(wave.tables, "table", "tables")) " (" (wave.title) "). "
+                @if wave.policies.len() > 1 { "The next of its " (wave.policies.len()) " policies is " (policy.name) ". " }
+                "You can change the rules and read the plan before you submit it."
+            }
+            a.button.primary href=(form_address(assessment, policy)) { "Open wave " (wave.number) }
+        } @else {
+            p { "Every wave has been submitted." }
+            a.button.primary href="/console/policies" { "See the policies" }
+        }
+    } } }
 }
 
 pub(crate) async fn download(
@@ -146,7 +172,7 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
         chart::bars(&parts.collect::<Vec<_>>(), bytes)
     };
     html! {
-        p.about { "As of " (time(assessment.at_millis)) "." }
+        p.about { "As of " (local_time(assessment.at_millis)) "." }
         p.verdict { (number(totals.count(TableStatus::Ready))) " of " (counted(totals.tables - totals.count(TableStatus::View), "table", "tables")) " can be copied as they are." }
         dl.tiles {
             div { dt { "Data" } dd { (bytes(totals.bytes)) small { "in " (counted(totals.partitions, "partition", "partitions")) } } }
@@ -165,12 +191,18 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
         }
         (listed("Waves", &["Wave", "Tables that are", "#Tables", "#Size", "Views after it", "Policies"], &assessment.waves, |wave| vec![
             html! { (wave.number) }, html! { (wave.title) }, html! { (number(wave.tables)) }, html! { (bytes(wave.bytes)) }, names(&wave.views, wave.views.len() as u64),
-            html! { @for policy in &wave.policies { @match own { Some(own) => a href={ (own) "/" (policy.name) ".yaml" } { (policy.name) }, None => (policy.name) } " " } },
+            html! { @for policy in &wave.policies { div { @match own {
+                Some(own) => {
+                    a href=(form_address(assessment, policy)) { (policy.name) }
+                    " (" a href={ (own) "/" (policy.name) ".yaml" } aria-label={ "YAML of " (policy.name) } { "YAML" } ")"
+                }
+                None => (policy.name),
+            } } } },
         ]))
         (crate::parts::page::readiness(&assessment.readiness))
-        (listed("Decisions and refusals", &["Cause", "#Tables", "For example", "Cure"], &assessment.causes, |cause| vec![
+        (listed("Decisions and refusals", &["Cause", "#Tables", "For example", "What to do"], &assessment.causes, |cause| vec![
             html! { code { (cause.example.code) } br; small { (cause.status.label()) } }, html! { (number(cause.count)) },
-            html! { (names(&cause.tables, cause.count)) br; small { (cause.example.what) ": " (cause.example.why) } }, html! { (cause.example.next) },
+            html! { (names(&cause.tables, cause.count)) br; small { (cause.example.what) ": " (cause.example.why) } }, prose(&cause.example.next),
         ]))
         (listed("Would stay only in the source", &["Tables", "Omission"], &assessment.omissions(), |(sentence, tables)| vec![
             names(&tables[..tables.len().min(NAMED_TABLES)], tables.len() as u64), html! { (sentence) },
@@ -178,7 +210,7 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
         (groups("By database", "Database", &assessment.databases))
         (groups("By owner", "Owner", &assessment.owners))
         (listed("Still written", &["Table", "How often", "Last write", "#Size"], &assessment.active(), |table| vec![
-            html! { (table.name) }, html! { (table.frequency()) }, html! { (table.last_write_millis.map(time).unwrap_or_default()) }, html! { (bytes(table.bytes)) },
+            html! { (table.name) }, html! { (table.frequency()) }, html! { @if let Some(at) = table.last_write_millis { (time(at)) } }, html! { (bytes(table.bytes)) },
         ]))
         (listed("Small files", &["Table", "#Small files", "#Partitions", "#Mean file"], &assessment.fragmented(), |table| vec![
             html! { (table.name) }, html! { (number(table.small_files)) }, html! { (number(table.partitions)) }, html! { (bytes(table.bytes / table.files)) },

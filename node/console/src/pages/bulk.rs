@@ -61,7 +61,7 @@ pub(crate) fn words(action: BulkAction) -> Words {
         BulkAction::Retry => {
             ("Retry", "Each restarts from the beginning, and its table is published when all checks pass.", false)
         }
-        BulkAction::Replay => ("Replay", "Each quarantined migration restarts from the beginning.", false),
+        BulkAction::Replay => ("Retry", "Each quarantined migration restarts from the beginning.", false),
         BulkAction::Cancel => {
             ("Cancel", "Each is cancelled; a table that is being published is rolled back first.", true)
         }
@@ -82,7 +82,8 @@ pub(crate) fn may_choose(visitor: &Visitor) -> bool {
 
 /// What can be done with those that are ticked, or with all that match. Stands in the list's form, and is seen once something is ticked.
 pub(crate) fn bar(visitor: &Visitor, total: u64) -> Markup {
-    let may = |action: &BulkAction| visitor.may(action.permission());
+    // Retry covers quarantined migrations too.
+    let may = |action: &BulkAction| *action != BulkAction::Replay && visitor.may(action.permission());
     html! {
         fieldset.bulk.if-ticked {
             legend.unseen { "Act on" }
@@ -181,7 +182,7 @@ fn touched(preview: &Preview) -> Markup {
             }
         }
         details open[preview.datasets.len() <= MAX_POLICIES] {
-            summary { "Datasets" }
+            summary { "Tables" }
             (named(&preview.datasets))
             @if unnamed > 0 { p.hint { "and " (shown::number(unnamed)) " more" } }
         }

@@ -20,14 +20,16 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
     ActionAnswer, BulkAction, CauseRow, Page as Rows, QuarantineFilter, QuarantineRequest, QuarantineRow,
 };
+use skein_protocol::next_step::OpenFixes;
 
 use super::bulk::words;
 use crate::parts::back::{self, BACK};
-use crate::parts::confirm::{CONFIRMED, Question};
+use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, code, encoded, explained, inside, time};
+use crate::parts::page::{ErrorPage, code, encoded, explained, inside, prose, time};
 use crate::session::check_form;
 use crate::{Page, Visitor, place};
 
@@ -59,6 +61,7 @@ pub(crate) async fn list(
         )?;
         let causes = quarantine::by_cause(state, &wanted);
         let (number, count) = (causes.len(), causes.iter().map(|(cause, _)| u64::from(cause.count)).sum::<u64>());
+        let fixes = OpenFixes::of(state);
         let shown = causes.into_iter().take(SHOWN_CAUSES).map(|(cause, all)| {
             let page = if alone {
                 wanted.page(state, |migration| quarantine::row(state, migration))
@@ -67,7 +70,8 @@ pub(crate) async fn list(
                     all.into_iter().take(SHOWN_TOGETHER).map(|migration| quarantine::row(state, migration)).collect();
                 Rows { items, total: u64::from(cause.count), next: None }
             };
-            (cause, page)
+            let fix = page.items.iter().find_map(|item| fixes.ready_for(state.migration(item.row.id)?));
+            (cause, page, fix.map(proposal_address))
         });
         Ok((number, count, shown.collect::<Vec<_>>()))
     });
@@ -83,9 +87,10 @@ pub(crate) async fn list(
             @if alone || !conditions(&filter).is_empty() { "Nothing in quarantine matches. " a href=(AT) { "Show all of it" } }
             @else { "Nothing is in quarantine. What keeps failing comes here, with everything that is known about it." }
         } }
-        @for (cause, page) in &with_rows {
+        @for (cause, page, fix) in &with_rows {
             details.card.cause open[alone || causes == 1] {
-                summary { (headline(cause)) }
+                summary { (headline(cause)) @if fix.is_some() { " " span.badge.good { "a fix is ready" } } }
+                (advice(cause, fix.as_deref()))
                 (opened(&visitor, &filter, cause, &page.items, &names, &here))
                 @if u64::from(cause.count) > page.items.len() as u64 {
                     nav.pages aria-label={ "Pages of cause " (cause.key) } {
@@ -121,7 +126,7 @@ fn filled(filter: QuarantineFilter) -> QuarantineFilter {
 fn search(filter: &QuarantineFilter) -> Markup {
     html! {
         form.filter method="get" action=(AT) role="search" {
-            div { label for="text" { "Dataset" } input #text name="text" value=[filter.text.as_deref()]; }
+            div { label for="text" { "Table" } input #text name="text" value=[filter.text.as_deref()]; }
             div { label for="policy" { "Policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
             div { label for="code" { "Code" } input #code name="code" value=[filter.code.as_deref()]; }
             button type="submit" { "Search" }
@@ -134,8 +139,18 @@ fn search(filter: &QuarantineFilter) -> Markup {
 fn headline(cause: &CauseRow) -> Markup {
     html! {
         strong.count { (shown::number(u64::from(cause.count))) span.unseen { " times " } }
-        " " code { (cause.code) } " " (cause.why)
+        " " code { (cause.code) } " " @if cause.count > 1 { "such as: " } (prose(&cause.example.why))
         " " small { @if cause.last - cause.first >= AT_ONCE_MILLIS { "first " (time(cause.first)) ", last " } (time(cause.last)) }
+    }
+}
+
+fn advice(cause: &CauseRow, fix: Option<&str>) -> Markup {
+    html! {
+        @if let Some(fix) = fix { p { a.button.primary href=(fix) { "Review the fix" } } }
+        p.next {
+            strong { @if fix.is_some() { "Without the fix: " } @else { "What to do: " } }
+            (prose(&cause.example.next)) ". " a href={ "/console/errors/" (cause.code) } { "About " (cause.code) }
+        }
     }
 }
 
@@ -150,7 +165,6 @@ fn opened(
     let may = visitor.may(Permission::Operate);
     let policies = cause.policies.iter().map(|(policy, count)| format!("{policy} ({count})")).collect::<Vec<_>>();
     html! {
-        p.next { strong { "What to do: " } (cause.example.next) ". " a href={ "/console/errors/" (cause.code) } { "About " (cause.code) } ". " a href="/console/proposals" { "The agent's proposals" } }
         p.hint { "Policies: " (policies.join(", ")) }
         form.ticks method="post" action=(AT) {
             (return_key_sends_nothing())
@@ -162,7 +176,7 @@ fn opened(
             div.scrolls tabindex="0" role="region" aria-label={ "Migrations of cause " (cause.key) } { table {
                 thead { tr {
                     @if may { th.tick scope="col" { span.unseen { "Tick" } } }
-                    th scope="col" { "Dataset" } th scope="col" { "Failed in" } th scope="col" { "Why" } th scope="col" { "Batches that failed" } th scope="col" { "Failed" }
+                    th scope="col" { "Table" } th scope="col" { "Failed while" } th scope="col" { "Why" } th scope="col" { "Batches that failed" } th scope="col" { "Failed" }
                 } }
                 tbody { @for row in rows { (line(row, names, may, cause.count == 1)) } }
             } }
@@ -176,7 +190,7 @@ fn line(row: &QuarantineRow, names: &NodeNames, may: bool, ticked: bool) -> Mark
     html! { tr {
         @if may { td.tick { input type="checkbox" name="chosen" value=(about.id) checked[ticked] aria-label={ "Tick " (about.dataset) }; } }
         th scope="row" { a href={ "/console/migrations/" (about.id) } { (about.dataset) } br; small { (about.policy) ", run " (about.run) } }
-        td data-label="Failed in" { @if let Some(from) = about.from { (from.as_str().replace('_', " ")) } br; small { "node " (names.of(about.owner)) } }
+        td data-label="Failed while" { @if let Some(from) = about.from { (from.label()) } br; small { "node " (names.of(about.owner)) } }
         td.wrap data-label="Why" { (row.problem.what) ": " (row.problem.why) }
         td.wrap data-label="Batches that failed" { @for batch in &row.batches { p {
             (batch.id) ", " (batch.failures) " of " (row.attempts) " attempts"
@@ -188,15 +202,15 @@ fn line(row: &QuarantineRow, names: &NodeNames, may: bool, ticked: bool) -> Mark
 }
 
 fn buttons(cause: &CauseRow) -> Markup {
-    let (field, all) = (format!("reason-{}", cause.key), shown::number(u64::from(cause.count)));
+    let all = shown::number(u64::from(cause.count));
     html! {
-        p.hint { "A replay plans again and begins with the first batch. What is discarded ends as cancelled and can be retried later." }
+        p.hint { "A retry plans again and begins with the first batch. What is discarded ends as cancelled and can be retried later." }
         div.row.decide {
-            div.grows { label for=(field) { "Reason, for the history" } input id=(field) name="reason" maxlength="1000"; }
-            button.primary.if-ticked type="submit" name="verb" value="replay" { "Replay " span.ticked { "ticked" } }
+            (ask_for_comment())
+            button.if-ticked type="submit" name="verb" value="replay" { "Retry " span.ticked { "ticked" } }
             button.danger.if-ticked type="submit" name="verb" value="discard" { "Discard " span.ticked { "ticked" } }
             @if cause.count > 1 {
-                button.unless-ticked type="submit" name="verb" value="replay-all" { "Replay all " (all) }
+                button.unless-ticked type="submit" name="verb" value="replay-all" { "Retry all " (all) }
                 button.danger.unless-ticked type="submit" name="verb" value="discard-all" { "Discard all " (all) }
             }
         }
@@ -231,9 +245,9 @@ pub(crate) async fn act(
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
     let (request, name, all) = match fields.one("verb") {
-        "replay" => (Request::Retry, "Replayed", false),
+        "replay" => (Request::Retry, "Retried", false),
         "discard" => (Request::Cancel, "Discarded", false),
-        "replay-all" => (Request::Retry, "Replayed", true),
+        "replay-all" => (Request::Retry, "Retried", true),
         "discard-all" => (Request::Cancel, "Discarded", true),
         other => return Err(oops(invalid(format!("{other:?} is not a known action")))),
     };
@@ -254,7 +268,7 @@ pub(crate) async fn act(
 fn question<'a>(fields: &'a Fields, request: Request, asked: &QuarantineRequest) -> Question<'a> {
     let (button, action) = match request {
         Request::Cancel => ("Discard", BulkAction::Cancel),
-        _ => ("Replay", BulkAction::Replay),
+        _ => ("Retry", BulkAction::Replay),
     };
     let words = words(action);
     let count = match asked.migrations.len() {

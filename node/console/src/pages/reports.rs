@@ -16,6 +16,7 @@ use skein_node_api::handlers::reports;
 use skein_node_api::request::extract::Params;
 use skein_node_api::request::visibility::sees_policy;
 use skein_protocol::api::{DatasetLine, Failures, OverTime, Proofs, ReportQuery, Summary, Totals};
+use skein_protocol::lake;
 
 use super::programme;
 use crate::parts::chart::{self, Axes, Part};
@@ -129,7 +130,7 @@ pub(crate) fn whole(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
             p.verdict { (verdict(totals)) }
             (tiles(totals))
             div.columns {
-                section.card { h2 { "What became of them" }
+                section.card { h2 { "Tables by phase" }
                     @let parts = of_phases(totals);
                     (chart::stacked("Migrations", &parts)) (chart::legend(&parts))
                 }
@@ -157,18 +158,14 @@ fn about(summary: &Summary) -> String {
     format!("{whose}, {from} until {}.", shown::time(summary.to))
 }
 
-fn count(totals: &Totals, phase: Phase) -> u64 {
-    totals.phases.get(&phase).copied().unwrap_or_default()
-}
-
 fn verdict(totals: &Totals) -> String {
-    let published = count(totals, Phase::Committed);
+    let published = totals.published;
     let tables = if published == 1 { "table was" } else { "tables were" };
     let proven = if totals.proven == published {
-        "each was read back and equalled its source under its plan at the time below".to_owned()
+        "each was read back and equalled its source under its plan when it was published".to_owned()
     } else {
         format!(
-            "{} of them were read back and equalled their sources under their plans at the times below",
+            "{} of them were read back and equalled their sources under their plans when they were published",
             shown::number(totals.proven)
         )
     };
@@ -184,13 +181,13 @@ fn tiles(totals: &Totals) -> Markup {
     let took = &totals.durations;
     html! {
         dl.tiles {
-            div { dt { "Published" } dd { (number(count(totals, Phase::Committed))) } }
-            div { dt { "Rolled back" } dd { (number(count(totals, Phase::RolledBack))) } }
-            div { dt { "Failed" } dd { (number(count(totals, Phase::Quarantined))) } }
+            div { dt { "Published" } dd { (number(totals.published)) } }
+            div { dt { "Rolled back" } dd { (number(totals.count(Phase::RolledBack))) } }
+            div { dt { "Failed" } dd { (number(totals.count(Phase::Quarantined))) } }
             div { dt { "Differences found" } dd { (number(totals.differences)) small { "each stopped its migration" } } }
-            div { dt { "Rows published" } dd { (number(totals.rows_written)) small { "of " (number(totals.rows_read)) " read" } } }
-            div { dt { "Rows removed" } dd { (number(totals.rows_removed)) small { "by rules" } } }
-            div { dt { "Written" } dd { (shown::bytes(totals.bytes_written)) small { "from " (shown::bytes(totals.bytes_read)) ", in " (number(totals.files)) " files" } } }
+            @if let Some(lake) = &totals.lake { div { dt { "Rows" } dd { (lake.cell()) small { (lake.note.as_deref().unwrap_or("in these tables now")) } } } }
+            div { dt { "Rows of first copies" } dd { (number(totals.rows_written)) small { (number(totals.rows_read)) " read, " (number(totals.rows_removed)) " removed by rules" } } }
+            div { dt { "Size of first copies" } dd { (shown::bytes(totals.bytes_written)) small { "from " (shown::bytes(totals.bytes_read)) ", in " (number(totals.files)) " files" } } }
             div { dt { "Time of a table" } dd { (shown::seconds(took.median_seconds)) small { "median; longest " (shown::seconds(took.longest_seconds)) ", together " (shown::seconds(took.total_seconds)) } } }
         }
     }
@@ -279,11 +276,11 @@ fn proven(proofs: &Proofs) -> Markup {
             } }
             @if !proofs.removed.is_empty() {
                 div.scrolls tabindex="0" role="region" aria-label="Rows removed by rules" { table.dense {
-                    thead { tr { th scope="col" { "Rule" } th scope="col" { "Policy" } th.number scope="col" { "Tables" } th.number scope="col" { "Rows removed" } } }
-                    tbody { @for one in &proofs.removed { tr {
-                        td data-label="Rule" { code { (one.rule) } @if let Some(what) = &one.what { br; small { (what) } } }
-                        td data-label="Policy" { (one.policy) br; small { "generation " (one.generation) } }
-                        td.number data-label="Tables" { (shown::number(one.tables)) } td.number data-label="Rows removed" { (shown::number(one.rows)) }
+                    thead { tr { th scope="col" { "Rule" } th scope="col" { "Policy" } th.number scope="col" { "Tables" } th.number scope="col" { "Removed in first copies" } } }
+                    tbody { @for one in proofs.removed_by_rule() { tr {
+                        td data-label="Rule" { code { (one.rule_name()) } @if let Some(what) = &one.what { br; small { (what) } } }
+                        td data-label="Policy" { (one.policy) }
+                        td.number data-label="Tables" { (shown::number(one.tables)) } td.number data-label="Removed in first copies" { (shown::number(one.rows)) }
                     } } }
                 } }
             }
@@ -298,16 +295,17 @@ fn policies(summary: &Summary, links: bool) -> Markup {
             div.scrolls tabindex="0" role="region" aria-label="By policy" { table.dense {
                 thead { tr {
                     th scope="col" { "Policy" } th scope="col" { "Team" } th.number scope="col" { "Published" } th.number scope="col" { "Rolled back" }
-                    th.number scope="col" { "Failed" } th.number scope="col" { "Differences" } th.number scope="col" { "Rows published" } th.number scope="col" { "Removed" }
-                    th.number scope="col" { "Written" } th.number scope="col" { "Median time" }
+                    th.number scope="col" { "Failed" } th.number scope="col" { "Differences" } th.number scope="col" { "Rows" }
+                    th.number scope="col" { "Size of first copies" } th.number scope="col" { "Median time" }
                 } }
                 tbody { @for one in &summary.policies { tr {
                     th scope="row" { @if links { a href={ (AT) "?policy=" (encoded(&one.policy.0)) } { (one.policy) } } @else { (one.policy) } }
                     td data-label="Team" { (one.team) }
-                    @for (phase, label) in [(Phase::Committed, "Published"), (Phase::RolledBack, "Rolled back"), (Phase::Quarantined, "Failed")] { td.number data-label=(label) { (shown::number(count(&one.totals, phase))) } }
+                    td.number data-label="Published" { (shown::number(one.totals.published)) }
+                    @for (phase, label) in [(Phase::RolledBack, "Rolled back"), (Phase::Quarantined, "Failed")] { td.number data-label=(label) { (shown::number(one.totals.count(phase))) } }
                     td.number data-label="Differences" { (shown::number(one.totals.differences)) }
-                    td.number data-label="Rows published" { (shown::number(one.totals.rows_written)) } td.number data-label="Removed" { (shown::number(one.totals.rows_removed)) }
-                    td.number data-label="Written" { (shown::bytes(one.totals.bytes_written)) } td.number data-label="Median time" { (shown::seconds(one.totals.durations.median_seconds)) }
+                    td.number data-label="Rows" { @if let Some(lake) = &one.totals.lake { (lake.cell()) (note(lake.note.as_deref())) } }
+                    td.number data-label="Size of first copies" { (shown::bytes(one.totals.bytes_written)) } td.number data-label="Median time" { (shown::seconds(one.totals.durations.median_seconds)) }
                 } } }
             } }
         }
@@ -318,11 +316,11 @@ fn datasets(summary: &Summary, links: bool) -> Markup {
     let listed = if links { MAX_SHOWN } else { usize::MAX };
     let more = summary.datasets.len().saturating_sub(listed) as u64 + summary.left_out;
     html! {
-        h2 { "By dataset" }
-        div.scrolls tabindex="0" role="region" aria-label="By dataset" { table.dense {
+        h2 { "By table" }
+        div.scrolls tabindex="0" role="region" aria-label="By table" { table.dense {
             thead { tr {
-                th scope="col" { "Dataset" } th scope="col" { "Came to" } th scope="col" { "At" } th.number scope="col" { "Rows read" }
-                th.number scope="col" { "Removed" } th.number scope="col" { "Published" } th.number scope="col" { "Written" } th.number scope="col" { "Time" }
+                th scope="col" { "Table" } th scope="col" { "Phase" } th scope="col" { "At" } th.number scope="col" { "Rows" }
+                th scope="col" { "First copy" } th.number scope="col" { "Time" }
                 th scope="col" { "Approved by" }
             } }
             tbody { @for line in summary.datasets.iter().take(listed) { (dataset(line, links)) } }
@@ -332,14 +330,12 @@ fn datasets(summary: &Summary, links: bool) -> Markup {
 }
 
 fn dataset(line: &DatasetLine, links: bool) -> Markup {
-    let moved =
-        |value: fn(&skein_protocol::api::Moved) -> String| line.moved.as_ref().map_or_else(|| "–".to_owned(), value);
     html! { tr {
         th scope="row" {
             @if links { a href={ "/console/migrations/" (line.migration) } { (line.dataset) } } @else { (line.dataset) }
             @if line.target != line.dataset { br; small { "to " (line.target) } }
         }
-        td data-label="Came to" {
+        td data-label="Phase" {
             @match &line.missing_rows { Some(missing) => { span.badge.bad title=(missing.summary) { (missing.label()) } } None => { (badge(line.phase)) } }
             @if let Some(problem) = line.problem { " " (code(problem)) }
         }
@@ -347,11 +343,16 @@ fn dataset(line: &DatasetLine, links: bool) -> Markup {
             (local_time(line.since))
             @if let Some(verified) = &line.verified { br; small { "verified " (local_time(verified.at_millis)) ": " (verified.result.name()) } }
         }
-        td.number data-label="Rows read" { (moved(|moved| shown::number(moved.rows_read))) }
-        td.number data-label="Removed" { (moved(|moved| shown::number(moved.rows_removed))) }
-        td.number data-label="Published" { (moved(|moved| shown::number(moved.rows_written))) }
-        td.number data-label="Written" { (moved(|moved| shown::bytes(moved.bytes_written))) }
+        td.number data-label="Rows" { (lake::cell(line.rows, line.rows_note.as_deref())) (note(line.rows_note.as_deref())) }
+        td data-label="First copy" { @if let Some(moved) = &line.moved {
+            (shown::number(moved.rows_written)) " rows written, " (shown::bytes(moved.bytes_written))
+            br; small { (shown::number(moved.rows_read)) " read, " (shown::number(moved.rows_removed)) " removed" }
+        } }
         td.number data-label="Time" { @match line.seconds { Some(seconds) => { (shown::seconds(seconds)) } None => { "–" } } }
         td data-label="Approved by" { (line.approved_by.as_deref().unwrap_or("–")) }
     } }
+}
+
+fn note(note: Option<&str>) -> Markup {
+    html! { @if let Some(note) = note { br; small { (note) } } }
 }

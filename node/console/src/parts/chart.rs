@@ -28,7 +28,7 @@ pub(crate) struct Part {
 pub(crate) fn of_phases(phases: &BTreeMap<Phase, u32>) -> Vec<Part> {
     let order = ["good", "runs", "waits", "asks", "held", "bad", "back", "over"];
     let part = |(phase, count): (&Phase, &u32)| {
-        let name = phase.as_str().replace('_', " ");
+        let name = phase.label().to_owned();
         Part { name, value: u64::from(*count), kind: look(*phase).0 }
     };
     let mut parts: Vec<Part> = phases.iter().map(part).collect();

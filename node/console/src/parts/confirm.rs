@@ -5,11 +5,20 @@
 use maud::{Markup, html};
 
 use super::form::{Fields, return_key_sends_nothing};
-use super::page::inside;
+use super::page::{inside, prose};
 use crate::Visitor;
 
 /// The field by which a form says that its question was answered.
 pub(crate) const CONFIRMED: &str = "confirmed";
+
+/// Makes the confirmation of a form ask for a comment, so that the form's own page needs no field for it.
+pub(crate) fn ask_for_comment() -> Markup {
+    html! { input type="hidden" name="reason" value=""; }
+}
+
+pub(crate) fn lacks_comment(fields: &Fields) -> bool {
+    fields.has("reason") && fields.one("reason").is_empty()
+}
 
 /// What is asked.
 pub(crate) struct Question<'a> {
@@ -41,13 +50,18 @@ impl Question<'_> {
             return None;
         }
         let reason = fields.one("reason");
+        let carried = fields.pairs().filter(|pair| *pair != ("reason", ""));
         let content = html! {
             form.card.question method="post" action=(self.address) {
-                p { (self.does) }
+                p { (prose(self.does)) }
                 (preview)
                 @if !reason.is_empty() { p { "For the history: " q { (reason) } } }
                 (return_key_sends_nothing())
-                @for (name, value) in fields.pairs() { input type="hidden" name=(name) value=(value); }
+                @if lacks_comment(fields) { div.field.below {
+                    label for="reason" { "Comment, for the history (optional)" }
+                    input #reason name="reason" maxlength="1000";
+                } }
+                @for (name, value) in carried { input type="hidden" name=(name) value=(value); }
                 input type="hidden" name=(CONFIRMED) value="true";
                 p.row {
                     button.(if self.ends { "danger primary" } else { "primary" }) type="submit" { (self.button) }

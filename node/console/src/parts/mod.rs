@@ -3,9 +3,11 @@
 pub(crate) mod back;
 pub(crate) mod chart;
 pub(crate) mod confirm;
+pub(crate) mod diff;
 pub(crate) mod form;
 pub(crate) mod highlight;
 mod navigation;
+pub(crate) mod next_step;
 pub(crate) mod nodes;
 pub(crate) mod notice;
 pub(crate) mod omissions;

@@ -1,5 +1,7 @@
 //! What pages are made of: the frame, badges, tables of facts, errors.
 
+use std::cmp::Reverse;
+
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 use skein_ledger::Phase;
@@ -8,6 +10,7 @@ use skein_model::shown;
 use skein_node_api::error::ApiError;
 use skein_protocol::api::MigrationRow;
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
+use skein_protocol::stage::TableStage;
 
 use super::navigation;
 use super::notice::Notice;
@@ -88,16 +91,30 @@ impl IntoResponse for ErrorPage {
 
 /// Warnings that must be read before anything else on a page.
 pub(crate) fn warnings(all: &[String]) -> Markup {
-    html! { @for warning in all { p.notice { strong { "Warning: " } (warning) } } }
+    html! { @for warning in all { p.notice { strong { "Warning: " } (prose(warning)) } } }
+}
+
+/// A message of the API, with its `backticks` as code.
+pub(crate) fn prose(text: &str) -> Markup {
+    let parts: Vec<&str> = text.split('`').collect();
+    if parts.len().is_multiple_of(2) {
+        return html! { (text) };
+    }
+    html! { @for pair in parts.chunks(2) { (pair[0]) @if let Some(quoted) = pair.get(1) { code { (quoted) } } } }
 }
 
 /// A problem: what, why, what next.
 pub(crate) fn explained(problem: &Problem) -> Markup {
+    problem_box(problem, Some(&problem.next))
+}
+
+/// A problem whose general advice is left out if the page has a better remedy.
+pub(crate) fn problem_box(problem: &Problem, advice: Option<&str>) -> Markup {
     html! {
         div.problem role="alert" {
             p { strong { (code(problem.code)) } " " (problem.what) @if let Some(dataset) = &problem.dataset { " (" (dataset) ")" } }
-            p { (problem.why) }
-            p.next { strong { "What to do: " } (problem.next) }
+            p { (prose(&problem.why)) }
+            @if let Some(advice) = advice { p.next { strong { "What to do: " } (prose(advice)) } }
         }
     }
 }
@@ -119,7 +136,7 @@ pub(crate) fn look(phase: Phase) -> (&'static str, &'static str) {
 /// A phase in words, with a sign and a colour that mean the same.
 pub(crate) fn badge(phase: Phase) -> Markup {
     let (kind, sign) = look(phase);
-    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (phase.as_str().replace('_', " ")) } }
+    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (phase.label()) } }
 }
 
 /// A table's main badge: its stage once it is published, and its phase while that says more.
@@ -128,27 +145,48 @@ pub(crate) fn table_badge(row: &MigrationRow) -> Markup {
         return html! { span.badge.bad { span aria-hidden="true" { "! " } (missing.label()) } };
     }
     match (row.phase, row.stage) {
-        (Phase::Committed, Some(stage)) => {
-            html! { span.badge.(stage.as_str()) { span aria-hidden="true" { "✓ " } (stage.name()) } }
-        }
+        (Phase::Committed, Some(stage)) => stage_badge(stage),
         (phase, _) => badge(phase),
     }
 }
 
-/// The list of what should hold before a cut-over.
+pub(crate) fn stage_badge(stage: TableStage) -> Markup {
+    html! { span.badge.(stage.as_str()) { span aria-hidden="true" { "✓ " } (stage.name()) } }
+}
+
+/// The list of what should hold before a cut-over. Items that block it come first, and those that are met share one line.
 pub(crate) fn readiness(items: &[ReadinessItem]) -> Markup {
     let tone = |state| match state {
         ReadinessState::Met => "good",
         ReadinessState::Unknown => "waits",
         ReadinessState::Open => "asks",
     };
+    let (met, mut unmet): (Vec<&ReadinessItem>, Vec<&ReadinessItem>) =
+        items.iter().partition(|item| item.state == ReadinessState::Met);
+    unmet.sort_by_key(|item| Reverse((item.is_required, item.state)));
+    let met: Vec<&str> = met.iter().map(|item| item.name.as_str()).collect();
     html! { @if !items.is_empty() { section.card.needs aria-labelledby="readiness" {
         h2 #readiness { "Ready to cut over?" }
-        ul { @for item in items { li {
-            span.badge.(tone(item.state)) { (item.state.name()) }
-            p { strong { (item.name) } @if item.is_required { " (required)" } @if !item.cure.is_empty() { ": " (item.cure) } }
-        } } }
+        ul {
+            @for item in unmet { li {
+                span.badge.(tone(item.state)) { (item.state.name()) }
+                p { strong { (item.name) } @if item.is_required { " (required)" } ": " (prose(&item.cure)) }
+            } }
+            @if !met.is_empty() { li { span.badge.(tone(ReadinessState::Met)) { "met" } p { (met.join(", ")) } } }
+        }
     } } }
+}
+
+/// The time left until a deadline. `script/clocks.js` keeps it running, and updates the page when it ends.
+pub(crate) fn countdown(until: u64, now: u64) -> Markup {
+    let left = until.saturating_sub(now);
+    html! { span role="timer" data-left=(left) { (shown::seconds(left.div_ceil(1000))) } }
+}
+
+/// The time since a moment, kept running in the same way.
+pub(crate) fn stopwatch(since: u64, now: u64) -> Markup {
+    let elapsed = now.saturating_sub(since);
+    html! { span role="timer" data-elapsed=(elapsed) { (shown::seconds(elapsed / 1000)) } }
 }
 
 /// How far something is.
@@ -173,6 +211,17 @@ pub(crate) fn local_time(millis: u64) -> Markup {
     html! { time.local datetime=(text.replace(' ', "T")) { (text) } }
 }
 
+/// A summary of the API whose UTC time is shown in the reader's zone, like the page's other times. Not for text that quotes data.
+pub(crate) fn dated(text: &str) -> Markup {
+    const SHAPE: &[u8] = b"0000-00-00 00:00:00Z";
+    let fits = |(byte, wanted): (&u8, &u8)| if *wanted == b'0' { byte.is_ascii_digit() } else { byte == wanted };
+    let start = text.as_bytes().windows(SHAPE.len()).position(|window| window.iter().zip(SHAPE).all(fits));
+    let Some(start) = start else { return prose(text) };
+    let (before, rest) = text.split_at(start);
+    let (moment, after) = rest.split_at(SHAPE.len());
+    html! { (prose(before)) time.local datetime=(moment.replace(' ', "T")) { (moment) } (prose(after)) }
+}
+
 /// A number with its noun.
 pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
     format!("{} {}", shown::number(count), if count == 1 { one } else { many })
@@ -186,4 +235,22 @@ pub(crate) fn facts(facts: Vec<(&str, Markup)>) -> Markup {
 /// A code, which leads to its page.
 pub(crate) fn code(code: Code) -> Markup {
     html! { a href={ "/console/errors/" (code) } { code { (code) } } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_in_a_summary_is_shown_like_any_other() {
+        let at = 1_700_000_000_000;
+        assert_eq!(dated(&format!("é at {}.", shown::time(at))).0, format!("é at {}.", local_time(at).0));
+        assert_eq!(dated("dt=2025-01-01 is behind").0, "dt=2025-01-01 is behind");
+    }
+
+    #[test]
+    fn paired_backticks_become_code_and_everything_stays_text() {
+        assert_eq!(prose("run `skein <b>` now").0, "run <code>skein &lt;b&gt;</code> now");
+        assert_eq!(prose("a ` <b>").0, "a ` &lt;b&gt;");
+    }
 }

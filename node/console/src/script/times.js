@@ -31,6 +31,7 @@
   function show() {
     const now = new Date();
     for (const element of document.querySelectorAll("time[datetime]")) {
+      if (Number.isNaN(Date.parse(element.dateTime))) continue;
       const [text, title] = [said(element, now), `${exact.format(new Date(element.dateTime))}\n${utc(element)}`];
       if (element.textContent !== text) element.textContent = text;
       if (element.title !== title) element.title = title;

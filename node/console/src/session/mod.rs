@@ -17,11 +17,12 @@ use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use skein_ledger::Phase;
 use skein_ledger::access::SessionKind;
+use skein_ledger::proposals::ProposalState;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::migrations::approvals;
+use skein_node_api::handlers::migrations::{approvals, programme};
 use skein_node_api::request::auth::Caller;
 use skein_node_api::request::visibility::sees;
 use skein_protocol::api::encoded;
@@ -72,21 +73,35 @@ pub(super) fn visitor(api: &Api, headers: &HeaderMap) -> Option<Visitor> {
     let secret = SESSION.read(headers)?;
     // Taken before the page looks at the state: whatever came later, it is told of.
     let seen = api.core.ledger.read_at(|index, _| index);
-    let (hash, now) = (Hash256::of(secret.as_bytes()), api.core.env.clock.wall_millis());
-    let (caller, waiting) = api.core.ledger.read(|state| {
+    let now = api.core.env.clock.wall_millis();
+    let caller = caller(api, headers)?;
+    // Counting the inbox visits every table. Live updates are frequent and discard the navigation, so they skip it.
+    let waiting = if headers.contains_key("hx-request") { Waiting::default() } else { count_waiting(api, &caller) };
+    Some(Visitor { caller, csrf: csrf(secret), seen, now, waiting })
+}
+
+pub(super) fn caller(api: &Api, headers: &HeaderMap) -> Option<Caller> {
+    let hash = Hash256::of(SESSION.read(headers)?.as_bytes());
+    let now = api.core.env.clock.wall_millis();
+    api.core.ledger.read(|state| {
         let with_token = state.access().signed_in(&hash, now).map(|(name, rights)| Caller::new(name, rights.clone()));
-        let caller =
-            with_token.or_else(|| Caller::of_session(hash, SessionKind::Console, &api.core.config, state, now))?;
+        with_token.or_else(|| Caller::of_session(hash, SessionKind::Console, &api.core.config, state, now))
+    })
+}
+
+fn count_waiting(api: &Api, caller: &Caller) -> Waiting {
+    let inbox = programme::inbox(api, caller).iter().filter(|item| item.is_mine).count();
+    api.core.ledger.read(|state| {
         let rights = &caller.rights;
         let quarantined = state.in_phase(Phase::Quarantined).filter(|migration| sees(state, rights, migration));
         let quarantined = quarantined.take(MOST_COUNTED).count();
         let cutovers = state.cutovers().values().filter(|cutover| cutover.waits_for().is_some());
         let cutovers =
             cutovers.filter(|one| one.migrations(state).take(1).any(|table| sees(state, rights, table))).count();
-        let waiting = Waiting { approvals: approvals::count(state, &caller, MOST_COUNTED), quarantined, cutovers };
-        Some((caller, waiting))
-    })?;
-    Some(Visitor { caller, csrf: csrf(secret), seen, waiting })
+        let proposals = state.proposals().values().filter(|one| rights.cover(&one.made.team));
+        let proposals = proposals.filter(|one| one.state(state) == ProposalState::Open).count();
+        Waiting { approvals: approvals::count(state, caller, MOST_COUNTED), quarantined, cutovers, inbox, proposals }
+    })
 }
 
 /// What forms carry: it follows from the cookie's text, which does not follow from it.

@@ -169,7 +169,8 @@ impl DispatcherState {
             (slots.own, slots.is_preparing) = (u32::try_from(busy).unwrap_or(u32::MAX), preparations > 0);
         }
         self.core.metrics.count(|stats| {
-            stats.slots_busy = busy as u64;
+            // Small tables share slots, so there can be more jobs than slots.
+            stats.slots_busy = busy.min(self.core.config.slots) as u64;
             stats.preparations = preparations as u64;
             stats.connections_resting = self.circuit_breakers.resting() as u64;
         });

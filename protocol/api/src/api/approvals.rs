@@ -6,7 +6,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::PolicyName;
 use skein_model::problem::Problem;
 
-use super::MigrationRow;
+use super::{DiffGroup, MigrationRow, PlanDiff};
 
 /// A filter of waiting plans. All given conditions must hold.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -48,6 +48,29 @@ pub struct ApprovalRow {
     pub approved_before: Option<Hash256>,
     /// Losses, widenings and assumptions that the plan tells.
     pub notes: u32,
+    /// How the target will differ from the source; absent if the node cannot read the plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diff: Option<PlanDiff>,
+    /// How the plan differs from the one that was approved last; absent if there is none, or if the node cannot read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_approval: Option<PlanDiff>,
+}
+
+impl ApprovalRow {
+    /// The table with its `diff`.
+    #[must_use]
+    pub fn changes(&self) -> Option<DiffGroup> {
+        // A round reads only some of the source's rows.
+        let rows =
+            if self.approved_before.is_some() && self.row.follow.is_some() { None } else { self.row.rows_planned };
+        Some(DiffGroup::of_table(&self.row.dataset, &self.row.target, rows, self.diff.clone()?))
+    }
+
+    /// The table with its `since_approval`.
+    #[must_use]
+    pub fn changes_since_approval(&self) -> Option<DiffGroup> {
+        Some(DiffGroup::of_table(&self.row.dataset, &self.row.target, None, self.since_approval.clone()?))
+    }
 }
 
 /// One person's approval.

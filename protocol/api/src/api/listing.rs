@@ -255,7 +255,7 @@ words! {
         /** The code of the problem; those without come last. */ Code = "code",
         /** The strategy. */ Strategy = "strategy",
         /** The part of the batches that is done. */ Progress = "progress",
-        /** Rows of the source. */ Rows = "rows",
+        /** Rows of the published table, or else those of the source. */ Rows = "rows",
         /** Bytes of the source. */ Size = "size",
         /** The node. */ Owner = "owner",
         /** When the phase changed last. */ Changed = "changed",
@@ -304,6 +304,9 @@ impl FromStr for Sort {
 pub struct Facets {
     /// Migrations with this filter.
     pub total: u64,
+    /// How many of the migrations in the state `completed` were cancelled or rolled back, and so are not done.
+    #[serde(default)]
+    pub abandoned: u64,
     /// Facets that have a value at all.
     pub facets: Vec<Facet>,
 }

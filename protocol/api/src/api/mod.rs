@@ -15,6 +15,7 @@ mod listing;
 mod logs;
 mod messages;
 mod migrations;
+mod next_step;
 mod policies;
 mod proposals;
 mod quarantine;
@@ -66,6 +67,9 @@ pub use migrations::missing_rows::MissingRows;
 pub use migrations::rounds::{BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRow, RoundsQuery, SyncRequest};
 pub use migrations::verification::{RollbackPreview, RollbackRequest, VerificationStatus, VerifyRequest};
 pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
+pub(crate) use next_step::is_plain_name;
+pub use next_step::{NextKind, NextStep};
+pub use policies::diff::{DiffGroup, DiffKind, DiffLine, DiffOverview, DiffSign, PlanDiff};
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,
     PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
@@ -169,16 +173,19 @@ pub struct Status {
     pub lacking_rows: u32,
     /// All batches.
     pub batches: u64,
+    /// The published tables, and the rows that they hold now.
+    #[serde(default)]
+    pub lake: Option<crate::lake::LakeTotal>,
     /// Rows by the footers.
     pub rows_planned: u64,
     /// Planned migrations that `rowsPlanned` leaves out, because their files do not count their rows.
     #[serde(default)]
     pub uncounted: u32,
-    /// Rows read.
+    /// Rows that first copies have read. Like the batches and bytes, they leave out cancelled and rolled-back tables.
     pub rows_in: u64,
-    /// Rows removed by rules.
+    /// Rows that rules removed in first copies.
     pub rows_removed: u64,
-    /// Rows written.
+    /// Rows that first copies have written.
     pub rows_out: u64,
     /// Bytes of the sources.
     pub bytes_planned: u64,
@@ -193,4 +200,18 @@ pub struct Status {
     /// Migrations that wait for a connection or a disk that is down, full or read-only. `trouble` names it.
     #[serde(default)]
     pub waiting_for_outages: u32,
+    /// The most urgent next step of those migrations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<NextStep>,
+}
+
+impl Status {
+    /// The published tables, including those that have paused since. A node of an earlier release does not count these.
+    #[must_use]
+    pub fn published(&self) -> u64 {
+        match &self.lake {
+            Some(lake) => lake.tables,
+            None => self.phases.get(&Phase::Committed).copied().unwrap_or(0).into(),
+        }
+    }
 }

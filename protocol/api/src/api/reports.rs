@@ -114,11 +114,17 @@ pub struct Volume {
 pub struct Totals {
     /// Migrations by where they stood at the end of the period: those that came to their end in it, and those under way.
     pub phases: BTreeMap<Phase, u64>,
-    /// Rows read from the sources.
+    /// Tables that were published in the period and still were at its end, including those that had paused.
+    #[serde(default)]
+    pub published: u64,
+    /// Those of them that are published now, and the rows that they hold now.
+    #[serde(default)]
+    pub lake: Option<crate::lake::LakeTotal>,
+    /// Rows that the first copies read from the sources.
     pub rows_read: u64,
-    /// Rows removed by rules.
+    /// Rows that rules removed in the first copies.
     pub rows_removed: u64,
-    /// Rows published.
+    /// Rows that the first copies published.
     pub rows_written: u64,
     /// Bytes of the sources.
     pub bytes_read: u64,
@@ -134,6 +140,20 @@ pub struct Totals {
     pub repeated: u64,
     /// Durations from the first batch to the publication.
     pub durations: Durations,
+}
+
+impl Totals {
+    /// The migrations in a phase.
+    #[must_use]
+    pub fn count(&self, phase: Phase) -> u64 {
+        self.phases.get(&phase).copied().unwrap_or_default()
+    }
+
+    /// The published tables. A node of an earlier release sends only the phases.
+    #[must_use]
+    pub fn published_tables(&self) -> u64 {
+        if self.lake.is_some() { self.published } else { self.count(Phase::Committed) }
+    }
 }
 
 /// How long publications took, pauses included.
@@ -206,9 +226,27 @@ pub struct Proofs {
     pub removed: Vec<RemovedRows>,
     /// How many tables each check was made of. All of them hold: what differs is not published.
     pub checks: Vec<CheckedTables>,
+    /// Tables with the weaker proof, because only Spark could read their sources.
+    #[serde(default)]
+    pub read_by_spark: u64,
     /// Values that do not fit their columns' types and are null, as the legacy system shows them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nulled: Option<NulledValues>,
+}
+
+impl Proofs {
+    /// The removed rows, with one entry for a rule that several generations of a policy have.
+    #[must_use]
+    pub fn removed_by_rule(&self) -> Vec<RemovedRows> {
+        let mut sums = BTreeMap::new();
+        for one in &self.removed {
+            let key = (&one.policy, one.rule_name(), &one.what);
+            let sum = sums.entry(key).or_insert_with(|| RemovedRows { tables: 0, rows: 0, ..one.clone() });
+            sum.tables += one.tables;
+            sum.rows += one.rows;
+        }
+        sums.into_values().collect()
+    }
 }
 
 /// Values that became null because they do not fit.
@@ -231,12 +269,23 @@ pub struct RemovedRows {
     pub generation: Generation,
     /// The rule, as plans name it (`filter`, `clean[0]`).
     pub rule: String,
-    /// The rule in words, if the policy still has this generation.
+    /// The rule, as policies name it (`filter`, `dropDuplicates`).
+    #[serde(default)]
+    pub name: Option<String>,
+    /// The rows that it removes, in words.
     pub what: Option<String>,
     /// Tables that it was applied to.
     pub tables: u64,
     /// Rows.
     pub rows: u64,
+}
+
+impl RemovedRows {
+    /// The rule's name for people.
+    #[must_use]
+    pub fn rule_name(&self) -> &str {
+        self.name.as_deref().unwrap_or(&self.rule)
+    }
 }
 
 /// How many tables a check was made of.
@@ -271,13 +320,22 @@ pub struct DatasetLine {
     pub since: u64,
     /// Seconds from the first batch to the publication.
     pub seconds: Option<u64>,
-    /// Its rows, bytes and files.
+    /// When its table was published, if that was in the period and it still was at its end, whatever its phase.
+    #[serde(default)]
+    pub published_at: Option<u64>,
+    /// The rows that its table holds now. Null if the table is not published, or if the number is unknown.
+    #[serde(default)]
+    pub rows: Option<u64>,
+    /// Why the rows of a published table are unknown, or what their number leaves out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rows_note: Option<String>,
+    /// The rows, bytes and files of its first copy.
     pub moved: Option<Moved>,
     /// Differences that were found in the period.
     pub differences: u64,
     /// The code of its problem.
     pub problem: Option<Code>,
-    /// The approver of its plan.
+    /// The last approver of its plan or its rules.
     pub approved_by: Option<String>,
     /// The plan's hash.
     pub plan: Option<Hash256>,

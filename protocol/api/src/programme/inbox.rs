@@ -14,7 +14,8 @@ use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
 use super::tables_of;
-use crate::api::{Filter, MissingRows};
+use crate::api::{Filter, MissingRows, NextStep};
+use crate::next_step::{self, OpenFixes};
 use crate::stage::PolicyScans;
 
 /// Characters of an example's reason. The table's page has all of it.
@@ -80,6 +81,9 @@ pub struct InboxItem {
     pub command: Vec<String>,
     /// Whether the caller may act on it.
     pub is_mine: bool,
+    /// The next step of its tables, which names the agent's fix if one waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<NextStep>,
     /// Its tables.
     #[serde(skip)]
     pub migrations: Vec<MigrationId>,
@@ -165,6 +169,12 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         items.extend(of_missing_documents(state, record));
     }
     items.sort_by_key(|item| (item.kind, item.since));
+    let fixes = OpenFixes::of(state);
+    for item in items.iter_mut().filter(|item| item.next.is_none()) {
+        let record = state.policies().get(&item.policy);
+        item.next = record.and_then(|record| next_step::of_tables(&fixes, record, &item.migrations, now));
+    }
+    next_step::name_tables(state, items.iter_mut().filter_map(|item| item.next.as_mut()).collect());
     items
 }
 
@@ -230,8 +240,8 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
         InboxKind::Quarantined if table.compared.is_some() => {
             ("table differs from its source", "tables differ from their sources")
         }
-        InboxKind::Quarantined => ("migration failed permanently", "migrations failed permanently"),
-        InboxKind::Paused => ("migration is paused", "migrations are paused"),
+        InboxKind::Quarantined => ("table failed permanently", "tables failed permanently"),
+        InboxKind::Paused => ("table is paused", "tables are paused"),
         InboxKind::Lagging if missing.is_some() => (
             "table lacks rows that were written after its cut-over",
             "tables lack rows that were written after their cut-over",
@@ -326,14 +336,15 @@ fn of_missing_documents(state: &State, record: &PolicyRecord) -> Option<InboxIte
 }
 
 fn of_proposals(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
-    let own = state.proposals().values().filter(|proposal| proposal.made.policy == record.policy.name);
-    let open: Vec<_> = own.filter(|proposal| proposal.state(state) == ProposalState::Open).collect();
-    let since = open.iter().map(|proposal| proposal.at_millis).min()?;
+    let own = state.proposals().iter().filter(|(_, proposal)| proposal.made.policy == record.policy.name);
+    let open: Vec<_> = own.filter(|(_, proposal)| proposal.state(state) == ProposalState::Open).collect();
+    let (number, oldest) = *open.iter().min_by_key(|(_, proposal)| proposal.at_millis)?;
     let summary = counted(open.len(), "proposal waits for a decision", "proposals wait for a decision");
     Some(InboxItem {
-        tables: open.iter().flat_map(|proposal| &proposal.made.tables).collect::<BTreeSet<_>>().len() as u64,
+        tables: open.iter().flat_map(|(_, proposal)| &proposal.made.tables).collect::<BTreeSet<_>>().len() as u64,
         command: words(&["proposals", "--policy", &record.policy.name.0]),
-        ..of_policy(record, InboxKind::Proposal, summary, since)
+        next: Some(next_step::of_proposal(record, *number, &oldest.made.summary)),
+        ..of_policy(record, InboxKind::Proposal, summary, oldest.at_millis)
     })
 }
 
@@ -351,6 +362,7 @@ fn of_policy(record: &PolicyRecord, kind: InboxKind, summary: String, since: u64
         query: Filter { policy: Some(record.policy.name.0.clone()), ..Filter::default() }.query(),
         command: Vec::new(),
         is_mine: false,
+        next: None,
         migrations: Vec::new(),
     }
 }

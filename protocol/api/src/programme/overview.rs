@@ -13,6 +13,7 @@ use skein_model::ids::{MigrationId, TableName};
 use super::milestones::{programme, wave_label, wave_of};
 use super::{InboxItem, tables_of, waiting};
 use crate::api::{Filter, Milestones, Volume, join_values};
+use crate::lake::{LakeCounter, LakeTotal};
 use crate::stage::{PolicyScans, TableStage};
 
 const MAX_BLOCKERS: usize = 8;
@@ -29,6 +30,9 @@ pub struct ProgrammeOverview {
     pub databases: Vec<AssessedDatabase>,
     /// All tables that a policy selects.
     pub all: ProgrammeGroup,
+    /// The published tables, and the rows that they hold now.
+    #[serde(default)]
+    pub lake: Option<LakeTotal>,
     /// By the policy's label `wave`, or its name if it has none.
     pub waves: Vec<ProgrammeGroup>,
     /// By the team that owns the policy.
@@ -112,6 +116,8 @@ impl ProgrammeOverview {
         let more_blockers = blockers.len().saturating_sub(MAX_BLOCKERS) as u64;
         blockers.truncate(MAX_BLOCKERS);
         databases.sort_by_key(|one| Reverse(one.bytes));
+        let mut lake = LakeCounter::default();
+        policies.iter().flat_map(|record| tables_of(state, record)).for_each(|table| lake.add(state, table));
         Self {
             assessed: Volume {
                 tables: databases.iter().map(|one| one.tables).sum(),
@@ -119,6 +125,7 @@ impl ProgrammeOverview {
             },
             databases: databases.into_iter().take(MAX_DATABASES).cloned().collect(),
             all: group("all", &counted.all, &current.all, &Filter::default()),
+            lake: Some(lake.total()),
             waves: counted.waves.iter().map(of_wave).collect(),
             teams: counted.teams.iter().map(of_team).collect(),
             projected_end: counted.over_time.first().and_then(|(start, _)| projected_end(&counted.all, *start, now)),

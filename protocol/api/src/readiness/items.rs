@@ -94,7 +94,9 @@ impl<'a> Judge<'a> {
             ),
             ReadinessKey::Views => worst(&|dataset| self.views(dataset)),
             ReadinessKey::Grants => worst(&|dataset| self.grants(dataset)),
-            ReadinessKey::Timestamps => worst(&|dataset| timestamps::gap(table.times, self.facts, dataset)),
+            ReadinessKey::Timestamps => {
+                worst(&|dataset| timestamps::gap(table.times, self.facts.policy, self.facts.source, dataset))
+            }
             ReadinessKey::External => worst(&|dataset| self.external(dataset)),
             ReadinessKey::Engines if self.renames => unknown(
                 "check that each engine reads Iceberg under the old name, Spark with SparkSessionCatalog: `skein docs engines`",

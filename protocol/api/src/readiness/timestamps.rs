@@ -7,8 +7,8 @@ use skein_model::plan::Plan;
 use skein_model::source::{DescribedBy, SourceFormat};
 use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
+use skein_policy::Policy;
 
-use super::ReadinessFacts;
 use super::items::{Gap, open, unknown};
 
 /// How a source's files store timestamps.
@@ -37,6 +37,12 @@ impl StoredTimes {
     #[must_use]
     pub fn needs_file_types(self) -> bool {
         matches!(self, Self::MarkedUtc | Self::OfSparkUndescribed)
+    }
+
+    /// The setting that the table still lacks, if any. Making it after the first copy would copy the table again.
+    #[must_use]
+    pub fn advice(self, policy: &Policy, source: Option<&Connection>, dataset: &TableName) -> Option<String> {
+        gap(Some(self), policy, source, dataset).map(|gap| format!("Before the first copy: {}", gap.cure))
     }
 
     /// What the inspection for a first plan has found.
@@ -80,19 +86,24 @@ impl StoredTimes {
 }
 
 /// The policy and the connection count as they are now: rounds apply a change of either.
-pub(super) fn gap(times: Option<StoredTimes>, facts: &ReadinessFacts<'_>, dataset: &TableName) -> Option<Gap> {
+pub(super) fn gap(
+    times: Option<StoredTimes>,
+    policy: &Policy,
+    source: Option<&Connection>,
+    dataset: &TableName,
+) -> Option<Gap> {
     use StoredTimes as T;
     let Some(times) = times else {
         return unknown("the table has no plan yet: `skein inbox` shows whether it is stuck");
     };
-    let zone = match facts.source {
+    let zone = match source {
         Some(Connection::HiveFiles(source)) => source.writer_zones().of(dataset).cloned(),
         Some(Connection::HiveMetastore(source)) => source.writer_zones().of(dataset).cloned(),
         Some(Connection::Glue(source)) => source.clone().reading().writer_zones().of(dataset).cloned(),
         _ => None,
     };
-    let reading = facts.policy.spec.reading_of(dataset);
-    let connection = &facts.policy.spec.source.connection;
+    let reading = policy.spec.reading_of(dataset);
+    let connection = &policy.spec.source.connection;
     match (times, reading.instants) {
         _ if zone.as_ref().is_some_and(Zone::is_utc) => None,
         _ if times.needs_file_types() && reading.file_types => None,

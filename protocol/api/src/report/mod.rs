@@ -38,12 +38,12 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             None => format!("{target} is not compared with its source, in phase {}{because}.", migration.phase),
         };
     }
-    let validated_at = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+    let validated_at = migration.first_intent();
     let validated_at = shown::time(validated_at.map_or(migration.changed_at, |intent| intent.at_millis));
-    if migration.following.is_some() && migration.is_published() {
+    if migration.is_published() && (migration.following.is_some() || migration.phase != Phase::Committed) {
         let standing = match (migration.phase, migration.handover()) {
             (Phase::Committed, Some(handover)) => {
-                format!("{target} was handed over to its writers at {}.", shown::time(handover.at_millis))
+                format!("{target} was cut over at {}.", shown::time(handover.at_millis))
             }
             (Phase::Committed, None) if migration.problem.is_none() => format!("{target} is published."),
             (Phase::Approval, _) => format!("{target} is published; its next round waits for an approval."),
@@ -58,17 +58,14 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
         let first = evidence.filter(|_| migration.phase == Phase::Committed).map(|first| {
             format!(
                 " Its first copy equalled its source under the plan at {validated_at}, with {} rows.{}",
-                first.found.rows,
+                shown::number(first.found.rows),
                 nulled(first) + by_spark(first)
             )
         });
         let rounds = migration.following.as_ref().and_then(|one| {
             let (table, rounds) = (one.table?, one.rounds);
             let at = shown::time(table.at_millis);
-            Some(format!(
-                " It had {} rows at {at}, after round {rounds}, whose evidence `skein rounds` lists.",
-                table.rows
-            ))
+            Some(format!(" Round {rounds} ended at {at}; `skein rounds` lists its evidence."))
         });
         return [Some(standing), verified, first, rounds].into_iter().flatten().collect();
     }
@@ -93,7 +90,7 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
                     "{target} is published and equals its source under the plan: {kept}; no difference was found.{nulls} Proved at {validated_at}."
                 ),
                 (Some(problem), _) => format!(
-                    "{target} stays published ({kept}): it was not withdrawn, {}: {}",
+                    "{target} stays published ({kept}): it was not rolled back, {}: {}",
                     problem.code, problem.why
                 ),
             }
@@ -102,7 +99,7 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
         (Phase::RolledBack, _) if migration.is_change() => {
             format!("The change of {target} was rolled back; the source was never touched.")
         }
-        (Phase::RolledBack, _) => format!("{target} was taken back; the source was never touched."),
+        (Phase::RolledBack, _) => format!("{target} was rolled back; the source was never touched."),
         (Phase::Cancelled, _) => "Cancelled; nothing is visible and the source was never touched.".to_owned(),
         (Phase::Paused, _) => format!(
             "Paused{because}. Nothing of it is visible. After a resume it goes on, and is published only if every check holds."
@@ -110,19 +107,8 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
         (Phase::Quarantined, _) => format!("Failed{because}. Nothing is visible and the source was never touched."),
         (Phase::Approval, _) => "Planned; waits for an approval. Nothing was moved.".to_owned(),
         (Phase::Commit, _) => format!("Validated without a difference; {target} is being published."),
-        (Phase::RollingBack, _) => format!("{target} is being taken back."),
-        (phase, _) => format!("Under way, in phase {phase}; nothing is visible yet."),
-    }
-}
-
-/// Spark's part in a plan, and the proof of it.
-#[must_use]
-pub fn engine(role: SparkRole) -> &'static str {
-    match role {
-        SparkRole::Writes => "Spark writes the first copy, and Skein compares it with its own reading of the source",
-        SparkRole::Reads => {
-            "Spark exports the source, which Skein cannot read. The proof is the weaker one, against Spark's checksums"
-        }
+        (Phase::RollingBack, _) => format!("{target} is being rolled back."),
+        (phase, _) => format!("Not published yet ({}); nothing is visible.", phase.label()),
     }
 }
 
@@ -230,6 +216,7 @@ pub fn undo(migration: &Migration, plan: Option<&Plan>) -> String {
         _ if migration.is_handed_over() => format!("skein cutover {} --revert", migration.id),
         Phase::Committed => plan.map_or_else(|| format!("skein rollback {}", migration.id), |plan| plan.undo.clone()),
         Phase::RolledBack | Phase::Cancelled => "Nothing is left to undo.".to_owned(),
+        _ if migration.is_published() => format!("skein rollback {}", migration.id),
         _ => format!("skein cancel {}", migration.id),
     }
 }

@@ -2,13 +2,13 @@
 //!
 //! In: evidence, table by table. Out: [`Proofs`]. Not here: reading documents (the node).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::evidence::TableEvidence;
+use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, PolicyName};
-use skein_model::plan::SparkRole;
+use skein_model::plan::{PlannedRule, Rule, SparkRole};
 use skein_model::sums::Sum128;
-use skein_policy::{CleanRule, Policy};
 
 use crate::api::{CheckedTables, NulledValues, Proofs, RemovedRows};
 
@@ -17,9 +17,18 @@ use crate::api::{CheckedTables, NulledValues, Proofs, RemovedRows};
 pub struct Adding {
     tables: u64,
     missing: u64,
-    removed: BTreeMap<(PolicyName, Generation, String), (u64, u64)>,
+    removed: BTreeMap<(PolicyName, Generation, String), Removal>,
     checks: BTreeMap<Check, u64>,
     nulled: NulledValues,
+}
+
+/// The rows that one rule of one generation removed.
+#[derive(Debug)]
+struct Removal {
+    tables: u64,
+    rows: u64,
+    /// A plan that has the rule. The ledger keeps only the newest generation's document.
+    plan: Hash256,
 }
 
 /// What can be compared, in the order in which people read it.
@@ -42,7 +51,7 @@ impl Check {
     fn words(self) -> &'static str {
         match self {
             Self::Rows => "row counts: source, kept and removed, manifests, what was read back",
-            Self::Sums => "checksums of all rows (row128), expected against read back",
+            Self::Sums => "checksums of all rows, expected against read back",
             Self::Files => "content of every data file against the ledger's record",
             Self::Nulls => "nulls of every column",
             Self::Bounds => "least and greatest values",
@@ -53,7 +62,7 @@ impl Check {
             Self::SparkRead => {
                 "the weaker proof: Spark's export against Spark's checksums of a source that Skein cannot read"
             }
-            Self::Outsiders => "checksum that the legacy cluster can compute (spark64)",
+            Self::Outsiders => "checksum that the legacy cluster can compute",
         }
     }
 
@@ -80,13 +89,13 @@ impl Check {
 
 impl Adding {
     /// Counts one table.
-    pub fn add(&mut self, policy: &PolicyName, generation: Generation, evidence: &TableEvidence) {
+    pub fn add(&mut self, policy: &PolicyName, generation: Generation, plan: Hash256, evidence: &TableEvidence) {
         self.tables += 1;
         for removed in &evidence.removed {
             let key = (policy.clone(), generation, removed.rule.clone());
-            let (tables, rows) = self.removed.entry(key).or_default();
-            *tables += 1;
-            *rows += removed.rows.rows;
+            let removal = self.removed.entry(key).or_insert(Removal { tables: 0, rows: 0, plan });
+            removal.tables += 1;
+            removal.rows += removed.rows.rows;
         }
         let nulled: u64 = evidence.columns.iter().map(|column| column.reading.nulled).sum();
         self.nulled.tables += u64::from(nulled > 0);
@@ -101,38 +110,41 @@ impl Adding {
         self.missing += 1;
     }
 
-    /// The sums. `policy` gives a policy's document, if it has this generation.
-    pub fn proofs(self, policy: impl Fn(&PolicyName, Generation) -> Option<Policy>) -> Proofs {
-        let mut known: BTreeMap<(PolicyName, Generation), Option<Policy>> = BTreeMap::new();
-        let removed = self.removed.into_iter().map(|((name, generation, rule), (tables, rows))| {
-            let document =
-                known.entry((name.clone(), generation)).or_insert_with(|| policy(&name, generation)).as_ref();
-            let what = document.and_then(|document| words(document, &rule));
-            RemovedRows { policy: name, generation, rule, what, tables, rows }
+    /// The plans whose rules [`Self::proofs`] needs: usually one for each generation that removes rows.
+    #[must_use]
+    pub fn plans(&self) -> BTreeSet<Hash256> {
+        self.removed.values().map(|removal| removal.plan).collect()
+    }
+
+    /// The sums. `rules` has the rules of those plans that could be read.
+    #[must_use]
+    pub fn proofs(self, rules: &BTreeMap<Hash256, Vec<PlannedRule>>) -> Proofs {
+        let removed = self.removed.into_iter().map(|((policy, generation, rule), Removal { tables, rows, plan })| {
+            let planned = rules.get(&plan).into_iter().flatten().find(|planned| planned.id == rule);
+            let name = planned.map(|planned| planned.rule.name().to_owned());
+            let what = match planned {
+                Some(planned) => Some(words(&planned.rule)),
+                None => (rule == skein_model::sums::REJECTS).then(|| "rows that break a rule".to_owned()),
+            };
+            RemovedRows { policy, generation, rule, name, what, tables, rows }
         });
         let removed = removed.collect();
+        let read_by_spark = self.checks.get(&Check::SparkRead).copied().unwrap_or(0);
         let checks = self.checks.into_iter();
         let checks = checks.map(|(check, tables)| CheckedTables { check: check.words().to_owned(), tables }).collect();
         let nulled = Some(self.nulled).filter(|nulled| nulled.values > 0);
-        Proofs { tables: self.tables, missing: self.missing, removed, checks, nulled }
+        Proofs { tables: self.tables, missing: self.missing, removed, checks, read_by_spark, nulled }
     }
 }
 
 /// What a rule removes.
-fn words(policy: &Policy, rule: &str) -> Option<String> {
-    let named = [
-        ("filter", "rows that the filter does not want"),
-        ("upsert", "rows for whose key another row comes first"),
-        (skein_model::sums::REJECTS, "rows that break a rule"),
-    ];
-    if let Some((_, words)) = named.iter().find(|(name, _)| *name == rule) {
-        return Some((*words).to_owned());
+fn words(rule: &Rule) -> String {
+    match rule {
+        Rule::Filter { .. } => "rows that do not match the filter".to_owned(),
+        Rule::DropExactDuplicates => "exact duplicates".to_owned(),
+        Rule::KeepOne { key, .. } => format!("all but one row of each key ({})", key.join(", ")),
+        Rule::Upsert { .. } => "rows for whose key another row comes first".to_owned(),
     }
-    let place: usize = rule.strip_prefix("clean[")?.strip_suffix(']')?.parse().ok()?;
-    Some(match policy.spec.clean.get(place)? {
-        CleanRule::DropDuplicates(_) => "exact duplicates".to_owned(),
-        CleanRule::KeepOne(one) => format!("all but one row of each key ({})", one.key.join(", ")),
-    })
 }
 
 #[cfg(test)]
@@ -142,22 +154,24 @@ mod tests {
 
     use super::*;
 
-    const DOCUMENT: &str = "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: { name: p, owner: team }\n\
-        spec:\n  source: { connection: legacy, include: [\"db.*\"] }\n  target: { connection: lake }\n\
-        \x20 clean: [{ dropDuplicates: exact }, { keepOne: { key: [id], orderBy: [] } }]\n";
-
     #[test]
     fn only_tables_that_spark_has_read_have_the_weaker_proof() {
         let mut adding = Adding::default();
         for spark_role in [None, Some(SparkRole::Writes), Some(SparkRole::Reads)] {
-            adding.add(&"p".into(), Generation(1), &TableEvidence { spark_role, ..TableEvidence::default() });
+            adding.add(
+                &"p".into(),
+                Generation(1),
+                Hash256::default(),
+                &TableEvidence { spark_role, ..TableEvidence::default() },
+            );
         }
-        let checks = adding.proofs(|_, _| None).checks;
+        let Proofs { checks, read_by_spark, .. } = adding.proofs(&BTreeMap::new());
+        assert_eq!(read_by_spark, 1);
         assert_eq!(checks.iter().find(|one| one.check.contains("weaker proof")).map(|one| one.tables), Some(1));
     }
 
     #[test]
-    fn rows_are_added_up_by_rule_and_said_in_words_while_the_policy_is_the_same() {
+    fn rows_are_added_up_by_rule_and_said_in_words_across_generations() {
         let removed = |rule: &str, rows| Removed { rule: rule.to_owned(), rows: RowSum { rows, ..RowSum::default() } };
         let evidence = TableEvidence {
             removed: vec![removed("clean[0]", 2), removed("clean[1]", 3), removed("filter", 0)],
@@ -170,18 +184,27 @@ mod tests {
         };
         let mut adding = Adding::default();
         for generation in [1, 2, 2] {
-            adding.add(&"p".into(), Generation(generation), &evidence);
+            adding.add(&"p".into(), Generation(generation), Hash256::default(), &evidence);
         }
-        let proofs = adding
-            .proofs(|_, generation| (generation == Generation(2)).then(|| skein_policy::parse(DOCUMENT).unwrap()));
+        let rules = vec![
+            PlannedRule { id: "clean[0]".to_owned(), rule: Rule::DropExactDuplicates },
+            PlannedRule {
+                id: "clean[1]".to_owned(),
+                rule: Rule::KeepOne { key: vec!["id".to_owned()], order: Vec::new() },
+            },
+        ];
+        let proofs = adding.proofs(&BTreeMap::from([(Hash256::default(), rules)]));
         let said: Vec<(u32, &str, u64, Option<&str>)> = proofs
             .removed
             .iter()
             .map(|one| (one.generation.0, one.rule.as_str(), one.rows, one.what.as_deref()))
             .collect();
-        assert_eq!(said[0], (1, "clean[0]", 2, None));
+        assert_eq!(said[0], (1, "clean[0]", 2, Some("exact duplicates")));
         assert_eq!(said[3], (2, "clean[0]", 4, Some("exact duplicates")));
         assert_eq!(said[4], (2, "clean[1]", 6, Some("all but one row of each key (id)")));
+        let by_rule = proofs.removed_by_rule();
+        let by_rule: Vec<_> = by_rule.iter().map(|one| (one.rule_name(), one.tables, one.rows)).collect();
+        assert_eq!(by_rule, [("dropDuplicates", 3, 6), ("filter", 3, 0), ("keepOne", 3, 9)]);
         assert_eq!((proofs.tables, proofs.checks.len()), (3, 3));
         assert_eq!(proofs.nulled, Some(NulledValues { tables: 3, values: 12 }));
         assert!(proofs.checks.iter().all(|check| check.tables == 3), "{:?}", proofs.checks);

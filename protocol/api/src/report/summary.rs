@@ -2,10 +2,12 @@
 //!
 //! In: the state, a period, whose policies. Out: [`Summary`], without the parts that need documents (`proofs`). A migration
 //! counts where it stood at the end of the period, if it came there within it or was still under way; so a report on a month
-//! that is over says the same later. What a later run has taken the place of (rows, problems) is not known any more, and left out.
+//! that is over says the same later, except for the rows that its tables hold now.
+//! What a later run has taken the place of (rows, problems) is not known any more, and left out.
 
 use std::collections::BTreeMap;
 
+use skein_ledger::entry::PlanSummary;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_ledger::migration::{HistoryItem, Migration, Phase};
 use skein_ledger::policies::PolicyRecord;
@@ -17,6 +19,7 @@ use crate::api::{
     DatasetLine, Durations, Ends, Failures, MissingRows, Moved, OverTime, PolicyTotals, Summary, Totals,
     VerificationStatus,
 };
+use crate::lake::{LakeCounter, TableRows, published_before};
 
 /// Lines of a report; further migrations are counted only. More would be an answer of a hundred megabytes.
 pub const MAX_LINES: usize = 100_000;
@@ -52,9 +55,9 @@ pub fn summary(state: &State, wanted: &Wanted, sees: impl Fn(&PolicyRecord) -> b
         let mut own = Sum::default();
         let mut lines = Vec::new();
         for migration in record.migrations.iter().filter_map(|id| state.migration(*id)) {
-            let Some(line) = line(state, record, &migration.as_published(), wanted) else { continue };
-            own.add(&line);
-            all.add(&line);
+            let Some(line) = line(state, record, migration, wanted) else { continue };
+            own.add(state, migration, &line);
+            all.add(state, migration, &line);
             lines.push(line);
         }
         if !lines.is_empty() {
@@ -98,10 +101,7 @@ fn stood(migration: &Migration, to: u64) -> Option<Stood> {
         return None;
     }
     if migration.changed_at < to {
-        // A refused rollback does not publish anew.
-        let published = migration.committed_at.filter(|_| migration.phase == Phase::Committed);
-        let since = published.unwrap_or(migration.changed_at);
-        return Some(Stood { phase: migration.phase, since, run: migration.run });
+        return Some(Stood { phase: migration.phase, since: migration.changed_at, run: migration.run });
     }
     let mut stood: Option<Stood> = None;
     for HistoryItem { at_millis, run, phase, .. } in migration.history.iter().filter(|item| item.at_millis < to) {
@@ -114,15 +114,24 @@ fn stood(migration: &Migration, to: u64) -> Option<Stood> {
 
 /// The line of a migration, if it belongs to the period.
 fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wanted) -> Option<DatasetLine> {
-    let Stood { phase, since, run } = stood(migration, wanted.to)?;
+    let Stood { phase, mut since, run } = stood(migration, wanted.to)?;
+    let stands = run == migration.run && phase == migration.phase;
+    let is_withdrawn = phase == Phase::RollingBack || stands && migration.withdrawing.is_some();
+    let mut published_at = if is_withdrawn { None } else { published_before(migration, wanted.to) };
+    if phase == Phase::Committed {
+        // Neither a resume nor a refused rollback publishes anew.
+        since = *published_at.get_or_insert(since);
+    }
     let superseded = phase == Phase::Cancelled && state.is_superseded(migration);
     if superseded || phase.is_end() && wanted.from.is_some_and(|from| since < from) {
         return None;
     }
-    let present = run == migration.run;
-    let plan = migration.plan.as_ref().filter(|_| present);
-    let stands = present && phase == migration.phase;
-    let began = migration.worked_since().filter(|_| present && phase == Phase::Committed);
+    // Rounds are later runs, but the ledger keeps the first copy beside them.
+    let first_run = migration.first_intent().map_or(migration.run, |intent| intent.run);
+    let present = run >= first_run;
+    let plan = migration.first_plan().filter(|_| present);
+    let began = migration.worked_since(first_run).filter(|_| present);
+    let rows = TableRows::of(state, migration);
     let problem = migration.problem.as_ref().filter(|_| stands).map(|problem| problem.code);
     let handed_over_at = migration.handover().map(|handover| handover.at_millis);
     let missing_since = migration.late_files().map(|files| files.since).or(handed_over_at);
@@ -140,24 +149,42 @@ fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wa
         team: record.policy.owner.clone(),
         phase,
         since,
-        seconds: began.map(|began| since.saturating_sub(began) / 1000),
+        seconds: began.zip(published_at).map(|(began, published_at)| published_at.saturating_sub(began) / 1000),
+        published_at: published_at.filter(|at| wanted.from.is_none_or(|from| *at >= from)),
+        rows: rows.count(),
+        rows_note: rows.note().map(str::to_owned),
         moved: plan.map(|plan| moved(migration, plan.bytes)),
         differences: differences(migration, wanted),
         problem: problem.or(missing_rows.as_ref().map(|_| Code::LateWrite)),
-        approved_by: migration
-            .approved
-            .as_ref()
-            .filter(|approved| plan.is_some_and(|plan| plan.hash == approved.0))
-            .map(|approved| approved.1.clone()),
+        approved_by: plan.and_then(|plan| approver(migration, plan, wanted.to)),
         plan: plan.map(|plan| plan.hash),
-        evidence: migration.intent.as_ref().filter(|_| present).map(|intent| intent.evidence),
+        evidence: migration.first_intent().filter(|_| present).map(|intent| intent.evidence),
         verified: verified.filter(|verified| verified.at_millis < wanted.to),
         missing_rows,
     })
 }
 
+/// Who gave the last approval before `to` that covers the first plan or a round.
+fn approver(migration: &Migration, plan: &PlanSummary, to: u64) -> Option<String> {
+    let (approved_plan, actor, at) = migration.approved.as_deref()?;
+    let has_same_rules =
+        plan.rules.as_ref().is_some_and(|rules| migration.approved_rules.as_deref() == Some(&rules.key));
+    let is_of_round = migration.first_publication().is_some_and(|first| first.intent.at_millis <= *at);
+    if *approved_plan != plan.hash && !has_same_rules && !is_of_round {
+        return None;
+    }
+    if *at < to {
+        return Some(actor.clone());
+    }
+    let mut earlier = migration.history.iter().filter(|item| item.at_millis < to);
+    let last = earlier
+        .rfind(|item| matches!(item.event(), Some(HistoryEvent::Approved { given, wanted, .. }) if given >= wanted));
+    last.map(|item| item.actor.clone())
+}
+
 fn moved(migration: &Migration, bytes: u64) -> Moved {
-    let (totals, (batches, _)) = (migration.totals(), migration.batch_counts());
+    let stages = migration.first_stages();
+    let totals = migration.totals_of(stages);
     Moved {
         rows_read: totals.rows_in,
         rows_removed: totals.rows_removed,
@@ -165,8 +192,8 @@ fn moved(migration: &Migration, bytes: u64) -> Moved {
         bytes_read: bytes,
         bytes_written: totals.bytes_out,
         files: u64::from(totals.files),
-        batches: u64::from(batches),
-        repeated: migration.stages.iter().flatten().map(|batch| u64::from(batch.failures)).sum(),
+        batches: stages.iter().flatten().count() as u64,
+        repeated: stages.iter().flatten().map(|batch| u64::from(batch.failures)).sum(),
     }
 }
 
@@ -186,21 +213,24 @@ fn differences(migration: &Migration, wanted: &Wanted) -> u64 {
 #[derive(Debug, Default)]
 struct Sum {
     totals: Totals,
+    lake: LakeCounter,
     seconds: Vec<u64>,
     failures: BTreeMap<Option<Code>, u64>,
 }
 
 impl Sum {
-    fn add(&mut self, line: &DatasetLine) {
+    fn add(&mut self, state: &State, migration: &Migration, line: &DatasetLine) {
         let totals = &mut self.totals;
         *totals.phases.entry(line.phase).or_default() += 1;
         totals.differences += line.differences;
         if line.phase == Phase::Quarantined {
             *self.failures.entry(line.problem).or_default() += 1;
         }
-        if line.phase != Phase::Committed {
+        if line.published_at.is_none() {
             return;
         }
+        totals.published += 1;
+        self.lake.add(state, migration);
         totals.proven += u64::from(line.evidence.is_some());
         self.seconds.extend(line.seconds);
         if let Some(moved) = &line.moved {
@@ -222,7 +252,7 @@ impl Sum {
             longest_seconds: seconds.last().copied().unwrap_or_default(),
             total_seconds: seconds.iter().sum(),
         };
-        Totals { durations, ..self.totals.clone() }
+        Totals { durations, lake: Some(self.lake.total()), ..self.totals.clone() }
     }
 
     fn failures(&self) -> Vec<Failures> {
@@ -235,9 +265,12 @@ impl Sum {
 
 /// How many ended when, in steps of one length without a gap.
 fn over_time(lines: &[DatasetLine]) -> OverTime {
-    let ends =
-        || lines.iter().filter(|line| line.phase.is_end() && !matches!(line.phase, Phase::Cancelled | Phase::Compared));
-    let (Some(first), Some(last)) = (ends().map(|line| line.since).min(), ends().map(|line| line.since).max()) else {
+    let ends = || {
+        let published = lines.iter().filter_map(|line| Some((Phase::Committed, line.published_at?)));
+        let others = lines.iter().filter(|line| matches!(line.phase, Phase::RolledBack | Phase::Quarantined));
+        published.chain(others.map(|line| (line.phase, line.since)))
+    };
+    let (Some(first), Some(last)) = (ends().map(|(_, at)| at).min(), ends().map(|(_, at)| at).max()) else {
         return OverTime::default();
     };
     let fits = |seconds: &u64| last / 1000 / seconds - first / 1000 / seconds < MAX_STEPS;
@@ -245,10 +278,10 @@ fn over_time(lines: &[DatasetLine]) -> OverTime {
     let number = |at: u64| at / 1000 / seconds;
     let step = |number: u64| Ends { at: number * seconds * 1000, ..Ends::default() };
     let mut steps: Vec<Ends> = (number(first)..=number(last)).map(step).collect();
-    for line in ends() {
-        let place = usize::try_from(number(line.since) - number(first)).unwrap_or(usize::MAX);
+    for (phase, at) in ends() {
+        let place = usize::try_from(number(at) - number(first)).unwrap_or(usize::MAX);
         let Some(step) = steps.get_mut(place) else { continue };
-        match line.phase {
+        match phase {
             Phase::Committed => step.committed += 1,
             Phase::RolledBack => step.rolled_back += 1,
             _ => step.failed += 1,
@@ -297,6 +330,22 @@ mod tests {
         let later = report(&scenario, None, then);
         assert_eq!(phases(&later), phases(&before));
         assert_eq!((later.datasets[0].moved, later.datasets[0].plan), (None, None), "the next run took its place");
+    }
+
+    #[test]
+    fn a_paused_table_counts_as_published_in_the_period_of_its_publication() {
+        let (mut scenario, id) = crate::lake::tests::published();
+        let published = now(&scenario);
+        scenario.request(id, Request::Pause);
+        let paused = now(&scenario);
+        let all = report(&scenario, None, paused);
+        assert_eq!((all.totals.published, all.over_time.steps[0].committed), (1, 1));
+        assert_eq!(report(&scenario, Some(published), paused).totals.published, 0);
+
+        scenario.request(id, Request::Rollback);
+        scenario.fact(Entry::Withdrawn { fence: scenario.fence(id), tombstone: false, until: 0 });
+        let later = report(&scenario, None, paused).totals;
+        assert_eq!((later.published, later.lake.unwrap().rows), (1, 0), "only the rows are those of now");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Compares the approved rules of a followed table with those of a new plan, and decides which published rows must be copied again.
 
-use skein_model::ids::TableName;
-use skein_model::plan::{Origin, Plan, PlanTarget, TargetColumn};
+use skein_model::ids::{Generation, TableName};
+use skein_model::plan::{Origin, PLAN_FORMAT, Plan, PlanTarget, SparkRole, TargetColumn};
 use skein_model::source::{DescribedBy, SourceColumn, SourceFormat};
 use skein_policy::rules::projection::same_name;
 
@@ -36,7 +36,7 @@ pub(super) struct RulesChange {
     pub(super) of_source: Option<String>,
     /// Whether that change is only that the source was created again, with the same columns and format.
     pub(super) is_rebuilt: bool,
-    /// Whether the policy says something else of this table.
+    /// Whether a change of the policy alters this table's rules.
     pub(super) by_policy: bool,
 }
 
@@ -70,10 +70,14 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
     };
 
     let has_other_rows = makes_other_rows(approved, new, &added);
+    let is_revised =
+        approved.follow.as_ref().zip(new.follow.as_ref()).is_some_and(|(was, now)| was.policy != now.policy);
+    // Only a plan of every partition can show that a revision alters nothing.
+    let is_altered = is_revised && !(is_complete && substance(approved) == substance(new));
     let by_policy = has_other_rows
         || (approved.merged.len(), approved.rejects.is_some()) != (new.merged.len(), new.rejects.is_some())
         || (&approved.checks.sql, &approved.checks.rows) != (&new.checks.sql, &new.checks.rows)
-        || approved.follow.as_ref().zip(new.follow.as_ref()).is_some_and(|(was, now)| was.policy != now.policy);
+        || is_altered;
     let addition = (!added.is_empty()).then(|| format!("the source has new columns: {}", added.join(", ")));
     let outdated = if rewrite.is_some() || has_other_rows {
         Outdated::Everything
@@ -84,6 +88,21 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
     };
     let outdates_rejects = approved.rejects.is_some() && rejects_columns(approved) != rejects_columns(new);
     Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), is_rebuilt, by_policy })
+}
+
+/// Rules without the parts that differ between two plans which do the same. It lists what to ignore and not what to compare, so that
+/// a new field of a plan needs an approval by default.
+fn substance(rules: &Plan) -> Plan {
+    let mut plan = Plan { generation: Generation::default(), follow: None, undo: String::new(), ..rules.clone() };
+    plan.strategy.reason.clear();
+    // A round gets its format and field ids after this comparison, and Spark never writes one.
+    plan.format = PLAN_FORMAT;
+    plan.target.evolved_ids.clear();
+    if let Some(rejects) = &mut plan.rejects {
+        rejects.target.evolved_ids.clear();
+    }
+    plan.strategy.spark.take_if(|spark| spark.role == SparkRole::Writes);
+    plan
 }
 
 /// The changes of the source's columns.

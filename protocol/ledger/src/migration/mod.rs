@@ -80,7 +80,25 @@ impl Phase {
         Phase::Compared,
     ];
 
-    /// The phase as people write it.
+    /// The phase in the glossary's words, for people to read.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Preparation => "planning",
+            Self::Approval => "awaiting approval",
+            Self::Execution => "copying",
+            Self::Validation => "validating",
+            Self::Commit => "publishing",
+            Self::Committed => "published",
+            Self::RollingBack => "rolling back",
+            Self::RolledBack => "rolled back",
+            Self::Queued | Self::Ready | Self::Paused | Self::Quarantined | Self::Cancelled | Self::Compared => {
+                self.as_str()
+            }
+        }
+    }
+
+    /// The phase in the API, in filters and in stored sentences.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -335,6 +353,12 @@ impl Migration {
         self.first_publication().map(|first| &first.plan).or(self.plan.as_deref())
     }
 
+    /// The intent of its first copy.
+    #[must_use]
+    pub fn first_intent(&self) -> Option<&Intent> {
+        self.first_publication().map(|first| &first.intent).or(self.intent.as_deref())
+    }
+
     /// Whether it changes a table that existed before.
     #[must_use]
     pub fn is_change(&self) -> bool {
@@ -428,13 +452,13 @@ impl Migration {
         totals
     }
 
-    /// When the present run began to move data, milliseconds since 1970; absent before, and where its history is too long to say.
+    /// When a run began to move data, milliseconds since 1970; absent before, and where its history is too long to say.
     #[must_use]
-    pub fn worked_since(&self) -> Option<u64> {
+    pub fn worked_since(&self, run: Run) -> Option<u64> {
         if self.history.len() >= HISTORY_LIMIT {
             return None;
         }
-        let of_run = self.history.iter().filter(|item| item.run == self.run);
+        let of_run = self.history.iter().filter(|item| item.run == run);
         let mut works = of_run.filter(|item| matches!(item.phase, Phase::Execution | Phase::Validation));
         works.next().map(|item| item.at_millis)
     }

@@ -15,6 +15,8 @@ use crate::partitioning::PartitionField;
 
 /// Equal lines that are shown before and after changed ones.
 const CONTEXT_LINES: usize = 3;
+/// The name of the setting that has a plan's strategy and the reason for it.
+pub const STRATEGY: &str = "strategy";
 
 /// The differences between two plans.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -33,6 +35,10 @@ pub struct PlanDifference {
     pub size_before: PlanSize,
     /// How much the later one moves.
     pub size_after: PlanSize,
+    /// Whether the later plan is a round of a published table. `sizeAfter` is then only what that round copies. Unless an earlier
+    /// plan was named, the changes are those since the table's approved rules, and `before` is its first plan.
+    #[serde(default)]
+    pub is_round: bool,
     /// Parts of the script with changed lines, each with some equal lines round them.
     pub script: Vec<Vec<ScriptLine>>,
 }
@@ -150,12 +156,17 @@ pub fn changes(before: &Plan, after: &Plan) -> Vec<PlanChange> {
     let mut changes = Vec::new();
     let mut compare = |part, before, after| changes.extend(changed(part, before, after));
     compare(PlanPart::Setting, settings(before), settings(after));
+    compare(PlanPart::Setting, options(before), options(after));
     compare(PlanPart::Setting, order_of_columns(before, after), order_of_columns(after, before));
     compare(PlanPart::SourceColumn, source_columns(before), source_columns(after));
     compare(PlanPart::TargetColumn, target_columns(before), target_columns(after));
     compare(PlanPart::Rule, rules(before), rules(after));
     compare(PlanPart::Check, checks(before), checks(after));
     compare(PlanPart::Note, own_notes(before, after), own_notes(after, before));
+    for change in changes.iter_mut().filter(|change| change.part == PlanPart::Rule) {
+        let plan = if change.after.is_some() { after } else { before };
+        change.name = plan.rule_name(&change.name).to_owned();
+    }
     changes
 }
 
@@ -169,6 +180,7 @@ pub fn difference(before: &Plan, after: &Plan) -> PlanDifference {
         partitions: partitions(before, after),
         size_before: size(before),
         size_after: size(after),
+        is_round: after.round().is_some(),
         script: script(before, after),
     }
 }
@@ -219,7 +231,7 @@ fn changed(part: PlanPart, before: Parts, after: Parts) -> Vec<PlanChange> {
 fn settings(plan: &Plan) -> Parts {
     let (source, target) = (&plan.source, &plan.target);
     let all = [
-        ("strategy", format!("{}: {}", plan.strategy.kind.as_str(), plan.strategy.reason)),
+        (STRATEGY, format!("{}: {}", plan.strategy.kind.as_str(), plan.strategy.reason)),
         ("source", format!("{} in {}", source.dataset, source.connection)),
         ("location of the source", source.location.clone()),
         ("format of the source", source.format_names()),
@@ -235,6 +247,30 @@ fn settings(plan: &Plan) -> Parts {
     ];
     let properties = target.properties.iter().map(|(name, value)| (format!("property {name}"), value.clone()));
     all.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(properties).collect()
+}
+
+/// The settings that only some plans have.
+fn options(plan: &Plan) -> Parts {
+    let reading = &plan.source.reading;
+    let rejects = plan.rejects.as_ref();
+    let all = [
+        ("subfolders", reading.subfolders.then(|| "files in subfolders are read".to_owned())),
+        ("fileTypes", reading.file_types.then(|| "the files' own types are kept".to_owned())),
+        ("encoding", reading.encoding.clone()),
+        ("ifExists", plan.change_mode().map(|mode| mode.as_str().to_owned())),
+        ("rejects", rejects.map(|rejects| format!("at most {} % to {}", rejects.max_percent, rejects.target.name))),
+        ("witness", plan.checks.witness.as_ref().map(|witness| witness.connection.to_string())),
+        ("values with invalid bytes", plan.checks.invalid_utf8_percent.map(|most| format!("at most {most} %"))),
+    ];
+    let mut parts: Parts = all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
+    parts.extend(
+        reading.names.iter().map(|(from, to)| (format!("column {from} of the files"), format!("read as {to}"))),
+    );
+    parts.extend(
+        plan.masking.keys.iter().map(|(name, key)| (format!("masking key {name}"), format!("fingerprint {key}"))),
+    );
+    parts.extend(plan.merged.iter().map(|table| (format!("table {}", table.dataset), "part of the merge".to_owned())));
+    parts
 }
 
 /// The order of a plan's target columns, those left out that the other plan does not have: they are told one by one.
@@ -267,15 +303,18 @@ fn source_columns(plan: &Plan) -> Parts {
 }
 
 fn target_columns(plan: &Plan) -> Parts {
-    plan.target.columns.iter().map(|column| (column.name.clone(), described(column))).collect()
+    plan.target.columns.iter().map(|column| (column.name.clone(), described(plan, column))).collect()
 }
 
 /// A column's type, where its values come from, and what happens to them.
-fn described(column: &TargetColumn) -> String {
+fn described(plan: &Plan, column: &TargetColumn) -> String {
+    let is_masked =
+        column.data_type.is_primitive() && column.origin.source_column().is_some_and(|name| plan.masking.hides(name));
     let origin = match &column.origin {
         Origin::Source { column } => format!("from {column}"),
         Origin::Constant { value: Some(value) } => format!("always {value:?}"),
         Origin::Constant { value: None } => "always null".to_owned(),
+        Origin::Computed { sql, .. } if is_masked => format!("masked as {sql}"),
         Origin::Computed { sql, .. } => format!("computed as {sql}"),
         Origin::Table => "the name of the row's table".to_owned(),
     };
@@ -292,7 +331,7 @@ fn described(column: &TargetColumn) -> String {
 fn rules(plan: &Plan) -> Parts {
     let rule = |rule: &Rule| match rule {
         Rule::Filter { sql } => format!("keeps rows where {sql}"),
-        Rule::DropExactDuplicates => "keeps one of equal rows".to_owned(),
+        Rule::DropExactDuplicates => "removes exact duplicates".to_owned(),
         Rule::KeepOne { key, order: by } | Rule::Upsert { key, order: by } => {
             format!("keeps the first row of each {}, by {}", key.join(", "), list(by, order))
         }

@@ -46,6 +46,19 @@ pub enum SparkRole {
     Reads,
 }
 
+impl SparkRole {
+    /// Spark's part and its proof, in a sentence.
+    #[must_use]
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::Writes => "Spark writes the first copy, and Skein compares it with its own reading of the source",
+            Self::Reads => {
+                "Spark exports the source, which Skein cannot read. The proof is the weaker one, against Spark's checksums"
+            }
+        }
+    }
+}
+
 /// The ways in which data can be moved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -32,7 +32,7 @@ fn columns_rules_and_the_script_are_compared() {
     for wanted in ["column of the target c: string, from c", "column of the target x: string, always null -> –"] {
         assert!(said.iter().any(|line| line.starts_with(wanted)), "{wanted}: {said:#?}");
     }
-    assert!(said.contains(&"rule clean[0]: – -> keeps one of equal rows".to_owned()), "{said:#?}");
+    assert!(said.contains(&"rule dropDuplicates: – -> removes exact duplicates".to_owned()), "{said:#?}");
     let lines: Vec<&ScriptLine> = difference.script.iter().flatten().collect();
     assert!(lines.iter().any(|line| line.fate == Fate::Added && line.text.contains("ROW_NUMBER")), "{lines:#?}");
     assert!(lines.iter().any(|line| line.fate == Fate::Removed && line.text.contains("AS `x`")), "{lines:#?}");

@@ -8,6 +8,8 @@ mod owners;
 mod random;
 mod retiring;
 mod rollback;
+mod row_totals;
+mod timestamps;
 mod verifying;
 
 use std::fs;

@@ -199,6 +199,13 @@ fn opens_and_goes_on(release: &str, published: &str, rolled_back: &str) {
             "{release}: {command:?}"
         );
     }
+    let report = node.cli.document(&["report", published]);
+    assert_eq!(
+        report["migration"]["row"]["rows"],
+        report["table"]["summaryRows"].as_u64().expect("a count"),
+        "{release}"
+    );
+    assert!(node.cli.show(rolled_back)["row"]["rows"].is_null(), "{release}");
     node.cli.run(&["audit", "verify"]).ended_with(0);
     // Its next run looks at the source anew, which lies elsewhere now.
     node.cli.act("retry", rolled_back);

@@ -33,11 +33,12 @@ fn an_exception_that_drops_a_mask_is_the_first_thing_said_and_one_that_extends_k
         &["apply", "-"],
         &["approvals"],
         &["approve", "crm.a", "--yes"],
-        &["report", "crm.a"],
+        &["report", "crm.a", "--verbose"],
     ];
     for command in commands {
         let answer = node.cli.run_with(command, &replacing);
-        let first: String = [&answer.stdout, &answer.stderr].iter().flat_map(|text| text.lines().next()).collect();
+        // Only the verdict may come before it.
+        let first: String = [&answer.stdout, &answer.stderr].iter().flat_map(|text| text.lines().take(2)).collect();
         assert_has(&first, &["warning", "does not mask column ssn"]);
         node.cli.rest();
     }
@@ -65,7 +66,7 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
         cli.run_with(&["plan", "-"], &document("run: { priority: 9 }")).ended_with(0);
 
         let masked = document(MASK);
-        let expected = [effect, "+ string, computed as sha2", "earlier snapshots", "expire_snapshots"];
+        let expected = [effect, "~ ssn  string, masked as sha2", "earlier snapshots", "expire_snapshots"];
         assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(2).stdout, &expected);
         assert_has(&said(cli, &["apply", "-"], &masked), &expected);
         if name != "followed" {
@@ -120,7 +121,7 @@ fn a_malformed_line_discloses_no_masked_value() {
     ] {
         let document = into(name, table, &format!("name: lake.{name}"), rules);
         let id = applied(&node.cli, &document, phase, code);
-        for command in [["preview", "-"], ["show", &id], ["report", &id]] {
+        for command in [["preview", "-", "-v"], ["show", &id, "-v"], ["report", &id, "-v"]] {
             all += &said(&node.cli, &command, &document);
         }
     }
@@ -141,7 +142,7 @@ fn notes_and_lineage_quote_no_value_of_a_row() {
     let node = world.start();
     let rules = "schema: { cast: [{ column: ssn, type: int }] }\nrejects: { maxPercent: 100 }";
     let id = applied(&node.cli, &into("casting", "crm.people", "name: a.b", rules), "committed", "");
-    let all = said(&node.cli, &["show", &id, "--plan"], "") + &said(&node.cli, &["lineage", &id], "");
-    assert_has(&all, &["of the form \"aaaaaa-999999\"", "SQLJobFacet"]);
+    let all = said(&node.cli, &["show", &id, "--plan", "--verbose"], "") + &said(&node.cli, &["lineage", &id], "");
+    assert_has(&all, &["a value like \"aaaaaa-999999\"", "SQLJobFacet"]);
     assert!(!all.contains("secret-"), "{all}");
 }

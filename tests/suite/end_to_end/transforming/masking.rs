@@ -53,11 +53,11 @@ validate: {{ final: [count, checksum, nulls, minmax, spark64] }}"
             &String::from_utf8_lossy(&Command::new("tar").arg("-xzOf").arg(&bundle).output().expect("tar runs").stdout);
         let commands: [&[&str]; 7] = [
             &["plan", "-"],
-            &["preview", "-"],
+            &["preview", "-", "--verbose"],
             &["show", &id],
-            &["show", &id, "--plan"],
-            &["show", &id, "--rows"],
-            &["report", &id],
+            &["show", &id, "--plan", "--verbose"],
+            &["show", &id, "--rows", "--verbose"],
+            &["report", &id, "--verbose"],
             &["logs", &id],
         ];
         for command in commands {

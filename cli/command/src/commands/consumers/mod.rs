@@ -113,6 +113,13 @@ impl Tables {
     }
 }
 
+/// The name under which a scan is recorded. A scan replaces the last one of its name, so two folders never share a default.
+fn repository_name(code: &CodeArgs) -> Result<Option<String>> {
+    let (Some(None), Some(path)) = (&code.report, code.paths.first()) else { return Ok(code.report.clone().flatten()) };
+    let absolute = path.canonicalize().with_context(|| format!("{} cannot be read", path.display()))?;
+    Ok(Some(absolute.display().to_string()))
+}
+
 fn read_json<T: serde::de::DeserializeOwned>(file: &Path, command: &str) -> Result<T> {
     let bytes = std::fs::read(file).with_context(|| format!("{} cannot be read", file.display()))?;
     let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
@@ -153,7 +160,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
         ConsumersCommand::Scan { code, sarif, baseline } => {
             let (files, tables) = read(code)?;
             let mut scan = Scan::of(&files, &tables.options);
-            tables.report(code.report.as_ref(), || scan.recorded(None))?;
+            tables.report(repository_name(code)?.as_ref(), || scan.recorded(None))?;
             if code.report.is_some() {
                 tables.report_views()?;
             }
@@ -165,6 +172,9 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 output::line(&scan.sarif())?
             } else {
                 show::scan(&scan, format)?
+            }
+            if let (Some(client), Some(_), Format::Table) = (&tables.client, &code.report, format) {
+                super::next_step::of_policy(client, &tables.options.mapping.policy.0);
             }
             let is_clean = scan.unread.is_empty() && !scan.uses.iter().any(|one| one.consumer.state.is_left());
             Ok(if is_clean { Exit::Success } else { Exit::Changes })
@@ -179,7 +189,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 report::changed(&files, &new).try_for_each(|(_, file)| file.save())?;
                 show::scan(&scan, format)?;
             }
-            tables.report(code.report.as_ref(), || scan.recorded(None))?;
+            tables.report(repository_name(code)?.as_ref(), || scan.recorded(None))?;
             let changed = output::counted(report::changed(&files, &new).count() as u64, "file", "files");
             note!(
                 "{changed} {}; {} left to a person",
@@ -194,7 +204,8 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 verify(&tables, &files, since.as_deref(), verifier.context("no engine is named")?)
             };
             let (old, new) = engine::with_verifier(engine, &tables.options, verified)?;
-            tables.report(code.report.as_ref(), || if since.is_some() { &new } else { &old }.recorded(None))?;
+            tables
+                .report(repository_name(code)?.as_ref(), || if since.is_some() { &new } else { &old }.recorded(None))?;
             show::scan(&old, format)?;
             let mut left = old.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved).peekable();
             if left.peek().is_none() {
@@ -241,7 +252,14 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             if let Some(repository) = forget.clone() {
                 client.post::<Option<ScannedRepository>>(&path, &ConsumersReport { repository, scan: None })?;
             }
-            show::repositories(&client.get::<Vec<ScannedRepository>>(&path, &[])?, format).map(|()| Exit::Success)
+            let repositories: Vec<ScannedRepository> = client.get(&path, &[])?;
+            show::repositories(&repositories, format)?;
+            let mut uses = repositories.iter().flat_map(|one| &one.scan.consumers);
+            if format == Format::Table && uses.any(|one| one.state == ConsumerState::NeedsEdit) {
+                let command = ["consumers", "rewrite", ".", "--policy", policy, "--diff"];
+                output::next("see the edits in each repository; stop a job before you merge its edit", &command);
+            }
+            Ok(Exit::Success)
         }
     }
 }

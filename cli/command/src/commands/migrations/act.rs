@@ -10,12 +10,11 @@ use skein_protocol::api::{
     Action, ActionAnswer, ActionRequest, BulkAction, Filter, MigrationRow, Preview, PreviewRequest, RefusedAction,
 };
 
-use super::list;
 use super::outcome::await_ends;
 use super::selection::{Selection, SkippedTable, WithSkipped, filter_of, is_published};
 use crate::args::ActionArgs;
 use crate::client::Client;
-use crate::commands::warnings;
+use crate::commands::{next_step, warnings};
 use crate::exit::Exit;
 use crate::input::confirm;
 use crate::output::Format;
@@ -84,7 +83,7 @@ pub(super) fn carry_out(
     let asks = ids.len() > 1 || (ends && std::io::stdin().is_terminal());
     let question = match chosen {
         [row] => format!("{verb} {}?", row.dataset),
-        several => format!("{verb} {} migrations?", several.len()),
+        several => format!("{verb} {} tables?", several.len()),
     };
     if asks && !confirm(&question, arguments.yes)? {
         bail!("nothing was done");
@@ -121,7 +120,7 @@ pub(crate) fn finish(
     format: Format,
 ) -> Result<Exit> {
     if !output::document(format, &WithSkipped { answer, skipped })? {
-        let migrations = |count: u32| output::counted(count.into(), "migration", "migrations");
+        let migrations = |count: u32| output::counted(count.into(), "table", "tables");
         if answer.done > 0 || answer.pending == 0 {
             note!("{verb}: done for {}", migrations(answer.done));
         }
@@ -137,7 +136,7 @@ pub(crate) fn finish(
         output::tell(&refusals(&answer.refused));
         // A preview holds only the first of those that a filter chose.
         let all_known = chosen.len() >= answer.done as usize;
-        match (then, list::only_policy(chosen).filter(|_| all_known)) {
+        match (then, next_step::only_policy(chosen).filter(|_| all_known)) {
             _ if answer.done == 0 => {}
             (Then::Wait, Some(policy)) => {
                 output::next("follow it until it is done or needs a person", &["wait", policy])

@@ -1,15 +1,18 @@
 //! `approvals` and `show --diff`: what waits for an approval, and what a plan changes.
 
+use std::collections::BTreeMap;
+
 use anyhow::Result;
-use skein_model::plan::difference::PlanDifference;
-use skein_protocol::api::{ApprovalRow, Page};
+use skein_ledger::cutover::CutoverDecision;
+use skein_model::plan::difference::{PlanDifference, PlanPart};
+use skein_protocol::api::{ApprovalRow, CutoverView, DEFAULT_PAGE, Page, PlanDiff};
 
 use crate::args::ApprovalArgs;
 use crate::client::Client;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table};
+use crate::output::{self, Table, Tone};
 
 pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Result<Exit> {
     let mut query = Vec::new();
@@ -17,37 +20,109 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
         query.push(("mine", "true".to_owned()));
     }
     query.extend(wanted.policy.iter().map(|policy| ("policy", policy.clone())));
-    let page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, wanted.limit)?;
+    // Grouped diffs are short, and the suggested command approves all of the plans.
+    let limit = wanted.limit.unwrap_or(if format == Format::Table { u32::MAX } else { DEFAULT_PAGE });
+    let page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, limit)?;
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
-    output::print(&page.items.iter().map(|waiting| warnings::of_row(&waiting.row)).collect::<String>())?;
-    output::print(&table(&page.items))?;
-    output::end_of_page(&page, if wanted.all { "plans that wait" } else { "plans that wait for you" }, false);
-    for row in page.items.iter().map(|waiting| &waiting.row) {
-        if let Some(question) = row.follow.as_ref().and_then(|follow| follow.question.as_ref()) {
-            output::say(&format!("{}: {question}\n", row.dataset))?;
+    let cutovers = waiting_cutovers(client, wanted)?;
+    let whose = if wanted.all { "approval" } else { "your approval" };
+    let plans = output::counted(page.total, "plan", "plans");
+    let moves = output::counted(cutovers.len() as u64, "cut-over", "cut-overs");
+    let subject = match (page.total, cutovers.len()) {
+        (0, 0) => {
+            output::none(&format!("plans and cut-overs that wait for {whose}"), false);
+            suggest(&[], &[], wanted);
+            return Ok(Exit::Success);
         }
-    }
+        (_, 0) => plans,
+        (0, _) => moves,
+        _ => format!("{plans} and {moves}"),
+    };
+    let verb = if page.total + cutovers.len() as u64 == 1 { "waits" } else { "wait" };
+    output::verdict(Tone::Attention, &format!("{subject} {verb} for {whose}."))?;
+    output::print(&warnings::of_rows(page.items.iter().map(|waiting| &waiting.row)))?;
     let refused = page.items.iter().filter_map(|it| Some((it.row.dataset.to_string(), it.refused.as_ref()?)));
     output::print(&output::by_cause("not for you", refused))?;
-    let Some(first) = page.items.iter().find(|waiting| waiting.refused.is_none()) else {
-        if !wanted.all {
-            output::next_within(wanted.policy.as_deref(), "see those that wait for others", &["approvals", "--all"]);
-        }
-        return Ok(Exit::Success);
-    };
-    let (id, dataset) = (first.row.id.to_string(), output::one_line(&first.row.dataset.to_string()));
-    match first.approved_before {
-        Some(_) => output::next(&format!("see what changed for {dataset}"), &["show", &id, "--diff"]),
-        None => output::next(&format!("read the plan of {dataset}"), &["show", &id, "--plan"]),
+    for plans in page.items.chunk_by(|one, other| one.row.policy == other.row.policy) {
+        output::print(&of_policy(plans))?;
     }
-    output::next("approve the plans of its policy", &["approve", "--policy", &first.row.policy.0]);
+    for CutoverView { number, policy, requested_by, tables, .. } in &cutovers {
+        let names: Vec<String> = tables.iter().map(|table| table.dataset.to_string()).collect();
+        let names = output::some_of(&names);
+        output::say(&format!("\nCut-over {number} of policy {policy}, requested by {requested_by}: {names}\n"))?;
+    }
+    if page.total > 0 {
+        output::end_of_page(&page, "plans", false);
+    }
+    suggest(&page.items, &cutovers, wanted);
     Ok(Exit::Success)
 }
 
+fn waiting_cutovers(client: &Client, wanted: &ApprovalArgs) -> Result<Vec<CutoverView>> {
+    let mut all: Vec<CutoverView> = client.get("/v1/cutovers", &[])?;
+    all.retain(|cutover| {
+        cutover.waits_for == Some(CutoverDecision::Approve)
+            && wanted.policy.as_ref().is_none_or(|policy| *policy == cutover.policy.0)
+            && (wanted.all || cutover.allowed.contains(&CutoverDecision::Approve))
+    });
+    Ok(all)
+}
+
+fn suggest(plans: &[ApprovalRow], cutovers: &[CutoverView], wanted: &ApprovalArgs) {
+    let cutover = cutovers.iter().find(|cutover| cutover.allowed.contains(&CutoverDecision::Approve));
+    if let Some(first) = plans.iter().find(|waiting| waiting.refused.is_none()) {
+        let policy = &first.row.policy.0;
+        output::next(&format!("approve the plans of {policy}"), &["approve", "--policy", policy]);
+    } else if let Some(cutover) = cutover
+        && let Some(table) = cutover.tables.first()
+    {
+        // Any of its tables names a cut-over, and a policy can have several cut-overs.
+        output::next(
+            &format!("approve cut-over {}", cutover.number),
+            &["cutover", &table.target.to_string(), "--approve"],
+        );
+    } else if !wanted.all {
+        output::next_within(wanted.policy.as_deref(), "see those that wait for others", &["approvals", "--all"]);
+    }
+}
+
+/// The waiting plans of one policy.
+pub(super) fn of_policy(plans: &[ApprovalRow]) -> String {
+    let Some(first) = plans.first() else { return String::new() };
+    let needed = if first.wanted > 1 { format!("; each plan needs {} approvals", first.wanted) } else { String::new() };
+    let mut text =
+        output::fitted(&format!("\nPolicy {}, submitted by {}{needed}:\n", first.row.policy, first.submitted_by));
+    text += &output::diff::grouped(plans.iter().filter_map(ApprovalRow::changes), PlanDiff::UNCHANGED);
+    let since =
+        output::diff::grouped(plans.iter().filter_map(ApprovalRow::changes_since_approval), PlanDiff::AS_APPROVED);
+    if !since.is_empty() {
+        text += &format!("\nSince the last approval:\n{since}");
+    }
+
+    let mut remarks: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for waiting in plans {
+        let question = waiting.row.follow.as_ref().and_then(|follow| follow.question.as_deref());
+        let lacks_diff =
+            waiting.diff.is_none() || waiting.approved_before.is_some() && waiting.since_approval.is_none();
+        let missing = lacks_diff.then_some("the node sent no diff; use `skein show TABLE --plan` or `--diff`");
+        for remark in question.into_iter().chain(missing) {
+            remarks.entry(remark).or_default().push(waiting.row.dataset.to_string());
+        }
+    }
+    for (remark, names) in remarks {
+        text += &output::fitted(&format!("\n{}: {remark}\n", output::some_of(&names)));
+    }
+    if output::is_verbose() {
+        text += &format!("\n{}", table(plans));
+    }
+    text
+}
+
 fn table(rows: &[ApprovalRow]) -> String {
-    let mut table = Table::new(&["TABLE", "?POLICY", "??TEAM", "?>ROWS", "??>SIZE", ">NOTES", "?BEFORE", "APPROVALS"]);
+    let mut table =
+        Table::new(&["TABLE", "?POLICY", "??TEAM", "?>ROWS TO READ", "??>SIZE", ">NOTES", "?BEFORE", "APPROVALS"]);
     for waiting in rows {
         let row = &waiting.row;
         let by: Vec<&str> = waiting.given.iter().map(|given| given.by.as_str()).collect();
@@ -70,17 +145,32 @@ pub(crate) fn difference(client: &Client, migration: &str, from: &str, format: F
     let query: Vec<(&str, String)> = if from.is_empty() { Vec::new() } else { vec![("from", from.to_owned())] };
     let difference: PlanDifference = client.get(&format!("/v1/migrations/{migration}/difference"), &query)?;
     if !output::document(format, &difference)? {
+        if difference.is_same() {
+            output::verdict(Tone::Good, "The columns, rules and checks are the same.")?;
+        } else {
+            let earlier = if from.is_empty() {
+                "the last approval".to_owned()
+            } else {
+                format!("plan {}", difference.before.short())
+            };
+            output::verdict(Tone::Attention, &format!("The plan has changed since {earlier}."))?;
+        }
         output::print(&text(&difference))?;
     }
     Ok(if difference.is_same() { Exit::Success } else { Exit::Changes })
 }
 
-/// A difference for people: what changed, then the script's lines as patches show them.
+/// A difference for people. The script's lines follow on request, or if nothing else shows the change.
 fn text(difference: &PlanDifference) -> String {
-    let mut text = format!("--- plan {}\n+++ plan {}\n", difference.before.short(), difference.after.short());
-    text.push_str(&warnings::changes(&difference.changes));
+    let mut text = output::diff::lines(&PlanDiff::of_changes(&difference.changes));
     for (change, partition) in difference.partitions.each() {
         text.push_str(&format!("partition {} {change}\n", output::one_line(partition)));
+    }
+    for note in difference.changes.iter().filter(|change| change.part == PlanPart::Note) {
+        text += &output::field(if note.after.is_some() { "new note" } else { "old note" }, 10, &note.name);
+    }
+    if !output::is_verbose() && !difference.changes.is_empty() {
+        return text;
     }
     for part in &difference.script {
         let first = part.first();
@@ -90,9 +180,6 @@ fn text(difference: &PlanDifference) -> String {
         for line in part {
             text.push_str(&format!("{}{}\n", line.fate.sign(), line.text));
         }
-    }
-    if difference.is_same() {
-        text.push_str("the same columns, rules, checks and script\n");
     }
     text
 }

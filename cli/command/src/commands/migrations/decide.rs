@@ -1,13 +1,13 @@
 //! `approve` and `reject`: always by the hash of the plan that was seen.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
-use skein_protocol::api::{ActionAnswer, DecisionRequest, MigrationRow, PlanDecision};
+use skein_protocol::api::{ActionAnswer, ApprovalRow, DecisionRequest, MigrationRow, Page, PlanDecision};
 
 use super::act::{Then, finish};
 use super::selection::Selection;
@@ -51,7 +51,10 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
     }
     if options.approve {
         require_known_plans(client, &rows)?;
-        output::tell(&rows.iter().map(warnings::of_row).collect::<String>());
+        output::tell(&warnings::of_rows(&rows));
+        if format == Format::Table && options.plan.is_none() && !options.yes {
+            show_diffs(client, &rows)?;
+        }
     }
     let bytes: u64 = rows.iter().map(|row| row.bytes).sum();
     let question =
@@ -61,6 +64,22 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
     }
     let then = if options.approve { Then::Wait } else { Then::List };
     finish(&send(client, options.approve, &items, options.reason)?, verb, then, &rows, &skipped, format)
+}
+
+/// Shows what the approver is about to confirm.
+fn show_diffs(client: &Client, rows: &[MigrationRow]) -> Result<()> {
+    let chosen: BTreeSet<_> = rows.iter().map(|row| row.id).collect();
+    let policies: BTreeSet<_> = rows.iter().map(|row| &row.policy).collect();
+    for policy in policies {
+        let mut query = vec![("policy", policy.to_string())];
+        if let [only] = rows {
+            query.push(("text", only.dataset.to_string()));
+        }
+        let mut page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, u32::MAX)?;
+        page.items.retain(|waiting| chosen.contains(&waiting.row.id));
+        output::print(&format!("{}\n", super::approvals::of_policy(&page.items).trim_start()))?;
+    }
+    Ok(())
 }
 
 /// Fails if this release could not show all of a plan, because then the approver may not have seen all of it.

@@ -1,6 +1,7 @@
 //! `list`: migrations, page by page.
 
 use anyhow::{Result, bail};
+use skein_ledger::Phase;
 use skein_protocol::api::{Facets, Filter, MigrationRow, Page, ViewRow};
 use skein_protocol::stage::TableStage;
 
@@ -8,10 +9,10 @@ use super::lifecycle::outages::OutageNotices;
 use crate::args::FilterArgs;
 use crate::client::Client;
 use crate::client::names;
-use crate::commands::warnings;
+use crate::commands::{next_step, warnings};
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Cell, Table};
+use crate::output::{self, Cell, Table, note};
 use crate::progress::Progress;
 
 /// What `list` is asked for.
@@ -40,17 +41,18 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
-    output::print(&table(&page.items))?;
+    if !page.items.is_empty() {
+        note!("{}", verdict(&page.items));
+    }
+    output::print(&if output::is_verbose() { table(&page.items) } else { brief_table(&page.items) })?;
     output::tell(&warnings::missing_rows(&page.items));
     OutageNotices::default().tell(client, &page.items, &mut Progress::new())?;
     let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
     output::end_of_page(&page, "migrations", filtered);
-    if let Some(row) = page.items.iter().find(|row| row.problem.is_some()) {
-        let purpose = format!("see the problem of {}", output::one_line(&row.dataset.to_string()));
-        output::next(&purpose, &["show", &row.id.to_string()]);
-    } else if page.total == 0 && !filtered {
+    if page.total == 0 && !filtered {
         output::suggest_first();
     }
+    next_step::after(client, &page.items);
     Ok(Exit::Success)
 }
 
@@ -65,10 +67,12 @@ fn find_view(client: &Client, name: &str) -> Result<ViewRow> {
     }
 }
 
-/// The policy of these migrations, if they have the same.
-pub(crate) fn only_policy(rows: &[MigrationRow]) -> Option<&str> {
-    let first = &rows.first()?.policy;
-    rows.iter().all(|row| row.policy == *first).then_some(&first.0)
+fn verdict(rows: &[MigrationRow]) -> String {
+    let listed = output::counted(rows.len() as u64, "table", "tables");
+    match rows.iter().filter(|row| row.problem.is_some() && row.phase != Phase::Cancelled).count() {
+        0 => format!("{listed} listed"),
+        troubled => format!("{listed} listed, {} with a problem", output::number(troubled as u64)),
+    }
 }
 
 /// The filter as the node takes it.
@@ -123,7 +127,33 @@ fn counts(facets: &Facets) -> String {
     format!("{}{} migrations\n", table.render(), output::number(facets.total))
 }
 
-/// One line for each migration.
+/// The stage, rows and status of each table, none of which a narrow terminal leaves out.
+pub(super) fn brief_table(rows: &[MigrationRow]) -> String {
+    let mut table = Table::new(&["TABLE", "?POLICY", "STAGE", ">ROWS", "~STATUS"]);
+    let has_one_policy = next_step::only_policy(rows).is_some();
+    for row in rows {
+        table.row(vec![
+            row.dataset.to_string().into(),
+            if has_one_policy { "" } else { row.policy.0.as_str() }.into(),
+            row.stage.map(TableStage::name).unwrap_or_default().into(),
+            row.rows_cell().into(),
+            status(row).into(),
+        ]);
+    }
+    table.render()
+}
+
+fn status(row: &MigrationRow) -> String {
+    let phase = (row.phase != Phase::Committed).then(|| row.phase.label().to_owned());
+    let lag = match &row.follow {
+        Some(follow) => Some(follow.question.as_ref().unwrap_or(&follow.summary).clone()),
+        None => row.old_rules.clone(),
+    };
+    let parts = [phase, row.problem.map(|code| code.to_string()), lag];
+    Vec::from_iter(parts.into_iter().flatten()).join(", ")
+}
+
+/// One line for each migration, with its run and batches.
 pub(crate) fn table(rows: &[MigrationRow]) -> String {
     let mut table = Table::new(&[
         "TABLE",
@@ -131,11 +161,11 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
         "?POLICY",
         "???>RUN",
         "PHASE",
-        "?STAGE",
+        "STAGE",
         "?>BATCHES",
-        "?>ROWS OUT",
+        ">ROWS",
         "PROBLEM",
-        "~LAG",
+        "~STATUS",
         "??SINCE",
     ]);
     for row in rows {
@@ -147,7 +177,7 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
             Cell::phase_of(row),
             row.stage.map(TableStage::name).unwrap_or_default().into(),
             format!("{}/{}", row.batches_done, row.batches).into(),
-            output::number(row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows)).into(),
+            row.rows_cell().into(),
             row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
             row.follow
                 .as_ref()

@@ -58,7 +58,7 @@ pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[M
                 Code::WrongPhase,
                 "the migration",
                 format!("it is in phase {} now{refusal}", row.phase.as_str()),
-                "see its history with `skein show`",
+                "see its history with `skein show --verbose`",
             )
         };
         answer

@@ -1,14 +1,17 @@
 //! `quarantine`: what failed for good.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Result, bail};
 use skein_protocol::api::{ActionAnswer, CauseRow, MAX_PAGE, Page, QuarantineFilter, QuarantineRequest, QuarantineRow};
 
 use super::act::{Then, finish};
 use super::outcome::await_ends;
-use super::show::history;
+use super::show::{history, print_verdict};
 use crate::args::{QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
 use crate::client::Client;
 use crate::client::names::Names;
+use crate::commands::next_step;
 use crate::exit::Exit;
 use crate::input::confirm;
 use crate::output::Format;
@@ -24,9 +27,15 @@ pub(crate) fn run(client: &Client, command: &QuarantineCommand, format: Format) 
         QuarantineCommand::Show { migration } => {
             let row: QuarantineRow = client.get(&format!("/v1/quarantine/{migration}"), &[])?;
             if !output::document(format, &row)? {
-                output::print(&text(&row, &Names::get(client)))?;
-                let purpose = "once the cause is gone, replay it (or discard it)";
-                output::next(purpose, &["quarantine", "replay", &row.row.id.to_string()]);
+                let step = next_step::read_of_table(client, &row.row.id.to_string());
+                let problem = next_step::with_fix(&row.problem, step.as_ref());
+                print_verdict(&row.row)?;
+                output::print(&output::field("problem", 10, &problem.code.to_string()))?;
+                output::print(&output::explained(&problem, false))?;
+                if output::is_verbose() {
+                    output::print(&details(&row, &Names::get(client)))?;
+                }
+                next_step::print(step.as_ref(), Some(&row.row.policy.0));
             }
             Ok(Exit::Success)
         }
@@ -40,17 +49,31 @@ fn list(client: &Client, filter: &QuarantineFilterArgs, limit: u32, format: Form
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
+    if page.total > 0 {
+        note!("{} quarantined", output::counted(page.total, "table", "tables"));
+    }
     output::print(&table(&page.items))?;
     let query = query(filter);
     output::end_of_page(&page, "quarantined migrations", !query.is_empty());
-    let Some(first) = page.items.first() else { return Ok(Exit::Success) };
-    let problems = page.items.iter().map(|row| (row.row.dataset.to_string(), &row.problem));
+    if page.items.is_empty() {
+        return Ok(Exit::Success);
+    }
+    let mut steps = BTreeMap::new();
+    let mut problems = Vec::new();
+    for QuarantineRow { row, problem, .. } in &page.items {
+        let step =
+            steps.entry(problem.cause()).or_insert_with(|| next_step::read_of_table(client, &row.id.to_string()));
+        problems.push((row.dataset.to_string(), next_step::with_fix(problem, step.as_ref())));
+    }
+    let problems = problems.iter().map(|(name, problem)| (name.clone(), problem));
     output::print(&format!("\n{}", output::by_cause("quarantined", problems)))?;
-    let purpose = format!("see the history of {}", output::one_line(&first.row.dataset.to_string()));
-    output::next(&purpose, &["quarantine", "show", &first.row.id.to_string()]);
+    if let Some(fix) = steps.values().find(|step| next_step::fix(step.as_ref()).is_some()) {
+        next_step::print(fix.as_ref(), None);
+        return Ok(Exit::Success);
+    }
     let options = if query.is_empty() { vec!["--all".to_owned()] } else { options(query) };
     let words: Vec<&str> = ["quarantine", "replay"].into_iter().chain(options.iter().map(String::as_str)).collect();
-    output::next("once the cause is gone, replay them (or discard them)", &words);
+    output::next("once the cause is gone, retry them", &words);
     Ok(Exit::Success)
 }
 
@@ -105,7 +128,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
         }
     }
     let what = if verb == "discard" { "They end as cancelled." } else { "Each restarts from the beginning." };
-    if !confirm(&format!("{verb} {}? {what}", output::counted(total, "migration", "migrations")), action.yes)? {
+    if !confirm(&format!("{verb} {}? {what}", output::counted(total, "table", "tables")), action.yes)? {
         bail!("nothing was done");
     }
     let named = !action.migrations.is_empty();
@@ -154,7 +177,7 @@ fn table(rows: &[QuarantineRow]) -> String {
             row.row.dataset.to_string().into(),
             row.row.policy.0.clone().into(),
             row.row.run.to_string().into(),
-            row.row.from.map(|phase| phase.as_str()).unwrap_or_default().into(),
+            row.row.from.map(|phase| phase.label()).unwrap_or_default().into(),
             row.problem.code.to_string().into(),
             output::time(row.since).into(),
         ]);
@@ -162,9 +185,9 @@ fn table(rows: &[QuarantineRow]) -> String {
     table.render()
 }
 
-fn text(row: &QuarantineRow, names: &Names) -> String {
+fn details(row: &QuarantineRow, names: &Names) -> String {
     let about = &row.row;
-    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&about.dataset.to_string()), about.target));
+    let mut text = output::field("target", 10, &about.target.to_string());
     let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
     line("id", &about.id.to_string());
     line("policy", &format!("{}, generation {}", about.policy, about.generation));
@@ -175,9 +198,6 @@ fn text(row: &QuarantineRow, names: &Names) -> String {
     if row.work_failures > 0 {
         line("failures", &format!("{} in phase {from}", row.work_failures));
     }
-    line("problem", &format!("{}: {}", row.problem.code, row.problem.what));
-    line("  why", &row.problem.why);
-    line("  to do", &row.problem.next);
     for blob in &row.evidence {
         line(&blob.what, &format!("/v1/blobs/{}", blob.hash));
     }

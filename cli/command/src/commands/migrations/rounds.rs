@@ -10,13 +10,14 @@ use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationDetail, Migration
 
 use super::act::{MIGRATIONS_PER_REQUEST, refusals};
 use super::lifecycle::outages::OutageNotices;
+use super::list::brief_table;
 use super::selection::{Selection, WithSkipped, unless_published};
 use crate::args::Choice;
 use crate::client::Client;
-use crate::commands::warnings;
+use crate::commands::{next_step, warnings};
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Cell, Table, note};
+use crate::output::{self, Table, Tone, note};
 use crate::progress::Progress;
 
 pub(super) const INTERVAL: Duration = Duration::from_millis(100);
@@ -27,36 +28,55 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
     let Selection { tables, skipped } = published(client, choice, format)?;
     output::tell(&warnings::missing_rows(&tables));
     let (rows, answer) = request(client, tables, wait)?;
-    output::tell(&refusals(&answer.refused));
     let accepted = if answer.refused.is_empty() { Exit::Success } else { Exit::Failure };
     if !wait {
         if !output::document(format, &WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
             note!("sync: requested for {}", output::counted(answer.done.into(), "table", "tables"));
-            output::next("see how far they are", &["list"]);
+        }
+        output::tell(&refusals(&answer.refused));
+        if format == Format::Table {
+            next_step::after(client, &rows);
         }
         return Ok(accepted);
     }
+    let is_in_sync =
+        |row: &&MigrationRow| row.phase == Phase::Committed && row.follow.as_ref().is_some_and(|one| one.behind == 0);
+    let behind = rows.iter().find(|row| !is_in_sync(row));
     if !output::document(format, &serde_json::json!({ "tables": rows, "refused": answer.refused, "skipped": skipped }))?
     {
+        let is_whole = |row: &&MigrationRow| row.follow.as_ref().is_some_and(|one| one.held == 0);
+        let in_sync = rows.iter().filter(is_in_sync).filter(is_whole).count();
+        print_share(in_sync, rows.len() + answer.refused.len(), "in sync")?;
         output::tell(&rows.iter().map(warnings::of_row).collect::<String>());
-        output::print(&outcomes(&rows))?;
+        output::print(&brief_table(&rows))?;
     }
-    let is_in_step =
-        |row: &&MigrationRow| row.phase == Phase::Committed && row.follow.as_ref().is_some_and(|one| one.behind == 0);
-    let Some(behind) = rows.iter().find(|row| !is_in_step(row)) else { return Ok(accepted) };
-    let table = output::one_line(&behind.dataset.to_string());
+    output::tell(&refusals(&answer.refused));
+    behind.into_iter().for_each(explain_lag);
+    match behind {
+        _ if format != Format::Table => {}
+        Some(row) if row.phase == Phase::Committed => next_step::of_table(client, &row.id.to_string()),
+        _ => next_step::after(client, &rows),
+    }
+    Ok(if behind.is_some() { Exit::NotCommitted } else { accepted })
+}
+
+/// Prints a verdict such as "2 of 3 tables in sync".
+pub(super) fn print_share(part: usize, all: usize, state: &str) -> Result<()> {
+    let tone = if part == all { Tone::Good } else { Tone::Attention };
+    let tables = output::counted(all as u64, "table", "tables");
+    output::verdict(tone, &format!("{} of {tables} {state}", output::number(part as u64)))
+}
+
+fn explain_lag(behind: &MigrationRow) {
+    let table = &behind.dataset;
     match &behind.follow {
-        _ if behind.phase != Phase::Committed => {
-            output::next("see what it waits for", &["show", &behind.id.to_string()])
-        }
+        _ if behind.phase != Phase::Committed => {}
         Some(FollowStatus { problem: Some(problem), .. }) => output::tell(&output::explained(problem, true)),
         Some(follow) if follow.held > 0 => {
             note!("{table} has partitions that a rollback holds, or that a job is still writing");
-            output::next("copy the held ones again", &["resume", &behind.id.to_string()]);
         }
         _ => note!("a job is still writing {table}; sync again when it has ended"),
     }
-    Ok(Exit::NotCommitted)
 }
 
 /// Asks for a round of each table. Returns those that accepted, after their rounds if `wait`.
@@ -103,11 +123,12 @@ pub(super) fn await_tables(
         }
         if !open.is_empty() {
             outages.tell(client, &open, &mut progress)?;
-            progress.show(&format!("{} of {} tables have answered", done.len(), done.len() + open.len()));
+            let all = done.len() + open.len();
+            progress.show_share(done.len() as u64, all as u64, &format!("{} of {all} tables", done.len()));
             std::thread::sleep(INTERVAL);
         }
     }
-    progress.finish(&format!("{0} of {0} tables have answered", done.len()));
+    progress.end("");
     done.sort_by(|one, other| one.dataset.cmp(&other.dataset));
     Ok(done)
 }
@@ -126,24 +147,6 @@ fn read_again(client: &Client, rows: &[MigrationRow]) -> Result<Vec<MigrationRow
         found.extend(page.items.into_iter().filter(|row| ids.contains(&row.id)));
     }
     Ok(found)
-}
-
-fn outcomes(rows: &[MigrationRow]) -> String {
-    let mut table = Table::new(&["TABLE", "PHASE", "?>ROWS", "~LAG", "PROBLEM"]);
-    for row in rows {
-        table.row(vec![
-            row.dataset.to_string().into(),
-            Cell::phase_of(row),
-            row.follow.as_ref().map(|follow| output::number(follow.rows)).unwrap_or_default().into(),
-            row.follow
-                .as_ref()
-                .map(|follow| follow.question.as_ref().unwrap_or(&follow.summary).clone())
-                .unwrap_or_default()
-                .into(),
-            row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
-        ]);
-    }
-    table.render()
 }
 
 pub(crate) fn list(client: &Client, migration: &str, limit: u32, format: Format) -> Result<Exit> {

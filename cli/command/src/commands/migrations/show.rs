@@ -3,21 +3,23 @@
 use anyhow::Result;
 use skein_ledger::Phase;
 use skein_ledger::migration::HistoryItem;
-use skein_model::problem::Code;
 use skein_model::shown;
-use skein_protocol::api::{Action, BatchRow, MigrationDetail, PlannedDataset};
+use skein_protocol::api::{BatchRow, MigrationDetail, MigrationRow, PlannedDataset};
+use skein_protocol::readiness::ReadinessItem;
 use skein_protocol::stage::TableStage;
 
 use crate::client::Client;
 use crate::client::names::Names;
 use crate::commands::plan::whole;
-use crate::commands::warnings;
+use crate::commands::{next_step, warnings};
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table};
+use crate::output::{self, Table, Tone};
 
 /// Batches that are shown one by one to people.
 const SHOWN_BATCHES: usize = 20;
+/// The width of the keys.
+const KEYS: usize = 12;
 
 pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, format: Format) -> Result<Exit> {
     if script {
@@ -38,86 +40,66 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
     }
     let detail: MigrationDetail = client.get(&format!("/v1/migrations/{migration}"), &[])?;
     if !output::document(format, &detail)? {
+        print_verdict(&detail.row)?;
         output::print(&warnings::of_row(&detail.row))?;
-        output::print(&text(&detail, &Names::get(client)))?;
+        output::print(&text(&detail))?;
         if detail.row.stage.is_some_and(|stage| (TableStage::Copied..TableStage::HandedOver).contains(&stage)) {
-            let items: Vec<_> = client.get(&format!("/v1/migrations/{}/readiness", detail.row.id), &[])?;
-            output::print(&format!("\n{}", super::lifecycle::cutover::readiness(&items)))?;
+            let mut items: Vec<ReadinessItem> =
+                client.get(&format!("/v1/migrations/{}/readiness", detail.row.id), &[])?;
+            items.retain(|item| item.is_required || output::is_verbose());
+            let open = super::lifecycle::cutover::readiness(&items);
+            if !open.is_empty() {
+                output::print(&format!("\n{open}"))?;
+            }
         }
-        suggest(&detail, migration);
+        if output::is_verbose() {
+            output::print(&format!("\n{}", details(&detail, &Names::get(client))))?;
+        }
+        next_step::print(detail.next.as_ref(), Some(&detail.row.policy.0));
     }
     Ok(Exit::Success)
 }
 
-/// What its phase asks for; `name` is how the caller named it.
-fn suggest(detail: &MigrationDetail, name: &str) {
-    let row = &detail.row;
-    match (row.phase, row.plan) {
-        _ if row.missing_rows().is_some() && row.problem == Some(Code::LateWrite) => {
-            output::next("copy the missing rows", &["sync", name, "--late"]);
-        }
-        (Phase::Approval, Some(plan)) => {
-            output::next("read its plan", &["show", name, "--plan"]);
-            output::next("approve exactly that plan", &["approve", name, "--plan", &plan.short()]);
-        }
-        (Phase::Paused, _) if row.problem == Some(Code::ByRequest) && detail.allowed.contains(&Action::Resume) => {
-            output::next("let it go on", &["resume", name]);
-        }
-        (Phase::Paused, _) if row.problem == Some(Code::Anomaly) => {
-            output::next("see the findings", &["anomalies", name])
-        }
-        (Phase::Paused | Phase::Quarantined, _) => {
-            if detail.difference.is_some() {
-                output::next("see what differs", &["report", name]);
-            }
-            if detail.allowed.contains(&Action::Retry) {
-                output::next("once the cause is gone, begin anew", &["retry", name]);
-            }
-        }
-        (Phase::Committed, _) if row.follow.as_ref().is_some_and(|follow| follow.rounds > 0) => {
-            output::next("see its rounds, with their evidence", &["rounds", name]);
-        }
-        (Phase::Committed, _) => output::next("see the evidence, and how to read the table", &["report", name]),
-        (phase, _) if phase.is_active() => output::next("follow its policy", &["wait", &row.policy.0]),
-        _ => {}
+pub(super) fn print_verdict(row: &MigrationRow) -> Result<()> {
+    let mut state =
+        Vec::from_iter(row.stage.filter(|stage| *stage > TableStage::Planned).map(|one| one.name().to_string()));
+    if row.phase != Phase::Committed || state.is_empty() {
+        state.push(row.phase.label().to_owned());
     }
+    state.extend(row.missing_rows().map(|missing| missing.label().to_owned()));
+    let tone = if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
+        Tone::Bad
+    } else if row.phase.is_success() && row.problem.is_none() {
+        Tone::Good
+    } else {
+        Tone::Attention
+    };
+    output::verdict(tone, &format!("{}: {}", row.dataset, state.join(", ")))
 }
 
-/// A migration for people.
-fn text(detail: &MigrationDetail, names: &Names) -> String {
+/// The problem of a table, and the facts that its owner needs.
+fn text(detail: &MigrationDetail) -> String {
     let row = &detail.row;
-    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&row.dataset.to_string()), row.present_name()));
-    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
-    line("id", &row.id.to_string());
-    line("policy", &format!("{}, generation {}", row.policy, row.generation));
-    let from = row.from.map(|from| format!(" (from {from})")).unwrap_or_default();
-    let phase = output::phase_of(row);
-    line("phase", &format!("{phase}{from}, since {}", output::time(row.changed_at)));
-    row.stage.iter().for_each(|stage| line("stage", &stage.name()));
-    if let Some(waits_for) = &detail.waits_for {
-        line("waits for", waits_for);
+    let mut text = String::new();
+    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, KEYS, value));
+    if let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) {
+        let problem = next_step::with_fix(problem, detail.next.as_ref());
+        line("problem", &format!("{}: {}", problem.code, problem.what));
+        line("  why", &problem.why);
+        line("  to do", &problem.next);
     }
-    line("run", &format!("{}, epoch {}, node {}", row.run, detail.epoch, names.label(detail.owner)));
-    if let Some(plan) = &row.plan {
-        let strategy = row.strategy.as_deref().unwrap_or_default();
-        line("plan", &format!("{} ({strategy})", plan.short()));
+    if !matches!(row.phase, Phase::Paused | Phase::Quarantined) {
+        detail.waits_for.iter().for_each(|waits_for| line("waits for", waits_for));
     }
-    if let Some(engine) = &detail.engine {
-        line("engine", engine);
+    line("target", &row.present_name().to_string());
+    line("policy", &row.policy.0);
+    row.rows_text().iter().for_each(|rows| line("rows", rows));
+    detail.engine.iter().for_each(|engine| line("engine", engine));
+    if row.phase == Phase::Execution {
+        line("batches", &format!("{} of {}", row.batches_done, row.batches));
     }
-    if let Some((plan, actor, at)) = &detail.approved {
-        line("approved", &format!("{} by {actor}, {}", plan.short(), output::time(*at)));
-    }
-    line("batches", &format!("{} of {}", row.batches_done, row.batches));
-    line("rows", &format!("{} read, {} written", output::number(row.rows_in), output::number(row.rows_out)));
     if let Some(follow) = &row.follow {
-        let scanned = follow.scanned_at.map(|at| format!("; all partitions listed at {}", output::time(at)));
-        line("lag", &format!("{}{}", follow.summary, scanned.unwrap_or_default()));
-        let open = follow.step.map(|step| format!("; one is in {step}")).unwrap_or_default();
-        line(
-            "rounds",
-            &format!("{}{open}; the table has {} rows", output::number(follow.rounds), output::number(follow.rows)),
-        );
+        line("status", &follow.summary);
         follow.question.iter().for_each(|question| line("question", question));
         if let Some(verified) = &follow.verified {
             line("verified", &format!("{}: {}", output::time(verified.at_millis), verified.summary));
@@ -129,17 +111,38 @@ fn text(detail: &MigrationDetail, names: &Names) -> String {
             line("probation", &format!("until {}", output::time(handover.probation_until)));
         }
     }
-    if let Some(location) = &detail.metadata_location {
-        line("visible", location);
-    }
     if let Some(until) = detail.empty_until {
         line("readers", &shown::empty_until(until));
     }
-    if let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) {
-        line("problem", &format!("{}: {}", problem.code, problem.what));
-        line("  why", &problem.why);
-        line("  to do", &problem.next);
+    text
+}
+
+/// The run, batches and history of a table, for operators.
+fn details(detail: &MigrationDetail, names: &Names) -> String {
+    let row = &detail.row;
+    let mut text = String::new();
+    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, KEYS, value));
+    line("id", &row.id.to_string());
+    line("generation", &row.generation.to_string());
+    let from = row.from.map(|from| format!(" (from {})", from.label())).unwrap_or_default();
+    line("phase", &format!("{}{from}, since {}", output::phase_of(row), output::time(row.changed_at)));
+    line("run", &format!("{}, epoch {}, node {}", row.run, detail.epoch, names.label(detail.owner)));
+    if let Some(plan) = &row.plan {
+        line("plan", &format!("{} ({})", plan.short(), row.strategy.as_deref().unwrap_or_default()));
     }
+    if let Some((plan, actor, at)) = &detail.approved {
+        line("approved", &format!("{} by {actor}, {}", plan.short(), output::time(*at)));
+    }
+    // While a round needs a person, the row has the counts of that round.
+    let is_round = row.phase != Phase::Committed && row.follow.as_ref().is_some_and(|follow| follow.step.is_some());
+    let copied = format!("{} rows read, {} written", output::number(row.rows_in), output::number(row.rows_out));
+    line(if is_round { "this round" } else { "first copy" }, &copied);
+    if let Some(follow) = &row.follow {
+        let open = follow.step.map(|step| format!("; one is {}", step.label())).unwrap_or_default();
+        line("rounds", &format!("{}{open}", output::number(follow.rounds)));
+        follow.scanned_at.iter().for_each(|at| line("listed", &format!("all partitions at {}", output::time(*at))));
+    }
+    detail.metadata_location.iter().for_each(|location| line("metadata", location));
     let columns = [
         "BATCH",
         "STATE",
@@ -186,9 +189,9 @@ pub(crate) fn history(items: &[HistoryItem]) -> String {
         history.row(vec![
             output::time(item.at_millis).into(),
             item.run.to_string().into(),
-            item.phase.as_str().into(),
+            item.phase.label().into(),
             item.actor.clone().into(),
-            item.what.clone().into(),
+            item.shown().into(),
         ]);
     }
     history.render()

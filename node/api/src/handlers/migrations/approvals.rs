@@ -17,7 +17,6 @@ use skein_model::plan::Plan;
 use skein_model::plan::difference::{PlanDifference, difference};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
-use skein_node_runtime::lifecycle::drift;
 use skein_policy::Approval;
 use skein_protocol::api::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page};
 
@@ -25,6 +24,7 @@ use super::actions::check_decision;
 use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::migrations;
+use crate::handlers::plans::diffs;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::extract::Params;
@@ -140,7 +140,7 @@ pub(crate) async fn list(
         Ok::<_, ApiError>(Page { items, total, next })
     })?;
     for waiting in &mut page.items {
-        drift::annotate(&api.core, &mut waiting.row).await;
+        diffs::annotate(&api, waiting).await;
     }
     Ok(Json(page))
 }
@@ -170,6 +170,8 @@ pub fn row(
         may_reject: check_decision(caller, waiting.record, waiting.rule, APPROVAL).is_ok(),
         approved_before: state.approved_before(migration),
         notes: plan.map_or(0, |plan| plan.notes),
+        diff: None,
+        since_approval: None,
     }
 }
 
@@ -191,7 +193,7 @@ pub(crate) async fn show(
     let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
     let mut waiting = api.core.ledger.read(|state| one(state, &caller, id))?;
     if let Some(waiting) = &mut waiting {
-        drift::annotate(&api.core, &mut waiting.row).await;
+        diffs::annotate(&api, waiting).await;
     }
     Ok(Json(waiting))
 }
@@ -204,8 +206,10 @@ pub(crate) async fn compare(
 ) -> Result<Json<PlanDifference>, ApiError> {
     let (present, before) = plans(&api, &caller.rights, &name)?;
     let first = || ApiError::not_found(format!("an earlier plan of {name}"), "it is the first: look at the whole plan");
-    let before = query.from.or(before).ok_or_else(first)?;
-    compared(&api.core, before, present).await.map(Json)
+    match query.from {
+        Some(named) => compared(&api.core, named, present).await.map(Json),
+        None => Ok(Json(diffs::since_approval(&api.core, before.ok_or_else(first)?, present).await?)),
+    }
 }
 
 /// A migration's present plan, and the one of its dataset that was approved last before it.
@@ -219,7 +223,7 @@ pub fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<
 }
 
 /// What changed between two plans.
-pub async fn compared(core: &Core, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
+async fn compared(core: &Core, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
     let before: Plan = core.document("the earlier plan", before).await?;
     let after: Plan = core.document("the plan", after).await?;
     Ok(core.compute(move || difference(&before, &after)).await?)

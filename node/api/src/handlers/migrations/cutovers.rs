@@ -19,6 +19,7 @@ use skein_model::problem::{Code, Problem};
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
+use skein_protocol::next_step;
 use skein_protocol::readiness::{Readiness, commit_obstacle};
 
 use super::actions::{MAX_ITEMS, check_decision};
@@ -220,7 +221,11 @@ pub fn number(text: &str) -> Result<u64, ApiError> {
 /// # Errors
 /// When the caller sees none with this number.
 pub fn one(api: &Api, caller: &Caller, number: u64) -> Result<CutoverView, ApiError> {
-    api.core.ledger.read(|state| Ok(view(api, state, caller, seen(state, caller, number)?)))
+    api.core.ledger.read(|state| {
+        let cutover = seen(state, caller, number)?;
+        let next = next_step::of_cutover(state, cutover, api.core.now());
+        Ok(CutoverView { next, ..view(api, state, caller, cutover) })
+    })
 }
 
 /// The cut-overs that the caller sees: all open ones, then the hundred that were requested last.

@@ -27,6 +27,7 @@ use skein_model::plan::{Planned, Refusal};
 use skein_node_runtime::lifecycle::drift;
 use skein_protocol::api::compatibility::note_true_hash;
 use skein_protocol::api::{Facets, Filter, MigrationDetail, MigrationRow, Page, PlannedDataset, Report};
+use skein_protocol::next_step;
 
 use super::plans::shown;
 use crate::Api;
@@ -74,8 +75,10 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
     let now = api.core.env.clock.wall_millis();
     let mut detail = api.core.ledger.read(|state| {
         let id = find(state, rights, name)?;
-        let detail = migration_detail(state, state.migration(id).ok_or_else(|| none(name))?, now);
-        Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), ..detail })
+        let migration = state.migration(id).ok_or_else(|| none(name))?;
+        let detail = migration_detail(state, migration, now);
+        let next = next_step::of_table(state, migration, now);
+        Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), next, ..detail })
     })?;
     drift::annotate(&api.core, &mut detail.row).await;
     Ok(detail)

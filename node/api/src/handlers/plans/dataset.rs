@@ -11,7 +11,7 @@ use skein_node_runtime::core::Core;
 use skein_node_runtime::lifecycle::first::{self, FirstPlan};
 use skein_node_runtime::lifecycle::inputs::Subject;
 use skein_policy::Policy;
-use skein_protocol::api::PlannedDataset;
+use skein_protocol::api::{PlanDiff, PlannedDataset};
 
 use crate::error::ApiError;
 
@@ -42,15 +42,16 @@ fn refused(subject: Subject, problem: Problem) -> PlannedDataset {
     shown(Planned::Refused(refusal))
 }
 
-/// A plan with its hash and estimate.
+/// A plan with its hash, estimate and diff.
 pub(crate) fn shown(planned: Planned) -> PlannedDataset {
     let Planned::Ready(mut plan) = planned else {
-        return PlannedDataset { planned, hash: None, estimated_seconds: 0, adoptable_bytes: 0 };
+        return PlannedDataset { planned, hash: None, estimated_seconds: 0, adoptable_bytes: 0, diff: None };
     };
     // An approval names the hash of the whole plan, so it is computed before anything is hidden.
     let json = canonical_json(&plan).expect("a plan has text keys only, so it always has a JSON form");
     let hash = Some(Hash256::of(json.as_bytes()));
     let estimated_seconds = estimated_seconds(&plan);
     plan.hide_compared_partitions();
-    PlannedDataset { planned: Planned::Ready(plan), hash, estimated_seconds, adoptable_bytes: 0 }
+    let diff = Some(PlanDiff::of(&plan));
+    PlannedDataset { planned: Planned::Ready(plan), hash, estimated_seconds, adoptable_bytes: 0, diff }
 }

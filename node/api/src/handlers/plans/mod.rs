@@ -4,6 +4,7 @@
 //! only a few datasets are inspected ahead of the caller's reading, and the work ends when the caller disconnects.
 
 mod dataset;
+pub mod diffs;
 mod lines;
 mod planning;
 

@@ -28,7 +28,7 @@ use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, explained, inside};
+use crate::parts::page::{ErrorPage, encoded, explained, inside};
 use crate::session::check_form;
 
 /// Refusals that an outcome names.
@@ -154,7 +154,7 @@ pub(crate) async fn decide(
 pub(super) fn next_plan(api: &Api, visitor: &Visitor, policy: PolicyName) -> Result<Markup, ApiError> {
     let of = |policy| ApprovalFilter { policy, mine: Some(true), ..ApprovalFilter::default() };
     api.core.ledger.read(|state| {
-        for filter in [of(Some(policy)), of(None)] {
+        for filter in [of(Some(policy.clone())), of(None)] {
             let all = waiting(state, &visitor.caller, &filter)?;
             if let Some((migration, _)) = all.first().and_then(|waiting| waiting.plans.first()) {
                 return Ok(
@@ -162,7 +162,10 @@ pub(super) fn next_plan(api: &Api, visitor: &Visitor, policy: PolicyName) -> Res
                 );
             }
         }
-        Ok(html! { p { "No other plan waits for you." } })
+        Ok(html! {
+            p { "No other plan waits for you." }
+            p { a.button.primary href={ "/console/policies/" (encoded(&policy.0)) } { "Go to policy " (policy) } }
+        })
     })
 }
 

@@ -4,7 +4,9 @@
 
 mod decide;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Extension;
 use axum::extract::{Path, State};
@@ -18,16 +20,18 @@ use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::approvals::{self, waiting};
+use skein_node_api::handlers::plans::diffs;
 use skein_node_api::request::extract::Params;
-use skein_node_runtime::lifecycle::drift;
+use skein_node_runtime::lifecycle::{drift, readiness};
 use skein_policy::{Approval, Approver};
-use skein_protocol::api::{ApprovalFilter, ApprovalRow};
+use skein_protocol::api::{ApprovalFilter, ApprovalRow, PlanDiff};
 
-use super::migration::{Subject, changes, whole};
-use crate::parts::back;
+use super::migration::{Subject, changes, sample_beside_plan, whole};
+use crate::parts::confirm::ask_for_comment;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::notice::Notice;
-use crate::parts::page::{ErrorPage, encoded, inside, time, warnings};
+use crate::parts::page::{ErrorPage, encoded, inside, prose, time, warnings};
+use crate::parts::{back, diff};
 use crate::{Page, Visitor, place};
 pub(crate) use decide::decide;
 use decide::{hash_of, items, next_plan};
@@ -38,6 +42,10 @@ pub(crate) const AT: &str = place::APPROVALS;
 const SHOWN_TOGETHER: usize = 10;
 /// Plans of one policy that are shown alone; all of them can be decided about all the same.
 const SHOWN_ALONE: usize = 500;
+/// Plans whose diffs a page groups, beside those that it lists.
+const MAX_DIFFS: usize = 5_000;
+/// A page reads plans for this long. Their diffs are cached, so loading it again gets further.
+const DIFF_TIME: Duration = Duration::from_secs(3);
 
 /// The waiting plans of one policy, as a page shows them.
 struct Group {
@@ -47,11 +55,12 @@ struct Group {
     rule: Approval,
     /// The masks that its exceptions drop, also for tables beyond the page.
     lost_masks: Vec<String>,
+    /// The plans whose diffs are grouped.
     rows: Vec<ApprovalRow>,
+    /// How many of them are listed.
+    listed: usize,
     count: usize,
     bytes: u64,
-    /// How many had no plan approved before.
-    first: usize,
     /// Names all of them with their plans.
     seen: Hash256,
 }
@@ -73,7 +82,6 @@ pub(crate) async fn list(
             .iter()
             .map(|waiting| {
                 let row = |plan| approvals::row(state, &visitor.caller, waiting, plan);
-                let first = waiting.plans.iter().filter(|(migration, _)| state.approved_before(migration).is_none());
                 Group {
                     policy: waiting.record.policy.name.clone(),
                     team: waiting.record.policy.owner.clone(),
@@ -91,19 +99,30 @@ pub(crate) async fn list(
                         .filter_map(|(migration, _)| migration.plan.as_ref())
                         .map(|plan| plan.bytes)
                         .sum(),
-                    first: first.count(),
+                    listed: most.min(waiting.plans.len()),
                     seen: hash_of(&items(waiting)),
-                    rows: waiting.plans.iter().take(most).map(row).collect(),
+                    rows: waiting.plans.iter().take(most.max(MAX_DIFFS / all.len())).map(row).collect(),
                 }
             })
             .collect::<Vec<Group>>())
     });
     let mut groups = groups.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
-    for group in &mut groups {
-        for waiting in &mut group.rows {
-            drift::annotate(&api.core, &mut waiting.row).await;
-        }
+    annotate(&api, &mut groups).await;
+    // With one policy on the page, approving all of its plans is the next step.
+    let only = match groups.as_slice() {
+        [only] if filter.policy.is_some() => Some(only),
+        _ => None,
+    };
+    let mut advice = html! {};
+    let mut sample = html! {};
+    if let Some(only) = only
+        && let Some(example) = most_changed(only)
+    {
+        advice = before_copy(&api, &only.rows[..only.listed]).await;
+        sample = sample_beside_plan(&api, &visitor, example.row.id).await;
     }
+    let back = only.map_or_else(|| uri.to_string(), |only| format!("/console/policies/{}", encoded(&only.policy.0)));
+    let layout = CardLayout { mine, is_alone: only.is_some(), back, advice, sample };
     let count: usize = groups.iter().map(|group| group.count).sum();
     let content = html! {
         (choice(&filter, decides, mine))
@@ -115,9 +134,44 @@ pub(crate) async fn list(
             @if mine { "Nothing waits for you. A plan comes here when a policy wants an approval and you may give it." }
             @else { "No plan waits here." }
         } } }
-        @for group in &groups { (card(&visitor, group, mine, &uri.to_string())) }
+        @for group in &groups { (card(&visitor, group, &layout)) }
     };
     Ok(inside(&visitor, AT, "Approvals", content))
+}
+
+/// Adds the diffs while there is time, and the warnings of every listed plan.
+async fn annotate(api: &Api, groups: &mut [Group]) {
+    let clock = &api.core.env.clock;
+    let until = clock.monotonic() + DIFF_TIME;
+    for group in groups {
+        for (position, waiting) in group.rows.iter_mut().enumerate() {
+            if clock.monotonic() < until {
+                diffs::annotate(api, waiting).await;
+            } else if position < group.listed {
+                drift::annotate(&api.core, &mut waiting.row).await;
+            }
+        }
+    }
+}
+
+/// The settings that these plans of one policy lack, and that would later take a second copy.
+async fn before_copy(api: &Api, plans: &[ApprovalRow]) -> Markup {
+    let core = &api.core;
+    let unpublished: Vec<_> =
+        plans.iter().filter(|waiting| waiting.row.follow.is_none()).map(|waiting| waiting.row.id).collect();
+    let policy = core.ledger.read(|state| core.policy_of(state.migration(*unpublished.first()?)?, state));
+    let Some(policy) = policy else { return html! {} };
+    let source = core.config.connections.get(&policy.spec.source.connection);
+    let mut advice = BTreeSet::new();
+    for table in readiness::tables(core, unpublished).await {
+        advice.extend(table.datasets.iter().filter_map(|dataset| table.times?.advice(&policy, source, dataset)));
+    }
+    html! { @for advice in &advice { p.notice { (prose(advice)) } } }
+}
+
+/// The table whose sample shows the most.
+fn most_changed(group: &Group) -> Option<&ApprovalRow> {
+    group.rows.iter().rev().max_by_key(|waiting| waiting.diff.as_ref().map(|diff| diff.lines.len()))
 }
 
 /// Whose turn it is, and a search.
@@ -129,7 +183,7 @@ fn choice(filter: &ApprovalFilter, decides: bool, mine: bool) -> Markup {
         } } }
         form.filter method="get" action=(AT) role="search" {
             input type="hidden" name="mine" value=(mine);
-            div { label for="text" { "Dataset or policy" } input #text name="text" value=[filter.text.as_deref()]; }
+            div { label for="text" { "Table or policy" } input #text name="text" value=[filter.text.as_deref()]; }
             div { label for="policy" { "Only policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
             button type="submit" { "Search" }
         }
@@ -157,36 +211,67 @@ pub(crate) fn who_approves(rule: Approval, team: &str, submitter: Option<&str>) 
     format!("Each plan must be approved by {people} {whose} (or {administrators}){except}.")
 }
 
-fn card(visitor: &Visitor, group: &Group, mine: bool, here: &str) -> Markup {
-    let Group { policy, count, first, rows, .. } = group;
+/// The parts of a policy's card that depend on the page.
+struct CardLayout {
+    /// Whether the plans wait for the visitor.
+    mine: bool,
+    is_alone: bool,
+    /// The page after a decision.
+    back: String,
+    /// Empty, like the sample, unless the policy is alone on the page.
+    advice: Markup,
+    sample: Markup,
+}
+
+fn grouped_diffs(group: &Group) -> Markup {
+    let since: Vec<_> = group.rows.iter().filter_map(ApprovalRow::changes_since_approval).collect();
+    let unread = group.count - group.rows.iter().filter(|waiting| waiting.diff.is_some()).count();
+    html! {
+        @if !since.is_empty() {
+            h3 { "Since the last approval" }
+            (diff::grouped(since, PlanDiff::AS_APPROVED))
+            h3 { "From source to target" }
+        }
+        (diff::grouped(group.rows.iter().filter_map(ApprovalRow::changes), PlanDiff::UNCHANGED))
+        @if unread > 0 { p.notice {
+            "The changes of " (shown::counted(unread as u64, "plan")) " are not shown. Reload the page, or search for fewer tables."
+        } }
+    }
+}
+
+fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
+    let Group { policy, count, .. } = group;
+    let mine = layout.mine;
+    let rows = &group.rows[..group.listed];
     let all = shown::number(*count as u64);
     let alone = format!("{AT}?mine={mine}&policy={}", encoded(&policy.0));
     html! {
         section.card.waiting aria-label={ "Policy " (policy) } {
             h2 { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } }
             (warnings(&group.lost_masks))
-            p {
-                (all) @if *count == 1 { " plan" } @else { " plans" } ", " (shown::bytes(group.bytes)) ". "
-                @if *first == *count { "None of these datasets had a plan approved before." }
-                @else { (shown::number((count - first) as u64)) " had another plan approved before." }
-            }
+            p { (shown::counted(*count as u64, "plan")) ", " (shown::bytes(group.bytes)) "." }
             p.hint { "Submitted by " (group.submitted_by) ". " (who_approves(group.rule, &group.team, Some(&group.submitted_by))) }
+            (grouped_diffs(group))
+            (layout.advice)
             form.ticks method="post" action=(AT) {
                 (return_key_sends_nothing())
                 input type="hidden" name="csrf" value=(visitor.csrf);
                 input type="hidden" name="policy" value=(policy);
                 input type="hidden" name="seen" value=(group.seen);
-                (back::field(here))
+                (back::field(&layout.back))
+                @if mine && *count > 1 { (buttons_for_all(&all, layout.is_alone)) }
+                (layout.sample)
+                h3 { "Plans" }
                 div.scrolls tabindex="0" role="region" aria-label={ "Plans of " (policy) } { table {
                     thead { tr {
                         @if mine { th.tick scope="col" { span.unseen { "Tick" } } }
-                        th scope="col" { "Dataset" } th scope="col" { "What is new" } th scope="col" { "Strategy" } th.number scope="col" { "Rows" }
+                        th scope="col" { "Table" } th scope="col" { "What is new" } th scope="col" { "Strategy" } th.number scope="col" { "Rows to read" }
                         th.number scope="col" { "Size" } th.number scope="col" { "Notes" } th scope="col" { "Approvals" }
                     } }
                     tbody { @for row in rows { (line(row, mine, *count == 1)) } }
                 } }
                 @if rows.len() < *count { p { a href=(alone) { "More of these " (all) " plans" } } }
-                @if mine { (buttons(policy, &all, *count)) }
+                @if mine { (buttons_for_ticked(*count == 1 || !layout.is_alone)) }
             }
         }
     }
@@ -200,7 +285,7 @@ fn line(waiting: &ApprovalRow, mine: bool, ticked: bool) -> Markup {
         th scope="row" { a href={ (AT) "/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
         td.wrap data-label="What is new" { (warnings(&row.warnings)) @if let Some(question) = question(waiting) { (question) } @else if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
         td data-label="Strategy" { @if let Some(strategy) = &row.strategy { (strategy) } }
-        td.number data-label="Rows" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "unknown" } } }
+        td.number data-label="Rows to read" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "unknown" } } }
         td.number data-label="Size" { (shown::bytes(row.bytes)) }
         td.number data-label="Notes" { (waiting.notes) }
         td.wrap data-label="Approvals" { (given(waiting)) @if let Some(refused) = &waiting.refused { p.hint { (refused.why) } } }
@@ -220,16 +305,19 @@ fn given(waiting: &ApprovalRow) -> Markup {
     }
 }
 
-fn buttons(policy: &PolicyName, all: &str, count: usize) -> Markup {
-    let field = format!("reason-{}", encoded(&policy.0));
+fn buttons_for_all(all: &str, is_next_step: bool) -> Markup {
+    html! { div.row.decide.for-all {
+        button.unless-ticked.primary[is_next_step] type="submit" name="verb" value="approve-all" { "Approve all " (all) }
+        button.danger.unless-ticked type="submit" name="verb" value="reject-all" { "Reject all " (all) }
+    } }
+}
+
+/// They must follow the table, because a CSS counter only counts the boxes before it.
+fn buttons_for_ticked(is_next_step: bool) -> Markup {
     html! { div.row.decide {
-        div.grows { label for=(field) { "Comment, for the history" } input id=(field) name="reason" maxlength="1000"; }
-        button.primary.if-ticked type="submit" name="verb" value="approve" { "Approve " span.ticked { "ticked" } }
+        (ask_for_comment())
+        button.if-ticked.primary[is_next_step] type="submit" name="verb" value="approve" { "Approve " span.ticked { "ticked" } }
         button.danger.if-ticked type="submit" name="verb" value="reject" { "Reject " span.ticked { "ticked" } }
-        @if count > 1 {
-            button.unless-ticked type="submit" name="verb" value="approve-all" { "Approve all " (all) }
-            button.danger.unless-ticked type="submit" name="verb" value="reject-all" { "Reject all " (all) }
-        }
     } }
 }
 
@@ -240,14 +328,14 @@ pub(crate) async fn review(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let Subject { detail, waiting } = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
+    let Subject { detail, waiting, .. } = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let row = &detail.row;
     // Whoever has just decided about this plan goes on with the next one.
     let next = Notice::pending().map(|_| next_plan(&api, &visitor, row.policy.clone())).transpose().map_err(oops)?;
     let next = html! { @if let Some(next) = next { (next) } };
     let Some(waiting) = waiting else {
         let content = html! {
-            p { "No plan of this dataset waits for an approval: it is in phase " (row.phase.as_str().replace('_', " ")) "." }
+            p { "No plan of this table waits for an approval. Its state is: " (row.phase.label()) "." }
             p { a href={ "/console/migrations/" (row.id) } { "Look at the migration" } " or " a href=(AT) { "at what waits" } }
             (next)
         };
@@ -256,25 +344,27 @@ pub(crate) async fn review(
     let present = row.plan.unwrap_or_default();
     let plan: Plan = api.core.document("the plan", present).await.map_err(|error| oops(error.into()))?;
     let difference = match waiting.approved_before {
-        Some(before) => Some(approvals::compared(&api.core, before, present).await.map_err(oops)?),
+        Some(before) => {
+            Some(diffs::since_approval(&api.core, before, present).await.map_err(|error| oops(error.into()))?)
+        }
         None => None,
     };
+    let advice = before_copy(&api, std::slice::from_ref(&waiting)).await;
+    let sample = sample_beside_plan(&api, &visitor, row.id).await;
     let content = html! {
         (next)
         section.card aria-label="Decide" {
             (warnings(&row.warnings))
             p { "Plan " code { (present.short()) } " of policy " a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } ", applied by " (waiting.submitted_by) "." }
             @if let Some(question) = question(&waiting) { p.notice { "It is a round of a published table: " (question) "." } }
+            @if difference.is_none() { p { "This is the first plan of the table." } }
+            (advice)
             p { "Approvals: " (given(&waiting)) }
             (decision(&visitor, &waiting))
         }
-        h2 { "Since the last approval" }
-        @match &difference {
-            Some(difference) => { (changes(difference)) }
-            None => { p.notice { "This is the first plan of the dataset: nothing of it was approved before, so all of it is new." } }
-        }
-        h2 { "The whole plan" }
-        (whole(&plan))
+        @if let Some(difference) = &difference { (changes(difference)) }
+        h2 { "From source to target" }
+        (whole(&plan, sample))
     };
     Ok(inside(&visitor, AT, &format!("Review {}", row.dataset), content))
 }
@@ -290,7 +380,7 @@ fn decision(visitor: &Visitor, waiting: &ApprovalRow) -> Markup {
             (back::field(&format!("{AT}/{}", row.id)))
             input type="hidden" name="chosen" value={ (row.id) ":" (row.plan.unwrap_or_default()) };
             div.row {
-                div.grows { label for="reason" { "Comment, for the history" } input #reason name="reason" maxlength="1000"; }
+                (ask_for_comment())
                 @if waiting.refused.is_none() { button.primary type="submit" name="verb" value="approve" { "Approve" } }
                 @if waiting.may_reject { button.danger type="submit" name="verb" value="reject" { "Reject" } }
             }

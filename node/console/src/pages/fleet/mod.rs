@@ -62,12 +62,12 @@ fn tiles(view: &FleetView, status: &Status, names: &NodeNames, now: u64) -> Mark
     let number = |number: u32| shown::number(u64::from(number));
     html! {
         dl.tiles {
-            div { dt { "Committed" } dd { (number(committed)) small { "of " (number(all)) " migrations" } } }
+            div { dt { "Published" } dd { (number(committed)) small { "of " (number(all)) " migrations" } } }
             div { dt { "Time left" } dd { @match status.ends_in_seconds {
                 Some(seconds) => { (shown::seconds(seconds)) small { "until about " (local_time(now + seconds * 1000)) } }
                 None => { "–" small { "nothing is running" } }
             } } }
-            div { dt { "Rows read" } dd { (shown::number(status.rows_in)) small { @if status.uncounted == 0 { "of " (shown::number(status.rows_planned)) " by the footers" } @else { "the total is unknown: text files do not count their rows" } } } }
+            div { dt { "Rows read in first copies" } dd { (shown::number(status.rows_in)) small { @if status.uncounted == 0 { "of " (shown::number(status.rows_planned)) " by the footers" } @else { "the total is unknown: text files do not count their rows" } } } }
             div { dt { "Written" } dd { (shown::bytes(status.bytes_out)) small { (shown::number(status.rows_removed)) " rows removed by rules" } } }
             div { dt { "Slots in use" } dd { (shown::number(busy)) small { "of " (shown::number(slots)) " on " (active.len()) @if active.len() == 1 { " node" } @else { " nodes" } } } }
             div { dt { "Quorum" } dd { @if view.quorum { "✓ yes" } @else { "✕ no" } small { @match view.leader {

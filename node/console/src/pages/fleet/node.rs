@@ -133,7 +133,7 @@ fn working(running: &[MigrationRow]) -> Markup {
             h2 { "What it works on" }
             div.scrolls tabindex="0" role="region" aria-label="Migrations under work" { table {
                 thead { tr {
-                    th scope="col" { "Dataset" } th scope="col" { "Phase" } th scope="col" { "Batches" } th.number scope="col" { "Rows read" } th scope="col" { "Changed" }
+                    th scope="col" { "Table" } th scope="col" { "Phase" } th scope="col" { "Batches" } th.number scope="col" { "Rows read" } th scope="col" { "Changed" }
                 } }
                 tbody { @for row in running { tr {
                     th scope="row" { a href={ "/console/migrations/" (row.id) } { (row.dataset) } }

@@ -14,16 +14,20 @@ use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::cutovers;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverView};
 
+use super::consequence;
 use crate::live::{About, live};
-use crate::parts::confirm::{CONFIRMED, Question};
-use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
+use crate::parts::form::{Fields, invalid};
+use crate::parts::next_step::NextPanel;
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, counted, encoded, explained, inside, local_time, readiness};
+use crate::parts::page::{
+    ErrorPage, countdown, counted, dated, encoded, explained, inside, local_time, prose, readiness, stopwatch,
+};
 use crate::parts::steps::{Progress, Step, steps};
 use crate::session::check_form;
-use crate::{Page, Visitor};
+use crate::{Page, Visitor, place};
 
-const AT: &str = "/console/cutovers";
+const AT: &str = place::CUTOVERS;
 
 /// The field of the form that overrides the writers that have not moved.
 pub(crate) const IGNORE_WRITERS: &str = "ignore_writers";
@@ -46,7 +50,7 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extens
                     td data-label="Policy" { (one.policy) }
                     td.number data-label="Tables" { (one.tables.len()) }
                     td data-label="Requested by" { (one.requested_by) }
-                    td.wrap data-label="State" { (badge(one)) " " (one.summary) }
+                    td.wrap data-label="State" { (badge(one)) " " (summary(one)) }
                 } } }
             } }
         }
@@ -71,20 +75,25 @@ pub(crate) async fn show(
 ) -> Page {
     let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number));
     let cutover = cutover.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let here = format!("{AT}/{}", cutover.number);
+    let next = cutover.next.as_ref();
+    let next =
+        next.map(|step| NextPanel { visitor: &visitor, step, team: &cutover.team, here: &here, may_approve: false });
     let content = html! {
         section.card.standing aria-label="Where it is" {
-            p.verdict role="status" { (badge(&cutover)) " " (cutover.summary) }
+            p.verdict role="status" { (badge(&cutover)) " " @if cutover.stopped_at.is_some() { (cutover.step.name()) } @else { (dated(&cutover.summary)) } }
             p {
                 "Policy " a href={ "/console/policies/" (encoded(&cutover.policy.0)) } { (cutover.policy) } ", requested by " (cutover.requested_by)
                 @if !cutover.approved_by.is_empty() { ", approved by " (cutover.approved_by.join(", ")) } "."
             }
             @if let Some(problem) = &cutover.problem { (explained(problem)) }
+            (clocks(&cutover))
+            @if let Some(next) = next { @if cutover.quiet_until.is_none() { (next.render()) } }
             @if !cutover.allowed.is_empty() {
                 form method="post" action={ (AT) "/" (cutover.number) } {
-                    (return_key_sends_nothing())
+                    (ask_for_comment())
                     input type="hidden" name="csrf" value=(visitor.csrf);
                     div.row {
-                        div.grows { label for="reason" { "Comment, for the history" } input #reason name="reason" maxlength="1000"; }
                         @for decision in &cutover.allowed {
                             @let (word, button, _) = words(&cutover, *decision);
                             button.(if *decision == CutoverDecision::Abort { "danger" } else { "primary" }) type="submit" name="decision" value=(word) { (button) }
@@ -103,6 +112,45 @@ pub(crate) async fn show(
     ))
 }
 
+/// The API's summary has the waiting time as text, which would stand still on a page.
+fn summary(cutover: &CutoverView) -> Markup {
+    let Some(since) = cutover.stopped_at else { return dated(&cutover.summary) };
+    html! {
+        (cutover.step.name()) ". The writers have waited " (stopwatch(since, cutover.now)) "."
+        @if let Some(until) = cutover.quiet_until { " Quiet time left: " (countdown(until, cutover.now)) "." }
+    }
+}
+
+fn clocks(cutover: &CutoverView) -> Markup {
+    html! { @if let Some(since) = cutover.stopped_at { dl.tiles {
+        @if let Some(until) = cutover.quiet_until {
+            div { dt { "Quiet time left" } dd { (countdown(until, cutover.now)) small { "The old tables must stay unchanged until then." } } }
+        }
+        div { dt { "The writers have waited" } dd { (stopwatch(since, cutover.now)) } }
+        @if let Some(until) = cutover.timeout_at {
+            div { dt { "Times out in" } dd { (countdown(until, cutover.now)) small { "The writers then return to the old tables." } } }
+        }
+    } } }
+}
+
+/// The programme's card of running cut-overs. Those that wait for a person are among its blockers.
+pub(crate) fn under_way(api: &Api, visitor: &Visitor) -> Markup {
+    let numbers: Vec<u64> = api.core.ledger.read(|state| {
+        let running = state.cutovers().values().filter(|one| !one.step.is_end() && one.waits_for().is_none());
+        running.map(|one| one.number).collect()
+    });
+    // Other teams' cut-overs are not found.
+    let visible: Vec<CutoverView> =
+        numbers.into_iter().filter_map(|number| cutovers::one(api, &visitor.caller, number).ok()).collect();
+    html! { @if !visible.is_empty() { section.card.needs aria-labelledby="under-way" {
+        h2 #under-way { "Cut-overs under way" }
+        ul { @for one in &visible { li id={ "cutover-" (one.number) } {
+            (badge(one))
+            p { a href={ (AT) "/" (one.number) } { "Cut-over " (one.number) " of " (one.policy) } ": " (summary(one)) }
+        } } }
+    } } }
+}
+
 /// Its steps and its tables.
 fn plan(cutover: &CutoverView) -> Markup {
     let step = |one: &CutoverStepView| Step {
@@ -115,7 +163,7 @@ fn plan(cutover: &CutoverView) -> Markup {
             step if step < cutover.step => Progress::Done,
             _ => Progress::Later,
         },
-        text: html! { (one.what) @if let Some(at) = one.began_at { " " small { "Began " (local_time(at)) } } },
+        text: html! { (prose(&one.what)) @if let Some(at) = one.began_at { " " small { "Began " (local_time(at)) } } },
     };
     html! {
         h2 { "Steps" }
@@ -126,7 +174,7 @@ fn plan(cutover: &CutoverView) -> Markup {
             tbody { @for table in &cutover.tables { tr id={ "m-" (table.migration) } {
                 th scope="row" { a href={ "/console/migrations/" (table.migration) } { (table.dataset) } }
                 td data-label="New name" { (table.target) }
-                td.wrap data-label="State" { (table.summary) @if let Some(problem) = &table.problem { (explained(problem)) } }
+                td.wrap data-label="State" { (dated(&table.summary)) @if let Some(problem) = &table.problem { (explained(problem)) } }
             } } }
         } }
     }
@@ -143,14 +191,12 @@ fn words(cutover: &CutoverView, decision: CutoverDecision) -> (&'static str, &'s
         CutoverDecision::Confirm if cutover.step == CutoverStep::Stop => (
             "confirm",
             "The writers are stopped",
-            "The last changes are copied, and the tables are handed over once their sources are quiet.",
+            "The last changes are copied, and the tables are cut over once their sources are quiet.",
         ),
         CutoverDecision::Confirm => {
             ("confirm", "The writers are started", "The command is not run again, and the cut-over ends.")
         }
-        CutoverDecision::Abort => {
-            ("abort", "Give up", "No table is handed over. The writers go on with the old tables.")
-        }
+        CutoverDecision::Abort => ("abort", "Give up", "No table is cut over. The writers go on with the old tables."),
     }
 }
 
@@ -170,6 +216,8 @@ pub(crate) async fn decide(
     let decision = all.into_iter().find(|one| words(&cutover, *one).0 == fields.one("decision"));
     let decision = decision.ok_or_else(|| oops(invalid("it names no decision".to_owned())))?;
     let ((_, button, does), address) = (words(&cutover, decision), format!("{AT}/{}", cutover.number));
+    let awaited = if cutover.waits_for == Some(decision) { cutover.next.as_ref() } else { None };
+    let does = awaited.and_then(|step| step.confirmation.as_deref()).unwrap_or(does);
     let (title, ends) = (format!("Cut-over {}: {button}?", cutover.number), decision == CutoverDecision::Abort);
     if let Some(page) =
         (Question { at: AT, address: &address, title, does, button, ends, back: &address }).page(&visitor, &fields)
@@ -203,7 +251,8 @@ pub(crate) async fn request(
         return Ok(inside(visitor, AT, "The cut-over cannot begin", content).into_response());
     }
     let title = format!("Cut over {} of {}?", counted(cutover.tables.len() as u64, "table", "tables"), cutover.policy);
-    let does = "No table is handed over unless all are proved to equal their sources.";
+    let included: Vec<MigrationId> = cutover.tables.iter().map(|table| table.migration).collect();
+    let does = &consequence::of(api, visitor, "cutover", &included).unwrap_or_default();
     let question = Question { at: AT, address: "/console/act", title, does, button: "Cut over", ends: false, back };
     let requested = || axum::response::Redirect::to(&format!("{AT}/{}", cutover.number)).into_response();
     let preview = html! {

@@ -3,9 +3,6 @@
 use maud::{Markup, html};
 use skein_protocol::api::IncompleteTable;
 
-/// The effect of `resume` on a table with missing rows.
-pub(crate) const RESUME_DOES: &str = "Resuming ends the pause and copies nothing.";
-
 pub(crate) fn notice(tables: &[IncompleteTable]) -> Markup {
     html! { @if !tables.is_empty() {
         div.problem role="alert" {

@@ -1,5 +1,6 @@
 //! The end of a migration: cut-overs, and the tasks of published tables.
 
+pub(crate) mod consequence;
 pub(crate) mod cutovers;
 pub(crate) mod missing_rows;
 pub(crate) mod tasks;

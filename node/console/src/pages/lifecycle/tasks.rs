@@ -51,7 +51,7 @@ pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static
         }
         "follow" => (Task::Follow, "Follow again", None),
         "retire" => {
-            let does = "Late writes are no longer noticed, and the hand-over cannot be reverted. The source's entry is dropped if its \
+            let does = "Late writes are no longer noticed, and the cut-over cannot be reverted. The source's entry is dropped if its \
                         connection allows that and its removal is proved safe. No source file is deleted.";
             (Task::Retire, "Retire", Some(does))
         }

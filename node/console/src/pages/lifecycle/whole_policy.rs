@@ -47,8 +47,8 @@ fn why_skipped(table: &Migration) -> Option<&'static str> {
     match table.phase {
         Phase::Cancelled => Some("it is cancelled"),
         Phase::RolledBack => Some("it is rolled back"),
-        _ if table.lacks_rows() => Some("it is handed over, and lacks rows that were written after the cut-over"),
-        _ if table.is_handed_over() => Some("it is handed over"),
+        _ if table.lacks_rows() => Some("it is cut over, and lacks rows that were written after the cut-over"),
+        _ if table.is_handed_over() => Some("it is cut over"),
         _ if table.left_out().is_some() => Some("it was unfollowed, or its policy excludes it"),
         _ => None,
     }

@@ -53,6 +53,7 @@ fn evidence(report: &Report) -> Markup {
         (crate::parts::omissions::with_notes(&report.omissions, "Notes", &report.notes))
         @if let Some(table) = &report.table {
             h2 { "The whole table" }
+            p.hint { "These are the counts of " (report.subject_of_evidence()) "." }
             (compared("Evidence of the table", of_table(table)))
             (accounts(&report.rows))
             (columns(&table.columns))
@@ -149,7 +150,7 @@ fn of_table(table: &TableEvidence) -> Vec<Compared> {
         Compared::rows("rows kept = rows read back from the target", table.expected.rows, table.found.rows),
         Compared::rows("rows kept = rows in the table's manifests", table.written_rows(), table.manifest_rows),
         Compared::rows("rows kept = rows in the snapshot's summary", table.written_rows(), table.summary_rows),
-        Compared::sums("checksum of the values (row128)", &table.expected, &table.found),
+        Compared::sums("checksum of the values", &table.expected, &table.found),
     ];
     all.extend(table.file_differences.iter().map(|sentence| Compared {
         what: "staged files = the ledger's record".to_owned(),
@@ -202,7 +203,7 @@ fn accounts(rows: &skein_protocol::api::EvidenceRows) -> Markup {
     html! {
         h3 { "Where the rows went" }
         dl.facts {
-            @for (step, sum) in &rows.sums { div { dt { (step) } dd { (shown::number(sum.rows)) } } }
+            @for (step, sum) in &rows.steps { div { dt { (step) } dd { (shown::number(sum.rows)) } } }
             @for (what, count) in &rows.accounts { div { dt { (what) } dd { (count) } } }
         }
     }

@@ -5,15 +5,19 @@ use skein_ledger::Phase;
 use skein_ledger::access::Permission;
 use skein_model::problem::Code;
 use skein_model::shown;
-use skein_protocol::api::{Action, FollowStatus, MigrationDetail};
+use skein_protocol::api::{Action, FollowStatus, MigrationDetail, NextKind};
+use skein_protocol::stage::TableStage;
 
 use super::Subject;
 use crate::Visitor;
 use crate::parts::back;
-use crate::parts::form::return_key_sends_nothing;
+use crate::parts::confirm::ask_for_comment;
+use crate::parts::next_step::{NextPanel, verb_of};
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::empty_until;
-use crate::parts::page::{counted, encoded, explained, facts, local_time, progress, table_badge, time, warnings};
+use crate::parts::page::{
+    counted, dated, encoded, explained, facts, local_time, problem_box, progress, table_badge, time, warnings,
+};
 
 /// Something that a visitor can do: what the form says, its name, the button's class.
 type Verb = (&'static str, &'static str, &'static str);
@@ -22,6 +26,13 @@ type Verb = (&'static str, &'static str, &'static str);
 pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
     let detail = &subject.detail;
     let row = &detail.row;
+    let here = format!("{}/{}{tab}", super::AT, row.id);
+    let may_approve = subject.waiting.as_ref().is_some_and(|waiting| waiting.refused.is_none());
+    let next = detail.next.as_ref().map(|step| NextPanel { visitor, step, team: &row.team, here: &here, may_approve });
+    let has_remedy = matches!(subject.next_kind(), Some(NextKind::ReviewFix | NextKind::CopyLate));
+    let problem = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref());
+    // The first line already says what the table waits for.
+    let is_repetition = subject.next_kind() == Some(NextKind::Wait);
     html! {
         section.card.standing aria-label="Where it is" {
             (warnings(&row.warnings))
@@ -30,7 +41,8 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
                 p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
             }
             @if let Some(follow) = &row.follow { (lag(follow)) }
-            @if let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) { (explained(problem)) }
+            @if let Some(problem) = problem { (problem_box(problem, (!has_remedy).then_some(problem.next.as_str()))) }
+            @if let Some(next) = next { @if !is_repetition { (next.render()) } }
             (actions(visitor, subject, tab))
         }
     }
@@ -41,6 +53,8 @@ fn standing(detail: &MigrationDetail) -> Markup {
     let row = &detail.row;
     html! {
         @match (&detail.waits_for, row.phase) {
+            (_, Phase::Paused | Phase::Quarantined) if row.stage >= Some(TableStage::Copied) => { "Stopped. Readers still see " (row.present_name()) "." }
+            (_, Phase::Paused | Phase::Quarantined) => { "Stopped" @if let Some(from) = row.from { " while it was " (from.label()) } "." }
             (Some(what), _) => { "Waits for " (what) "." }
             (None, Phase::Committed) => { "Published as " (row.present_name()) "." }
             (None, Phase::Compared) => { (row.target) " equals its source under the rules." }
@@ -56,7 +70,6 @@ fn standing(detail: &MigrationDetail) -> Markup {
             (None, _) => { "Continues automatically." }
         }
         @if let Some(until) = detail.empty_until { " " (empty_until(until)) }
-        @if let Some(from) = row.from { " It was in phase " (from.as_str().replace('_', " ")) "." }
         " " small { "Changed " (time(row.changed_at)) }
     }
 }
@@ -64,8 +77,8 @@ fn standing(detail: &MigrationDetail) -> Markup {
 fn lag(follow: &FollowStatus) -> Markup {
     html! {
         p #lag {
-            @if follow.handover.is_some() { "Its writers own it: " } @else if follow.is_followed { "Followed: " } @else { "Synced on request: " } strong { (follow.summary) } ". "
-            (counted(follow.rows, "row", "rows")) " after " (counted(follow.rounds, "round", "rounds")) "."
+            @if follow.handover.is_some() { "Its writers own it: " } @else if follow.is_followed { "Followed: " } @else { "Synced on request: " } strong { (dated(&follow.summary)) } ". "
+            (counted(follow.rounds, "round", "rounds")) " since the first copy."
             @if let Some(at) = follow.scanned_at { " " small { "All partitions listed " (time(at)) } }
         }
         @if let Some(verified) = &follow.verified {
@@ -94,27 +107,27 @@ fn pace(detail: &MigrationDetail) -> Markup {
     } }
 }
 
-/// The buttons that the migration's phase and the visitor's rights allow, the next step first.
+/// The buttons that the migration's phase and the visitor's rights allow, apart from the next step.
 fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
-    let (row, verbs) = (&subject.detail.row, verbs(visitor, subject));
+    let row = &subject.detail.row;
+    let mut verbs = verbs(visitor, subject);
+    verbs.retain(|(verb, ..)| Some(*verb) != subject.next_kind().and_then(verb_of));
     let chosen = row.plan.map_or_else(|| row.id.to_string(), |plan| format!("{}:{plan}", row.id));
     let others = subject.waiting.as_ref().and_then(|waiting| waiting.refused.as_ref());
     html! {
         @if let Some(refused) = others.filter(|_| visitor.may(Permission::Decide)) {
             p.hint { "You cannot approve it: " (refused.why) "." }
         }
-        @if row.problem == Some(Code::Anomaly) && tab != "/anomalies" { p { a href={ (super::AT) "/" (row.id) "/anomalies" } { "See the findings" } } }
-        @if subject.waiting.is_some() {
-            p { a href={ "/console/approvals/" (row.id) } { "Review what the plan changes" } }
-        }
+        @if row.problem == Some(Code::Anomaly) && tab != "/anomalies" && subject.next_kind() != Some(NextKind::Inspect) { p {
+            a href={ (super::AT) "/" (row.id) "/anomalies" } { "See the findings" }
+        } }
         @if !verbs.is_empty() {
             form method="post" action="/console/act" {
-                (return_key_sends_nothing())
+                (ask_for_comment())
                 input type="hidden" name="csrf" value=(visitor.csrf);
                 (back::field(&format!("{}/{}{tab}", super::AT, row.id)))
                 input type="hidden" name="chosen" value=(chosen);
                 div.row {
-                    div.grows { label for="reason" { "Comment, for the history" } input #reason name="reason" maxlength="1000"; }
                     @for (verb, name, class) in verbs { button type="submit" name="verb" value=(verb) class=(class) { (name) } }
                 }
             }
@@ -126,7 +139,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
     let mut verbs = Vec::new();
     if let Some(waiting) = &subject.waiting {
         if waiting.refused.is_none() {
-            verbs.push(("approve", "Approve", "primary"));
+            verbs.push(("approve", "Approve", ""));
         }
         if waiting.may_reject {
             verbs.push(("reject", "Reject", "danger"));
@@ -137,7 +150,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
         let is_cutting_over = follow.and_then(|follow| follow.cutover).is_some_and(|(_, step)| !step.is_end());
         let lacks_rows = subject.detail.row.missing_rows().is_some();
         if lacks_rows {
-            verbs.push(("late", "Copy late writes", "primary"));
+            verbs.push(("late", "Copy late writes", ""));
         }
         match follow.and_then(|follow| follow.handover.as_ref()) {
             Some(handover) if handover.retired_at.is_none() => {
@@ -160,19 +173,11 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             _ => {}
         }
         let ended = matches!(subject.detail.row.phase, Phase::Cancelled | Phase::RolledBack);
-        // Resuming would meet the same change again.
-        let needs_new_plan = subject
-            .detail
-            .problem
-            .as_ref()
-            .is_some_and(|problem| matches!(problem.code, Code::SourceChanged | Code::PlanChanged | Code::Anomaly));
         verbs.extend(subject.detail.allowed.iter().map(|action| match action {
             Action::Pause => ("pause", "Pause", ""),
             Action::Resume if lacks_rows => ("resume", "Resume without the missing rows", ""),
-            Action::Resume if needs_new_plan => ("resume", "Resume", ""),
             Action::Retry if subject.detail.row.compares => ("retry", "Compare again", ""),
-            Action::Retry if needs_new_plan && !ended => ("retry", "Retry", "primary"),
-            Action::Resume => ("resume", "Resume", "primary"),
+            Action::Resume => ("resume", "Resume", ""),
             Action::Retry if ended => ("retry", "Migrate again", ""),
             Action::Retry => ("retry", "Retry", ""),
             Action::Cancel => ("cancel", "Cancel", "danger"),
@@ -191,15 +196,19 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
             "Policy",
             html! { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } " generation " (row.generation) },
         ),
+        ("Rows", html! { (row.rows_text().unwrap_or_else(|| "none published".to_owned())) }),
         (
-            "Rows read",
-            row.rows_planned
-                .map_or_else(|| html! { (shown::number(row.rows_in)) }, |rows| progress(row.rows_in, rows, "rows")),
+            if row.compares { "Rows compared" } else { "Read by the first copy" },
+            // After the first copy, the planned rows can be those of a round.
+            match (row.rows_planned, &row.follow) {
+                (Some(rows), None) => progress(row.rows_in, rows, "rows"),
+                _ => html! { (shown::number(row.rows_in)) },
+            },
         ),
-        ("Rows written", html! { (shown::number(row.rows_out)) }),
+        ("Written by the first copy", html! { (shown::number(row.rows_out)) }),
         ("Size of the source", html! { (shown::bytes(row.bytes)) }),
         ("Run", html! { (row.run) }),
-        ("Node", html! { (names.link(detail.owner)) " (epoch " (detail.epoch) ")" }),
+        ("Node", html! { (names.link(detail.owner)) }),
     ];
     if !detail.merged.is_empty() {
         all.push((
@@ -217,7 +226,7 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
         all.push(("Approved", html! { "plan " code { (plan.short()) } " by " (by) ", " (time(*at)) }));
     }
     if let Some(location) = &detail.metadata_location {
-        all.push(("Published as", html! { code { (location) } }));
+        all.push(("Metadata file", html! { code { (location) } }));
     }
     facts(all)
 }

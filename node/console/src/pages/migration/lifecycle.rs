@@ -11,11 +11,11 @@ use skein_ledger::tasks::Comparison;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::handlers::migrations::tasks;
-use skein_protocol::api::RemovalStep;
+use skein_protocol::api::{NextKind, RemovalStep};
 
 use super::Subject;
 use crate::parts::back;
-use crate::parts::page::{ErrorPage, counted, local_time};
+use crate::parts::page::{ErrorPage, counted, local_time, prose};
 use crate::{Page, Visitor};
 
 pub(crate) async fn verification(
@@ -36,7 +36,7 @@ pub(crate) async fn verification(
                 button type="submit" name="verb" value="verify" { "Verify every row" }
                 button type="submit" name="verb" value="verify-quick" { "Verify by metadata" }
                 @if report.as_ref().is_some_and(|report| report.result == Comparison::Differs) {
-                    button.primary type="submit" name="verb" value="repair" { "Repair" }
+                    button.primary[subject.next_kind() == Some(NextKind::Inspect)] type="submit" name="verb" value="repair" { "Repair" }
                 }
             }
         }
@@ -96,7 +96,7 @@ pub(crate) async fn retirement(
         @if let Some(warning) = &source.warning { p { strong { (warning) } } }
         @for step in RemovalStep::all(std::slice::from_ref(&source)) {
             h2 { (step.title) }
-            @for sentence in &step.advice { p { (sentence) } }
+            @for sentence in &step.advice { p { (prose(sentence)) } }
             @if !step.sql.is_empty() { h3 { "In Hive or Spark" } pre.script tabindex="0" { code { (step.sql.join("\n")) } } }
             @if !step.shell.is_empty() { h3 { "In a shell" } pre.script tabindex="0" { code { (step.shell.join("\n")) } } }
         }

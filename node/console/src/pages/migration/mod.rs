@@ -23,11 +23,13 @@ use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::access::Permission;
 use skein_ledger::migration::HistoryItem;
+use skein_model::problem::Code;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{self, approvals};
-use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail};
+use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail, NextKind};
+use skein_protocol::stage::TableStage;
 
 use crate::live::{About, live};
 use crate::parts::nodes::NodeNames;
@@ -35,14 +37,14 @@ use crate::parts::page::{ErrorPage, badge, code, inside, local_time, readiness};
 use crate::{Page, Visitor};
 pub(crate) use plan::{changes, whole};
 pub(crate) use raw::{blob, document};
-pub(crate) use sample::{SHOWN, sample, sample_rows};
+pub(crate) use sample::{SHOWN, sample, sample_beside_plan, sample_rows};
 
 /// Where migrations stand in the navigation.
 const AT: &str = "/console/migrations";
 /// The tabs: what follows the migration's address, and their names.
 const TABS: [(&str, &str); 11] = [
     ("", "Overview"),
-    ("/plan", "Plan and script"),
+    ("/plan", "Plan"),
     ("/preview", "Sample rows"),
     ("/report", "Evidence"),
     ("/anomalies", "Anomalies"),
@@ -59,6 +61,8 @@ pub(crate) struct Subject {
     pub(crate) detail: MigrationDetail,
     /// Its plan, if that waits for an approval.
     pub(crate) waiting: Option<ApprovalRow>,
+    /// The number of places in code that use it, if a scan has reported any.
+    consumers: Option<u64>,
 }
 
 impl Subject {
@@ -66,7 +70,27 @@ impl Subject {
     pub(crate) async fn find(api: &Api, visitor: &Visitor, name: &str) -> Result<Self, ApiError> {
         let detail = migrations::detail(api, &visitor.caller.rights, name).await?;
         let waiting = api.core.ledger.read(|state| approvals::one(state, &visitor.caller, detail.row.id))?;
-        Ok(Self { detail, waiting })
+        let scans = migrations::consumers::of_table(api, &visitor.caller, name)?;
+        let consumers = (!scans.is_empty()).then(|| scans.iter().map(|one| one.scan.consumers.len() as u64).sum());
+        Ok(Self { detail, waiting, consumers })
+    }
+
+    fn next_kind(&self) -> Option<NextKind> {
+        self.detail.next.as_ref().map(|step| step.kind)
+    }
+
+    /// The number or word beside a tab's name, which tells whether the tab is worth opening.
+    fn tab_mark(&self, tab: &str) -> Option<String> {
+        let row = &self.detail.row;
+        match tab {
+            "/anomalies" if row.problem == Some(Code::Anomaly) => Some("found".to_owned()),
+            "/consumers" => self.consumers.map(shown::number),
+            "/rounds" => Some(shown::number(row.follow.as_ref().map_or(0, |follow| follow.rounds))),
+            "/verification" if row.missing_rows().is_none() => {
+                Some(row.follow.as_ref()?.verified.as_ref()?.result.name().to_owned())
+            }
+            _ => None,
+        }
     }
 
     /// The page of a tab.
@@ -86,7 +110,9 @@ impl Subject {
         };
         let tabs = html! {
             nav aria-label="About this migration" { ul.tabs { @for (place, name) in TABS.into_iter().filter(|(place, _)| has(place)) {
-                li { a href={ (AT) "/" (row.id) (place) } aria-current=[(place == tab).then_some("page")] { (name) } }
+                li.apart[place == "/logs"] { a href={ (AT) "/" (row.id) (place) } aria-current=[(place == tab).then_some("page")] {
+                    (name) @if let Some(mark) = self.tab_mark(place) { " " span.count { (mark) } }
+                } }
             } } }
         };
         // Plans and evidence are read as they were when the page was asked for; where the migration is, changes above them.
@@ -113,7 +139,7 @@ pub(crate) async fn show(
         .map_err(|error| ErrorPage::new(&visitor, error))?;
     let content = html! {
         div.card { (head::facts_of(detail, &names)) }
-        @if detail.row.plan.is_some() && !detail.row.compares { (readiness(&ready)) }
+        @if detail.row.stage >= Some(TableStage::Copied) && !detail.row.compares { (readiness(&ready)) }
         (timeline::timeline(detail, &names, now))
         (batches(&detail.batches, &names, now))
         (history(&detail.history))
@@ -180,7 +206,7 @@ fn history(items: &[HistoryItem]) -> Markup {
     html! {
         h2 { "Who did what" }
         ol.history reversed { @for item in items.iter().rev() { li id={ "entry-" (item.index) } {
-            (local_time(item.at_millis)) " " (badge(item.phase)) " " span { (item.what) " " small { "run " (item.run) ", by " (item.actor) ", entry " (item.index) } }
+            (local_time(item.at_millis)) " " (badge(item.phase)) " " span { (item.shown()) " " small { "run " (item.run) ", by " (item.actor) } }
         } } }
     }
 }

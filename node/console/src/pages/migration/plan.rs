@@ -1,4 +1,4 @@
-//! What will be done: the plan with its script, and what changed since the plan that was approved last.
+//! What will be done: the plan as a diff with its details on request, and what changed since the plan that was approved last.
 
 use std::sync::Arc;
 
@@ -6,17 +6,19 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
-use skein_model::plan::difference::{Fate, PlanChange, PlanDifference, PlanSize, ScriptLine};
+use skein_model::plan::difference::{Fate, PlanDifference, PlanPart, PlanSize, ScriptLine};
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{self, approvals, documents};
+use skein_node_api::handlers::plans::diffs;
 use skein_node_runtime::lifecycle::drift;
+use skein_protocol::api::{DiffGroup, PlanDiff};
 
-use super::{Subject, schema};
-use crate::parts::highlight;
-use crate::parts::page::{ErrorPage, explained, facts};
+use super::{Subject, sample_beside_plan, schema};
+use crate::parts::page::{ErrorPage, explained, facts, prose};
+use crate::parts::{diff, highlight};
 use crate::{Page, Visitor};
 
 /// Changed partitions that a page names.
@@ -41,18 +43,27 @@ pub(crate) async fn plan(
     let content = match planned.map_err(|error| oops(error.into()))? {
         Planned::Ready(plan) => {
             let (present, before) = approvals::plans(&api, &visitor.caller.rights, &name).map_err(oops)?;
+            // Between rounds, the page shows the approved rules themselves.
+            let is_new = plan.round().is_some() || subject.detail.row.follow.is_none() || subject.waiting.is_some();
             let difference = match before {
-                Some(before) => Some(approvals::compared(&api.core, before, present).await.map_err(oops)?),
-                None => None,
+                Some(before) if is_new => {
+                    Some(diffs::since_approval(&api.core, before, present).await.map_err(|error| oops(error.into()))?)
+                }
+                _ => None,
+            };
+            let sample = match subject.waiting {
+                Some(_) => sample_beside_plan(&api, &visitor, plan.migration).await,
+                None => html! {},
             };
             html! {
-                @if let Some(difference) = &difference { h2 { "Since the plan that was approved before" } (changes(difference)) }
+                @if let Some(difference) = &difference { (changes(difference)) }
+                h2 { "From source to target" }
+                (whole(&plan, sample))
                 (link(&api, &visitor, &name))
-                (whole(&plan))
             }
         }
         Planned::Refused(refusal) => html! {
-            p { "There is no plan: the dataset cannot be migrated as the policy says." }
+            p { "There is no plan: the table cannot be migrated as the policy says." }
             @for problem in &refusal.problems { (explained(problem)) }
             @if !refusal.notes.is_empty() { h2 { "Notes" } ul { @for note in refusal.notes.iter() { li { (note) } } } }
         },
@@ -60,71 +71,64 @@ pub(crate) async fn plan(
     Ok(subject.page(&visitor, "/plan", content))
 }
 
-/// A plan for people.
-pub(crate) fn whole(plan: &Plan) -> Markup {
+/// A plan's diff, a sample of its rows and its notes. Everything else is folded away.
+pub(crate) fn whole(plan: &Plan, sample: Markup) -> Markup {
     let batches: usize = plan.stages.iter().map(|stage| stage.batches.len()).sum();
+    let notes = PlanDiff::further_notes(plan);
     html! {
-        (facts(vec![
-            ("From", html! { (plan.source.dataset) " in " code { (plan.source.location) } }),
-            ("To", html! { (plan.target.name) " in " code { (plan.target.location) } }),
-            ("Format", html! { (plan.source.format_names()) ", to Iceberg version " (plan.target.format_version) }),
-            (if plan.source.format.is_opaque() { "Partitions" } else { "Files" }, html! { (shown::number(plan.source.files.len() as u64)) ", " (shown::bytes(plan.source_bytes())) }),
-            ("Work", html! { (counted(batches, "batch", "batches")) " in " (counted(plan.stages.len(), "stage", "stages")) }),
-            ("Why so", html! { (plan.strategy.reason) }),
-        ]))
-        (crate::parts::omissions::with_notes(&plan.omissions, "Notes", &plan.notes))
-        (schema::mapping(plan))
-        h2 { "Script" }
-        pre.script tabindex="0" { code { (highlight::sql(&plan.script)) } }
-        h2 { "Undo" }
-        p { (plan.undo) }
+        (diff::group(&DiffGroup::of_plan(plan, None), PlanDiff::UNCHANGED))
+        (sample)
+        @if !notes.is_empty() { h2 { "Notes" } ul { @for note in &notes { li { (prose(note)) } } } }
+        details.on-request { summary { "All columns" } (schema::mapping(plan)) }
+        details.on-request {
+            summary { "Locations, files and undo" }
+            (facts(vec![
+                ("From", html! { (plan.source.dataset) " in " code { (plan.source.location) } }),
+                ("To", html! { (plan.target.name) " in " code { (plan.target.location) } }),
+                ("Format", html! { (plan.source.format_names()) ", to Iceberg version " (plan.target.format_version) }),
+                (if plan.source.format.is_opaque() { "Partitions" } else { "Files" }, html! { (shown::number(plan.source.files.len() as u64)) ", " (shown::bytes(plan.source_bytes())) }),
+                ("Work", html! { (counted(batches, "batch", "batches")) " in " (counted(plan.stages.len(), "stage", "stages")) }),
+                ("Strategy", html! { (plan.strategy.kind.as_str()) ": " (plan.strategy.reason) }),
+                ("Undo", html! { (plan.undo) }),
+            ]))
+        }
+        details.on-request {
+            summary { "The same migration in Spark SQL" }
+            pre.script tabindex="0" { code { (highlight::sql(&plan.script)) } }
+        }
     }
 }
 
-/// What changed between two plans.
+/// What changed since the last approval.
 pub(crate) fn changes(difference: &PlanDifference) -> Markup {
-    let PlanDifference { changes, size_before, size_after, script, partitions, .. } = difference;
+    let PlanDifference { size_before, size_after, script, partitions, .. } = difference;
+    let new_notes: Vec<_> =
+        difference.changes.iter().filter(|change| change.part == PlanPart::Note && change.after.is_some()).collect();
     html! {
-        @if difference.is_same() {
-            p.notice.good { "Columns, rules, checks and script are those of plan " code { (difference.before.short()) } ", which was approved." }
-        }
-        (sizes(size_before, size_after))
-        @if !changes.is_empty() {
-            div.scrolls tabindex="0" role="region" aria-label="What changed" { table.changes {
-                thead { tr { th scope="col" { "Part" } th scope="col" { "Name" } th scope="col" { "Before" } th scope="col" { "Now" } } }
-                tbody { @for change in changes { (changed(change)) } }
-            } }
-        }
-        @if partitions.count() > 0 {
-            h3 { "Partitions" }
+        h2 { "Since the last approval" }
+        (diff::lines(&PlanDiff::since(difference), PlanDiff::AS_APPROVED))
+        @if !difference.is_round { (sizes(size_before, size_after)) }
+        @else if size_after.files == 0 { p { "This round copies no rows." } }
+        @else { p { "This round copies " (shown::counted(size_after.files, "source file")) " (" (shown::bytes(size_after.bytes)) ")." } }
+        @if !new_notes.is_empty() { details.on-request {
+            summary { "New notes" }
+            ul { @for note in new_notes { li { (note.name) } } }
+        } }
+        @if partitions.count() > 0 { details.on-request {
+            summary { "Changed partitions" }
             ul { @for (change, name) in partitions.each().take(NAMED_PARTITIONS) { li { code { (name) } " " (change) } } }
             @if partitions.count() > NAMED_PARTITIONS { p { "And " (shown::number((partitions.count() - NAMED_PARTITIONS) as u64)) " more." } }
-        }
-        @if !script.is_empty() {
-            h3 { "Script" }
+        } }
+        @if !script.is_empty() { details.on-request {
+            summary { "Changed lines of the Spark SQL" }
             div.script.diff tabindex="0" role="region" aria-label="Changed lines of the script" {
                 @for (number, part) in script.iter().enumerate() {
                     @if number > 0 { p.gap { "…" } }
                     table { tbody { @for line in part { (script_line(line)) } } }
                 }
             }
-        }
-    }
-}
-
-fn changed(change: &PlanChange) -> Markup {
-    let cell = |value: &Option<String>, label: &str, gone: &str, sign: &str, class| {
-        html! { @match value {
-            Some(value) => { td data-label=(label) class={ "wrap " (class) } { span aria-hidden="true" { (sign) " " } (value) } }
-            None => { td data-label=(label) { (gone) } }
         } }
-    };
-    html! { tr {
-        td data-label="Part" { (change.part.as_str()) }
-        th scope="row" { (change.name) }
-        (cell(&change.before, "Before", "was not there", "−", "del"))
-        (cell(&change.after, "Now", "is gone", "+", "add"))
-    } }
+    }
 }
 
 fn sizes(before: &PlanSize, after: &PlanSize) -> Markup {
@@ -132,7 +136,7 @@ fn sizes(before: &PlanSize, after: &PlanSize) -> Markup {
     let rows = |rows: Option<u64>| rows.map_or_else(|| "unknown".to_owned(), shown::number);
     let all = [
         ("Files", number(before.files), number(after.files)),
-        ("Rows", rows(before.rows), rows(after.rows)),
+        ("Source rows", rows(before.rows), rows(after.rows)),
         ("Size", shown::bytes(before.bytes), shown::bytes(after.bytes)),
         ("Batches", number(before.batches), number(after.batches)),
     ];

@@ -29,11 +29,11 @@ pub(crate) async fn rounds(
     let content = html! {
         @if may_undo { (rollback_form(&visitor, row.id)) }
         @if rounds.is_empty() { p.empty { "No round has changed this table since its first copy." } } @else {
-            p.hint { "Each round is one snapshot. Its new rows were read back and compared with the source's before it was committed." }
+            p.hint { "Each round is one snapshot. Its new rows were read back and compared with the source's before it was published." }
             div.scrolls tabindex="0" role="region" aria-label="Rounds" { table {
                 thead { tr {
                     th scope="col" { "Round" } th scope="col" { "Time" } th scope="col" { "Change" }
-                    th.number scope="col" { "Added" } th.number scope="col" { "Removed" } th.number scope="col" { "Rows" }
+                    th.number scope="col" { "Added" } th.number scope="col" { "Removed" } th.number scope="col" { "Rows afterwards" }
                     th scope="col" { "Checksum" } th scope="col" { "Snapshot" }
                 } }
                 tbody { @for round in &rounds { tr id={ "round-" (round.number) } {
@@ -42,7 +42,7 @@ pub(crate) async fn rounds(
                     td.wrap data-label="Change" { (round.summary) @if let Some(by) = &round.requested_by { " " small { "sync by " (by) } } }
                     td.number data-label="Added" { (shown::number(round.rows_added)) }
                     td.number data-label="Removed" { (shown::number(round.rows_removed)) }
-                    td.number data-label="Rows" { (shown::number(round.rows)) }
+                    td.number data-label="Rows afterwards" { (shown::number(round.rows)) }
                     td data-label="Checksum" { @if round.evidence.found.rows > 0 { code { (round.checksum()) } } }
                     td data-label="Snapshot" { @if let Some(snapshot) = &round.snapshot { code { (snapshot) } } }
                 } } }

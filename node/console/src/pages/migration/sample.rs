@@ -1,15 +1,20 @@
 //! Sample rows before and after the rules. Each row is a column of the table, since tables are wide and samples are short.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
+use skein_ledger::access::Permission;
+use skein_model::ids::MigrationId;
 use skein_model::plan::trial::{RowFate, TrialRow};
+use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::preview;
 use skein_protocol::api::{PreviewColumn, PreviewQuery, RowsPreview};
+use tokio::time::timeout;
 
 use super::Subject;
 use crate::parts::page::{ErrorPage, explained};
@@ -17,6 +22,11 @@ use crate::{Page, Visitor};
 
 /// As many as fit beside each other.
 pub(crate) const SHOWN: PreviewQuery = PreviewQuery { dataset: None, rows: Some(5) };
+/// A page that is about a plan waits this long for its sample.
+const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
+const ROWS_BESIDE_PLAN: u32 = 3;
+/// Longer values, such as hashes, are cut.
+const VALUE_CHARS: usize = 40;
 
 pub(crate) async fn sample(
     State(api): State<Arc<Api>>,
@@ -26,6 +36,22 @@ pub(crate) async fn sample(
     let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     let preview = preview::of_migration(&api.core, &visitor.caller, &name, &SHOWN).await;
     Ok(subject.page(&visitor, "/preview", sample_rows(preview)))
+}
+
+/// The sample beside a plan, for a visitor who may see rows. A slow source must not keep the approver from the plan.
+pub(crate) async fn sample_beside_plan(api: &Api, visitor: &Visitor, id: MigrationId) -> Markup {
+    if !visitor.may(Permission::Decide) && !visitor.may(Permission::Operate) {
+        return html! {};
+    }
+    let name = id.to_string();
+    let query = PreviewQuery { rows: Some(ROWS_BESIDE_PLAN), ..SHOWN };
+    let preview = Box::pin(preview::of_migration(&api.core, &visitor.caller, &name, &query));
+    let why = match timeout(SAMPLE_TIMEOUT, preview).await {
+        Ok(Ok(preview)) => return sample_rows(Ok(preview)),
+        Ok(Err(error)) => error.into_problem().why,
+        Err(_) => "the source is slow to read".to_owned(),
+    };
+    html! { p.hint { "No sample rows are shown: " (why) ". " a href={ "/console/migrations/" (id) "/preview" } { "Read the sample again" } } }
 }
 
 /// The rows, or why there are none.
@@ -56,7 +82,13 @@ pub(crate) fn sample_rows(preview: Result<RowsPreview, ApiError>) -> Markup {
 }
 
 fn cell(row: &TrialRow, column: &PreviewColumn) -> Markup {
-    let value = |value: &Option<String>| html! { @match value { Some(text) => { (text) } None => { em { "null" } } } };
+    let value = |value: &Option<String>| {
+        html! { @match value {
+            Some(text) if text.chars().count() > VALUE_CHARS => { span title=(text) { (shown::shortened(text, VALUE_CHARS)) } }
+            Some(text) => { (text) }
+            None => { em { "null" } }
+        } }
+    };
     let (before, after) =
         (column.before.and_then(|at| row.before.get(at)), column.after.and_then(|at| row.after.get(at)));
     let is_changed = after.is_some_and(|cell| cell.changed);

@@ -12,9 +12,8 @@ pub(super) fn mapping(plan: &Plan) -> Markup {
         plan.target.columns.iter().any(|column| column.origin.source_column() == Some(&source.name))
     };
     let dropped: Vec<&SourceColumn> = plan.source.columns.iter().filter(|source| !is_kept(source)).collect();
-    let changed = plan.target.columns.iter().filter(|column| fate(column).0 != "=").count() + dropped.len();
+    let changed = plan.target.columns.iter().filter(|column| fate(plan, column).0 != "=").count() + dropped.len();
     html! {
-        h2 { "Columns" }
         p { (plan.target.columns.len()) " columns; " (changed) " of them are new, gone or different." }
         div.scrolls tabindex="0" role="region" aria-label="Columns" { table.mapping {
             thead { tr {
@@ -42,7 +41,7 @@ fn mapped(plan: &Plan, column: &TargetColumn) -> Markup {
         Origin::Table => (html! { "the name of the row's table" }, String::new()),
         Origin::Constant { value: None } => (html! { "always null" }, String::new()),
     };
-    let fate = fate(column);
+    let fate = fate(plan, column);
     let class = match fate.0 {
         "=" => None,
         "+" => Some("add"),
@@ -60,9 +59,11 @@ fn sign((sign, colour, words): Fate<'_>) -> Markup {
     html! { span class={ "fate " (colour) } { span aria-hidden="true" { (sign) " " } (words) } }
 }
 
-fn fate(column: &TargetColumn) -> Fate<'_> {
+fn fate<'a>(plan: &Plan, column: &'a TargetColumn) -> Fate<'a> {
+    let is_masked = column.origin.source_column().is_some_and(|name| plan.masking.hides(name));
     let renamed = matches!(&column.origin, Origin::Source { column: from } if *from != column.name);
     match &column.conversion {
+        _ if is_masked && column.data_type.is_primitive() => ("≠", "asks", "masked"),
         Conversion::Add if column.origin.source_column().is_some() => ("≠", "asks", "computed"),
         Conversion::Add => ("+", "good", "new"),
         Conversion::Cast { why } => ("≠", "asks", why),

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use skein_ledger::migration::history::HistoryEvent;
 use skein_ledger::migration::{HistoryItem, Phase};
 use skein_model::ids::{NodeId, Run};
 use skein_model::shown;
@@ -37,20 +38,25 @@ pub(super) fn timeline(detail: &MigrationDetail, names: &NodeNames, now: u64) ->
     }
 }
 
-/// How a run ended.
+/// What a run achieved. A first copy stays the present run until a round begins, so its last entry may be about something else.
 fn ending(run: Run, spans: &[Span], history: &[HistoryItem]) -> String {
     let phase = spans.last().map(|last| last.phase);
+    let mut items = history.iter().filter(|item| item.run == run);
+    if items.clone().any(|item| matches!(item.event(), Some(HistoryEvent::Published { .. }))) {
+        let outcome = if phase == Some(Phase::RolledBack) { "rolled back" } else { "published" };
+        return format!("first copy, {outcome}");
+    }
     // Rounds, verifications and cut-overs all end in one phase.
-    match history.iter().rfind(|item| item.run == run && item.actor == ACTOR) {
-        Some(last) if phase == Some(Phase::Committed) => shown::shortened(&last.what, 100),
-        _ => phase.map_or_else(String::new, |phase| phase.as_str().replace('_', " ")),
+    match items.rfind(|item| item.actor == ACTOR) {
+        Some(last) if phase == Some(Phase::Committed) => shown::shortened(&last.shown(), 100),
+        _ => phase.map(Phase::label).unwrap_or_default().to_owned(),
     }
 }
 
 fn one_run(run: Run, spans: &[Span], history: &[HistoryItem], now: u64) -> Markup {
     let scale = Scale::of(spans, now);
     let stretch = |span: &Span| Stretch {
-        name: format!("{} {}", span.phase.as_str().replace('_', " "), lasted(span, now)),
+        name: format!("{} {}", span.phase.label(), lasted(span, now)),
         from: scale.place(span.from),
         to: scale.place(span.to.unwrap_or(now)),
         kind: look(span.phase).0,
@@ -63,7 +69,7 @@ fn one_run(run: Run, spans: &[Span], history: &[HistoryItem], now: u64) -> Marku
             (chart::track(&format!("Phases of run {run}"), &stretches))
             svg.marks aria-hidden="true" { @for item in &people {
                 circle cx=(format!("{:.2}%", scale.place(item.at_millis) * 100.0)) cy="50%" r="4" {
-                    title { (item.actor) ": " (item.what) }
+                    title { (item.actor) ": " (item.shown()) }
                 }
             } }
             div.scrolls tabindex="0" role="region" aria-label={ "Phases of run " (run) } { table {
@@ -72,7 +78,7 @@ fn one_run(run: Run, spans: &[Span], history: &[HistoryItem], now: u64) -> Marku
                     th scope="row" { (badge(span.phase)) }
                     td data-label="From" { (local_time(span.from)) }
                     td.number data-label="Took" { (lasted(span, now)) @if span.to.is_none() { " so far" } }
-                    td.wrap data-label="What people did in it" { @for item in people.iter().filter(|item| within(span, item.at_millis)) { p { (item.what) " " small { "by " (item.actor) } } } }
+                    td.wrap data-label="What people did in it" { @for item in people.iter().filter(|item| within(span, item.at_millis)) { p { (item.shown()) " " small { "by " (item.actor) } } } }
                 } } }
             } }
         }
@@ -101,7 +107,7 @@ fn by_node(batches: &[BatchRow], names: &NodeNames, now: u64) -> Markup {
     let end = times().map(|(_, _, to)| *to).max().unwrap_or_default();
     let place = |moment: u64| (moment - start) as f64 / (end - start).max(1) as f64;
     let stretch = |(batch, from, to): &(&BatchRow, u64, u64)| Stretch {
-        name: format!("batch {}: {}, {} rows", batch.id, shown::took(to - from), shown::number(batch.rows_in)),
+        name: format!("batch {}: {}, {} rows read", batch.id, shown::took(to - from), shown::number(batch.rows_in)),
         from: place(*from),
         to: place(*to),
         kind: if batch.state == "done" { "good" } else { "runs" },

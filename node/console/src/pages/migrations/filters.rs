@@ -10,12 +10,14 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::Redirect;
 use maud::{Markup, html};
+use skein_ledger::Phase;
 use skein_ledger::views::Audience;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::views;
 use skein_protocol::api::{Facet, FacetName, FacetValue, Facets, Filter, ViewRequest, ViewRow, split_values};
+use skein_protocol::stage::TableStage;
 
 use super::address;
 use crate::Visitor;
@@ -31,8 +33,13 @@ const MAX_VALUES: usize = 60;
 fn named(names: &NodeNames, facet: FacetName, value: &str) -> String {
     match facet {
         FacetName::Owner => names.of_text(value),
-        FacetName::Stage => value.replace('-', " "),
-        FacetName::Phase => value.replace('_', " "),
+        FacetName::Stage => TableStage::ALL
+            .into_iter()
+            .find(|stage| stage.as_str() == value)
+            .map_or_else(|| value.to_owned(), TableStage::name),
+        FacetName::Phase => {
+            Phase::ALL.into_iter().find(|phase| phase.as_str() == value).map_or(value, |phase| phase.label()).to_owned()
+        }
         _ => value.to_owned(),
     }
 }

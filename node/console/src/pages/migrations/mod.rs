@@ -9,7 +9,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::State;
 use maud::{Markup, html};
-use skein_ledger::{Migration, Phase, State as LedgerState};
+use skein_ledger::{Migration, State as LedgerState};
 use skein_model::ids::PolicyName;
 use skein_model::shown;
 use skein_node_api::Api;
@@ -21,13 +21,15 @@ use skein_node_runtime::lifecycle::drift;
 use skein_protocol::api::{
     FacetName, Facets, Filter, ListState, MigrationRow, Page as Rows, Sort, SortKey, split_values,
 };
+use skein_protocol::next_step::OpenFixes;
 
 use super::bulk;
 use crate::live::{About, live};
 use crate::parts::back;
 use crate::parts::form::return_key_sends_nothing;
+use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{ErrorPage, code, counted, encoded, inside, table_badge, time};
+use crate::parts::page::{ErrorPage, code, counted, dated, encoded, inside, table_badge, time};
 use crate::{Page, Visitor};
 
 /// Migrations on a page of the console: a few screens.
@@ -40,6 +42,8 @@ struct Line {
     row: MigrationRow,
     /// Why it stands still.
     why: Option<String>,
+    /// The page of the agent's fix for that.
+    fix: Option<String>,
 }
 
 pub(crate) async fn list(
@@ -55,6 +59,12 @@ pub(crate) async fn list(
     for line in &mut rows.items {
         drift::annotate(&api.core, &mut line.row).await;
     }
+    api.core.ledger.read(|state| {
+        let fixes = OpenFixes::of(state);
+        for line in &mut rows.items {
+            line.fix = state.migration(line.row.id).and_then(|table| fixes.ready_for(table)).map(proposal_address);
+        }
+    });
     let names = NodeNames::read(&api);
     // Where one policy is asked for, the others may change as they like.
     let policy = match split_values(filter.of(FacetName::Policy).unwrap_or_default()).as_slice() {
@@ -79,7 +89,14 @@ fn line(api: &Api, state: &LedgerState, migration: &Migration) -> Line {
         state.outage_of(migration).map(|outage| format!("{}: {}", outage.cause.resource, outage.cause.problem.why));
     let why = migration.problem.as_ref().map(|problem| &problem.why).or(outage.as_ref());
     let why = why.map(|why| shown::shortened(why, PROBLEM_CHARS));
-    Line { row: api.core.poll_times.refresh(migration_row(state, migration)), why }
+    Line { row: api.core.poll_times.refresh(migration_row(state, migration)), why, fix: None }
+}
+
+struct Tab {
+    name: &'static str,
+    state: &'static str,
+    phases: Option<&'static str>,
+    count: u64,
 }
 
 /// All, and those of each state. A phase is a part of a state, so it is left behind.
@@ -89,18 +106,33 @@ fn tabs(filter: &Filter, facets: &Facets) -> Markup {
         let counts = states.into_iter().flat_map(|facet| &facet.values);
         counts.filter(|value| state.is_empty() || value.value == state).map(|value| value.count).sum::<u64>()
     };
-    let name = |state| match state {
-        ListState::Active => "Active",
-        ListState::Attention => "Waiting for people",
-        ListState::Completed => "Completed",
-    };
-    let states = ListState::ALL.map(|state| (state.as_str(), name(state)));
+    let completed = ListState::Completed.as_str();
+    let whole = |name, state: &'static str| Tab { name, state, phases: None, count: count(state) };
+    let tabs = [
+        whole("All", ""),
+        whole("Active", ListState::Active.as_str()),
+        whole("Waiting for people", ListState::Attention.as_str()),
+        // Abandoned work must not read as done.
+        Tab {
+            name: "Done",
+            state: completed,
+            phases: Some("committed,compared"),
+            count: count(completed).saturating_sub(facets.abandoned),
+        },
+        Tab {
+            name: "Cancelled or rolled back",
+            state: completed,
+            phases: Some("cancelled,rolled_back"),
+            count: facets.abandoned,
+        },
+    ];
     let at = filter.of(FacetName::State).unwrap_or_default();
     html! {
-        nav.states aria-label="States" { ul.tabs { @for (state, name) in std::iter::once(("", "All")).chain(states) {
-            @let there = Filter { state: Some(state.to_owned()), phase: None, ..filter.clone() };
-            li { a href=(address(&there, None)) aria-current=[(state == at).then_some("true")] {
-                (name) " " span.count { (shown::number(count(state))) }
+        nav.states aria-label="States" { ul.tabs { @for tab in tabs {
+            @let there = Filter { state: Some(tab.state.to_owned()), phase: tab.phases.map(str::to_owned), ..filter.clone() };
+            @let is_current = tab.state == at && (tab.phases.is_none() || tab.phases == filter.phase.as_deref());
+            li { a href=(address(&there, None)) aria-current=[is_current.then_some("true")] {
+                (tab.name) " " span.count { (shown::number(tab.count)) }
             } }
         } } }
     }
@@ -155,8 +187,8 @@ fn column(filter: &Filter, sort: Sort, name: &str, key: SortKey, most_first: boo
 
 /// One line high, so that a laptop shows twenty. What has no room in it is in a cell's title, and on the migration's page.
 fn row(line: &Line, chooses: bool) -> Markup {
-    let Line { row, why } = line;
-    let from = row.from.map(|from| format!("from {}", from.as_str().replace('_', " ")));
+    let Line { row, why, fix } = line;
+    let from = row.from.map(|from| format!("from {}", from.label()));
     html! {
         tr id={ "m-" (row.id) } {
             @if chooses { td.tick { input id={ "tick-" (row.id) } type="checkbox" name="chosen" value=(row.id) aria-label={ "Tick " (row.dataset) }; } }
@@ -164,19 +196,15 @@ fn row(line: &Line, chooses: bool) -> Markup {
                 a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if *row.present_name() != row.dataset { " " small { "to " (row.target) } }
             }
             td.phase title=[from] { (table_badge(row)) }
-            td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } @else if let Some(missing) = row.missing_rows() { " " small { (missing.summary) } } } @else if let Some(follow) = &row.follow {
-                @if let Some(problem) = &follow.problem { (code(problem.code)) " " } small { (follow.question.as_ref().unwrap_or(&follow.summary)) }
+            td.why title=[why] { @if let Some(fix) = fix { a href=(fix) { "A fix is ready" } " for " } @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } @else if let Some(missing) = row.missing_rows() { " " small { (missing.summary) } } } @else if let Some(follow) = &row.follow {
+                @if let Some(problem) = &follow.problem { (code(problem.code)) " " } small { @match &follow.question { Some(question) => (question), None => (dated(&follow.summary)) } }
             } @else if let Some(old_rules) = &row.old_rules { small { (old_rules) } } }
             td.batches data-label="Batches" { @if row.batches > 0 {
                 progress value=(row.batches_done) max=(row.batches) aria-hidden="true" {} (row.batches_done) "/" (row.batches)
             } }
-            td.number data-label="Rows" { @match (row.follow.as_ref().map(|follow| follow.rows).or(row.rows_planned), row.phase) {
-                (Some(rows), _) => { (shown::number(rows)) }
-                (None, Phase::Committed | Phase::Compared) => { (shown::number(row.rows_in)) }
-                (None, _) => { "unknown" }
-            } }
+            td.number data-label="Rows" { (row.rows_cell()) }
             td.number data-label="Size" { @if row.bytes > 0 { (shown::bytes(row.bytes)) } }
-            td.policy data-label="Policy" title={ (row.policy) " of " (row.team) } { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } }
+            td.policy data-label="Policy" title={ (row.policy) ", team " (row.team) } { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } }
             td.changed { (time(row.changed_at)) }
         }
     }

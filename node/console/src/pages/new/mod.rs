@@ -3,6 +3,7 @@
 //! In: a form that carries the document. Out: the same form with the document changed, checked and planned; at the end the API's
 //! own `apply`. Holds: the steps. Not here: what fields mean in the document (`protocol::policy::Draft`).
 
+mod columns;
 pub(crate) mod mapping;
 mod parts;
 mod preview;
@@ -12,7 +13,6 @@ mod side;
 mod tables;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Extension;
 use axum::body::Bytes;
@@ -23,17 +23,15 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use skein_ledger::access::Permission;
 use skein_ledger::fold::Fold;
-use skein_model::data_plane::InspectRequest;
-use skein_model::ids::{ConnectionName, PolicyName, TableName};
+use skein_model::ids::{PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::{connections, policies};
+use skein_node_api::handlers::{assessments, connections, policies};
 use skein_node_api::request::extract::{Params, reason};
 use skein_node_api::request::visibility::sees_policy;
 use skein_policy::Draft;
 use skein_wire::Format;
-use tokio::time::timeout;
 
 use crate::parts::form::Fields;
 use crate::parts::notice::{Done, Notice};
@@ -46,8 +44,6 @@ use tables::Tables;
 
 /// Where this is in the navigation.
 const AT: &str = "/console/new";
-/// Whoever writes rules is helped by the columns of a table, but does not wait for them longer than this.
-const SAMPLE_WAIT: Duration = Duration::from_secs(3);
 
 /// What the person looks at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,6 +79,8 @@ impl WizardPage {
 pub(crate) struct Begin {
     /// A policy that is changed.
     policy: Option<String>,
+    /// The connection whose last assessment proposes that policy for a wave.
+    assessment: Option<String>,
 }
 
 /// The first page.
@@ -92,14 +90,25 @@ pub(crate) async fn open(
     Params(begin): Params<Begin>,
 ) -> Page {
     let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
-    let sheet = match begin.policy {
-        Some(name) => {
-            Sheet::new(document(&api, &visitor, &PolicyName(name)).map_err(|error| ErrorPage::new(&visitor, error))?)
-        }
-        None => Sheet::new(begun(&api, &visitor).write()),
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let (step, text) = match (begin.policy.map(PolicyName), begin.assessment) {
+        (Some(name), Some(connection)) => (WizardPage::Rules, wave(&api, &visitor, &connection, &name).map_err(oops)?),
+        (Some(name), None) => (WizardPage::Tables, document(&api, &visitor, &name).map_err(oops)?),
+        (None, _) => (WizardPage::Tables, begun(&api, &visitor).write()),
     };
     let form = Turn { api: &api, visitor: &visitor, fields: Fields::default() };
-    form.page(WizardPage::Tables, sheet, None).await
+    form.page(step, Sheet::new(text), None).await
+}
+
+/// The document of a wave's policy. Once it is applied, the proposed one would drop the rules that were added to it.
+fn wave(api: &Api, visitor: &Visitor, connection: &str, name: &PolicyName) -> Result<String, ApiError> {
+    let assessment = assessments::result(api, &visitor.caller, connection)?;
+    let proposed = assessment.waves.iter().flat_map(|wave| &wave.policies).find(|policy| policy.name == name.0);
+    let is_applied = api.core.ledger.read(|state| state.policies().contains_key(name));
+    match proposed {
+        Some(policy) if !is_applied => Ok(policy.document.clone()),
+        _ => document(api, visitor, name),
+    }
 }
 
 /// A document that says what is known already.
@@ -125,7 +134,7 @@ fn begun(api: &Api, visitor: &Visitor) -> Draft {
 }
 
 /// The document of an applied policy, without what is meant anyway.
-fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, ApiError> {
+pub(super) fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, ApiError> {
     let rights = &visitor.caller.rights;
     let found = api.core.ledger.read(|state| {
         let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
@@ -178,7 +187,9 @@ impl Turn<'_> {
         let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
         let shown = Sheet::new(self.fields.one("document").replace("\r\n", "\n"));
         tables.choose(sheet, &self.fields, &tables::selection(&shown).unwrap_or_default());
-        if let Some(first) = tables.first(sheet).filter(|_| sheet.shown("metadata.name").is_empty()) {
+        if let Some(first) =
+            tables.selected(sheet).into_iter().next().filter(|_| sheet.shown("metadata.name").is_empty())
+        {
             let name = self.free_name(&first);
             sheet.change(|draft| draft.set("metadata.name", &name));
         }
@@ -354,24 +365,10 @@ impl Turn<'_> {
 
     async fn known(&self, sheet: &Sheet) -> Known {
         let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
-        let sample = tables.first(sheet);
+        let selected = tables.selected(sheet);
         let teams = self.visitor.caller.rights.teams.as_ref().map(|teams| teams.iter().cloned().collect());
-        let mut known =
-            Known { connections: connections::rows(&self.api.core.config), teams, sample, columns: Vec::new() };
-        let Some(dataset) = known.sample.clone() else { return known };
-        let request = InspectRequest {
-            connection: ConnectionName(sheet.shown("spec.source.connection")),
-            target_connection: ConnectionName(sheet.shown("spec.target.connection")),
-            target: dataset.clone(),
-            reading: sheet.reading_of(&dataset),
-            dataset,
-            scope: Default::default(),
-        };
-        // Without them one writes names by heart; that is no reason to show no form.
-        if let Ok(Ok(inspection)) = timeout(SAMPLE_WAIT, self.api.core.act(|plane| plane.inspect(request))).await {
-            known.columns = inspection.columns;
-        }
-        known
+        let columns = columns::of_tables(self.api, sheet, &selected).await;
+        Known { connections: connections::rows(&self.api.core.config), teams, selected, columns }
     }
 }
 

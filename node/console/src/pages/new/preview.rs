@@ -2,6 +2,7 @@
 //!
 //! What was found so far travels with the form. Nothing is recorded.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,14 +18,16 @@ use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::plans::{Planning, add};
 use skein_policy::Policy;
-use skein_protocol::api::{PlanTotals, PlannedDataset};
+use skein_protocol::api::{DiffGroup, PlanDiff, PlanTotals, PlannedDataset};
+use skein_protocol::readiness::StoredTimes;
 
 use super::sheet::Sheet;
 use crate::Visitor;
 use crate::pages::approvals::who_approves;
 use crate::pages::migration;
+use crate::parts::diff;
 use crate::parts::form::Fields;
-use crate::parts::page::{explained, facts, warnings};
+use crate::parts::page::{explained, facts, prose, warnings};
 
 /// One request plans for about so long: a page that comes later feels stuck.
 const LONGEST: Duration = Duration::from_secs(2);
@@ -38,6 +41,8 @@ const SHOWN: usize = 12;
 const MAX_KINDS: usize = 30;
 /// Datasets that are named of each kind.
 const NAMED: usize = 5;
+/// The diffs travel with the form, whose size is limited.
+const MAX_DIFF_BYTES: usize = 32 << 10;
 
 /// What was found so far.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
@@ -53,6 +58,12 @@ pub(super) struct Found {
     lines: Vec<Line>,
     #[serde(default)]
     warnings: Vec<String>,
+    /// The largest groups of tables with the same diff.
+    #[serde(default)]
+    diffs: Vec<DiffGroup>,
+    /// Settings to make before the first copy.
+    #[serde(default)]
+    advice: BTreeSet<String>,
 }
 
 /// Datasets that are refused for the same reason.
@@ -90,6 +101,7 @@ impl Found {
         add(&mut self.totals, &planned);
         let (dataset, target, size) = match planned.planned {
             Planned::Ready(plan) => {
+                self.diffs.push(DiffGroup::of_plan(&plan, planned.diff.as_ref()));
                 let size = (plan.source_rows(), plan.source_bytes());
                 (plan.source.dataset, Some(plan.target.name), Some(size))
             }
@@ -104,6 +116,23 @@ impl Found {
             self.lines.push(Line { dataset: dataset.clone(), target, size });
         }
         self.last = Some(dataset);
+    }
+
+    /// Groups the diffs, and keeps as many groups as fit into the form.
+    fn gather_diffs(&mut self) {
+        let mut room = MAX_DIFF_BYTES;
+        for mut group in DiffGroup::gather(std::mem::take(&mut self.diffs)) {
+            group.names.truncate(diff::NAMED_TABLES);
+            if let Some(left) = room.checked_sub(serde_json::json!(group).to_string().len()) {
+                room = left;
+                self.diffs.push(group);
+            }
+        }
+    }
+
+    /// The planned tables whose diffs did not fit.
+    fn without_diff(&self) -> u64 {
+        self.diffs.iter().fold(u64::from(self.totals.ready), |left, group| left.saturating_sub(group.tables))
     }
 
     fn refuse(&mut self, dataset: &TableName, problem: Problem) {
@@ -138,15 +167,24 @@ pub(super) async fn advance(
     (found.totals.settled, found.totals.unchanged) = (planning.settled, planning.unchanged);
     let left = planning.open.iter().filter(|(dataset, _)| found.last.as_ref().is_none_or(|last| dataset > last));
     let left: Vec<_> = left.cloned().collect();
+    let source = api.core.config.connections.get(&policy.spec.source.connection);
     let clock = &api.core.env.clock;
     let until = clock.monotonic() + LONGEST;
     for part in left[..left.len().min(MOST)].chunks(AT_ONCE) {
         let plans: Vec<PlannedDataset> = planning.plans(part.to_vec()).collect().await;
-        plans.into_iter().for_each(|planned| found.note(planned));
+        for planned in plans {
+            if let Planned::Ready(plan) = &planned.planned
+                && plan.comparison.is_none()
+            {
+                found.advice.extend(StoredTimes::of(plan).advice(policy, source, &plan.source.dataset));
+            }
+            found.note(planned);
+        }
         if clock.monotonic() >= until {
             break;
         }
     }
+    found.gather_diffs();
     Ok(found)
 }
 
@@ -174,7 +212,7 @@ pub(super) async fn sample(api: &Api, visitor: &Visitor, policy: &Policy, datase
 /// The sample rows and the plan of one dataset.
 pub(super) async fn look(api: &Arc<Api>, visitor: &Visitor, policy: &Policy, name: &str) -> Result<Markup, ApiError> {
     let plan = plan_of(&Planning::of(&api.core, &visitor.caller, policy.clone()).await?, name).await?;
-    Ok(html! { (sample(api, visitor, policy, name.trim().parse().ok()).await) (plan) })
+    Ok(html! { (plan) (sample(api, visitor, policy, name.trim().parse().ok()).await) })
 }
 
 /// The plan of one of the datasets that there is something to plan for.
@@ -188,7 +226,7 @@ pub(super) async fn plan_of(planning: &Planning, name: &str) -> Result<Markup, A
     Ok(html! {
         h2 { "Plan of " (wanted.0) }
         @match planned {
-            Some(Planned::Ready(plan)) => { (migration::whole(&plan)) }
+            Some(Planned::Ready(plan)) => { (migration::whole(&plan, html! {})) }
             Some(Planned::Refused(refusal)) => { @for problem in &refusal.problems { (explained(problem)) } }
             None => {}
         }
@@ -221,16 +259,21 @@ pub(super) fn progress(found: &Found, slots: u32) -> Markup {
             ("Cannot", html! { @if totals.refused > 0 { strong { "✕ " (number(totals.refused)) } } @else { "none" } }),
             ("Published already", number(totals.settled)),
             ("Stay as they are", html! { (number(totals.unchanged)) @if totals.unchanged > 0 { " " small { "nothing changes for them" } } }),
-            ("Rows", html! { @if totals.uncounted == 0 { (shown::number(totals.rows)) } @else { (shown::rows_but(totals.rows, totals.uncounted)) } }),
+            ("Source rows", html! { @if totals.uncounted == 0 { (shown::number(totals.rows)) } @else { (shown::rows_but(totals.rows, totals.uncounted)) } }),
             ("Size", html! { (shown::bytes(totals.bytes)) }),
             ("Estimated time", html! { (shown::seconds(time)) " " small { "with the fleet's " (slots) " slots" } }),
         ]))
         @for kind in &found.problems {
             (explained(&kind.first))
-            p.hint { "So with " (shown::number(u64::from(kind.count))) " of them: "
+            p.hint { "This affects " (shown::counted(kind.count.into(), "table")) ": "
                 @for (place, name) in kind.datasets.iter().enumerate() { @if place > 0 { ", " } (name) }
                 @if kind.count as usize > kind.datasets.len() { ", …" }
             }
+        }
+        (diff::grouped(found.diffs.iter().cloned(), PlanDiff::UNCHANGED))
+        @for advice in &found.advice { p.notice { (prose(advice)) } }
+        @if found.without_diff() > 0 {
+            p.hint { "The changes and omissions of " (shown::counted(found.without_diff(), "more table")) " are not shown here. " code { "skein plan" } " lists all of them." }
         }
     }
 }
@@ -250,13 +293,13 @@ pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup) -> 
         section.card {
             h2 { "Plans to review" }
             div.scrolls tabindex="0" role="region" aria-label="Plans" { table {
-                thead { tr { th scope="col" { "Table" } th scope="col" { "Plan" } th scope="col" { "Becomes" } th.number scope="col" { "Rows" } th.number scope="col" { "Size" } } }
+                thead { tr { th scope="col" { "Table" } th scope="col" { "Plan" } th scope="col" { "Becomes" } th.number scope="col" { "Source rows" } th.number scope="col" { "Size" } } }
                 tbody { @for line in &found.lines { tr {
                     th scope="row" { (line.dataset) }
                     td data-label="Plan" { (opener(&line.dataset)) }
                     td data-label="Becomes" { @if let Some(target) = &line.target { (target) } }
                     @match line.size {
-                        Some((rows, bytes)) => { td.number data-label="Rows" { (rows.map_or_else(|| "unknown".to_owned(), shown::number)) } td.number data-label="Size" { (shown::bytes(bytes)) } }
+                        Some((rows, bytes)) => { td.number data-label="Source rows" { (rows.map_or_else(|| "unknown".to_owned(), shown::number)) } td.number data-label="Size" { (shown::bytes(bytes)) } }
                         None => { td colspan="2" { "✕ refused" } }
                     }
                 } } }

@@ -1,6 +1,6 @@
 //! The second step: what happens to the tables on their way. What is seldom needed is folded, and open where something is said.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 use skein_model::ids::TableName;
@@ -43,17 +43,18 @@ pub(super) struct Known {
     pub(super) connections: Vec<ConnectionRow>,
     /// The teams for which the person may apply policies; none: any.
     pub(super) teams: Option<Vec<String>>,
-    /// One of the selected tables.
-    pub(super) sample: Option<TableName>,
-    /// Its columns, where they could be had soon.
-    pub(super) columns: Vec<SourceColumn>,
+    /// The selected tables. Examples use the first.
+    pub(super) selected: Vec<TableName>,
+    /// The columns of those that could be inspected in time.
+    pub(super) columns: BTreeMap<TableName, Vec<SourceColumn>>,
 }
 
 pub(super) fn step(sheet: &Sheet, known: &Known, sample: Markup) -> Markup {
+    let suggested: BTreeMap<_, _> = known.columns.values().flatten().map(|column| (&column.name, column)).collect();
     html! {
-        @if let Some(sample) = &known.sample { input type="hidden" name="sample" value=(sample); }
+        @if let Some(sample) = known.selected.first() { input type="hidden" name="sample" value=(sample); }
         datalist #types { @for name in TYPES { option value=(name) {} } }
-        datalist #columns { @for column in &known.columns { option value=(column.name) { (column.data_type) } } }
+        datalist #columns { @for column in suggested.values() { option value=(column.name) { (column.data_type) } } }
         datalist #teams { @for team in known.teams.iter().flatten() { option value=(team) {} } }
         div.stack hx-post="/console/new" hx-target="#side" hx-trigger="input delay:400ms, change delay:100ms" hx-sync="this:replace" {
             (name(sheet, known))
@@ -108,7 +109,7 @@ fn target(sheet: &Sheet, known: &Known) -> Markup {
                 (select(sheet, "spec.target.connection", "Connection", &words))
                 div {
                     (text(sheet, "spec.target.name", "Names of the new tables", hint("{database} and {table} stand for the old names.")))
-                    p.hint #example { (example(sheet, known.sample.as_ref())) }
+                    p.hint #example { (example(sheet, known.selected.first())) }
                 }
             }
             (select(sheet, list, "Partitioned", &fields))
@@ -177,11 +178,13 @@ fn combined(sheet: &Sheet) -> Markup {
 fn columns(sheet: &Sheet, known: &Known) -> Markup {
     let lists = rule_forms().iter().map(|rule| (format!("spec.schema.{}", rule.key), rule.title));
     let content = html! {
-        @if let Some(sample) = known.sample.as_ref().filter(|_| !known.columns.is_empty()) {
-            details { summary { "Columns of " (sample) }
-                ul.chips { @for column in &known.columns { li.chip { code { (column.name) } small { (column.data_type) } } } }
+        @if !known.columns.is_empty() { details {
+            summary { "Columns of " @if known.columns.len() < known.selected.len() { (known.columns.len()) " of " } "the selected tables" }
+            @for (table, columns) in &known.columns {
+                p.hint { "Columns of " (table) }
+                ul.chips { @for column in columns { li.chip { code { (column.name) } small { (column.data_type) } } } }
             }
-        }
+        } }
         @for (list, title) in lists {
             fieldset { legend { (title) }
                 div id={ "rows-" (id(&list)) } { @for index in 0..=sheet.len(&list) { (row(sheet, &list, index)) } }

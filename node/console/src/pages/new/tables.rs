@@ -89,10 +89,9 @@ impl Tables {
         });
     }
 
-    /// The first table that is selected: what examples are made of.
-    pub(super) fn first(&self, sheet: &Sheet) -> Option<TableName> {
-        let selected = selection(sheet)?.of(self.names());
-        self.names().iter().zip(selected).find(|(_, selected)| *selected).map(|(name, _)| name.clone())
+    pub(super) fn selected(&self, sheet: &Sheet) -> Vec<TableName> {
+        let selected = selection(sheet).unwrap_or_default().of(self.names());
+        self.names().iter().zip(selected).filter(|(_, selected)| *selected).map(|(name, _)| name.clone()).collect()
     }
 }
 

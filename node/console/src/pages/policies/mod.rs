@@ -18,9 +18,11 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{GenerationRow, Page as Rows, PolicyDetail, PolicyFilter, PolicyRow};
 
 use crate::live::{About, live};
-use crate::parts::page::{ErrorPage, badge, encoded, facts, inside, time};
+use crate::parts::confirm::ask_for_comment;
+use crate::parts::page::{ErrorPage, badge, encoded, facts, inside, stage_badge, time};
 use crate::parts::{back, chart, highlight};
 use crate::{Page, Visitor};
+use next::StageCounts;
 
 /// Where policies stand in the navigation.
 const AT: &str = "/console/policies";
@@ -96,7 +98,7 @@ fn far(row: &PolicyRow) -> Markup {
     let done: u32 = row.phases.iter().filter(|(phase, _)| phase.is_success()).map(|(_, count)| count).sum();
     html! {
         (chart::stacked(&format!("Migrations of {}", row.name), &parts))
-        small { (shown::number(u64::from(done))) " of " (shown::number(u64::from(all))) " committed" (troubles(row)) }
+        small { (shown::number(u64::from(done))) " of " (shown::number(u64::from(all))) @if row.phases.contains_key(&Phase::Compared) { " compared" } @else { " published" } (troubles(row)) }
     }
 }
 
@@ -119,14 +121,15 @@ pub(crate) async fn show(
     Path(name): Path<String>,
 ) -> Page {
     let detail = policies::detail(&api.core, &visitor.caller.rights, &PolicyName(name));
-    let PolicyDetail { row, generations, document } = detail.map_err(|error| ErrorPage::new(&visitor, error))?;
-    let next = next::card(&api, &visitor, &row).map_err(|problem| ErrorPage::new(&visitor, problem.into()))?;
-    // What has no YAML form is shown as it is.
-    let document = serde_yaml_ng::to_string(&document).unwrap_or_else(|_| document.to_string());
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let PolicyDetail { row, generations, next: step, .. } = detail.map_err(oops)?;
+    let stages = StageCounts::of(&api, &row.name);
+    let next = next::card(&api, &visitor, &row, step.as_ref(), &stages).map_err(|problem| oops(problem.into()))?;
+    let document = super::new::document(&api, &visitor, &row.name).map_err(oops)?;
     let content = html! {
         (next)
         div.columns {
-            section.card { (migrations(&row)) (finish(&visitor, &row)) }
+            section.card { (migrations(&row, &stages)) @if stages.before_cutover() > 0 { (finish(&visitor, &row)) } }
             section.card {
                 h2 { "About" }
                 (summary(&row))
@@ -159,15 +162,30 @@ fn summary(row: &PolicyRow) -> Markup {
     ])
 }
 
-fn migrations(row: &PolicyRow) -> Markup {
-    let (parts, of) = (chart::of_phases(&row.phases), format!("/console/migrations?policy={}", encoded(&row.name.0)));
+fn migrations(row: &PolicyRow, stages: &StageCounts) -> Markup {
+    let of = format!("/console/migrations?policy={}", encoded(&row.name.0));
+    let mut phases = row.phases.clone();
+    phases.remove(&Phase::Committed);
+    let sound = stages.sound.iter().rev();
+    let mut parts: Vec<chart::Part> =
+        sound.map(|(stage, count)| chart::Part { name: stage.name(), value: *count, kind: stage.as_str() }).collect();
+    parts.push(chart::Part { name: "rows missing".to_owned(), value: stages.lacking_rows, kind: "bad" });
+    parts.extend(chart::of_phases(&phases));
     html! {
-        h2 { "Migrations" }
-        @if parts.is_empty() { p { "It has none." } } @else {
+        h2 { "Tables" }
+        @if row.phases.is_empty() { p { "It has none." } } @else {
             (chart::stacked("Migrations by phase", &parts))
-            ul.phases.below { @for (phase, count) in &row.phases {
-                li { a href=(listed(row, *phase)) { (badge(*phase)) " " (shown::number(u64::from(*count))) } }
-            } }
+            ul.phases.below {
+                @for (stage, count) in stages.sound.iter().rev() {
+                    li { a href={ (listed(row, Phase::Committed)) "&stage=" (stage.as_str()) } { (stage_badge(*stage)) " " (shown::number(*count)) } }
+                }
+                @if stages.lacking_rows > 0 {
+                    li { a href={ (of) "&state=attention" } { span.badge.bad { "rows missing" } " " (shown::number(stages.lacking_rows)) } }
+                }
+                @for (phase, count) in &phases {
+                    li { a href=(listed(row, *phase)) { (badge(*phase)) " " (shown::number(u64::from(*count))) } }
+                }
+            }
             p { a href=(of) { "All of them in a list" } }
         }
     }
@@ -175,11 +193,12 @@ fn migrations(row: &PolicyRow) -> Markup {
 
 /// The buttons that verify and cut over all of its tables.
 fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
-    html! { @if row.phases.contains_key(&Phase::Committed) && visitor.may_in(&row.owner, Permission::Operate) {
+    html! { @if visitor.may_in(&row.owner, Permission::Operate) {
         form.row method="post" action="/console/act" {
             input type="hidden" name="csrf" value=(visitor.csrf);
             input type="hidden" name="policy" value=(row.name);
             (back::field(&format!("{AT}/{}", encoded(&row.name.0))))
+            (ask_for_comment())
             button type="submit" name="verb" value="verify" { "Verify all" }
             button type="submit" name="verb" value="cutover" { "Cut over all" }
         }

@@ -1,89 +1,117 @@
-//! What happens next with a policy's migrations, and who must do something for it. Submit leads here.
+//! A policy's next step, above the whole way from its plans to the retirement of its old tables. Submit leads here.
+
+use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use skein_ledger::Phase;
+use skein_model::ids::PolicyName;
 use skein_model::problem::Problem;
 use skein_node_api::Api;
 use skein_node_api::handlers::migrations::actions::check_decision;
 use skein_node_api::handlers::migrations::approvals;
-use skein_protocol::api::PolicyRow;
+use skein_policy::Approval;
+use skein_protocol::api::{NextStep, PolicyRow};
+use skein_protocol::stage::{PolicyScans, TableStage};
 
-use super::listed;
 use crate::Visitor;
 use crate::pages::approvals::who_approves;
-use crate::parts::page::{badge, counted, encoded};
+use crate::parts::next_step::NextPanel;
+use crate::parts::page::{counted, encoded};
 use crate::parts::steps::{Progress, Step, steps};
-use crate::place;
 
-/// The phases of each step.
-const PHASES: [&[Phase]; 4] = [
-    &[Phase::Queued, Phase::Preparation],
-    &[Phase::Approval],
-    &[Phase::Ready, Phase::Execution, Phase::Validation],
-    &[Phase::Commit],
-];
-
-/// Nothing where all migrations have ended.
-pub(super) fn card(api: &Api, visitor: &Visitor, row: &PolicyRow) -> Result<Markup, Problem> {
-    let count = |phase: &Phase| u64::from(row.phases.get(phase).copied().unwrap_or_default());
-    let counts = PHASES.map(|phases| phases.iter().map(count).sum::<u64>());
-    let stopped = html! { @for (phase, words) in [(Phase::Quarantined, "failed permanently"), (Phase::Paused, "paused")] {
-        @if count(&phase) > 0 {
-            p { (badge(phase)) " " (counted(count(&phase), "migration", "migrations")) " " (words) ". " a href=(listed(row, phase)) { "See why" } }
-        }
-    } };
-    let moving = counts.iter().any(|count| *count > 0);
-    if !moving && stopped.0.is_empty() {
-        return Ok(html! {});
-    }
-    let steps = if moving {
-        steps(&remaining(api, visitor, row, counts)?)
-    } else {
-        html! {}
-    };
-    Ok(html! { section.card.next-steps aria-labelledby="next" { h2 #next { "What happens next" } (stopped) (steps) } })
+/// The tables of a policy by their stages, which say more than the phase of a published table.
+#[derive(Debug, Default)]
+pub(super) struct StageCounts {
+    /// Tables that are published, complete and not stopped.
+    pub(super) sound: BTreeMap<TableStage, u64>,
+    /// Tables that would be sound but for late writes.
+    pub(super) lacking_rows: u64,
+    /// All tables, except for comparisons and abandoned migrations.
+    all: BTreeMap<TableStage, u64>,
+    /// Tables that stopped before their publication, by the phase in which they stopped.
+    stuck: BTreeMap<Phase, u32>,
 }
 
-fn remaining(api: &Api, visitor: &Visitor, row: &PolicyRow, counts: [u64; 4]) -> Result<Vec<Step>, Problem> {
+impl StageCounts {
+    pub(super) fn of(api: &Api, policy: &PolicyName) -> Self {
+        api.core.ledger.read(|state| {
+            let scans = PolicyScans::of(state, policy);
+            let ids = state.policies().get(policy).into_iter().flat_map(|record| &record.migrations);
+            let mut counts = Self::default();
+            for table in ids.filter_map(|id| state.migration(*id)).filter(|table| table.phase != Phase::RolledBack) {
+                let Some(stage) = scans.stage(table) else { continue };
+                *counts.all.entry(stage).or_default() += 1;
+                match table.as_published().phase {
+                    Phase::Committed if table.lacks_rows() => counts.lacking_rows += 1,
+                    Phase::Committed => *counts.sound.entry(stage).or_default() += 1,
+                    Phase::Paused | Phase::Quarantined if stage == TableStage::Planned => {
+                        *counts.stuck.entry(table.from.unwrap_or(Phase::Preparation)).or_default() += 1;
+                    }
+                    _ => {}
+                }
+            }
+            counts
+        })
+    }
+
+    /// Tables that are published and not cut over yet.
+    pub(super) fn before_cutover(&self) -> u64 {
+        self.all.range(TableStage::Copied..TableStage::HandedOver).map(|(_, count)| count).sum()
+    }
+}
+
+pub(super) fn card(
+    api: &Api,
+    visitor: &Visitor,
+    row: &PolicyRow,
+    next: Option<&NextStep>,
+    stages: &StageCounts,
+) -> Result<Markup, Problem> {
     let (rule, decides) = api.core.ledger.read(|state| {
         let Some(record) = state.policies().get(&row.name) else { return Ok::<_, Problem>(Default::default()) };
         let rule = approvals::rule(record)?;
         Ok((rule, check_decision(&visitor.caller, record, rule, "approval of a plan").is_ok()))
     })?;
-    let [planning, waiting, copying, publishing] = counts;
-    let now = |count, one, many| html! { @if count > 0 { strong { (counted(count, one, many)) ". " } } };
-    let plans = format!("{}?policy={}", place::APPROVALS, encoded(&row.name.0));
-    let mine = decides && !(rule.not_by_submitter && row.applied_by == visitor.caller.name);
-    let texts = [
+    let may_approve = decides && !(rule.not_by_submitter && row.applied_by == visitor.caller.name);
+    let here = format!("{}/{}", super::AT, encoded(&row.name.0));
+    let next = next.map(|step| NextPanel { visitor, step, team: &row.owner, here: &here, may_approve });
+    Ok(html! { @if next.is_some() || !stages.all.is_empty() { section.card.next-steps aria-labelledby="next" {
+        h2 #next { "What happens next" }
+        @if let Some(next) = next { (next.render()) }
+        @if !stages.all.is_empty() { (steps(&journey(row, rule, stages))) }
+    } } })
+}
+
+fn journey(row: &PolicyRow, rule: Approval, stages: &StageCounts) -> Vec<Step> {
+    let in_phases = |phases: &[Phase]| {
+        let counts = phases.iter().flat_map(|phase| [row.phases.get(phase), stages.stuck.get(phase)]);
+        u64::from(counts.flatten().sum::<u32>())
+    };
+    let copying = in_phases(&[Phase::Ready, Phase::Execution, Phase::Validation, Phase::Commit]);
+    let cut_over = stages.all.get(&TableStage::HandedOver).copied().unwrap_or_default();
+    let approvers = who_approves(rule, &row.owner, Some(&row.applied_by));
+    let all = [
+        ("Plan", in_phases(&[Phase::Queued, Phase::Preparation]), "Skein inspects each table and writes its plan."),
+        ("Approve", in_phases(&[Phase::Approval]), approvers.as_str()),
+        ("Copy and publish", copying, "Rows are copied and checked before readers see the table."),
         (
-            "Plan",
-            html! { (now(planning, "table is being planned", "tables are being planned")) "Skein inspects each table and writes its plan." },
+            "Cut over",
+            stages.before_cutover(),
+            "Your jobs stop, Skein copies the last changes, and the jobs move to the new tables.",
         ),
-        (
-            "Approve",
-            html! {
-                (now(waiting, "plan waits", "plans wait")) (who_approves(rule, &row.owner, Some(&row.applied_by)))
-                @if waiting > 0 {
-                    a.button.primary[mine] href={ (plans) "&mine=" (mine) } { @if mine { "Review the plans" } @else { "See the waiting plans" } }
-                }
-            },
-        ),
-        (
-            "Copy and check",
-            html! { (now(copying, "table is under way", "tables are under way")) "Rows are copied, read back and compared. Readers see nothing yet." },
-        ),
-        (
-            "Publish",
-            html! { (now(publishing, "table is being published", "tables are being published")) "Each table appears in the catalog at once, and can be rolled back." },
-        ),
+        ("Retire", cut_over, "After a probation, each table's Retirement tab says how to remove its old data."),
     ];
-    let step = |(place, (title, text)): (usize, (&'static str, Markup))| {
-        let progress = match counts[place] {
-            0 if counts[..place].iter().all(|count| *count == 0) => Progress::Done,
+    let first_open = all.iter().position(|(_, tables, _)| *tables > 0).unwrap_or(all.len());
+    let mut journey = Vec::new();
+    for (place, (title, tables, about)) in all.into_iter().enumerate() {
+        let progress = match tables {
+            0 if place < first_open => Progress::Done,
             0 => Progress::Later,
             _ => Progress::Now,
         };
-        Step { title, progress, text }
-    };
-    Ok(texts.into_iter().enumerate().map(step).collect())
+        let text =
+            html! { @if tables > 0 { strong { (counted(tables, "table is", "tables are")) " here. " } } (about) };
+        journey.push(Step { title, progress, text });
+    }
+    journey
 }

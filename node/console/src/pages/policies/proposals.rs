@@ -22,11 +22,11 @@ use skein_protocol::api::{
 use crate::pages::migration::sample_rows;
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::highlight;
-use crate::parts::page::{ErrorPage, counted, encoded, explained, facts, inside, time};
+use crate::parts::page::{ErrorPage, counted, encoded, explained, facts, inside, prose, time};
 use crate::session::check_form;
-use crate::{Page, Visitor};
+use crate::{Page, Visitor, place};
 
-const AT: &str = "/console/proposals";
+const AT: &str = place::PROPOSALS;
 const LISTED: usize = 200;
 const NAMED_TABLES: usize = 30;
 
@@ -158,7 +158,7 @@ pub(crate) async fn show(
 }
 
 fn lines(title: &str, lines: &[String]) -> Markup {
-    html! { @if !lines.is_empty() { section.card { h2 { (title) } ul { @for line in lines { li { (line) } } } } } }
+    html! { @if !lines.is_empty() { section.card { h2 { (title) } ul { @for line in lines { li { (prose(line)) } } } } } }
 }
 
 fn diff(text: &str) -> Markup {
@@ -194,7 +194,7 @@ fn whole(
     html! {
         section.card { p.verdict { (badge(row.effect)) " " (row.summary) } (facts(about))
             @if let Some(problem) = &body.problem { p { "The problem: " (crate::parts::page::code(problem.code)) " " (problem.what) ": " (problem.why) } }
-            @if let Some(next) = &body.next { p.next { strong { (next) } } }
+            @if let Some(next) = &body.next { p.next { strong { (prose(next)) } } }
         }
         @if let Some(problem) = &trouble { (explained(problem)) }
         (lines("Please confirm", &body.doubts))

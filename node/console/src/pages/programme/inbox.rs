@@ -10,10 +10,11 @@ use skein_node_api::handlers::migrations::programme;
 use skein_protocol::programme::{InboxItem, InboxKind};
 
 use crate::live::{About, live};
-use crate::parts::page::{code, encoded, inside, time};
+use crate::parts::next_step::fix_address;
+use crate::parts::page::{code, encoded, inside, prose, time};
 use crate::{Visitor, place};
 
-pub(crate) const AT: &str = "/console/inbox";
+pub(crate) const AT: &str = place::INBOX;
 
 pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Markup {
     let (mine, others): (Vec<_>, Vec<_>) =
@@ -45,19 +46,23 @@ pub(super) fn line(item: &InboxItem) -> Markup {
         (Some(number), _) => format!("/console/cutovers/{number}"),
         (_, InboxKind::Proposal) => format!("/console/proposals?{}", item.query),
         (_, InboxKind::Approval) if item.is_mine => format!("{}?policy={}", place::APPROVALS, encoded(&item.policy.0)),
+        (_, InboxKind::Retirement) => format!("/console/policies/{}", encoded(&item.policy.0)),
         _ => format!("/console/migrations?{}", item.query),
     };
     let tab = if item.kind == InboxKind::Writers { "/consumers" } else { "" };
     html! { li {
         span.badge.(tone) { (label) }
-        p { a href=(address) { (item.summary) } " " small { (item.policy) " of " (item.team) ", " (time(item.since)) } }
+        p { a href=(address) { (item.summary) } " " small { "policy " (item.policy) ", team " (item.team) ", " (time(item.since)) } }
         @if let Some(example) = item.example.as_ref().filter(|_| !matches!(item.kind, InboxKind::Approval | InboxKind::Cutover)) {
             div.reason {
                 @if let Some(problem) = item.code { (code(problem)) " " }
                 @if item.tables > 1 { "such as " }
                 a href={ "/console/migrations/" (example.id) (tab) } { (example.dataset) }
-                @if let Some(why) = &example.why { ": " (why) }
+                @if let Some(why) = &example.why { ": " (prose(why)) }
             }
         }
+        @if let Some(fix) = fix_address(item.next.as_ref()) { @if item.kind != InboxKind::Proposal {
+            div.reason { a href=(fix) { "A fix is ready" } }
+        } }
     } }
 }

@@ -15,6 +15,7 @@ use skein_protocol::programme::{GridCell, ProgrammeGroup, ProgrammeOverview, Sta
 use skein_protocol::stage::TableStage;
 
 use super::fleet::{attention, welcome};
+use super::lifecycle::cutovers;
 use crate::Visitor;
 use crate::live::{About, live};
 use crate::parts::page::{counted, inside, local_time, time};
@@ -26,13 +27,15 @@ pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extens
         (alarms)
         (attention::open_connections(&api, &visitor.caller.rights))
         @if overview.grid.is_empty() { (welcome::welcome(&api, &visitor)) } @else {
-            dl.tiles.stages { (assessed_tile(&overview)) @for total in &overview.all.stages { (tile(total)) } }
+            (scope(&overview))
+            dl.tiles.stages { @for total in &overview.all.stages { (tile(total)) } (rows_tile(&overview)) }
+            (cutovers::under_way(&api, &visitor))
             @if !overview.blockers.is_empty() { (blockers(&overview)) }
             @else if alarms.0.is_empty() { div.notice.good { p { "✓ Nothing needs a person." } } }
             div.columns { (course(&overview)) (grid(&overview)) }
             (groups("Wave", &overview.waves))
             (groups("Team", &overview.teams))
-            p.hint { "A table also counts for the stages before its own. It counts as “consumers moved” only if the recorded scans show that." }
+            p.hint { "A table counts as “consumers moved” only if the recorded scans show that." }
         }
         (databases(&overview))
     };
@@ -46,14 +49,21 @@ fn tile(total: &StageTotal) -> Markup {
     } }
 }
 
-fn assessed_tile(overview: &ProgrammeOverview) -> Markup {
-    html! { @if overview.assessed.tables > 0 { div.planned {
-        dt { "assessed" }
-        dd {
-            a href="#assessed" { (shown::number(overview.assessed.tables)) span.unseen { " assessed" } }
-            small { (shown::bytes(overview.assessed.bytes)) }
-        }
+fn rows_tile(overview: &ProgrammeOverview) -> Markup {
+    html! { @if let Some(lake) = &overview.lake { div.planned {
+        dt { "Rows" }
+        dd { (lake.cell()) small { "in the lake" @if let Some(note) = &lake.note { " (" (note) ")" } } }
     } } }
+}
+
+/// Assessed tables are no stage: a policy may select tables that nobody has assessed.
+fn scope(overview: &ProgrammeOverview) -> Markup {
+    html! { p.lead {
+        "Each number counts the tables that have reached a stage or passed it."
+        @if overview.assessed.tables > 0 {
+            " In the sources, " a href="#assessed" { (counted(overview.assessed.tables, "table was", "tables were")) " assessed" } "."
+        }
+    } }
 }
 
 fn databases(overview: &ProgrammeOverview) -> Markup {
@@ -93,7 +103,7 @@ fn course(overview: &ProgrammeOverview) -> Markup {
         h2 #course { "Over time" }
         (report::course(&overview.over_time))
         @if let Some(end) = overview.projected_end {
-            p.below { "At the rate so far, the last table is handed over around " (local_time(end)) "." }
+            p.below { "At the rate so far, the last table is cut over around " (local_time(end)) "." }
         }
     } }
 }
@@ -112,11 +122,9 @@ fn grid(overview: &ProgrammeOverview) -> Markup {
         h2 #tables { "Every table" }
         div.cells.many[overview.grid.len() > 300] aria-hidden="true" { @for one in &overview.grid { (cell(one)) } }
         ul.legend {
-            @for StageTotal { stage, current, .. } in &overview.all.stages { li {
+            @for StageTotal { stage, .. } in &overview.all.stages { li {
                 span.cell.(stage.as_str()) {}
-                a href={ "/console/migrations?stage=" (stage.as_str()) } {
-                    (stage.name()) " " b { (shown::number(*current)) }
-                }
+                a href={ "/console/migrations?stage=" (stage.as_str()) } { (stage.name()) }
             } }
             li { span.cell.planned.blocked {} a href=(inbox::AT) { "needs a person" } }
         }

@@ -44,5 +44,5 @@ pub(super) fn course(points: &[(u64, Milestones)]) -> Markup {
         top: shown::number(most),
         ends: [points.first(), points.last()].map(|point| point.map(|(at, _)| *at)),
     };
-    html! { (chart::lines("Tables that were planned, copied, handed over and retired, over time", &axes, &lines)) (chart::legend(&parts)) }
+    html! { (chart::lines("Tables that were planned, published, cut over and retired, over time", &axes, &lines)) (chart::legend(&parts)) }
 }

@@ -66,6 +66,7 @@ mod tests {
             hash: Some(plan.hash()),
             estimated_seconds: 0,
             adoptable_bytes: 0,
+            diff: None,
         }
     }
 

@@ -92,6 +92,21 @@ pub struct CutoverView {
     /// In the answer to a request with `skipBlocked`: the tables that are left out, each with its problem.
     #[serde(default)]
     pub skipped: Vec<CutoverTable>,
+    /// The node's time, from which a countdown starts; 0 in a dry run.
+    #[serde(default)]
+    pub now: u64,
+    /// Since when the writers wait, while they do.
+    #[serde(default)]
+    pub stopped_at: Option<u64>,
+    /// The end of the quiet time, while that runs. A write to a source starts it again.
+    #[serde(default)]
+    pub quiet_until: Option<u64>,
+    /// When it will be aborted because the writers have waited too long, while that can still happen.
+    #[serde(default)]
+    pub timeout_at: Option<u64>,
+    /// Its next step, or that of its tables after its end. Absent in a dry run and in lists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<crate::api::NextStep>,
 }
 
 /// One step of a cut-over.
@@ -167,7 +182,7 @@ impl CutoverView {
             }
             (Some(_), _) => "verified; waits until somebody confirms that the writers are stopped".to_owned(),
             (_, S::Approval) => "begins as soon as its tables are idle".to_owned(),
-            (_, S::Done) => format!("handed over at {}", shown::time(cutover.since())),
+            (_, S::Done) => format!("done at {}", shown::time(cutover.since())),
             (_, S::Aborted) => format!("given up at {}", shown::time(cutover.since())),
             _ => step.name().to_owned(),
         };
@@ -191,13 +206,25 @@ impl CutoverView {
             unmoved_writers: Vec::new(),
             readiness: Vec::new(),
             skipped: Vec::new(),
+            now,
+            stopped_at: if step.is_end() { None } else { cutover.stopped_at },
+            quiet_until: Self::end_of_quiet_time(cutover),
+            timeout_at: match cutover.stopped_at {
+                Some(since) if step < S::HandOver => Some(since.saturating_add(settings.timeout_millis)),
+                _ => None,
+            },
+            next: None,
         }
+    }
+
+    pub(crate) fn end_of_quiet_time(cutover: &Cutover) -> Option<u64> {
+        (cutover.step == CutoverStep::Quiet).then(|| cutover.since().saturating_add(cutover.settings.quiet_millis))
     }
 }
 
 fn summary(state: &State, table: &Migration, settings: &CutoverSettings) -> String {
     let status = super::rounds::FollowStatus::of(state, table);
-    let summary = status.map_or_else(|| table.phase.to_string(), |status| status.summary);
+    let summary = status.map_or_else(|| table.phase.label().to_owned(), |status| status.summary);
     if settings.rename
         && let Some(first) = table.first_publication().map(|first| &first.intent).or(table.intent.as_deref())
         && let Some(warning) = staging::warning(&first.table.metadata_location, &table.target, &table.dataset)

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::evidence::{RuleCheck, TableEvidence};
-use skein_model::plan::SparkRole;
+use skein_model::plan::{Plan, SparkRole};
 use skein_model::shown;
 use skein_model::sums::RowSum;
 
@@ -12,6 +12,9 @@ use skein_model::sums::RowSum;
 pub struct EvidenceRows {
     /// Count and checksum at each step from the source to the target.
     pub sums: Vec<(String, RowSum)>,
+    /// The same with the names of rules (`dropDuplicates`) in place of their ids (`clean[0]`).
+    #[serde(default)]
+    pub steps: Vec<(String, RowSum)>,
     /// Where rows came from and went in a merge, with rejects, or in a table that existed.
     pub accounts: Vec<(String, String)>,
     /// The columns with values that became null, were shortened or had invalid bytes, and how many.
@@ -21,17 +24,12 @@ pub struct EvidenceRows {
 }
 
 impl EvidenceRows {
-    /// The rows of some evidence.
+    /// The rows of some evidence. Its plan gives the rules their names.
     #[must_use]
-    pub fn of(table: &TableEvidence) -> Self {
-        let is_exported = table.spark_role == Some(SparkRole::Reads);
-        let source = if is_exported { "source as Spark exported it" } else { "source as read" };
-        let mut sums = vec![(source.to_owned(), table.source)];
-        sums.extend(table.removed.iter().map(|removed| (format!("removed by {}", removed.rule), removed.rows)));
-        let rest = [("kept", table.kept), ("target as expected", table.expected), ("target read back", table.found)];
-        sums.extend(rest.map(|(step, sum)| (step.to_owned(), sum)));
+    pub fn of(table: &TableEvidence, plan: Option<&Plan>) -> Self {
         Self {
-            sums,
+            sums: sums(table, None),
+            steps: sums(table, plan),
             accounts: accounts(table),
             misfits: table
                 .columns
@@ -41,6 +39,19 @@ impl EvidenceRows {
             checks: table.partition_read.iter().chain(&table.checks).cloned().collect(),
         }
     }
+}
+
+fn sums(table: &TableEvidence, plan: Option<&Plan>) -> Vec<(String, RowSum)> {
+    let is_exported = table.spark_role == Some(SparkRole::Reads);
+    let source = if is_exported { "source as Spark exported it" } else { "source as read" };
+    let mut sums = vec![(source.to_owned(), table.source)];
+    for removed in &table.removed {
+        let name = plan.map_or(removed.rule.as_str(), |plan| plan.rule_name(&removed.rule));
+        sums.push((format!("removed by {name}"), removed.rows));
+    }
+    let rest = [("kept", table.kept), ("target as expected", table.expected), ("target read back", table.found)];
+    sums.extend(rest.map(|(step, sum)| (step.to_owned(), sum)));
+    sums
 }
 
 /// Where rows came from and went in a merge, with rejects, or in a table that existed: a label and a sentence each.

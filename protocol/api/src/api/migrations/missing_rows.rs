@@ -6,6 +6,8 @@ use skein_ledger::Migration;
 use skein_ledger::late_files::LateFiles;
 use skein_model::shown::{self, partitions};
 
+use crate::api::is_plain_name;
+
 /// The most partitions or files that a sentence names.
 const NAMED: usize = 10;
 
@@ -33,12 +35,12 @@ impl MissingRows {
             Some(files) => format!("rows are missing: after the cut-over, the old table received {}", described(files)),
             None => "rows may be missing: an alert after the cut-over was never resolved by a copy".to_owned(),
         };
-        let next = if files.is_some_and(|files| files.stray_count > 0) {
-            "add the files' partitions to the old table, then copy the rows with `skein sync TABLE --late`"
-        } else {
-            "copy the rows with `skein sync TABLE --late`"
-        };
-        Some(Self { summary, next: next.to_owned(), files: files.cloned() })
+        let table = if is_plain_name(&migration.dataset) { migration.dataset.to_string() } else { "TABLE".to_owned() };
+        let mut next = format!("copy the rows with `skein sync {table} --late`");
+        if files.is_some_and(|files| files.stray_count > 0) {
+            next.insert_str(0, "add the files' partitions to the old table, then ");
+        }
+        Some(Self { summary, next, files: files.cloned() })
     }
 
     /// A few words for a list or a badge.

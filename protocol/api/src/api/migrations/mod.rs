@@ -70,11 +70,17 @@ pub struct MigrationRow {
     pub batches_done: u32,
     /// All batches.
     pub batches: u32,
+    /// The rows that its table holds now. Null if the table is not published, or if the number is unknown.
+    #[serde(default)]
+    pub rows: Option<u64>,
+    /// Why the rows of a published table are unknown, or what their number leaves out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rows_note: Option<String>,
     /// Rows by the footers.
     pub rows_planned: Option<u64>,
-    /// Rows read so far.
+    /// Rows that the first copy has read so far.
     pub rows_in: u64,
-    /// Rows written so far.
+    /// Rows that the first copy has written so far.
     pub rows_out: u64,
     /// Bytes of the source.
     pub bytes: u64,
@@ -172,6 +178,9 @@ pub struct MigrationDetail {
     /// Spark's part and the proof of it, in words. Absent if Skein's own engine does all the work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<String>,
+    /// Its next step. Absent if it is superseded, and in reports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<super::NextStep>,
 }
 
 /// A migration's report with its evidence.
@@ -214,6 +223,16 @@ pub struct Report {
     /// The source's grants in its metastore, as statements for the new table. Only a swap of names gives them.
     #[serde(default)]
     pub grants: Vec<String>,
+}
+
+impl Report {
+    /// The run that `table` is the evidence of, in words.
+    #[must_use]
+    pub fn subject_of_evidence(&self) -> &'static str {
+        let row = &self.migration.row;
+        let has_open_round = row.follow.as_ref().is_some_and(|follow| follow.step.is_some());
+        if has_open_round && row.phase != Phase::Committed { "the stopped round" } else { "the first copy" }
+    }
 }
 
 /// A query that checks the source's checksum without Skein.

@@ -26,7 +26,7 @@ const NAMED_PARTITIONS: usize = 100;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FollowStatus {
-    /// In a few words: `in step as of 2026-01-02 10:05:00Z`, `3 partitions behind`.
+    /// In a few words: `in sync as of 2026-01-02 10:05:00Z`, `3 partitions behind`.
     pub summary: String,
     /// Whether Skein polls its source. If not, it changes only by a sync.
     pub is_followed: bool,
@@ -49,7 +49,7 @@ pub struct FollowStatus {
     pub rounds: u64,
     /// The step of the open round, named as a phase.
     pub step: Option<Phase>,
-    /// Rows of the table now.
+    /// Rows that its last commit recorded. The migration's own `rows` is the number to show.
     pub rows: u64,
     /// How many syncs were requested.
     pub syncs_requested: u64,
@@ -82,7 +82,7 @@ impl FollowStatus {
         }
         let none = Default::default();
         let following = migration.following.as_deref().unwrap_or(&none);
-        let first = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+        let first = migration.first_intent();
         let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
         let status = Self {
             summary: String::new(),
@@ -133,14 +133,14 @@ impl FollowStatus {
             (0, _) if differs => "differed at its last verification".to_owned(),
             (0, None) => "not compared yet".to_owned(),
             (0, Some(time)) if phase != Phase::Committed || self.is_left_out || self.problem.is_some() => {
-                format!("last in step at {time}")
+                format!("last in sync at {time}")
             }
-            (0, Some(time)) => format!("in step as of {time}"),
+            (0, Some(time)) => format!("in sync as of {time}"),
             (behind, _) => format!("{} behind", partitions(behind.into())),
         };
         let summary = match &self.handover {
             Some(HandoverStatus { retired_at: Some(at), .. }) => format!("retired at {}", shown::time(*at)),
-            Some(handover) => format!("handed over at {}", shown::time(handover.at_millis)),
+            Some(handover) => format!("cut over at {}", shown::time(handover.at_millis)),
             None if self.is_left_out => format!("left out; {summary}"),
             None if self.held > 0 && self.behind == 0 => format!("{} rolled back", partitions(self.held.into())),
             None if self.held > 0 => format!("{summary}, {} rolled back", self.held),
@@ -155,6 +155,33 @@ impl FollowStatus {
 }
 
 impl super::MigrationRow {
+    /// The rows that its table holds now, also if the node is of a release that does not send them.
+    #[must_use]
+    pub fn rows_now(&self) -> Option<u64> {
+        if self.rows.is_some() || self.rows_note.is_some() || self.is_change {
+            return self.rows;
+        }
+        match &self.follow {
+            Some(follow) => Some(follow.rows),
+            None => (self.phase == Phase::Committed).then_some(self.rows_out),
+        }
+    }
+
+    /// Its rows in a column: the number, `unknown`, or nothing if its table is not published.
+    #[must_use]
+    pub fn rows_cell(&self) -> String {
+        crate::lake::cell(self.rows_now(), self.rows_note.as_deref())
+    }
+
+    /// Its rows with their note; `None` if its table is not published.
+    #[must_use]
+    pub fn rows_text(&self) -> Option<String> {
+        match &self.rows_note {
+            Some(note) => Some(format!("{} ({note})", self.rows_cell())),
+            None => self.rows_now().map(shown::number),
+        }
+    }
+
     /// The name under which readers find its table now. After a swap of names, that is not `target`.
     #[must_use]
     pub fn present_name(&self) -> &TableName {

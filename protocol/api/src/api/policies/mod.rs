@@ -1,5 +1,7 @@
 //! Policies: checked, planned, applied, listed.
 
+pub(super) mod diff;
+
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
@@ -88,6 +90,9 @@ pub struct PlannedDataset {
     /// Bytes that `strategy: adopt` would not copy.
     #[serde(default)]
     pub adoptable_bytes: u64,
+    /// How the target will differ from the source; absent for a refusal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diff: Option<diff::PlanDiff>,
 }
 
 /// The query of a preview.
@@ -164,8 +169,12 @@ impl RowsPreview {
     /// What the sample showed, in a sentence.
     #[must_use]
     pub fn summary(&self) -> String {
-        let [read, broken] = [self.read, self.broken].map(skein_model::shown::number);
-        format!("The rules were tried on {read} rows, of which {broken} break one. Duplicates are not removed here.")
+        let sample = skein_model::shown::counted(self.read, "sampled row");
+        let verdict = match self.broken {
+            0 => format!("No rule fails on {sample}"),
+            broken => format!("A rule fails on {} of {sample}", skein_model::shown::number(broken)),
+        };
+        format!("{verdict}. The sample keeps duplicates.")
     }
 }
 
@@ -282,6 +291,9 @@ pub struct PolicyDetail {
     pub generations: Vec<GenerationRow>,
     /// The document as applied, with all defaults.
     pub document: serde_json::Value,
+    /// The most urgent next step of its tables.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<super::NextStep>,
 }
 
 /// A generation of a policy.

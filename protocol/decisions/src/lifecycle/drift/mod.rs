@@ -2,6 +2,7 @@
 
 pub(super) mod clear_values;
 mod published;
+mod round;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +17,7 @@ use super::TableIndex;
 use super::rules;
 use super::rules_change::{self, Outdated};
 pub use published::{PublishedTable, RulesEffect};
+pub use round::round_difference;
 
 /// The rules that made the present rows of a table.
 #[derive(Debug)]

@@ -1,5 +1,6 @@
 mod drift;
 mod lost_documents;
+mod revisions;
 mod source_changes;
 mod stored_index;
 

@@ -7,7 +7,7 @@ use skein_ledger::Phase;
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{
-    CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, HandoverRequest, MigrationRow,
+    CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, HandoverRequest, MigrationRow, NextKind,
 };
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
@@ -16,9 +16,10 @@ use super::super::selection::{Selection, SkippedTable};
 use super::{ask, handover, run_tasks, select};
 use crate::args::CutoverArgs;
 use crate::client::Client;
+use crate::commands::next_step;
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, Tone, note};
 use crate::progress::Progress;
 
 pub(crate) fn run(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
@@ -34,7 +35,7 @@ pub(crate) fn run(client: &Client, arguments: &CutoverArgs, format: Format) -> R
 fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
     let selection = tables_to_hand_over(client, arguments)?;
     if selection.tables.is_empty() {
-        let none = "none of these tables is left to hand over\nnext: `skein list` shows how far they are";
+        let none = "none of these tables is left to cut over\nnext: `skein list` shows how far they are";
         return selection.announced(format, none).map(|_| Exit::Failure);
     }
     let Selection { mut tables, skipped } = selection;
@@ -48,25 +49,26 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
     };
     let mut preview: CutoverView = client.post("/v1/cutovers", &request)?;
     preview.skipped.extend(skipped.into_iter().map(left_out));
+    // A table that has become ready since the preview stays out: nobody expects its writers to be stopped.
+    let spared: BTreeSet<_> = preview.skipped.iter().map(|table| table.migration).collect();
+    tables.retain(|row| !spared.contains(&row.id));
     if arguments.dry_run || preview.problem.is_some() {
         print(&preview, format)?;
-        if preview.problem.is_some()
-            && preview.tables.iter().any(|table| table.problem.is_none())
-            && preview.tables.len() > 1
-        {
-            note!("next: with --skip-blocked, the other tables go ahead");
+        if format == Format::Table {
+            suggest_after_preview(client, &preview, &tables);
         }
         return Ok(if preview.problem.is_some() { Exit::Failure } else { Exit::Success });
     }
     if !arguments.yes {
-        output::tell(&text(&preview));
+        let confirmation = next_step::matching(client, NextKind::CutOver, &tables).and_then(|step| step.confirmation);
+        note!("{}", verdict(&preview));
+        output::tell(&text(&preview, confirmation.is_none()));
+        confirmation.iter().for_each(|effect| note!("\n{effect}"));
     } else {
         for item in preview.readiness.iter().filter(|item| item.state == ReadinessState::Open) {
             note!("warning: \"{}\" is open: {}", item.name, output::one_line(&item.cure));
         }
     }
-    // A table that has become ready since the preview stays out: nobody expects its writers to be stopped.
-    tables.retain(|row| preview.skipped.iter().all(|table| table.migration != row.id));
     ask("cut over", &tables, arguments.yes)?;
     let migrations = tables.iter().map(|row| row.id).collect();
     let mut cutover: CutoverView =
@@ -75,11 +77,28 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
     follow(client, cutover, format)
 }
 
+fn suggest_after_preview(client: &Client, preview: &CutoverView, tables: &[MigrationRow]) {
+    let step = if preview.problem.is_none() {
+        next_step::matching(client, NextKind::CutOver, tables)
+    } else {
+        if preview.tables.len() > 1 && preview.tables.iter().any(|table| table.problem.is_none()) {
+            note!("\nWith --skip-blocked, the other tables go ahead.");
+        }
+        let blocked = preview.tables.iter().find(|table| table.problem.is_some()).or(preview.tables.first());
+        let step = blocked.and_then(|table| next_step::read_of_table(client, &table.migration.to_string()));
+        // The node's step does not know the gates that only a preview judges. Their cures are printed above.
+        step.filter(|step| step.kind != NextKind::CutOver)
+    };
+    if step.is_some() {
+        next_step::print(step.as_ref(), None);
+    }
+}
+
 fn tables_to_hand_over(client: &Client, arguments: &CutoverArgs) -> Result<Selection> {
     // A table that is not published yet is chosen too, and holds up the others of its policy.
     let why_skipped = |row: &MigrationRow| match row.phase {
         Phase::Cancelled | Phase::RolledBack => Some(format!("it is in phase {}", row.phase)),
-        _ if handover(row).is_some() => Some("it is handed over already".to_owned()),
+        _ if handover(row).is_some() => Some("it is cut over already".to_owned()),
         _ if row.is_left_out() => Some("it was unfollowed, or its policy excludes it".to_owned()),
         _ => None,
     };
@@ -88,7 +107,7 @@ fn tables_to_hand_over(client: &Client, arguments: &CutoverArgs) -> Result<Selec
         arguments.except.iter().find(|pattern| !tables.iter().any(|row| pattern.matches(&row.dataset)))
     {
         bail!(
-            "--except {unused} matches none of the tables that are left to hand over\nnext: correct it; `skein list` shows their names"
+            "--except {unused} matches none of the tables that are left to cut over\nnext: correct it; `skein list` shows their names"
         );
     }
     let (excepted, tables): (Vec<_>, Vec<_>) =
@@ -122,10 +141,13 @@ fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision, f
         )
     };
     let request = CutoverDecisionRequest { decision, reason: arguments.reason.clone() };
-    let cutover = client.post(&format!("/v1/cutovers/{number}/decision"), &request)?;
+    let mut cutover: CutoverView = client.post(&format!("/v1/cutovers/{number}/decision"), &request)?;
     if decision == CutoverDecision::Approve {
+        if format == Format::Table && cutover.waits_for.is_none() && cutover.step <= CutoverStep::Verify {
+            "approved".clone_into(&mut cutover.summary);
+        }
         print(&cutover, format)?;
-        output::next("follow it until it ends or needs a person", &["cutovers", &number.to_string(), "--wait"]);
+        suggest(&cutover);
         return Ok(Exit::Success);
     }
     let exit = follow(client, cutover, format)?;
@@ -139,7 +161,7 @@ fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Ex
     let Selection { tables, skipped } = select(client, &arguments.choice, format, "on probation", |row| {
         handover(row).map_or(is_stuck(row), |one| one.retired_at.is_none())
     })?;
-    ask("revert the hand-over of", &tables, arguments.yes)?;
+    ask("revert the cut-over of", &tables, arguments.yes)?;
     let outcome = run_tasks(client, "/v1/revert", tables, |migrations| HandoverRequest {
         migrations,
         reason: arguments.reason.clone(),
@@ -209,7 +231,9 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
             progress.end(&output::one_line(&format!("{}: {}. {}", problem.what, problem.why, problem.next)));
             told.clone_from(&cutover.problem);
         }
-        progress.show(&format!("cut-over {}: {}", cutover.number, cutover.summary));
+        let left = cutover.quiet_until.map(|end| end.saturating_sub(cutover.now).div_ceil(1_000));
+        let countdown = left.map(|seconds| format!("{} left of the ", output::seconds(seconds))).unwrap_or_default();
+        progress.show(&format!("cut-over {}: {countdown}{}", cutover.number, cutover.summary));
         std::thread::sleep(INTERVAL);
         cutover = client.get(&format!("/v1/cutovers/{}", cutover.number), &[])?;
     }
@@ -218,24 +242,46 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
 }
 
 fn suggest(cutover: &CutoverView) {
-    let Some(table) = cutover.tables.first().map(|table| table.migration.to_string()) else { return };
-    match cutover.waits_for {
-        Some(CutoverDecision::Approve) => output::next("have an approver run", &["cutover", &table, "--approve"]),
-        Some(_) => output::next("stop the jobs that write these tables, then", &["cutover", &table, "--confirm"]),
-        None if cutover.step == CutoverStep::Done && !cutover.settings.has_command => {
-            note!("next: start the writers on the new tables")
+    if cutover.step == CutoverStep::Done && !cutover.settings.has_command {
+        note!("\nStart the writers on the new tables, if you have not done so.");
+    }
+    let policy = Some(cutover.policy.0.as_str());
+    match (&cutover.next, cutover.waits_for) {
+        // A node of an earlier release sends no step.
+        (None, Some(CutoverDecision::Approve)) => {
+            output::next_within(policy, "have an approver run", &["cutover", "--approve"]);
         }
-        None => {}
+        (None, Some(_)) => {
+            output::next_within(policy, "stop the jobs that write these tables, then", &["cutover", "--confirm"]);
+        }
+        (None, None) if !cutover.step.is_end() => {
+            output::next("watch the cut-over", &["cutovers", &cutover.number.to_string(), "--wait"]);
+        }
+        (step, _) => next_step::print(step.as_ref(), policy),
     }
 }
 
 fn print(cutover: &CutoverView, format: Format) -> Result<()> {
-    if output::document(format, cutover)? { Ok(()) } else { output::print(&text(cutover)) }
+    if output::document(format, cutover)? {
+        return Ok(());
+    }
+    let can_begin = cutover.number == 0 && cutover.problem.is_none();
+    let tone = match cutover.step {
+        _ if can_begin => Tone::Good,
+        CutoverStep::Done => Tone::Good,
+        _ if cutover.problem.is_some() => Tone::Bad,
+        _ => Tone::Attention,
+    };
+    output::verdict(tone, &verdict(cutover))?;
+    output::print(&text(cutover, can_begin))
 }
 
-fn text(cutover: &CutoverView) -> String {
+fn verdict(cutover: &CutoverView) -> String {
     let name = if cutover.number == 0 { "cut-over".to_owned() } else { format!("cut-over {}", cutover.number) };
-    let head = output::fitted(&format!("{} of {}: {}\n", output::bold(&name), cutover.policy, cutover.summary));
+    format!("{name} of {}: {}", cutover.policy, cutover.summary)
+}
+
+fn steps(cutover: &CutoverView) -> String {
     let mut steps = Table::new(&["STEP", "BEGAN", "~WHAT"]);
     for step in &cutover.steps {
         steps.row(vec![
@@ -243,6 +289,17 @@ fn text(cutover: &CutoverView) -> String {
             step.began_at.map(output::time).unwrap_or_default().into(),
             step.what.clone().into(),
         ]);
+    }
+    steps.render()
+}
+
+/// Every table is named, because people must know whose writers to stop.
+fn tables(cutover: &CutoverView) -> String {
+    // With a swap of names, a table's state can have a warning about its folder.
+    let needs_states = cutover.number == 0 || cutover.settings.rename && cutover.step == CutoverStep::Done;
+    if !needs_states && !output::is_verbose() {
+        let names = Vec::from_iter(cutover.tables.iter().map(|table| table.dataset.to_string()));
+        return output::field("tables", 8, &names.join(", "));
     }
     let mut tables = Table::new(&["TABLE", "NEW NAME", "~STATE"]);
     for table in &cutover.tables {
@@ -252,6 +309,11 @@ fn text(cutover: &CutoverView) -> String {
             table.summary.clone().into(),
         ]);
     }
+    tables.render()
+}
+
+/// Everything below the verdict, with the failures first.
+fn text(cutover: &CutoverView, with_steps: bool) -> String {
     let of_tables =
         cutover.tables.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
     let skipped = cutover.skipped.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
@@ -259,22 +321,24 @@ fn text(cutover: &CutoverView) -> String {
     let own = cutover.problem.as_ref().filter(|_| is_own).map(|problem| output::explained(problem, false));
     let writers = cutover.unmoved_writers.iter().map(|writer| format!("has not moved: {}\n", output::one_line(writer)));
     let parts = [
-        head,
-        steps.render(),
-        tables.render(),
-        readiness(&cutover.readiness),
+        own.unwrap_or_default(),
         output::all_by_cause("held up", of_tables),
         output::all_by_cause("left out", skipped),
         writers.collect(),
-        own.unwrap_or_default(),
+        tables(cutover),
+        readiness(&cutover.readiness),
+        if with_steps || output::is_verbose() { steps(cutover) } else { String::new() },
     ];
-    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+    parts.into_iter().filter(|part| !part.is_empty()).map(|part| format!("\n{part}")).collect()
 }
 
-/// The list of what should hold before a cut-over.
+/// What should hold before a cut-over, the most pressing first. Items that are met need `--verbose`.
 pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
-    let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~CURE"]);
-    for item in items {
+    let mut shown =
+        Vec::from_iter(items.iter().filter(|item| item.state != ReadinessState::Met || output::is_verbose()));
+    shown.sort_by_key(|item| (item.state == ReadinessState::Met, !item.is_required));
+    let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~WHAT TO DO"]);
+    for item in shown {
         let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
         table.row(vec![name.into(), item.state.name().to_owned().into(), item.cure.clone().into()]);
     }

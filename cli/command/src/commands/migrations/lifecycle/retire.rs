@@ -6,28 +6,34 @@ use anyhow::Result;
 use skein_decisions::lifecycle::retire::Retirement;
 use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
-use skein_protocol::api::{HandoverRequest, MigrationDetail, MigrationRow, NOT_RETIRED, RemovalStep};
+use skein_protocol::api::{HandoverRequest, MigrationDetail, MigrationRow, NOT_RETIRED, NextKind, RemovalStep};
 
 use super::super::act::refusals;
+use super::super::rounds::print_share;
 use super::super::selection::Selection;
 use super::{ask, handover, run_tasks, select};
 use crate::args::RetireArgs;
 use crate::client::Client;
-use crate::commands::warnings;
+use crate::commands::{next_step, warnings};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, Table, note};
 
 pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Result<Exit> {
     let Selection { tables, skipped } =
-        select(client, &arguments.choice, format, "handed over", |row| handover(row).is_some())?;
+        select(client, &arguments.choice, format, "cut over", |row| handover(row).is_some())?;
     output::tell(&warnings::missing_rows(&tables));
+    let chosen = tables.clone();
     // The statements of a table that is retired already are proved and printed again.
     let is_shown = |row: &MigrationRow| arguments.dry_run || handover(row).is_some_and(|one| one.retired_at.is_some());
     let (mut shown, open): (Vec<_>, Vec<_>) = tables.into_iter().partition(is_shown);
     let mut refused = Vec::new();
     if !open.is_empty() {
-        note!("after this, late writes are no longer noticed and the hand-over cannot be reverted");
+        if !arguments.yes {
+            let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
+            let own = next_step::matching(client, NextKind::Retire, &open).and_then(|step| step.confirmation);
+            note!("{}", own.as_deref().unwrap_or(general));
+        }
         ask("retire", &open, arguments.yes)?;
         let stopped: BTreeSet<MigrationId> =
             open.iter().filter(|row| row.phase != Phase::Committed).map(|row| row.id).collect();
@@ -46,17 +52,23 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
         }
     }
     let sources = read_advice(client, &shown)?;
-    if !output::document(format, &serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))?
-        && !sources.is_empty()
-    {
-        output::print(&text(&sources))?;
-        if sources.iter().any(|source| source.retired_at.is_some()) {
-            note!(
-                "next: ALTER TABLE … DROP TAG `skein-handover` on the new tables that have it; until then, rows that their owners delete stay on disk"
-            );
-        }
+    let retired = sources.iter().filter(|source| source.retired_at.is_some()).count();
+    if !output::document(format, &serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))? {
+        print_share(retired, chosen.len(), if arguments.dry_run { "retired (dry run)" } else { "retired" })?;
     }
     output::tell(&refusals(&refused));
+    if format == Format::Table {
+        if !sources.is_empty() {
+            output::print(&format!("\n{}", text(&sources)))?;
+        }
+        if retired > 0 {
+            note!(
+                "\nAlso run ALTER TABLE … DROP TAG `skein-handover` on the new tables that have the tag. Until then, \
+                 rows that your jobs delete stay on disk."
+            );
+        }
+        next_step::after(client, &chosen);
+    }
     Ok(if refused.is_empty() { Exit::Success } else { Exit::Failure })
 }
 
@@ -116,12 +128,12 @@ fn text(sources: &[Retirement]) -> String {
     let premature: Vec<String> =
         sources.iter().filter(|source| source.is_premature()).map(|source| source.dataset.to_string()).collect();
     if !premature.is_empty() {
-        text.push_str(&format!("\n{}\n", output::bold(&format!("warning: {NOT_RETIRED}"))));
+        text.push_str(&output::fitted(&format!("\n{}: {NOT_RETIRED}\n", output::bold("warning"))));
         premature.iter().for_each(|name| text.push_str(&format!("  {}\n", output::one_line(name))));
     }
     for step in RemovalStep::all(sources) {
         text.push_str(&format!("\n{}\n", output::bold(step.title)));
-        step.advice.iter().for_each(|sentence| text.push_str(&format!("  {}\n", output::one_line(sentence))));
+        step.advice.iter().for_each(|sentence| text.push_str(&output::hanging("  ", sentence)));
         let sql: Vec<String> = step.sql.iter().map(|statement| output::sql(statement)).collect();
         let shell: Vec<String> = step.shell.iter().map(|command| output::shell(command)).collect();
         for (head, lines) in [("in Hive or Spark", sql), ("in a shell", shell)] {

@@ -9,9 +9,10 @@ use super::super::rounds::published;
 use super::{ask, await_tasks};
 use crate::args::RollbackArgs;
 use crate::client::Client;
+use crate::commands::next_step;
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, Tone, note};
 
 /// Tables that are listed before the question; `--dry-run` lists all.
 const LISTED: usize = 20;
@@ -24,12 +25,14 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs, format: Format) -> 
     let chosen = &selection.tables;
     if arguments.dry_run {
         if !output::document(format, chosen)? {
+            let tables = output::counted(chosen.len() as u64, "table", "tables");
+            output::verdict(Tone::Attention, &format!("{tables} would be rolled back"))?;
             output::print(&targets(chosen))?;
             note!("a table that somebody else has written since would be refused; no source is touched");
         }
         return Ok(Exit::Success);
     }
-    if format == Format::Table {
+    if format == Format::Table && (!arguments.action.yes || output::is_verbose()) {
         output::tell(&targets(&chosen[..chosen.len().min(LISTED)]));
     }
     act::carry_out(client, Action::Rollback, &selection, &arguments.action, format)
@@ -41,8 +44,7 @@ fn targets(rows: &[MigrationRow]) -> String {
     let render = |(head, rows): (&'static str, Vec<&MigrationRow>)| {
         let mut table = Table::new(&[head, ">ROWS", "?SOURCE"]);
         for row in rows {
-            let rows = row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows);
-            table.row(vec![row.target.to_string().into(), output::number(rows).into(), row.dataset.to_string().into()]);
+            table.row(vec![row.target.to_string().into(), row.rows_cell().into(), row.dataset.to_string().into()]);
         }
         table.render()
     };
@@ -55,7 +57,8 @@ fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<E
     let [table] = tables.as_slice() else {
         bail!("--partition and --round are about one table, and {} are chosen\nnext: name one table", tables.len())
     };
-    let (path, name) = (format!("/v1/migrations/{}/rollback", table.id), table.id.to_string());
+    let path = format!("/v1/migrations/{}/rollback", table.id);
+    let id = table.id.to_string();
     let request = RollbackRequest {
         partitions: partition.clone(),
         remove: *remove,
@@ -83,6 +86,6 @@ fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<E
         return Ok(Exit::Failure);
     }
     note!("rollback: done for {count}, which rounds now leave alone");
-    output::next("once the source is right, copy it again", &["resume", &name]);
+    next_step::of_table(client, &id);
     Ok(Exit::Success)
 }

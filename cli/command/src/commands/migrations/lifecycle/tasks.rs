@@ -9,7 +9,7 @@ use super::super::selection::{Selection, SkippedTable, WithSkipped, is_published
 use super::{TaskOutcome, handover, run_tasks, select};
 use crate::args::Choice;
 use crate::client::Client;
-use crate::commands::warnings;
+use crate::commands::{next_step, warnings};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, note};
@@ -33,6 +33,9 @@ pub(crate) fn copy_late(client: &Client, choice: &Choice, partitions: &[String],
     let remark = "`skein rounds` has the evidence, and any other late change is alerted again";
     let exit = tell("sync --late", &outcome, &skipped, remark, format)?;
     output::tell(&warnings::missing_rows(&outcome.done));
+    if format == Format::Table && outcome.refused.is_empty() {
+        next_step::after(client, &outcome.done);
+    }
     Ok(exit)
 }
 
@@ -43,7 +46,7 @@ pub(crate) fn unfollow(client: &Client, choice: &Choice, undo: bool, reason: &st
         if !is_published(row) {
             Some(format!("it is not published (phase {})", row.phase))
         } else if handover(row).is_some() {
-            Some("it is handed over".to_owned())
+            Some("it is cut over".to_owned())
         } else {
             (is_left_out != undo).then(|| format!("it is not {wanted}"))
         }

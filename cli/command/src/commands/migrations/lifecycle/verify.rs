@@ -5,17 +5,18 @@ use serde::Serialize;
 use skein_decisions::lifecycle::verify::{Finding, VerificationReport};
 use skein_ledger::tasks::Comparison;
 use skein_model::ids::{MigrationId, TableName};
-use skein_protocol::api::{MigrationRow, VerifyRequest};
+use skein_protocol::api::{FollowStatus, MigrationRow, VerifyRequest};
 
 use super::super::act::refusals;
+use super::super::rounds::print_share;
 use super::super::selection::{Selection, unless_published};
 use super::{TaskOutcome, handover, run_tasks};
 use crate::args::VerifyArgs;
 use crate::client::Client;
-use crate::commands::warnings;
+use crate::commands::{next_step, warnings};
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table, field, one_line};
+use crate::output::{self, Table, field, note, one_line};
 
 /// Tables whose findings are printed; `-o json` has those of all.
 const EXPLAINED: usize = 10;
@@ -30,9 +31,9 @@ struct VerifiedTable {
 pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Result<Exit> {
     let VerifyArgs { choice, quick, repair, last } = arguments;
     let why_skipped = |row: &MigrationRow| {
-        unless_published(row).or_else(|| (!*last && handover(row).is_some()).then(|| "it is handed over".to_owned()))
+        unless_published(row).or_else(|| (!*last && handover(row).is_some()).then(|| "it is cut over".to_owned()))
     };
-    let none = "none of these tables can be verified: they are handed over, or not published\nnext: `skein list` shows how far they are";
+    let none = "none of these tables can be verified: they are cut over, or not published\nnext: `skein list` shows how far they are";
     let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, none)?;
     output::tell(&warnings::missing_rows(&tables));
     let TaskOutcome { done, refused } = if *last {
@@ -50,10 +51,17 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
     };
     let result = |row: &MigrationRow| Some(row.follow.as_ref()?.verified.as_ref()?.result);
     let unequal: Vec<&MigrationRow> = done.iter().filter(|row| result(row) != Some(Comparison::Equal)).collect();
+    let mut has_own_rows = false;
     if format == Format::Table {
-        output::print(&verdicts(&done))?;
+        let lacking = skipped.iter().filter(|table| table.lacks_rows).count();
+        print_share(done.len() - unequal.len(), done.len() + refused.len() + lacking, "equal to the source")?;
+        let lists_all = output::is_verbose() || *last || unequal.is_empty() && done.len() <= EXPLAINED;
+        let equal = done.iter().filter(|row| lists_all && result(row) == Some(Comparison::Equal));
+        output::print(&verdicts(unequal.iter().copied().chain(equal)))?;
         for table in unequal.iter().take(EXPLAINED).map(|row| read(row)) {
             let VerifiedTable { dataset, verification, .. } = table?;
+            let mut samples = verification.iter().flat_map(|report| &report.findings).flat_map(|one| &one.samples);
+            has_own_rows |= samples.any(|sample| !sample.is_source);
             output::print(&verification.map(|report| findings(&dataset, &report)).unwrap_or_default())?;
         }
     } else {
@@ -61,19 +69,14 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
         output::document(format, &serde_json::json!({ "tables": tables, "refused": refused, "skipped": skipped }))?;
     }
     output::tell(&refusals(&refused));
-    if let Some(row) = unequal.iter().max_by_key(|row| result(row)) {
-        let name = row.id.to_string();
-        match result(row) {
-            _ if row.missing_rows().is_some() => output::next("copy the missing rows", &["sync", &name, "--late"]),
-            Some(Comparison::Differs) if !repair => {
-                output::next("copy those partitions again", &["verify", &name, "--repair"])
-            }
-            Some(Comparison::Behind) if !repair => {
-                output::next("copy what has changed in the source", &["sync", &name, "--wait"])
-            }
-            None => output::next("verify it now", &["verify", &name]),
-            _ => output::next("see its history", &["show", &name]),
+    match unequal.iter().map(|row| (result(row), *row)).max_by_key(|(result, _)| *result) {
+        _ if format != Format::Table => {}
+        Some((Some(Comparison::Differs), row)) if !repair => suggest_repair(client, row, has_own_rows),
+        Some((Some(Comparison::Behind), row)) if row.follow.as_ref().is_some_and(can_catch_up) => {
+            output::next("copy what has changed in the source", &["sync", &next_step::name_of(client, row), "--wait"]);
         }
+        Some((None, row)) => output::next("verify it now", &["verify", &next_step::name_of(client, row)]),
+        _ => next_step::after(client, &done),
     }
     let is_whole = unequal.is_empty() && !skipped.iter().any(|table| table.lacks_rows);
     Ok(match (refused.is_empty(), is_whole) {
@@ -83,7 +86,21 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
     })
 }
 
-fn verdicts(rows: &[MigrationRow]) -> String {
+fn can_catch_up(follow: &FollowStatus) -> bool {
+    follow.handover.is_none() && follow.held == 0
+}
+
+/// A repair removes the rows that only the new table has, so it is not offered for pasting when some were found.
+fn suggest_repair(client: &Client, row: &MigrationRow, has_own_rows: bool) {
+    if has_own_rows {
+        note!("\nSome rows are only in the new table. Save those that you need, because `--repair` removes them.");
+    } else {
+        note!("\nA repair also removes any rows that other writers have put into those partitions.");
+        output::next("copy those partitions again", &["verify", &next_step::name_of(client, row), "--repair"]);
+    }
+}
+
+fn verdicts<'a>(rows: impl Iterator<Item = &'a MigrationRow>) -> String {
     let mut table = Table::new(&["TABLE", "TIME", "~RESULT"]);
     for row in rows {
         let verified = row.follow.as_ref().and_then(|follow| follow.verified.as_ref());

@@ -1,0 +1,78 @@
+//! Reads recorded plans to compare them with their sources, and with the plans that were approved before them.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use skein_decisions::lifecycle::drift::round_difference;
+use skein_model::hash::Hash256;
+use skein_model::plan::Plan;
+use skein_model::plan::difference::{PlanDifference, difference};
+use skein_node_runtime::core::{Core, DocumentError};
+use skein_node_runtime::lifecycle::drift;
+use skein_protocol::api::{ApprovalRow, PlanDiff};
+
+use crate::Api;
+
+/// The cache is emptied at this size, which also removes the plans that no longer wait.
+const CACHED_DIFFS: usize = 10_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct DiffKey {
+    plan: Hash256,
+    /// `None` compares the plan with its source.
+    approved: Option<Hash256>,
+}
+
+/// The diffs of waiting plans, so that a list does not read every plan each time.
+#[derive(Default)]
+pub(crate) struct DiffCache(Mutex<BTreeMap<DiffKey, PlanDiff>>);
+
+impl DiffCache {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<DiffKey, PlanDiff>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// `None` if a plan cannot be read, which must not fail the list of the others.
+    async fn get(&self, core: &Core, key: DiffKey) -> Option<PlanDiff> {
+        if let Some(known) = self.lock().get(&key) {
+            return Some(known.clone());
+        }
+        let diff = Box::pin(read(core, key)).await;
+        let diff =
+            diff.inspect_err(|error| tracing::warn!(%error, "a waiting plan is listed without its diff")).ok()?;
+        let mut all = self.lock();
+        if all.len() >= CACHED_DIFFS {
+            all.clear();
+        }
+        all.insert(key, diff.clone());
+        Some(diff)
+    }
+}
+
+async fn read(core: &Core, key: DiffKey) -> Result<PlanDiff, DocumentError> {
+    match key.approved {
+        Some(approved) => Ok(PlanDiff::since(&since_approval(core, approved, key.plan).await?)),
+        None => Ok(PlanDiff::of(&core.document::<Plan>("the plan", key.plan).await?)),
+    }
+}
+
+/// Adds its warnings and diffs to a waiting plan.
+pub async fn annotate(api: &Api, waiting: &mut ApprovalRow) {
+    drift::annotate(&api.core, &mut waiting.row).await;
+    let Some(plan) = waiting.row.plan else { return };
+    waiting.diff = api.diffs.get(&api.core, DiffKey { plan, approved: None }).await;
+    if waiting.approved_before.is_some() {
+        waiting.since_approval = api.diffs.get(&api.core, DiffKey { plan, approved: waiting.approved_before }).await;
+    }
+}
+
+/// What a plan changes since the last approval. For a round, `approved` is the table's first plan, and later approvals are found in
+/// the table's index.
+pub async fn since_approval(core: &Core, approved: Hash256, plan: Hash256) -> Result<PlanDifference, DocumentError> {
+    let before: Plan = core.document("the earlier plan", approved).await?;
+    let after: Plan = core.document("the plan", plan).await?;
+    let published = after.round().and_then(|_| core.ledger.read(|state| state.migration(after.migration).cloned()));
+    let Some(migration) = published else { return core.compute(move || difference(&before, &after)).await };
+    let index = drift::index_after_rounds(core, &migration).await?;
+    core.compute(move || round_difference(&before, index.as_ref(), &after)).await
+}

@@ -1,0 +1,108 @@
+//! The lines of a diff for the rules that remove rows, for checks, and for the way in which the table is written.
+
+use skein_model::partitioning::{PartitionField, Transform};
+use skein_model::plan::change::ChangeMode;
+use skein_model::plan::{OrderBy, Plan, Rule, SparkRole, StrategyKind};
+use skein_model::shown;
+
+use super::{DiffKind, DiffLine, DiffSign};
+
+/// The names of a merge's tables are cut after this many characters.
+const MERGED_CHARS: usize = 200;
+
+pub(super) fn lines(plan: &Plan) -> Vec<DiffLine> {
+    let mut lines: Vec<DiffLine> = plan.rules.iter().map(|planned| of_rule(&planned.rule)).collect();
+    if let Some(rejects) = &plan.rejects {
+        let text = format!("rows that break a rule go to a table of rejects, at most {} %", rejects.max_percent);
+        lines.push(DiffLine::new(DiffSign::Removed, DiffKind::Rows, "rejects", text));
+    }
+    lines.extend(plan.change_mode().and_then(of_existing_table));
+    lines.extend(strategy(plan));
+    lines.extend(plan.strategy.spark_role().map(spark));
+    // An existing table keeps its layout.
+    if plan.change.is_none() && plan.comparison.is_none() {
+        lines.extend(partitioning(plan));
+        if !plan.target.sort.is_empty() {
+            lines.push(of_table("sortBy", order(&plan.target.sort)));
+        }
+    }
+    for (checks, subject) in [(&plan.checks.rows, "each row"), (&plan.checks.sql, "the table")] {
+        for check in checks {
+            let text = format!("{subject} must satisfy {}", check.sql);
+            lines.push(DiffLine::new(DiffSign::Added, DiffKind::Check, "check", text));
+        }
+    }
+    lines
+}
+
+fn of_table(name: &str, text: impl Into<String>) -> DiffLine {
+    DiffLine::new(DiffSign::Changed, DiffKind::Table, name, text)
+}
+
+fn of_rule(rule: &Rule) -> DiffLine {
+    let winner = |terms: &[OrderBy]| match terms {
+        [] => String::new(),
+        terms => format!(", keeping the first by {}", order(terms)),
+    };
+    let text = match rule {
+        Rule::Filter { sql } => format!("removes rows unless {sql}"),
+        Rule::DropExactDuplicates => "removes exact duplicates".to_owned(),
+        Rule::KeepOne { key, order } => format!("removes rows with a duplicate {}{}", key.join(", "), winner(order)),
+        Rule::Upsert { key, order } => format!("replaces rows with the same {}{}", key.join(", "), winner(order)),
+    };
+    DiffLine::new(DiffSign::Removed, DiffKind::Rows, rule.name(), text)
+}
+
+fn order(terms: &[OrderBy]) -> String {
+    let term = |term: &OrderBy| {
+        let direction = if term.descending { "desc" } else { "asc" };
+        let nulls = if term.nulls_first { "first" } else { "last" };
+        format!("{} {direction} nulls {nulls}", term.column)
+    };
+    terms.iter().map(term).collect::<Vec<_>>().join(", ")
+}
+
+fn of_existing_table(mode: ChangeMode) -> Option<DiffLine> {
+    let (sign, text) = match mode {
+        ChangeMode::Append => (DiffSign::Added, "adds the rows to the existing table"),
+        ChangeMode::ReplacePartitions => (DiffSign::Removed, "replaces the existing table's partitions that get rows"),
+        // It is one of the plan's rules.
+        ChangeMode::Upsert => return None,
+    };
+    Some(DiffLine::new(sign, DiffKind::Rows, mode.as_str(), text))
+}
+
+fn strategy(plan: &Plan) -> Option<DiffLine> {
+    let text = match plan.strategy.kind {
+        StrategyKind::Copy | StrategyKind::Transform => return None,
+        StrategyKind::Merge => {
+            let names: Vec<String> = plan.merged.iter().map(|table| table.dataset.to_string()).collect();
+            format!("{} tables become one: {}", names.len(), shown::shortened(&names.join(", "), MERGED_CHARS))
+        }
+        StrategyKind::Adopt => "uses the source's data files in place, so they must not be deleted".to_owned(),
+        StrategyKind::Compare => "compares the existing table with its source, and writes nothing".to_owned(),
+    };
+    Some(of_table(plan.strategy.kind.as_str(), text))
+}
+
+fn spark(role: SparkRole) -> DiffLine {
+    let sign = if role == SparkRole::Reads { DiffSign::Warning } else { DiffSign::Changed };
+    DiffLine::new(sign, DiffKind::Table, "spark", role.description())
+}
+
+/// `None` if the target is partitioned by the source's partition columns.
+fn partitioning(plan: &Plan) -> Option<DiffLine> {
+    let field = |field: &PartitionField| match field.transform {
+        Transform::Identity => field.column.clone(),
+        transform => format!("{transform}({})", field.column),
+    };
+    let after: Vec<String> = plan.target.partitioning.iter().map(field).collect();
+    let before: Vec<&str> =
+        plan.source.columns.iter().filter(|column| column.partition).map(|column| column.name.as_str()).collect();
+    if after == before {
+        return None;
+    }
+    let after = if after.is_empty() { "none".to_owned() } else { after.join(", ") };
+    let text = if before.is_empty() { after } else { format!("{} -> {after}", before.join(", ")) };
+    Some(of_table("partitioning", text))
+}

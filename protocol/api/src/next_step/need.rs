@@ -1,0 +1,238 @@
+//! Decides what one table needs next.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use skein_decisions::lifecycle::cutover::doubt;
+use skein_ledger::entry::Request;
+use skein_ledger::fold::Fold;
+use skein_ledger::policies::PolicyRecord;
+use skein_ledger::proposals::{ProposalEffect, ProposalState};
+use skein_ledger::tasks::{Comparison, Depth, Handover, Task};
+use skein_ledger::{Migration, Phase, State};
+use skein_model::ids::MigrationId;
+use skein_model::problem::Code;
+use skein_policy::{CutoverRules, ReadinessKey};
+
+use crate::stage::{PolicyScans, is_in_step};
+
+/// What a table needs, the most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Need {
+    LateCopy,
+    /// It has a problem while it lacks rows, or while a cut-over waits for it.
+    UrgentHelp,
+    /// Its cut-over, which has this number, is open.
+    Cutover(u64),
+    /// The proposal with this number solves its problem and drops nothing.
+    Fix(u64),
+    Approval,
+    Help,
+    /// Skein is working on it.
+    Time,
+    Resume,
+    /// Partitions were rolled back. Only a person knows whether their source is right again.
+    Release,
+    Retirement,
+    Sync,
+    Scan,
+    MovedWriters,
+    MovedReaders,
+    Verification,
+    CutoverRequest,
+    Probation,
+    Nothing,
+}
+
+/// An open proposal that changes the policy of a stuck table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct OpenFix<'a> {
+    pub(super) effect: ProposalEffect,
+    pub(super) number: u64,
+    pub(super) summary: &'a str,
+}
+
+/// The least harmful fix of each stuck table. They are indexed at the first question, so keep one for a whole answer.
+#[derive(Debug)]
+pub struct OpenFixes<'a> {
+    pub(super) state: &'a State,
+    by_table: OnceCell<BTreeMap<MigrationId, OpenFix<'a>>>,
+}
+
+impl<'a> OpenFixes<'a> {
+    /// The fixes in this state.
+    #[must_use]
+    pub fn of(state: &'a State) -> Self {
+        Self { state, by_table: OnceCell::new() }
+    }
+
+    /// The number of the proposal that fixes a table without dropping anything.
+    #[must_use]
+    pub fn ready_for(&self, table: &Migration) -> Option<u64> {
+        self.for_table(table).filter(|fix| fix.effect != ProposalEffect::Loses).map(|fix| fix.number)
+    }
+
+    pub(super) fn for_table(&self, table: &Migration) -> Option<OpenFix<'a>> {
+        if !table.is_stuck() {
+            return None;
+        }
+        self.by_table.get_or_init(|| self.index()).get(&table.id).copied()
+    }
+
+    fn index(&self) -> BTreeMap<MigrationId, OpenFix<'a>> {
+        let mut by_table = BTreeMap::new();
+        let open = self.state.proposals().iter().filter(|(_, one)| one.state(self.state) == ProposalState::Open);
+        for (number, proposal) in open {
+            let Some(effect) = proposal.made.effect else { continue };
+            let fix = OpenFix { effect, number: *number, summary: &proposal.made.summary };
+            for (id, _) in &proposal.made.runs {
+                let best = by_table.entry(*id).or_insert(fix);
+                *best = fix.min(*best);
+            }
+        }
+        by_table
+    }
+}
+
+/// The policy's `spec.cutover`, or `None` if this release cannot read it.
+pub(super) fn cutover_rules(record: &PolicyRecord) -> Option<CutoverRules> {
+    #[derive(Deserialize)]
+    struct Document {
+        spec: Option<Spec>,
+    }
+    #[derive(Deserialize)]
+    struct Spec {
+        cutover: Option<CutoverRules>,
+    }
+    let document: Document = serde_json::from_str(&record.policy.document).ok()?;
+    Some(document.spec.and_then(|spec| spec.cutover).unwrap_or_default())
+}
+
+/// Judges the tables of one policy.
+pub(super) struct PolicyNeeds<'a, 'f> {
+    state: &'a State,
+    record: &'a PolicyRecord,
+    fixes: &'f OpenFixes<'a>,
+    scans: PolicyScans<'a>,
+    rules: OnceCell<Option<CutoverRules>>,
+    now: u64,
+}
+
+impl<'a, 'f> PolicyNeeds<'a, 'f> {
+    pub(super) fn new(fixes: &'f OpenFixes<'a>, record: &'a PolicyRecord, now: u64) -> Self {
+        let state = fixes.state;
+        Self { state, record, fixes, scans: PolicyScans::of(state, &record.policy.name), rules: OnceCell::new(), now }
+    }
+
+    pub(super) fn need_of(&self, table: &Migration) -> Need {
+        let cutover = self.state.cutover_of(table).filter(|cutover| !cutover.step.is_end());
+        match (table.phase, cutover) {
+            (Phase::Cancelled | Phase::RolledBack | Phase::Compared, _) => Need::Nothing,
+            (Phase::Committed, Some(cutover)) => Need::Cutover(cutover.number),
+            (Phase::Paused | Phase::Quarantined | Phase::Approval, Some(_)) => Need::UrgentHelp,
+            (Phase::Approval, None) => Need::Approval,
+            (Phase::Committed, None) if table.task().is_some() => Need::Time,
+            _ if table.lacks_rows() => self.with_missing_rows(table),
+            (Phase::Paused | Phase::Quarantined, None) => self.when_stopped(table),
+            (Phase::Committed, None) => self.when_published(table),
+            _ => Need::Time,
+        }
+    }
+
+    fn with_missing_rows(&self, table: &Migration) -> Need {
+        let has_other_problem = table.problem_code() != Some(Code::LateWrite);
+        if has_other_problem || self.state.allows_task(table, &Task::CopyLate(Vec::new()), self.now).is_err() {
+            Need::UrgentHelp
+        } else {
+            Need::LateCopy
+        }
+    }
+
+    fn when_stopped(&self, table: &Migration) -> Need {
+        match self.fixes.ready_for(table) {
+            Some(proposal) => Need::Fix(proposal),
+            _ if is_paused_by_request(self.state, table) => Need::Resume,
+            _ => Need::Help,
+        }
+    }
+
+    fn when_published(&self, table: &Migration) -> Need {
+        let is_given_up =
+            table.left_out().is_some() && (!table.is_handed_over() || self.state.lacks_essential_documents(table));
+        match table.handover() {
+            Some(Handover { retired: Some(_), .. }) => Need::Nothing,
+            _ if is_given_up || table.without_rounds(self.state.format()).is_some() => Need::Nothing,
+            _ if self.state.lacks_essential_documents(table) => Need::Help,
+            _ if self.state.outage_of(table).is_some() => Need::Time,
+            // A retirement ends the checks for late writes, which such a job would go on making.
+            Some(_) if self.scans.unmoved(table).has_writers => Need::MovedWriters,
+            Some(handover) if self.now < handover.probation_until => Need::Probation,
+            Some(_) => Need::Retirement,
+            None => self.before_cutover(table),
+        }
+    }
+
+    fn before_cutover(&self, table: &Migration) -> Need {
+        use ReadinessKey as Gate;
+        let unmoved = self.scans.unmoved(table);
+        let has_unread_files = self.state.repositories(&table.policy).any(|one| one.scan.unread_files > 0);
+        let scan_gates = [Gate::ConsumersScanned, Gate::WritersMoved, Gate::ReadersMoved];
+        if table.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested) {
+            Need::Time
+        } else if table.held() > 0 {
+            Need::Release
+        } else if self.needs_sync(table) {
+            Need::Sync
+        } else if unmoved.has_writers || has_unread_files {
+            Need::MovedWriters
+        } else if !self.scans.cover(table) && scan_gates.into_iter().any(|gate| self.requires(gate)) {
+            Need::Scan
+        } else if unmoved.has_readers && self.requires(Gate::ReadersMoved) {
+            Need::MovedReaders
+        } else if doubt(table).is_some() || is_doubted(table) || self.requires(Gate::Verified) && !is_verified(table) {
+            Need::Verification
+        } else {
+            Need::CutoverRequest
+        }
+    }
+
+    fn needs_sync(&self, table: &Migration) -> bool {
+        let lag = table.following.as_ref().map(|following| &following.lag);
+        let has_trouble = lag.is_some_and(|lag| lag.problem.is_some() || lag.overdue_since.is_some());
+        let is_outdated = lag.is_some_and(|lag| lag.behind > 0) || predates_policy(table, self.record);
+        // No sync ends a doubt, so the gate must not ask for one.
+        let fails_gate = self.requires(ReadinessKey::InStep) && !is_in_step(table) && !is_doubted(table);
+        has_trouble || fails_gate || is_outdated && !self.state.follows(table)
+    }
+
+    fn requires(&self, gate: ReadinessKey) -> bool {
+        let rules = self.rules.get_or_init(|| cutover_rules(self.record));
+        rules.as_ref().is_none_or(|rules| rules.require.contains(&gate))
+    }
+}
+
+/// Whether the policy has changed since the table was last compared with its source.
+pub(super) fn predates_policy(table: &Migration, record: &PolicyRecord) -> bool {
+    let compared_at = table.following.as_ref().map_or(0, |following| following.lag.as_of);
+    table.generation != table.stands_for && compared_at < record.applied_at
+}
+
+pub(super) fn is_paused_by_request(state: &State, table: &Migration) -> bool {
+    table.phase == Phase::Paused && !table.is_stuck() && state.allows(table, Request::Resume).is_ok()
+}
+
+/// The last verification, unless a round has changed the table since.
+fn current_verdict(table: &Migration) -> Option<(Comparison, Depth)> {
+    let following = table.following.as_deref()?;
+    let last = following.verified.as_ref().filter(|last| last.rounds == following.rounds)?;
+    Some((last.result, last.depth))
+}
+
+fn is_doubted(table: &Migration) -> bool {
+    current_verdict(table).is_some_and(|(result, _)| result > Comparison::Behind)
+}
+
+fn is_verified(table: &Migration) -> bool {
+    matches!(current_verdict(table), Some((Comparison::Equal, Depth::Full | Depth::Final)))
+}

@@ -1,0 +1,222 @@
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+
+use std::collections::BTreeSet;
+
+use skein_ledger::Phase;
+use skein_ledger::consumers::{Consumer, ConsumerState, ConsumersReport, RepositoryScan};
+use skein_ledger::cutover::{CutoverSettings, CutoverStep};
+use skein_ledger::entry::{Entry, Request};
+use skein_ledger::following::TableState;
+use skein_ledger::late_files::LateFiles;
+use skein_ledger::proposals::{AgentProposal, ProposalEffect, ProposalKind};
+use skein_ledger::scenario::{Doctor, Scenario};
+use skein_ledger::tasks::Handover;
+use skein_model::data_plane::Class;
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
+
+use super::*;
+use crate::api::{CutoverView, NextKind};
+use crate::programme::{InboxKind, waiting};
+
+const NOW: u64 = 1_000_000;
+
+fn published(tables: &[&str], document: &str) -> (Scenario, Vec<MigrationId>) {
+    let mut scenario = Scenario::default();
+    let ids = scenario.policy("p", tables, |policy| policy.document = document.to_owned());
+    ids.iter().for_each(|id| scenario.commit(*id));
+    (scenario, ids)
+}
+
+fn change(scenario: &mut Scenario, id: MigrationId, change: impl FnOnce(&mut Migration)) {
+    change(scenario.state.doctor().migrations.get_mut(&id).unwrap());
+}
+
+fn hand_over(scenario: &mut Scenario, id: MigrationId, probation_until: u64) {
+    let handover = Handover {
+        at_millis: 1,
+        snapshot: None,
+        is_renamed: false,
+        probation_until,
+        late: 0,
+        retired: None,
+        is_dropped: false,
+        late_files: Some(Box::default()),
+    };
+    change(scenario, id, |table| table.following.get_or_insert_default().handover = Some(handover));
+}
+
+fn write_late(scenario: &mut Scenario, id: MigrationId) {
+    let fence = scenario.fence(id);
+    let problem = Problem::new(Code::LateWrite, "it", "why", "next");
+    let files = Box::new(LateFiles::new(7, BTreeSet::from(["dt=1".to_owned()]), BTreeSet::new()));
+    scenario.fact(Entry::LateFilesListed { fence, files });
+    scenario.fact(Entry::WrittenLate { fence, late: 1, problem, files: None });
+}
+
+fn scan(scenario: &mut Scenario, state: ConsumerState) {
+    let writer = Consumer {
+        table: TableName::new("d", "a"),
+        file: "load.sql".to_owned(),
+        line: 1,
+        writes: true,
+        state,
+        level: None,
+        by_model: false,
+        note: String::new(),
+    };
+    let scan = Some(RepositoryScan { consumers: vec![writer], ..RepositoryScan::default() });
+    let report = ConsumersReport { repository: "jobs".to_owned(), scan };
+    scenario.fact(Entry::ConsumersReported { policy: "p".into(), report });
+}
+
+fn table_step(scenario: &Scenario, id: MigrationId) -> NextStep {
+    of_table(&scenario.state, scenario.migration(id), NOW).unwrap()
+}
+
+fn policy_command(scenario: &Scenario) -> String {
+    of_policy(&scenario.state, &scenario.state.policies()[&"p".into()], NOW).unwrap().command.join(" ")
+}
+
+fn inbox_step(scenario: &Scenario, kind: InboxKind) -> NextStep {
+    let items = waiting(&scenario.state, &Vec::from_iter(scenario.state.policies().values()), NOW);
+    items.into_iter().find(|item| item.kind == kind).unwrap().next.unwrap()
+}
+
+#[test]
+fn missing_rows_are_the_step_until_they_are_copied_also_after_a_resume_or_a_retirement() {
+    let (mut scenario, ids) = published(&["a", "b"], "{}");
+    ids.iter().for_each(|id| hand_over(&mut scenario, *id, NOW));
+    assert_eq!(policy_command(&scenario), "retire --policy p");
+    write_late(&mut scenario, ids[1]);
+    assert_eq!(policy_command(&scenario), "sync d.b --late");
+    for kind in [NextKind::Resume, NextKind::Retry, NextKind::Retire] {
+        let said = confirmation(&scenario.state, kind, &[scenario.migration(ids[1])]).unwrap();
+        assert!(said.starts_with("The late writes of d.b are not copied, so their rows stay missing."), "{said}");
+    }
+    scenario.request(ids[1], Request::Resume);
+    assert_eq!(policy_command(&scenario), "sync d.b --late");
+    change(&mut scenario, ids[1], |table| {
+        table.following.as_mut().unwrap().handover.as_mut().unwrap().retired = Some((NOW, Hash256::default()));
+    });
+    assert_eq!(policy_command(&scenario), "sync d.b --late");
+}
+
+#[test]
+fn a_retirement_never_reaches_a_table_that_is_on_probation_or_lacks_rows() {
+    let (mut scenario, ids) = published(&["a", "b", "c"], "{}");
+    ids.iter().for_each(|id| hand_over(&mut scenario, *id, NOW));
+    hand_over(&mut scenario, ids[2], NOW + 1);
+    assert_eq!(table_step(&scenario, ids[2]).until, Some(NOW + 1));
+    assert_eq!(policy_command(&scenario), "retire d.a d.b");
+    hand_over(&mut scenario, ids[2], NOW);
+    write_late(&mut scenario, ids[2]);
+    scenario.request(ids[2], Request::Resume);
+    assert_eq!(inbox_step(&scenario, InboxKind::Retirement).command, ["retire", "d.a", "d.b"]);
+}
+
+#[test]
+fn writers_move_before_a_cutover_and_before_a_retirement() {
+    let (mut scenario, ids) = published(&["a"], r#"{"spec":{"cutover":{"require":["consumersScanned"]}}}"#);
+    assert_eq!(table_step(&scenario, ids[0]).kind, NextKind::ScanConsumers);
+    scan(&mut scenario, ConsumerState::NeedsEdit);
+    assert!(table_step(&scenario, ids[0]).summary.contains("stop each job before you merge"));
+    scan(&mut scenario, ConsumerState::Moved);
+    assert_eq!(policy_command(&scenario), "cutover d.a");
+    assert!(table_step(&scenario, ids[0]).confirmation.unwrap().ends_with("A probation of 14 days follows."));
+    hand_over(&mut scenario, ids[0], NOW);
+    scan(&mut scenario, ConsumerState::NeedsEdit);
+    assert_eq!(table_step(&scenario, ids[0]).kind, NextKind::MoveConsumers);
+}
+
+#[test]
+fn a_gate_asks_for_the_command_that_meets_it() {
+    for (gate, command) in [("inStep", "sync --policy p --wait"), ("verified", "verify --policy p")] {
+        let (scenario, _) = published(&["a", "b"], &format!(r#"{{"spec":{{"cutover":{{"require":["{gate}"]}}}}}}"#));
+        assert_eq!(policy_command(&scenario), command);
+    }
+}
+
+#[test]
+fn no_step_undoes_a_rollback_or_clears_an_alert() {
+    let (mut scenario, ids) = published(&["held", "damaged"], "{}");
+    change(&mut scenario, ids[0], |table| {
+        table.following.get_or_insert_default().table = Some(TableState { held: 1, ..TableState::default() });
+    });
+    hand_over(&mut scenario, ids[1], NOW);
+    let problem = Problem::new(Code::TargetModified, "it", "why", "next");
+    scenario.fact(Entry::WrittenLate { fence: scenario.fence(ids[1]), late: 1, problem, files: None });
+    for id in ids {
+        let step = table_step(&scenario, id);
+        assert_eq!((step.kind, step.confirmation), (NextKind::Inspect, None));
+    }
+}
+
+#[test]
+fn a_fix_is_the_step_unless_it_drops_data() {
+    for (effect, kind) in [(ProposalEffect::Lossless, NextKind::ReviewFix), (ProposalEffect::Loses, NextKind::Inspect)]
+    {
+        let mut scenario = Scenario::default();
+        let id = scenario.policy("p", &["a"], |_| ())[0];
+        scenario.plan(id, 1, 1);
+        let (batch, attempt) = scenario.start(id, 0);
+        let problem = Problem::new(Code::FileDamaged, "it", "why", "next");
+        let fence = scenario.fence(id);
+        scenario.fact(Entry::BatchFailed { fence, batch, attempt, problem, class: Class::Permanent, retry_at: 0 });
+        assert_eq!(scenario.migration(id).phase, Phase::Quarantined);
+        assert_eq!(table_step(&scenario, id).kind, NextKind::Retry);
+        let proposal = AgentProposal {
+            policy: "p".into(),
+            team: "team".to_owned(),
+            kind: ProposalKind::Stuck,
+            key: Hash256::default(),
+            cause: String::new(),
+            runs: vec![(id, scenario.migration(id).run)],
+            tables: vec![TableName::new("d", "a")],
+            summary: "read it otherwise".to_owned(),
+            effect: Some(effect),
+            has_doubt: false,
+            model: None,
+            wants_model: false,
+            is_of_file: false,
+            body: Some(Hash256::default()),
+        };
+        scenario.fact(Entry::ProposalMade { proposal: Box::new(proposal), replaces: None });
+        let proposal = *scenario.state.proposals().keys().next().unwrap();
+        let step = inbox_step(&scenario, InboxKind::Quarantined);
+        assert_eq!((step.kind, step.proposal), (kind, Some(proposal)));
+        scenario.fact(Entry::ProposalDismissed { proposal, reason: String::new() });
+        assert_eq!(table_step(&scenario, id).proposal, None);
+    }
+}
+
+#[test]
+fn a_table_that_two_policies_migrate_is_given_by_its_id() {
+    let (mut scenario, ids) = published(&["a"], "{}");
+    scenario.policy("other", &["a"], |_| ());
+    assert_eq!(policy_command(&scenario), format!("cutover {}", ids[0]));
+}
+
+#[test]
+fn a_cutover_has_a_countdown_only_while_its_writers_wait() {
+    let (scenario, ids) = published(&["a"], "{}");
+    let settings = CutoverSettings { quiet_millis: 30, timeout_millis: 500, ..CutoverSettings::default() };
+    let mut cutover = Cutover::new(1, "p".into(), ids, settings, "ann");
+    cutover.stopped_at = Some(100);
+    for (step, expected) in [
+        (CutoverStep::Quiet, [Some(100), Some(230), Some(600)]),
+        (CutoverStep::HandOver, [Some(100), None, None]),
+        (CutoverStep::Aborted, [None; 3]),
+    ] {
+        cutover.step = step;
+        cutover.began.insert(step, 200);
+        let view = CutoverView::of(&scenario.state, &cutover, 210);
+        assert_eq!([view.stopped_at, view.quiet_until, view.timeout_at], expected);
+    }
+}
+
+#[test]
+fn a_kind_of_a_later_release_is_read() {
+    assert_eq!(serde_json::from_str::<NextKind>(r#""celebrate""#).unwrap(), NextKind::Unknown);
+}

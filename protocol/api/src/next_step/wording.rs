@@ -1,0 +1,370 @@
+//! Turns the need of some tables into a step, with its words and its command.
+
+use skein_ledger::consumers::MOVE_WRITERS;
+use skein_ledger::cutover::{Cutover, CutoverDecision};
+use skein_ledger::entry::Request;
+use skein_ledger::policies::PolicyRecord;
+use skein_ledger::proposals::ProposalEffect;
+use skein_ledger::tasks::Comparison;
+use skein_ledger::{Migration, Phase, State};
+use skein_model::problem::Code;
+use skein_model::shown;
+
+use super::confirmations::{confirmation, subject};
+use super::need::{Need, OpenFix, is_paused_by_request, predates_policy};
+use crate::api::{CutoverView, NextKind, NextStep};
+use crate::course;
+
+/// The most tables that a command names. The others get their turn in the step after it.
+const NAMED: usize = 20;
+
+/// Where a step is shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    /// Beside one table and its problem.
+    Table,
+    /// In an overview, whose reader may not have seen the problem.
+    Several,
+}
+
+/// Tables of one policy that have the same need.
+pub(super) struct StepSubject<'a> {
+    pub(super) state: &'a State,
+    pub(super) record: &'a PolicyRecord,
+    pub(super) need: Need,
+    /// The first of the tables by name.
+    pub(super) first: &'a Migration,
+    pub(super) tables: Vec<&'a Migration>,
+    /// The agent's fix for the first table.
+    pub(super) fix: Option<OpenFix<'a>>,
+    pub(super) now: u64,
+}
+
+/// The step of a proposal that is not shown beside a table.
+pub(crate) fn of_proposal(record: &PolicyRecord, number: u64, summary: &str) -> NextStep {
+    let command = ["proposals", "show", &number.to_string()];
+    let summary = format!("Proposal {number}: {}.", summary.trim_end_matches('.'));
+    NextStep { proposal: Some(number), ..plain(record, NextKind::ReviewFix, "Review the proposal", summary, &command) }
+}
+
+fn plain(record: &PolicyRecord, kind: NextKind, label: &str, summary: String, command: &[&str]) -> NextStep {
+    NextStep {
+        kind,
+        label: label.to_owned(),
+        summary,
+        confirmation: None,
+        command: command.iter().copied().map(str::to_owned).collect(),
+        policy: record.policy.name.clone(),
+        migration: None,
+        table: None,
+        migrations: Vec::new(),
+        proposal: None,
+        cutover: None,
+        until: None,
+    }
+}
+
+impl StepSubject<'_> {
+    pub(super) fn step(mut self, scope: Scope) -> NextStep {
+        if let Some(step) = self.shared_quarantine() {
+            return step;
+        }
+        match self.need {
+            Need::UrgentHelp | Need::Help | Need::Release => self.tables = vec![self.first],
+            Need::Cutover(number) => {
+                if let Some(cutover) = self.state.cutovers().get(&number) {
+                    self.tables = cutover.migrations(self.state).collect();
+                    return self.during(cutover);
+                }
+            }
+            _ => {}
+        }
+        match self.need {
+            Need::LateCopy => self.late_copy(),
+            Need::UrgentHelp | Need::Help | Need::Fix(_) | Need::Approval | Need::Resume => self.stopped(scope),
+            Need::Time | Need::Cutover(_) => self.wait(),
+            Need::Release => self.release(),
+            Need::Sync => self.sync(),
+            Need::Scan | Need::MovedWriters | Need::MovedReaders => self.consumers(),
+            Need::Verification => {
+                let summary = format!("{} a successful verification before the cut-over.", self.says("needs", "need"));
+                self.action(NextKind::Verify, "Verify", summary, "verify", None)
+            }
+            Need::CutoverRequest => {
+                let summary = format!("{} published, and not cut over yet.", self.says("is", "are"));
+                self.action(NextKind::CutOver, "Cut over", summary, "cutover", None)
+            }
+            Need::Probation => self.probation(),
+            Need::Retirement => {
+                let summary = format!("The probation of {} has ended.", self.name());
+                self.action(NextKind::Retire, "Retire", summary, "retire", None)
+            }
+            Need::Nothing => self.done(scope),
+        }
+    }
+
+    fn name(&self) -> String {
+        subject(&self.tables)
+    }
+
+    /// The tables with the form of a verb that fits their number.
+    fn says(&self, singular: &str, plural: &str) -> String {
+        format!("{} {}", self.name(), if self.tables.len() == 1 { singular } else { plural })
+    }
+
+    fn policy(&self) -> &str {
+        &self.record.policy.name.0
+    }
+
+    fn id(&self) -> String {
+        self.first.id.to_string()
+    }
+
+    fn make(&self, kind: NextKind, label: &str, summary: String, command: &[&str]) -> NextStep {
+        let mut step = plain(self.record, kind, label, summary, command);
+        if let [table] = self.tables.as_slice() {
+            step.migration = Some(table.id);
+            step.table = Some(table.dataset.clone());
+        }
+        step.confirmation = confirmation(self.state, kind, &self.tables);
+        if step.confirmation.is_some() {
+            step.migrations = self.tables.iter().map(|table| table.id).collect();
+        }
+        step
+    }
+
+    /// A step whose command changes these tables and no others.
+    fn action(&self, kind: NextKind, label: &str, summary: String, verb: &str, flag: Option<&str>) -> NextStep {
+        let mut step = self.make(kind, label, summary, &[verb]);
+        let all = self.record.migrations.iter().filter_map(|id| self.state.migration(*id));
+        if self.tables.len() > 1 && all.filter(|table| is_reached_by_policy(kind, table)).count() == self.tables.len() {
+            step.command.extend(["--policy".to_owned(), self.policy().to_owned()]);
+        } else {
+            step.command.extend(self.tables.iter().take(NAMED).map(|table| table.id.to_string()));
+        }
+        step.command.extend(flag.map(str::to_owned));
+        step
+    }
+
+    fn late_copy(&self) -> NextStep {
+        let lacks = self.says("lacks", "lack");
+        let mut summary = format!("{lacks} rows that a job wrote to the old table. Move that job to the new table.");
+        let refusal = self.first.following.as_ref().and_then(|following| following.task_problem.as_deref());
+        if self.first.late_files().is_some_and(|files| files.stray_count > 0) {
+            summary.push_str(" Some files belong to no partition, so first add their partitions to the old table.");
+        } else if let Some(problem) = refusal.filter(|problem| Some(*problem) != self.first.problem.as_deref()) {
+            summary.push_str(&format!(" The last request was refused: {}.", problem.why));
+        }
+        self.action(NextKind::CopyLate, "Copy late writes", summary, "sync", Some("--late"))
+    }
+
+    fn stopped(&self, scope: Scope) -> NextStep {
+        match self.fix {
+            _ if self.first.phase == Phase::Approval => self.approval(),
+            _ if is_paused_by_request(self.state, self.first) && !self.first.lacks_rows() => {
+                let summary = format!("{} paused on request.", self.says("was", "were"));
+                self.action(NextKind::Resume, "Resume", summary, "resume", None)
+            }
+            Some(OpenFix { effect: ProposalEffect::Loses, number, .. }) => {
+                let mut step = self.help(scope);
+                step.summary += &format!(" The agent's proposal {number} would drop data or loosen a check.");
+                NextStep { proposal: Some(number), ..step }
+            }
+            Some(OpenFix { effect, number, summary }) => {
+                let effect = ProposalEffect::label(Some(effect));
+                let summary = format!("A fix is ready for {} ({effect}): {summary}.", self.name());
+                let command = ["proposals", "show", &number.to_string()];
+                let step = self.make(NextKind::ReviewFix, "Review the fix", summary, &command);
+                NextStep { proposal: Some(number), ..step }
+            }
+            None => self.help(scope),
+        }
+    }
+
+    fn approval(&self) -> NextStep {
+        let summary = format!("{} for an approval.", self.says("waits", "wait"));
+        if self.tables.len() == 1 {
+            self.make(NextKind::Approve, "Review the plan", summary, &["show", &self.id(), "--plan"])
+        } else {
+            self.make(NextKind::Approve, "Review the plans", summary, &["approvals", "--policy", self.policy()])
+        }
+    }
+
+    /// Tables that failed for one cause are looked at, and then retried, together.
+    fn shared_quarantine(&self) -> Option<NextStep> {
+        if self.need != Need::Help || self.first.phase != Phase::Quarantined || self.fix.is_some() {
+            return None;
+        }
+        let problem = self.first.problem.as_deref()?;
+        let cause = problem.cause();
+        let mut others = self.tables.iter().filter(|one| one.id != self.first.id && one.phase == Phase::Quarantined);
+        if !others.any(|other| other.problem.as_ref().is_some_and(|own| own.cause() == cause)) {
+            return None;
+        }
+        let summary =
+            format!("{} and others need attention for the same cause ({}).", self.first.dataset, problem.code);
+        let command = ["quarantine", "list", "--cause", &cause.key(), "--policy", self.policy()];
+        let step = self.make(NextKind::Inspect, "See the problem", summary, &command);
+        Some(NextStep { migration: Some(self.first.id), table: Some(self.first.dataset.clone()), ..step })
+    }
+
+    fn help(&self, scope: Scope) -> NextStep {
+        let table = self.first;
+        let id = self.id();
+        let code = table.problem_code().unwrap_or(Code::DocumentMissing);
+        let summary = format!("{} needs attention ({code}).", table.dataset);
+        let inspect = |label: &str, command: &[&str]| self.make(NextKind::Inspect, label, summary.clone(), command);
+        let differs = table.verified().is_some_and(|last| last.result == Comparison::Differs);
+        // A published table is paused for what was found in it or in its source, and a retry would only clear that alert.
+        let is_alert = table.phase == Phase::Paused && table.is_published();
+        match code {
+            _ if scope == Scope::Several => inspect("See the problem", &["show", &id]),
+            Code::Anomaly => inspect("See the findings", &["anomalies", &id]),
+            _ if differs && is_alert => inspect("See what differs", &["verify", &id, "--last"]),
+            _ if differs || table.difference.is_some() => inspect("See what differs", &["report", &id]),
+            _ if is_alert || self.state.allows(table, Request::Retry).is_err() => {
+                inspect("Read what to do", &["explain", &code.to_string()])
+            }
+            _ => {
+                let summary = format!("Remove the cause first, or {} will stop again.", table.dataset);
+                self.action(NextKind::Retry, "Retry", summary, "retry", None)
+            }
+        }
+    }
+
+    fn wait(&self) -> NextStep {
+        let summary = match course::waits_for(self.state, self.first, self.now) {
+            Some(cause) if self.tables.len() == 1 => format!("{} waits for {cause}.", self.name()),
+            _ => format!("{} in progress.", self.says("is", "are")),
+        };
+        self.make(NextKind::Wait, "Follow the work", summary, &["wait", self.policy()])
+    }
+
+    fn release(&self) -> NextStep {
+        let summary = format!(
+            "A rollback holds {} of {}. Run `skein resume` only when its source is right again.",
+            shown::partitions(self.first.held().into()),
+            self.name()
+        );
+        self.make(NextKind::Inspect, "See the rollback", summary, &["rounds", &self.id()])
+    }
+
+    fn sync(&self) -> NextStep {
+        let summary = match self.first.following.as_ref().and_then(|following| following.lag.problem.as_ref()) {
+            Some(problem) => format!("{} is not in sync: {}.", self.first.dataset, problem.why),
+            None if predates_policy(self.first, self.record) => {
+                format!("The policy has changed since {} copied.", self.says("was", "were"))
+            }
+            None => format!("{} not known to be in sync.", self.says("is", "are")),
+        };
+        self.action(NextKind::Sync, "Sync now", summary, "sync", Some("--wait"))
+    }
+
+    fn consumers(&self) -> NextStep {
+        let name = self.name();
+        let list = ["consumers", "list", "--policy", self.policy()];
+        match self.need {
+            Need::MovedWriters => {
+                let advice = if self.first.is_handed_over() {
+                    "move each job to the new table and scan again, or its rows will be missing"
+                } else {
+                    MOVE_WRITERS
+                };
+                let summary = format!("Scans found code that may still write the source of {name}: {advice}.");
+                self.make(NextKind::MoveConsumers, "Move the writers", summary, &list)
+            }
+            Need::MovedReaders => {
+                let summary = format!(
+                    "Scans found code that still reads the source of {name}: merge what `skein consumers rewrite` \
+                     proposes, and scan again."
+                );
+                self.make(NextKind::MoveConsumers, "Move the readers", summary, &list)
+            }
+            _ => {
+                let summary = format!(
+                    "The cut-over of {name} requires a scan. Run it in each repository that has queries or jobs."
+                );
+                let command = ["consumers", "scan", ".", "--policy", self.policy(), "--report"];
+                self.make(NextKind::ScanConsumers, "Scan the consumers", summary, &command)
+            }
+        }
+    }
+
+    fn during(&self, cutover: &Cutover) -> NextStep {
+        let number = cutover.number;
+        let name = self.name();
+        let id = self.id();
+        let step = match cutover.waits_for() {
+            Some(CutoverDecision::Approve) => {
+                let summary = format!("The cut-over of {name} waits for an approver.");
+                self.make(NextKind::ApproveCutover, "Approve the cut-over", summary, &["cutover", &id, "--approve"])
+            }
+            Some(_) => {
+                let summary = format!("First stop every job that writes {}.", self.definite_name());
+                let label = "Confirm that the writers are stopped";
+                self.make(NextKind::ConfirmWriters, label, summary, &["cutover", &id, "--confirm"])
+            }
+            None => {
+                let summary = match &cutover.problem {
+                    Some(problem) => format!("The cut-over of {name} is held up: {}.", problem.why),
+                    None => format!("The cut-over of {name} is under way."),
+                };
+                let command = ["cutovers", &number.to_string(), "--wait"];
+                self.make(NextKind::WatchCutover, "Watch the cut-over", summary, &command)
+            }
+        };
+        NextStep { cutover: Some(number), until: CutoverView::end_of_quiet_time(cutover), ..step }
+    }
+
+    fn definite_name(&self) -> String {
+        if self.tables.len() == 1 { self.name() } else { format!("one of the cut-over's {}", self.name()) }
+    }
+
+    fn probation(&self) -> NextStep {
+        let until = self.tables.iter().filter_map(|table| Some(table.handover()?.probation_until)).min();
+        let summary = format!(
+            "{} cut over. Skein watches for late writes, and a retirement is possible from {}.",
+            self.says("is", "are"),
+            shown::time(until.unwrap_or(self.now))
+        );
+        let command = ["status", "--policy", self.policy()];
+        NextStep { until, ..self.make(NextKind::Probation, "Check again after the probation", summary, &command) }
+    }
+
+    fn done(&self, scope: Scope) -> NextStep {
+        let is_retired = |table: &&Migration| table.handover().is_some_and(|handover| handover.retired.is_some());
+        let ended: Vec<&Migration> = self
+            .tables
+            .iter()
+            .copied()
+            .filter(|table| matches!(table.phase, Phase::Cancelled | Phase::RolledBack))
+            .collect();
+        let summary = if self.tables.iter().all(is_retired) {
+            format!("{} retired.", self.says("is", "are"))
+        } else if ended.is_empty() {
+            format!("Skein has no further work for {}.", self.name())
+        } else {
+            format!("Cancelled or rolled back, and so not migrated: {}.", subject(&ended))
+        };
+        match scope {
+            Scope::Table => self.make(NextKind::Done, "See the report", summary, &["report", &self.id()]),
+            Scope::Several => {
+                self.make(NextKind::Done, "See the report", summary, &["report", "--policy", self.policy()])
+            }
+        }
+    }
+}
+
+/// Whether the command of a step would act on this table if it were given `--policy`.
+fn is_reached_by_policy(kind: NextKind, table: &Migration) -> bool {
+    let is_included = table.left_out().is_none() || table.is_handed_over();
+    match kind {
+        _ if matches!(table.phase, Phase::Cancelled | Phase::RolledBack) => false,
+        NextKind::Retire => table.handover().is_some_and(|handover| handover.retired.is_none()),
+        NextKind::CopyLate => table.lacks_rows() || table.problem_code() == Some(Code::LateWrite),
+        NextKind::Resume => table.phase == Phase::Paused,
+        NextKind::Sync => is_included && table.is_published(),
+        NextKind::CutOver | NextKind::Verify => is_included && !table.is_handed_over(),
+        _ => true,
+    }
+}
