@@ -19,7 +19,7 @@ COMMANDS_INTRODUCTION = """\
 # Commands
 
 Skein has two programs. [`skein`](#skein) is the command line, and [`skein-node`](#skein-node-daemon) is the daemon that does the work.
-This page shows what `--help` prints for each of their commands. The [glossary](../glossary.md) explains the terms.
+This page shows the full list that `skein help` prints, and the `--help` of each command. The [glossary](../glossary.md) explains the terms.
 
 The global options and the exit codes of `skein` apply to all of its commands, so they are listed only once, under [`skein`](#skein).
 If you interrupt `skein copy` or `skein compare` with Ctrl-C, the exit code is 130.
@@ -33,7 +33,7 @@ ERRORS_HEADER = "| code | meaning |\n|---|---|\n"
 def help_text(programs: Path, command: list[str]) -> str:
     # Help shows the values of environment variables, and fits itself to any terminal that it finds on a standard stream.
     result = subprocess.run(
-        [programs / command[0], *command[1:], "--help"],
+        [programs / command[0], *command[1:], "help" if command == ["skein"] else "--help"],
         env={"COLUMNS": "100"}, stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", check=True, timeout=60,
     )
     return "".join(line.rstrip() + "\n" for line in result.stdout.splitlines())

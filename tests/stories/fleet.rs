@@ -9,11 +9,12 @@ fn a_node_is_killed_and_the_others_publish_the_tables_that_it_had_begun() {
 
     // Enough work that some of it is left whenever the kill comes.
     let size = ["--datasets=16", "--rows=5000", "--nodes=3"];
-    let answer =
-        Cli::alone().run(&[&["demo", "--dir", &path(""), "--kill-one", "--exit"], &size[..]].concat()).ended_with(0);
+    let answer = Cli::alone()
+        .run(&[&["demo", "--dir", &path(""), "--kill-one", "--verbose", "--exit"], &size[..]].concat())
+        .ended_with(0);
 
     assert!(answer.stderr.contains("is killed while it holds"), "{}", answer.stderr);
-    for expected in ["16 of 16 tables are published", "adopted by node", "migrations went on elsewhere"] {
+    for expected in ["16 of 16 tables are published", "adopted by node", "The other nodes took over"] {
         assert!(answer.stdout.contains(expected), "{expected}: {}", answer.stdout);
     }
     let comparison = [

@@ -33,7 +33,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
     match arguments.command {
         Command::Copy(arguments) => local::copy::run(&arguments, format),
         Command::Compare(arguments) => local::compare::run(&arguments, format),
-        Command::Assess(arguments) => local::assess::run(client, &arguments, format),
+        Command::Assess(arguments) => local::assess::run(connection, &arguments, format),
         Command::Init(arguments) => local::init::run(&arguments),
         Command::Agent(arguments) => crate::agent::ask(&client()?, &arguments, format),
         Command::Proposals(arguments) => crate::agent::proposals(&client()?, &arguments, format),

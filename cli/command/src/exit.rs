@@ -22,13 +22,13 @@ pub(crate) enum Exit {
     Usage,
 }
 
-/// The end of `--help`.
+/// The end of `skein help`.
 pub(crate) const HELP: &str = "Exit codes:
   0   done; for `plan`: nothing to do
   1   it failed
   2   `plan`: there is something to do; `show --diff`: something changed;
       `consumers scan`: code uses old tables, or is not understood
-  3   `wait`, `apply --wait`, `copy`: everything came to rest, and not all is committed;
+  3   `wait`, `apply --wait`, `copy`: the work has ended, and not every table is published;
       `sync --wait`: a table is still behind, or needs a person;
       `verify`, `compare`: a table is not equal; `cutover`: it needs a person, or was given up;
       `consumers verify`, `consumers views`: not all is proved, or created
@@ -37,7 +37,8 @@ pub(crate) const HELP: &str = "Exit codes:
   64  wrong arguments
   130 interrupted with Ctrl-C
 
-Text fits the terminal, or 100 columns; COLUMNS sets another width. Scripts read -o json.";
+Text fits the terminal, or 100 columns; COLUMNS sets another width. Scripts read -o json.
+Only a terminal gets colours; NO_COLOR=1 turns them off.";
 
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> Self {

@@ -34,7 +34,17 @@ pub(crate) fn read_policy(file: &Path) -> Result<String> {
     if text.len() > MAX_POLICY_BYTES {
         bail!("{} has {} bytes; a policy has at most {MAX_POLICY_BYTES}", file.display(), text.len());
     }
+    if is_empty(&text) {
+        let name = if file == Path::new("-") { "standard input".to_owned() } else { file.display().to_string() };
+        bail!("the policy in {name} is empty\nnext: write its rules; `skein docs policy` has examples");
+    }
     Ok(text)
+}
+
+/// An empty policy is usually the output of a command that failed. Taking it for "no rules" would publish columns unmasked.
+fn is_empty(document: &str) -> bool {
+    // The policy's parser reports errors of syntax, with their positions.
+    skein_policy::read_yaml::<serde_yaml_ng::Value>(document).is_ok_and(|value| value.is_null())
 }
 
 /// A document's file in a suggested command: standard input cannot be read twice.

@@ -105,14 +105,6 @@ impl Progress {
         per_second(count.saturating_sub(first), since.elapsed())
     }
 
-    /// Ends with `line` where an earlier line stays visible, and with nothing otherwise.
-    pub(crate) fn finish(&mut self, line: &str) {
-        if !self.terminal && !self.last.is_empty() {
-            output::tell(&output::hanging("progress: ", line));
-        }
-        self.end("");
-    }
-
     /// Removes the bar, and prints `line` unless it is empty.
     pub(crate) fn end(&mut self, line: &str) {
         if self.terminal && !self.last.is_empty() {

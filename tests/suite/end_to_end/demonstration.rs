@@ -18,19 +18,19 @@ fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_i
     let first = demo(folder.path()).ended_with(0);
     assert!(first.stdout.contains("6 of 6 tables are published"), "{}", first.stdout);
     for part in [
-        "led by node",
-        "dropDuplicates: exact",
-        "6 plans approved",
+        "3 Skein nodes are running",
+        "dropDuplicates",
+        "approves 6 plans",
         "6 of 6 tables can be copied",
-        "left out: playlists.playlist_0001",
-        "5 tables are proved and handed over",
-        "5 sources are retired",
+        "playlists.playlist_0001 has to wait",
+        "5 tables are proved once more and cut over",
+        "5 old tables are retired",
         "read day as a date in the format d/M/yyyy",
-        "3 of 3 stuck tables are mended and published",
+        "3 of the 3 tables are published",
     ] {
         assert!(first.stdout.contains(part), "{part}: {}", first.stdout);
     }
-    assert!(first.stdout.lines().count() <= 60, "{}", first.stdout);
+    assert_is_a_story(&first);
     assert_lake_equals_source(folder.path());
     let ignored = std::fs::read_to_string(folder.path().join(".gitignore"));
     assert_eq!(ignored.expect("a demonstration in a repository is no change of it"), "*\n");
@@ -38,7 +38,7 @@ fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_i
     // Again in the same folder: what is published is left alone.
     let before = skein_tests::contents(&folder.path().join("lake"));
     let second = demo(folder.path()).ended_with(0);
-    assert!(second.stdout.contains("0 tables to migrate"), "{}", second.stdout);
+    assert!(second.stdout.contains("nothing to migrate"), "{}", second.stdout);
     assert!(second.stdout.contains("6 of 6 tables are published"), "{}", second.stdout);
     let after = skein_tests::contents(&folder.path().join("lake"));
     let changed: Vec<_> =
@@ -75,6 +75,16 @@ fn the_live_demonstration_shows_a_round_for_each_write() {
         "iceberg_scan",
     ] {
         assert!(shown.contains(round), "{round}: {shown}");
+    }
+}
+
+/// It is short, and has neither counters nor the words of the consensus protocol.
+#[track_caller]
+fn assert_is_a_story(answer: &Answer) {
+    let screen = format!("{}{}", answer.stdout, answer.stderr);
+    assert!(screen.lines().count() <= 60, "{screen}");
+    for word in ["progress:", "batches", "have answered", "quorum", "(term "] {
+        assert!(!screen.contains(word), "{word}: {screen}");
     }
 }
 
@@ -117,8 +127,10 @@ fn the_elastic_demonstration_asks_for_nodes_gives_them_back_and_draws_the_curve(
     let path = folder.path().to_str().expect("it is a text");
     let words =
         ["demo", "--dir", path, "--elastic", "--max-nodes", "3", "--datasets", "60", "--rows", "5000", "--exit"];
-    let said = Cli::alone().run(&words).ended_with(0).stdout;
-    for expected in ["the work needs 3 nodes", "60 of 60 tables are published", "   2 │"] {
+    let answer = Cli::alone().run(&words).ended_with(0);
+    assert_is_a_story(&answer);
+    let said = answer.stdout;
+    for expected in ["the fleet asks for 3 nodes", "60 of 60 tables are published", "   2 │"] {
         assert!(said.contains(expected), "{said}");
     }
 }

@@ -52,7 +52,7 @@ fn the_same_plan_has_the_same_hash_and_its_script_says_what_is_done() {
         || node.cli.run_with(&["plan", "-", "--dataset", "music.songs", "-o", "json"], &songs).ended_with(2).json();
     let (first, second) = (plan(), plan());
     assert_eq!(first["hash"], second["hash"]);
-    let shown = node.cli.run_with(&["plan", "-", "--dataset", "music.songs"], &songs).ended_with(2).stdout;
+    let shown = node.cli.run_with(&["plan", "-", "--dataset", "music.songs", "--verbose"], &songs).ended_with(2).stdout;
     node.cli.apply(&songs);
     assert_eq!(node.cli.show("music.songs")["row"]["plan"], first["hash"], "what is recorded is what was shown");
     let script = node.cli.run(&["show", "music.songs", "--script"]).ended_with(0).stdout;
@@ -229,7 +229,7 @@ fn wrong_arguments_end_with_64_and_an_absent_node_with_1() {
     for arguments in [&["--help"][..], &["--version"], &["apply", "--help"]] {
         assert!(cli.run(arguments).ended_with(0).stdout.contains("skein"));
     }
-    assert!(cli.run(&["--help"]).stdout.contains("\n  130 "));
+    assert!(cli.run(&["help"]).stdout.contains("\n  130 "));
     let absent = cli.run(&["status"]).ended_with(1);
     assert!(absent.stderr.contains("no node answers") && absent.stderr.contains("next:"), "{}", absent.stderr);
     cli.run(&["lint", "/no/such/file"]).ended_with(1);
@@ -267,7 +267,7 @@ fn names_and_reasons_neither_steer_the_terminal_nor_begin_a_line() {
         answer
     };
     printed(&["pause", "music.songs", "--reason", HOSTILE]);
-    for view in [&[][..], &["--plan"], &["--script"], &["-o", "yaml"]] {
+    for view in [&[][..], &["--plan", "--verbose"], &["--script"], &["-o", "yaml"]] {
         let shown = printed(&[&["show", "music.songs"], view].concat()).stdout;
         assert!(shown.contains("forged"), "{view:?}: {shown}");
     }
@@ -287,7 +287,7 @@ fn names_and_reasons_neither_steer_the_terminal_nor_begin_a_line() {
     assert!(refusal.contains("x�[2J��"), "{refusal}");
 
     node.cli.migrate(&policy("marked", "music.marked", ""));
-    for command in [&["show", "music.marked", "--script"][..], &["show", "music.marked", "--plan"]] {
+    for command in [&["show", "music.marked", "--script"][..], &["show", "music.marked", "--plan", "--verbose"]] {
         let script = node.cli.run(command).ended_with(0).stdout;
         assert!(script.contains("`name\u{200f}`") && !script.contains("does not run"), "{script}");
     }

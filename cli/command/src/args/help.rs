@@ -1,8 +1,34 @@
-//! Lists the commands in groups, in the order of a migration. clap has only one list for them.
+//! The two lists of commands: the main ones for `skein --help`, and all of them in groups for `skein help`.
 
 use crate::output::{hanging_within, width};
 
 pub(super) const MAX_WIDTH: usize = 100;
+
+/// With the lines around them, these fit on a screen of 24 lines and 80 columns.
+const MAIN_COMMANDS: [(&str, &[(&str, &str)]); 2] = [
+    (
+        "Get started",
+        &[
+            ("demo", "Run a sample migration on this machine"),
+            ("assess", "Show a warehouse's size, problems and waves"),
+            ("copy", "Copy and prove tables, with nothing else set up"),
+            ("compare", "Prove Iceberg tables that any tool has made"),
+            ("init", "Write a node's configuration and a first policy"),
+        ],
+    ),
+    (
+        "Migrate with a node",
+        &[
+            ("plan", "Show what a policy would change"),
+            ("apply", "Submit a policy"),
+            ("approve", "Approve waiting plans"),
+            ("status", "Show the progress and the next step"),
+            ("inbox", "List everything that waits for you"),
+            ("cutover", "Switch the writers to the new tables"),
+            ("retire", "Retire the old tables"),
+        ],
+    ),
+];
 
 const GROUPS: [(&str, &[&str]); 8] = [
     ("Start", &["demo", "copy", "compare", "assess", "init"]),
@@ -14,6 +40,25 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Administer", &["connections", "fleet", "node", "token", "login", "logout", "whoami", "audit", "messages", "mcp"]),
     ("Look up", &["docs", "explain", "schema", "completions"]),
 ];
+
+pub(super) fn brief(command: clap::Command) -> clap::Command {
+    let style = *command.get_styles().get_header();
+    let mut list = String::new();
+    for (title, commands) in MAIN_COMMANDS {
+        list += &format!("\n{style}{title}:{style:#}\n");
+        for (name, about) in commands {
+            list += &hanging_within(&format!("  {name:<10}"), about, width());
+        }
+    }
+    command.help_template(format!(
+        "Migrates tables from Hive to Apache Iceberg, and proves that nothing was lost.
+
+{{usage-heading}} {{usage}}
+{list}
+`skein help` lists all commands, the global options and the exit codes.
+`skein COMMAND --help` explains one command, and `skein docs` is the manual."
+    ))
+}
 
 pub(super) fn grouped(command: clap::Command) -> clap::Command {
     let style = *command.get_styles().get_header();
@@ -46,5 +91,6 @@ mod tests {
         all.sort_unstable();
         listed.sort_unstable();
         assert_eq!(listed, all);
+        assert!(MAIN_COMMANDS.iter().flat_map(|(_, commands)| *commands).all(|(name, _)| all.contains(name)));
     }
 }

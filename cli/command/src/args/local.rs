@@ -126,6 +126,9 @@ pub(crate) struct InitArgs {
     /// The team that owns the first policy.
     #[arg(long)]
     pub(crate) team: Option<String>,
+    /// A policy to begin with, such as a wave of `skein assess`; by default a new one is written.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["team", "include"])]
+    pub(crate) policy: Option<PathBuf>,
     /// The address of the node's API and console.
     #[arg(long, default_value = "127.0.0.1:7400")]
     pub(crate) listen: std::net::SocketAddr,
@@ -136,7 +139,7 @@ pub(crate) struct InitArgs {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct AssessArgs {
-    /// A connection of the node; or, without a node, a path with a slash, a location in an object store, or thrift://HOST:PORT.
+    /// A folder, a location in an object store or thrift://HOST:PORT, which need no node; or a connection of the node.
     pub(crate) source: String,
     #[command(flatten)]
     pub(crate) reading: SourceArgs,

@@ -67,7 +67,10 @@ pub(crate) struct Arguments {
 impl Arguments {
     /// Reads the process's arguments.
     pub(crate) fn read() -> Result<Self, clap::Error> {
-        let matches = help::grouped(Self::command()).try_get_matches()?;
+        // clap prints the help while it parses, so the list must be chosen first.
+        let lists_all = std::env::args_os().any(|word| word == "help" || word == "--verbose" || word == "-v");
+        let command = if lists_all { help::grouped(Self::command()) } else { help::brief(Self::command()) };
+        let matches = command.try_get_matches()?;
         let mut arguments = Self::from_arg_matches(&matches)?;
         arguments.connection.names_nodes = matches.value_source("server") != Some(ValueSource::DefaultValue);
         for (id, option) in [("server", "--server"), ("token_file", "--token-file"), ("ca_file", "--ca-file")] {
@@ -142,8 +145,8 @@ pub(crate) enum Command {
     Plan {
         /// The document; `-` for standard input.
         file: PathBuf,
-        /// Show the whole plan of this table, with its generated script.
-        #[arg(long, value_name = "DATABASE.TABLE")]
+        /// Show only this table, with its notes; with --verbose also its Spark SQL.
+        #[arg(long, visible_alias = "table", value_name = "DATABASE.TABLE")]
         dataset: Option<String>,
     },
     /// Show sample rows of one table before and after a policy's rules. Records nothing.
@@ -151,7 +154,7 @@ pub(crate) enum Command {
         /// The document; `-` for standard input.
         file: PathBuf,
         /// The table; by default the first that the policy selects.
-        #[arg(long, value_name = "DATABASE.TABLE")]
+        #[arg(long, visible_alias = "table", value_name = "DATABASE.TABLE")]
         dataset: Option<String>,
         /// How many rows.
         #[arg(long, default_value_t = 3)]
@@ -274,7 +277,7 @@ pub(crate) enum Command {
     Rollback(RollbackArgs),
     /// Prove again that published tables equal their sources (`skein docs verify`).
     Verify(VerifyArgs),
-    /// Hand published tables of one policy over to their writers (`skein docs cutover`).
+    /// Cut over published tables of one policy, so that their writers can switch (`skein docs cutover`).
     Cutover(CutoverArgs),
     /// List cut-overs, or show one.
     Cutovers {
@@ -284,16 +287,16 @@ pub(crate) enum Command {
         #[arg(long, requires = "number")]
         wait: bool,
     },
-    /// End the probation of tables that are handed over, and print how to set their sources aside and delete them later.
+    /// End the probation of tables that are cut over, and print how to set their sources aside and delete them later.
     Retire(RetireArgs),
     /// Copy what has changed in the sources of published tables now (`skein docs follow`).
     Sync {
         #[command(flatten)]
         choice: Choice,
-        /// Wait until each table is in step or needs a person.
+        /// Wait until each table is in sync or needs a person.
         #[arg(long)]
         wait: bool,
-        /// Copy what was written to the sources after the hand-over, and wait for it (`skein docs cutover`).
+        /// Copy what was written to the sources after the cut-over, and wait for it (`skein docs cutover`).
         #[arg(long)]
         late: bool,
         /// With --late: only this source partition. Can be repeated.
@@ -368,7 +371,7 @@ pub(crate) enum Command {
     /// List, drain or remove nodes.
     #[command(subcommand, after_help = fleet::NODE_EXAMPLES)]
     Node(NodeCommand),
-    /// List, replay or discard migrations that failed permanently.
+    /// List, retry or discard migrations that failed permanently.
     #[command(subcommand, after_help = fleet::QUARANTINE_EXAMPLES)]
     Quarantine(QuarantineCommand),
     /// Create, list or revoke access tokens.
@@ -425,9 +428,9 @@ pub(crate) struct ApprovalArgs {
     /// Only this policy.
     #[arg(long)]
     pub(crate) policy: Option<String>,
-    /// Maximum number of items.
-    #[arg(long, default_value_t = 100)]
-    pub(crate) limit: u32,
+    /// Maximum number of plans; by default all, or 100 in JSON and YAML.
+    #[arg(long)]
+    pub(crate) limit: Option<u32>,
 }
 
 /// Which migrations.
@@ -487,7 +490,7 @@ pub(crate) struct DemoArgs {
     #[arg(long, default_value = "skein-demo")]
     pub(crate) dir: PathBuf,
     /// Tables in the sample warehouse.
-    #[arg(long, default_value_t = 12, default_value_if("elastic", "true", "300"), value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(long, visible_alias = "tables", default_value_t = 12, default_value_if("elastic", "true", "300"), value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub(crate) datasets: u32,
     /// Rows in each table.
     #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=100_000_000))]

@@ -9,7 +9,7 @@ use crate::args::ConnectionsArgs;
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, Tone, note};
 
 pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArgs, format: Format) -> Result<Exit> {
     let ConnectionsArgs { connection, name, text, free, limit, table, target, database } = arguments;
@@ -32,30 +32,46 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArg
     }
 }
 
-pub(crate) fn show_check(client: &Client, name: &str, options: &CheckOptions, format: Format) -> Result<Exit> {
-    let steps: Vec<CheckStep> = client.post(&format!("/v1/connections/{name}/check"), options)?;
-    let exit = if steps.iter().any(|step| step.result == CheckResult::Failed) { Exit::Failure } else { Exit::Success };
+pub(crate) fn check(client: &Client, name: &str, options: &CheckOptions) -> Result<Vec<CheckStep>> {
+    client.post(&format!("/v1/connections/{name}/check"), options)
+}
+
+pub(crate) fn has_failed(steps: &[CheckStep]) -> bool {
+    steps.iter().any(|step| step.result == CheckResult::Failed)
+}
+
+fn show_check(client: &Client, name: &str, options: &CheckOptions, format: Format) -> Result<Exit> {
+    let steps = check(client, name, options)?;
+    let exit = if has_failed(&steps) { Exit::Failure } else { Exit::Success };
     if output::document(format, &steps)? {
         return Ok(exit);
     }
+    if has_failed(&steps) {
+        output::verdict(Tone::Bad, &format!("The check of the connection {name} failed."))?;
+    } else if steps.iter().any(|step| step.result == CheckResult::Warning) {
+        output::verdict(Tone::Attention, &format!("The connection {name} passed its check, with warnings."))?;
+    } else {
+        output::verdict(Tone::Good, &format!("The connection {name} passed its check."))?;
+    }
+    output::print(&render_steps(&steps))?;
+    Ok(exit)
+}
+
+/// The problems, and then one row for each step.
+pub(crate) fn render_steps(steps: &[CheckStep]) -> String {
     let mut table = Table::new(&["RESULT", "STEP", "~CHECKED"]);
     let mut problems = String::new();
     for CheckStep { step, subject, result, found, problem } in steps {
         let result = match result {
-            CheckResult::Ok => "ok",
-            CheckResult::Warning => "warning",
-            CheckResult::Skipped => "skipped",
-            CheckResult::Failed => "FAILED",
+            CheckResult::Ok => output::tinted(Tone::Good, "ok"),
+            CheckResult::Warning => output::tinted(Tone::Attention, "warning"),
+            CheckResult::Skipped => "skipped".to_owned(),
+            CheckResult::Failed => output::tinted(Tone::Bad, "FAILED"),
         };
         table.row(vec![result.into(), step.into(), format!("{subject}: {found}").into()]);
-        if let Some(problem) = problem {
-            problems.push_str(&output::fitted(&format!("\n{}\n", problem.what)));
-            problems
-                .push_str(&(output::hanging("  why:  ", &problem.why) + &output::hanging("  next: ", &problem.next)));
-        }
+        problems.extend(problem.iter().map(|problem| output::explained(problem, false)));
     }
-    output::print(&(table.render() + &problems))?;
-    Ok(exit)
+    if steps.is_empty() { String::new() } else { format!("{problems}\n{}", table.render()) }
 }
 
 fn list(client: &Client, format: Format) -> Result<Exit> {

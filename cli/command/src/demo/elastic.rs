@@ -11,6 +11,7 @@ use crate::commands::fleet::demand;
 use crate::commands::status;
 use crate::commands::wait;
 use crate::output;
+use crate::progress::Progress;
 
 const ASK_INTERVAL: Duration = Duration::from_millis(200);
 /// The fleet shrinks within seconds after its work has ended.
@@ -32,19 +33,24 @@ pub(super) fn section(root: &Path, arguments: &DemoArgs) -> Result<String> {
     ))
 }
 
-/// Tells each change of the fleet's size until the policy is at rest.
+/// Tells when the fleet asks for more nodes, until the policy is at rest. The curve shows the rest.
 pub(super) fn follow(client: &Client, policy: &str) -> Result<()> {
-    let mut told = None;
-    while !wait::at_rest(&status::get(client, Some(policy))?) {
-        let demand = demand::get(client)?;
-        let size = Some((demand.nodes, demand.wanted_nodes));
-        if size != told {
-            output::say(&format!("{} running; the work needs {}\n", demand.nodes, demand.reason))?;
-            told = size;
+    let mut progress = Progress::new();
+    let mut most_wanted = 1;
+    loop {
+        let status = status::get(client, Some(policy))?;
+        if wait::at_rest(&status) {
+            return Ok(());
         }
+        let demand = demand::get(client)?;
+        if demand.wanted_nodes > most_wanted {
+            most_wanted = demand.wanted_nodes;
+            progress.end("");
+            output::say(&format!("Work is waiting, so the fleet asks for {most_wanted} nodes.\n"))?;
+        }
+        progress.show_status(&status);
         std::thread::sleep(ASK_INTERVAL);
     }
-    Ok(())
 }
 
 /// Waits until the pool is empty again, and draws the curve.

@@ -6,14 +6,14 @@ use anyhow::{Result, bail};
 use skein_ledger::Phase;
 use skein_ledger::cutover::CutoverStep;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest};
-use skein_protocol::programme::ProgrammeOverview;
 
 use super::in_phase;
 use crate::client::Client;
 use crate::commands::migrations::lifecycle::cutover::await_rest;
 use crate::commands::migrations::lifecycle::retire::read_advice;
 use crate::commands::migrations::lifecycle::{handover, run_tasks};
-use crate::output::{self, counted};
+use crate::commands::status;
+use crate::output::{self, Tone, counted};
 
 const REASON: &str = "a demonstration";
 /// That of the demonstration's policy.
@@ -26,11 +26,11 @@ pub(super) fn cut_over(client: &Client, policy: &str) -> Result<()> {
     let all: Vec<CutoverView> = client.get("/v1/cutovers", &[])?;
     let unfinished = all.into_iter().find(|one| one.policy.0 == policy && !one.step.is_end());
     let Some(mut cutover) = (if unfinished.is_some() { unfinished } else { request(client, policy)? }) else {
-        return output::say("no further table is ready\n");
+        return output::say("No further table is ready to be cut over.\n");
     };
     for table in &cutover.skipped {
         let why = table.problem.as_ref().and_then(|problem| problem.why.split(':').next());
-        output::say(&format!("left out: {} ({})\n", table.dataset, why.unwrap_or_default()))?;
+        output::say(&format!("{} has to wait: {}.\n", table.dataset, why.unwrap_or_default()))?;
     }
     cutover = await_rest(client, cutover)?;
     while let Some(decision) = cutover.waits_for {
@@ -41,11 +41,8 @@ pub(super) fn cut_over(client: &Client, policy: &str) -> Result<()> {
         let why = cutover.problem.map_or(cutover.summary, |problem| problem.why);
         bail!("the cut-over has not handed its tables over: {why}\nnext: read the nodes' logs");
     }
-    output::say(&format!(
-        "{} proved and {}\n",
-        counted(cutover.tables.len() as u64, "table is", "tables are"),
-        cutover.summary
-    ))
+    let tables = counted(cutover.tables.len() as u64, "table is", "tables are");
+    output::say(&format!("{tables} proved once more and cut over to Iceberg.\n"))
 }
 
 fn request(client: &Client, policy: &str) -> Result<Option<CutoverView>> {
@@ -80,16 +77,17 @@ pub(super) fn retire(client: &Client, policy: &str) -> Result<()> {
     }
     let sources = read_advice(client, &outcome.done)?;
     let bytes = sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum();
-    let retired = counted(sources.len() as u64, "source is", "sources are");
-    output::say(&format!(
-        "{retired} retired; {} can be set aside now and deleted later, and Skein deletes no file\n",
+    let retired = counted(sources.len() as u64, "old table is", "old tables are");
+    output::say_lines(&format!(
+        "After a short probation, {retired} retired.\nTheir owners can delete {} later. Skein deletes no source file.\n",
         output::bytes(bytes)
     ))
 }
 
-pub(super) fn show_programme(client: &Client) -> Result<()> {
-    let programme: ProgrammeOverview = client.get("/v1/programme", &[])?;
-    let stages: Vec<String> =
-        programme.all.stages.iter().map(|one| format!("{} {}", output::number(one.tables), one.stage.name())).collect();
-    output::say(&format!("the programme: {}\n", stages.join(", ")))
+pub(super) fn show_result(client: &Client) -> Result<()> {
+    // Nodes that an earlier release left running do not count the lake's rows.
+    let Some(lake) = status::get(client, None)?.lake else { return Ok(()) };
+    let tables = counted(lake.tables, "Iceberg table", "Iceberg tables");
+    output::print("\n")?;
+    output::verdict(Tone::Good, &format!("The lake now holds {} in {tables}.", counted(lake.rows, "row", "rows")))
 }

@@ -11,7 +11,7 @@ use skein_model::ids::NodeId;
 use skein_protocol::api::{FleetView, MigrationDetail, MigrationRow, NodeRow};
 
 use super::files::Layout;
-use super::node::{self, Joining, Node};
+use super::node::{self, Joining, Node, detail};
 use crate::args::{Connection, DemoArgs, FleetInit};
 use crate::client::Client;
 use crate::commands::wait;
@@ -103,8 +103,9 @@ impl Fleet {
             // An even number of voters survives no more deaths than the odd one below it.
             let voters = (self.nodes.len() - 1) / 2 * 2 + 1;
             if active >= self.nodes.len() && view.quorum && view.voters.len() >= voters.min(MOST_VOTERS) {
-                output::say(&format!("{}\n", fleet::head(&view).trim_end()))?;
-                return Ok(());
+                detail(&fleet::head(&view));
+                let nodes = output::counted(active as u64, "Skein node is", "Skein nodes are");
+                return output::say(&format!("{nodes} running on this machine.\n"));
             }
             if began.elapsed() > JOIN_LIMIT {
                 let (nodes, votes) = (self.nodes.len(), view.voters.len());
@@ -152,13 +153,8 @@ impl Fleet {
         let mut node = self.nodes.remove(place);
         let at = now();
         node.kill()?;
-        note!(
-            "node {} (process {}, id {}) is killed while it holds {} unfinished migrations",
-            node.number,
-            node.pid,
-            row.node,
-            left.len()
-        );
+        let tables = output::counted(left.len() as u64, "unfinished table", "unfinished tables");
+        note!("Node {} is killed while it holds {tables}.", node.number);
         Ok(Killed { node: row.node, at, left })
     }
 
@@ -187,7 +183,7 @@ impl Fleet {
             if moved <= SHOWN {
                 table.row(vec![
                     row.dataset.to_string().into(),
-                    row.phase.as_str().into(),
+                    row.phase.label().into(),
                     detail.owner.to_string().into(),
                     format!("{}.{} s", after / 1000, after % 1000 / 100).into(),
                     output::Cell::phase(detail.row.phase),
@@ -195,14 +191,16 @@ impl Fleet {
                 ]);
             }
         }
-        output::print(&table.render())?;
+        if output::is_verbose() {
+            output::print(&table.render())?;
+        }
         let finished = killed.left.len() - moved;
         output::say(&format!(
-            "{moved} of {} migrations went on elsewhere, the last {}.{} s after the kill{}\n",
+            "The other nodes took over {moved} of the killed node's {} tables within {}.{} s{}.\n",
             killed.left.len(),
             last / 1000,
             last % 1000 / 100,
-            if finished > 0 { format!("; {finished} were committed in its last moment") } else { String::new() },
+            if finished > 0 { format!("; it had just published the other {finished}") } else { String::new() },
         ))
     }
 
@@ -214,7 +212,7 @@ impl Fleet {
         for node in &mut self.nodes {
             node.stopped()?;
         }
-        note!("\n{} nodes have stopped", self.nodes.len());
+        note!("The demo has stopped its nodes.");
         Ok(())
     }
 }
@@ -249,7 +247,7 @@ fn begin(
                 valid: TOKEN_SECONDS,
             };
             let founded = fleet::init_node(binary, &init)?;
-            note!("a fleet is founded: authority and first certificate are in {}", founded.data_dir);
+            detail(&format!("the fleet's authority and first certificate are in {}", founded.data_dir));
             None
         }
         Some(first) => {
@@ -263,7 +261,10 @@ fn begin(
     layout.write_config(number, &listen, &fleet_listen, slots, scaling)?;
     let node = node::start(binary, layout, number, &listen, joining.as_ref())?;
     let how = if joining.is_some() { "joins with a token" } else { "is the first" };
-    note!("node {number} {how}: process {}, http://{listen}, other nodes reach it at {fleet_listen}", node.pid);
+    detail(&format!(
+        "node {number} {how}: process {}, http://{listen}, other nodes reach it at {fleet_listen}",
+        node.pid
+    ));
     Ok(node)
 }
 
@@ -274,6 +275,6 @@ fn again(binary: &Path, layout: &Layout, number: u32) -> Result<Node> {
     let listen =
         text.lines().find_map(|line| line.strip_prefix("  listen: ")).context("the configuration has no listen")?;
     let node = node::start(binary, layout, number, listen, None)?;
-    note!("node {number} is started again: process {}, http://{listen}", node.pid);
+    detail(&format!("node {number} is started again: process {}, http://{listen}", node.pid));
     Ok(node)
 }

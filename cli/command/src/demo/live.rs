@@ -21,7 +21,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 
 /// Adds a partition, adds a late file to it, overwrites it and drops it. The source ends as it began.
 pub(super) fn write(client: &Client, layout: &Layout) -> Result<()> {
-    step("The warehouse is written, and the fleet follows");
+    step(&format!("Keep {TABLE} in sync while a job writes to its source"));
     let table = layout.warehouse().join("warehouse/playlists.db").join(TABLE);
     let new = table.join("dt=2024-01-04");
     let put = |day: u32, name: &str| -> Result<()> {
@@ -29,12 +29,15 @@ pub(super) fn write(client: &Client, layout: &Layout) -> Result<()> {
         fs::copy(table.join(format!("dt=2024-01-0{day}/part-00000")), new.join(".writing"))?;
         Ok(fs::rename(new.join(".writing"), new.join(name))?)
     };
-    follow(client, "dt=2024-01-04 is added", || put(1, "part-00000").and_then(|()| register(layout, 4)))?;
-    follow(client, "it gets a late file", || put(2, "part-00001"))?;
-    follow(client, "it is overwritten", || {
+    follow(client, "The job adds a partition", || put(1, "part-00000").and_then(|()| register(layout, 4)))?;
+    follow(client, "A late file arrives", || put(2, "part-00001"))?;
+    follow(client, "The job overwrites the partition", || {
         put(3, "part-00000").and_then(|()| Ok(fs::remove_file(new.join("part-00001"))?))
     })?;
-    follow(client, "it is dropped", || register(layout, 3).and_then(|()| Ok(fs::remove_dir_all(&new)?)))?;
+    follow(client, "The job drops the partition", || register(layout, 3).and_then(|()| Ok(fs::remove_dir_all(&new)?)))?;
+    if !output::is_verbose() {
+        return Ok(());
+    }
     step(&format!("skein rounds playlists.{TABLE}"));
     let rounds: Vec<RoundRow> = client.get(&format!("{MIGRATION}/rounds"), &[("limit", "4".to_owned())])?;
     output::print(&rounds::table(&rounds))
@@ -56,8 +59,8 @@ fn follow(client: &Client, what: &str, change: impl FnOnce() -> Result<()>) -> R
     loop {
         let now = status(client)?;
         if now.rounds > before.rounds && now.behind == 0 {
-            let rows = [before.rows, now.rows].map(output::number);
-            return output::say(&format!("{what}: {} rows, then {}; {}\n", rows[0], rows[1], now.summary));
+            let [before, now] = [before.rows, now.rows].map(output::number);
+            return output::say(&format!("{what}, and the table goes from {before} to {now} rows.\n"));
         }
         if began.elapsed() > PATIENCE {
             bail!("no round came within {} s: {}\nnext: read the nodes' logs", PATIENCE.as_secs(), now.summary);

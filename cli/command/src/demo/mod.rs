@@ -25,13 +25,12 @@ use crate::args::DemoArgs;
 use crate::client::Client;
 use crate::commands::wait;
 use crate::exit::Exit;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, Tone, counted, note};
 use crate::{commands, node_program};
 use files::Layout;
 use fleet::Fleet;
 
-/// Plans that are shown one by one; of more the rest is counted.
-const SHOWN_PLANS: usize = 15;
+const SHOWN_FAILURES: usize = 15;
 /// Migrations whose batches are counted node by node: each is asked for alone.
 const COUNTED_MIGRATIONS: u32 = 200;
 
@@ -45,7 +44,8 @@ pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
         );
     }
     let binary = node_program::find()?;
-    step("A legacy warehouse in Hive's layout, and a fleet of nodes");
+    output::verdict(Tone::Good, "This demo migrates a sample Hive warehouse to Iceberg, from start to finish.")?;
+    step("Set up the warehouse and the nodes");
     node::sample(&binary, &layout, arguments)?;
     stuck::write(&layout)?;
     let mut fleet = Fleet::start(&binary, &layout, arguments)?;
@@ -65,18 +65,24 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     let verbose = output::is_verbose();
     let client = &fleet.client.clone();
     let policy = layout.write_policy(arguments.live)?;
-    step("Assess it");
+    step("Assess the warehouse");
     assess(client)?;
-    step("Write a policy: one column added, duplicates removed");
-    output::print(&policy)?;
-    step("Plan, approve and copy");
+    step("Plan the migration");
+    output::say("The team's policy.yaml adds a column and removes duplicate rows.\n")?;
+    if verbose {
+        output::print(&policy)?;
+    }
     show_plan(client, &policy, verbose)?;
     let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "a demonstration")], &policy, None)?;
     let name = applied.policy.0.clone();
     wait::until(client, &name, |status| {
         [Phase::Queued, Phase::Preparation].iter().all(|phase| status.phases.get(phase).is_none_or(|count| *count == 0))
     })?;
-    approve(client, &name)?;
+    step("Approve, copy and prove");
+    let approved = approve(client, &name)?;
+    if approved > 0 {
+        output::say(&format!("The team approves {}, and the copy begins.\n", counted(approved, "plan", "plans")))?;
+    }
     let began = std::time::Instant::now();
     let killed = if kill_one { fleet.kill_one(&name)? } else { None };
     if elastic {
@@ -86,24 +92,25 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     let took = began.elapsed();
     let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
     let all: u32 = status.phases.values().sum();
-    output::say(&format!(
-        "{committed} of {all} tables are published after {}.{} s: {} rows read, {} exact duplicates removed, {} written\n",
-        took.as_secs(),
-        took.subsec_millis() / 100,
+    let tone = if committed == all { Tone::Good } else { Tone::Bad };
+    output::verdict(tone, &format!("{committed} of {all} tables are published after {:.1} s.", took.as_secs_f64()))?;
+    output::say_lines(&format!(
+        "The first copies read {} rows, removed {} duplicates, and wrote {}.\nEach table was read back and checked before it was published.\n",
         output::number(status.rows_in),
         output::number(status.rows_removed),
         output::number(status.rows_out),
     ))?;
     match killed {
         Some(killed) => {
-            step("What the killed node had begun");
             fleet.show_adoption(&killed)?;
         }
-        None if kill_one => output::tell("nothing was left to be taken over: try more --datasets or --rows\n"),
+        None if kill_one => {
+            output::tell("The copy ended before a node could be killed. Try more --tables or --rows.\n")
+        }
         None => {}
     }
-    show_report(client, &name, verbose)?;
     if verbose {
+        show_report(client, &name)?;
         step("Who did the work");
         show_shares(client, &name)?;
     }
@@ -130,7 +137,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     step("Cut over, and retire the old tables");
     finish::cut_over(client, &name)?;
     finish::retire(client, &name)?;
-    finish::show_programme(client)?;
+    finish::show_result(client)?;
     Ok(Exit::Success)
 }
 
@@ -138,7 +145,7 @@ fn assess(client: &Client) -> Result<()> {
     let totals = crate::local::assess::await_result(client, "legacy", &AssessRequest::default())?.totals;
     let ready = totals.count(TableStatus::Ready) + totals.count(TableStatus::Selected);
     let size = format!("{} in {}", output::bytes(totals.bytes), output::counted(totals.files, "file", "files"));
-    output::say(&format!("{ready} of {} tables can be copied as they are: {size}\n", totals.tables))
+    output::say(&format!("{ready} of {} tables can be copied as they are: {size}.\n", totals.tables))
 }
 
 /// How many batches each node ran, whoever owns their migrations now.
@@ -172,34 +179,28 @@ fn step(title: &str) {
 
 fn show_plan(client: &Client, policy: &str, verbose: bool) -> Result<()> {
     let (planned, totals, _) = commands::plan::planned(client, policy)?;
-    if !verbose {
-        return output::say_lines(commands::plan::summary(&totals).trim_start());
-    }
-    output::print(&commands::plan::table(&planned[..planned.len().min(SHOWN_PLANS)]))?;
-    if planned.len() > SHOWN_PLANS {
-        output::print(&format!("… and {} more\n", planned.len() - SHOWN_PLANS))?;
-    }
-    output::say_lines(&commands::plan::summary(&totals))?;
-    if let Some(first) = planned.first() {
+    output::say(&format!("{}\n", commands::plan::summary(&totals).trim()))?;
+    output::print(&commands::plan::table(&planned))?;
+    if verbose && let Some(first) = planned.first() {
         step("One of the generated scripts");
         output::print(&commands::plan::whole(first))?;
     }
     Ok(())
 }
 
-fn approve(client: &Client, policy: &str) -> Result<()> {
+/// Approves the waiting plans, and returns their number.
+fn approve(client: &Client, policy: &str) -> Result<u64> {
     let rows = in_phase(client, policy, Phase::Approval)?;
     let items: Vec<PlanDecision> =
         rows.iter().filter_map(|row| row.plan.map(|plan| PlanDecision { migration: row.id, plan })).collect();
     if items.is_empty() {
-        return Ok(());
+        return Ok(0);
     }
     let answer = commands::migrations::decide::send(client, true, &items, "the demonstration")?;
-    output::print(&format!("{} plans approved\n", answer.done))?;
     if let Some(refused) = answer.refused.first() {
         bail!("an approval was refused: {}", refused.problem);
     }
-    Ok(())
+    Ok(items.len() as u64)
 }
 
 fn in_phase(client: &Client, policy: &str, phase: Phase) -> Result<Vec<MigrationRow>> {
@@ -207,21 +208,18 @@ fn in_phase(client: &Client, policy: &str, phase: Phase) -> Result<Vec<Migration
     Ok(client.migrations(&query, u32::MAX)?.items)
 }
 
-fn show_report(client: &Client, policy: &str, verbose: bool) -> Result<()> {
+fn show_report(client: &Client, policy: &str) -> Result<()> {
     let query = [("policy", policy.to_owned())];
     let page = client.migrations(&query, 1)?;
     let first = page.items.first().context("the policy has no migrations")?;
     let report: Report = client.get(&format!("/v1/migrations/{}/report", first.id), &[])?;
-    if !verbose {
-        return output::say(&format!("{}\n", report.verdict));
-    }
     step("The report of the first table, with its evidence");
     output::print(&commands::report::render(&report, true))
 }
 
 fn trouble(client: &Client, policy: &str) -> Result<Exit> {
     for phase in [Phase::Quarantined, Phase::Paused] {
-        for row in in_phase(client, policy, phase)?.iter().take(SHOWN_PLANS) {
+        for row in in_phase(client, policy, phase)?.iter().take(SHOWN_FAILURES) {
             let code = row.problem.map(|code| code.to_string()).unwrap_or_default();
             output::tell(&format!("{} is {phase}: {code}\n", row.dataset));
         }
@@ -235,17 +233,17 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
     let servers: Vec<&str> = fleet.nodes.iter().map(|node| node.client.server()).collect();
     let pids: Vec<String> = fleet.nodes.iter().map(|node| node.pid.to_string()).collect();
     let nodes = std::fs::read_dir(layout.root().join("nodes")).map_or(fleet.nodes.len(), Iterator::count);
-    output::tell(&format!("\n{}\n", output::bold("== Next steps")));
-    note!("Open {}/console, and sign in with the text of the token's file.", servers[0]);
+    step("Look around");
+    note!("The console is at {}/console. Sign in with the text of the token file below.", servers[0]);
     output::tell(&format!(
-        "  export SKEIN_SERVER={servers}
-  export SKEIN_TOKEN_FILE={token}
-  {program} inbox
-  {program} report playlists.playlist_0001
-  {program} consumers rewrite {folder}/consumers --policy playlists-to-iceberg --diff
-The nodes' logs are in {folder}/nodes. To stop them, and to start them again:
+        "The nodes keep running. To stop them, and to start them again:
   kill {pids}
-  {again}\n",
+  {again}
+
+next: see what is left to do
+  export SKEIN_SERVER={servers}
+  export SKEIN_TOKEN_FILE={token}
+  {program} status --policy playlists-to-iceberg\n",
         servers = servers.join(","),
         token = shell(&layout.data(1).join("token")),
         pids = pids.join(" "),

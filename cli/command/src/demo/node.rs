@@ -68,16 +68,20 @@ pub(super) fn sample(binary: &Path, layout: &Layout, arguments: &DemoArgs) -> Re
     Ok(())
 }
 
+/// Prints a line about the nodes' processes, with `--verbose`.
+pub(super) fn detail(line: &str) {
+    if crate::output::is_verbose() {
+        crate::output::note!("{line}");
+    }
+}
+
 /// The node that an earlier demonstration left running, if it did.
 pub(super) fn left_running(layout: &Layout, number: u32) -> Option<Node> {
     let running: Running = serde_json::from_slice(&std::fs::read(note(layout, number)).ok()?).ok()?;
     let client = client(layout, number, &running.server).ok()?;
     // It need not be ready: without the others it may have no majority.
     client.is_alive().then(|| {
-        crate::output::tell(&format!(
-            "node {number}: process {} of an earlier demonstration, {}\n",
-            running.pid, running.server
-        ));
+        detail(&format!("node {number}: process {} of an earlier demonstration, {}", running.pid, running.server));
         Node { number, client, pid: running.pid, child: None }
     })
 }

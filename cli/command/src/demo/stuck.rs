@@ -55,6 +55,7 @@ pub(super) fn write(layout: &Layout) -> Result<()> {
 
 /// Applies their policy, and accepts the agent's proposals as a person would.
 pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
+    step("Fix three other tables that are stuck");
     // Applying the first version again would undo what was accepted.
     if client.get::<Page<PolicyRow>>("/v1/policies", &[("text", NAME.to_owned())])?.total == 0 {
         client.post_policy::<ApplyAnswer>("/v1/policies", &[("reason", "a demonstration")], POLICY, None)?;
@@ -73,8 +74,10 @@ pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
         rows = client.get("/v1/proposals", &[("policy", NAME.to_owned())])?;
     }
     if let Some(shown) = rows.iter().find(|row| row.tables[0].table == TABLES[0].0) {
-        step("Three other tables are stuck; the agent proposes a change for each, without a model");
-        output::print(&agent::table(&rows))?;
+        output::say("They do not fit their policy. Skein's agent proposes a fix for each:\n")?;
+        for row in &rows {
+            output::print(&output::field(&format!("  {}", row.tables[0].table), 12, &row.summary))?;
+        }
         if verbose {
             let detail: ProposalDetail = client.get(&format!("/v1/proposals/{}", shown.number), &[])?;
             output::print(&format!("\n{}", agent::render(&detail)))?;
@@ -87,5 +90,5 @@ pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
     wait::until(client, NAME, wait::at_rest)?;
     approve(client, NAME)?;
     let published = wait::until(client, NAME, wait::at_rest)?.phases.get(&Phase::Committed).copied().unwrap_or(0);
-    output::say(&format!("{published} of {} stuck tables are mended and published\n", TABLES.len()))
+    output::say(&format!("With the fixes accepted, {published} of the {} tables are published.\n", TABLES.len()))
 }

@@ -9,7 +9,10 @@ pub(super) const ANEW: &str =
 pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
     let given = &problem.next;
     problem.next = match problem.code {
-        Code::TargetModified | Code::TargetTaken | Code::TargetExists => {
+        Code::TargetExists => "Skein overwrites nothing. `skein compare SOURCE TARGET` tells whether that table equals the source. \
+            Leave it out with --include, or name another TARGET"
+            .to_owned(),
+        Code::TargetModified | Code::TargetTaken => {
             "Skein overwrites nothing. Drop that table from the catalog, or name another TARGET".to_owned()
         }
         Code::PartitionLayout => "If the folders' rows belong to the table, add --subfolders, or --folder-columns NAME to keep their \
@@ -30,4 +33,14 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
         _ => return problem,
     };
     problem
+}
+
+/// The same for a dry run, which reads no earlier command's ledger.
+pub(super) fn within_dry_run(problem: Problem) -> Problem {
+    if problem.code != Code::TargetExists {
+        return within_copy(problem, false);
+    }
+    let next = "If `skein copy` has published it from this source, leave out --dry-run to sync and verify it. \
+        Otherwise name another TARGET";
+    Problem { next: next.to_owned(), ..problem }
 }

@@ -5,9 +5,10 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use serde_json::Value;
+use skein_ledger::Phase;
 use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationDetail, MigrationRow};
+use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationDetail, MigrationRow, Report};
 
 use super::advice::within_copy;
 use super::plan_afresh;
@@ -54,9 +55,10 @@ pub(super) fn check_sources(rows: &[MigrationRow], connections: &Value, document
 /// The tables whose local folder was removed, with metadata and data.
 pub(super) fn erased(client: &Client, rows: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
     let mut erased = Vec::new();
-    for row in rows.into_iter().filter(|row| !row.is_change) {
-        let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
-        let file = detail.metadata_location.as_deref().and_then(|location| location.strip_prefix("file://"));
+    for row in rows.into_iter().filter(|row| !row.is_change && row.phase == Phase::Committed) {
+        // After a round or a verification, only the first copy's evidence names a metadata file.
+        let report: Report = client.get(&format!("/v1/migrations/{}/report", row.id), &[])?;
+        let file = report.table.as_ref().and_then(|evidence| evidence.metadata_location.strip_prefix("file://"));
         let folder = file.and_then(|file| Path::new(file).parent()?.parent());
         if folder.is_some_and(|folder| matches!(folder.try_exists(), Ok(false))) {
             erased.push(row);

@@ -1,27 +1,28 @@
 //! `assess`: the size and readiness of a warehouse, by a running node or by one of its own.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use serde_json::json;
 use skein_model::ids::{ConnectionName, TableName};
-use skein_protocol::assess::{AssessProgress, AssessRequest, Assessment, TableGroup, TableStatus};
+use skein_protocol::api::ConnectionRow;
+use skein_protocol::assess::{AssessProgress, AssessRequest, Assessment, TableGroup, TableStatus, WavePolicy};
 
 use super::connections::{absolute, legacy};
-use super::{OwnNode, scratch, write};
-use crate::args::AssessArgs;
-use crate::client::Client;
+use super::{OwnNode, init, scratch, secrets, write};
+use crate::args::{AssessArgs, Connection, SourceArgs};
+use crate::client::{Client, sessions};
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table, bytes, counted, note, number};
+use crate::output::{self, Table, Tone, bytes, counted, note, number};
 use crate::progress::Progress;
 
 const INTERVAL: Duration = Duration::from_millis(100);
 /// Rows of each list. CSV and JSON have all.
 const LISTED: usize = 10;
 
-pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: &AssessArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(connection: &Connection, arguments: &AssessArgs, format: Format) -> Result<Exit> {
     let AssessArgs { source, reading, .. } = arguments;
     if let Some(folder) =
         arguments.waves.as_ref().filter(|folder| folder.read_dir().is_ok_and(|mut all| all.next().is_some()))
@@ -31,27 +32,121 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: &AssessArgs, f
             folder.display()
         );
     }
-    if source.contains(['/', '.']) {
-        let (folder, connections) = (scratch()?, json!({ "legacy": legacy(&absolute(source)?, reading)? }));
-        return assess(&OwnNode::start(folder.path(), &connections)?.client, "legacy", arguments, format);
-    }
-    if reading.describes_folders()
-        || reading.header.is_some()
-        || reading.subfolders
-        || !reading.root.is_empty()
-        || !reading.storage.is_empty()
-    {
-        bail!(
-            "--layout, --folder-columns, --header, --subfolders, --description, --root and --storage are for a path, and {source} is taken for a connection\nnext: write ./{source} for a folder"
-        );
-    }
-    client().and_then(|client| assess(&client, source, arguments, format)).map_err(|error| {
-        if Path::new(source).is_dir() {
-            error.context(format!("{source} is taken for a connection; write ./{source} for the folder"))
-        } else {
-            error
+    let node = node_for(connection, arguments)?;
+    let assessment = match &node {
+        Some(client) => assess(client, source, arguments, format)?,
+        None => {
+            let folder = scratch()?;
+            let connections = json!({ "legacy": legacy(&absolute(source)?, reading)? });
+            let own = OwnNode::start(folder.path(), &connections)?;
+            assess(&own.client, "legacy", arguments, format)?
         }
-    })
+    };
+    if format == Format::Table {
+        suggest(&assessment, arguments, node.is_some())?;
+    }
+    Ok(Exit::Success)
+}
+
+/// The running node, if the source is one of its connections. A connection has precedence over a folder of the same name.
+fn node_for(connection: &Connection, arguments: &AssessArgs) -> Result<Option<Client>> {
+    let source = &arguments.source;
+    if source.contains(['/', '.'])
+        || !path_options(&arguments.reading).is_empty()
+        || !arguments.reading.storage.is_empty()
+    {
+        return Ok(None);
+    }
+    let connection = sessions::resolve(connection)?;
+    let is_folder = Path::new(source).is_dir();
+    if is_folder && !connection.has_token() {
+        return Ok(None);
+    }
+    // A node that is down is an error, because it must not turn a script's connection into a folder.
+    let name = output::one_line(source);
+    let unclear = || match is_folder {
+        true => format!("{name} may be a connection of the node; write ./{name} for the folder"),
+        false => format!("there is no folder {name}, so it is taken for a connection"),
+    };
+    let client = Client::new(&connection).with_context(unclear)?;
+    let known: Vec<ConnectionRow> = client.get("/v1/connections", &[]).with_context(unclear)?;
+    Ok((!is_folder || known.iter().any(|row| row.name.0 == *source)).then_some(client))
+}
+
+/// The options that say how a path is read, as they are typed. Secrets are left out.
+fn path_options(reading: &SourceArgs) -> Vec<String> {
+    let storage = reading.storage.iter().filter(|(key, value)| !secrets::is_secret(key, value));
+    [
+        option("--description", &reading.description),
+        option("--layout", &reading.layout),
+        option("--folder-columns", &reading.folder_columns),
+        option("--header", reading.header),
+        option("--root", &reading.root),
+        option("--storage", storage.map(|(key, value)| format!("{key}={value}"))),
+        Vec::from_iter(reading.subfolders.then(|| "--subfolders".to_owned())),
+    ]
+    .concat()
+}
+
+fn option(name: &str, values: impl IntoIterator<Item = impl ToString>) -> Vec<String> {
+    values.into_iter().flat_map(|value| [name.to_owned(), value.to_string()]).collect()
+}
+
+/// Leads to the plan of the first wave, which needs the wave's policy as a file, and a node.
+fn suggest(assessment: &Assessment, arguments: &AssessArgs, has_node: bool) -> Result<()> {
+    let AssessArgs { source, reading, .. } = arguments;
+    let Some(first) = assessment.waves.iter().flat_map(|wave| &wave.policies).next() else {
+        if assessment.totals.count(TableStatus::Selected) > 0 {
+            output::next("see the tables that have a policy", &["status"]);
+        }
+        return Ok(());
+    };
+    let home = if has_node { PathBuf::new() } else { outside_of(source)? };
+    let (purpose, words) = match arguments.waves.as_ref().map(|folder| policy_file(folder, first)) {
+        None => {
+            let names = std::iter::once("waves".to_owned()).chain((2..).map(|number: u32| format!("waves-{number}")));
+            let free = names.map(|name| home.join(name)).find(|folder| !folder.exists());
+            let words = [
+                option("assess", [source]),
+                path_options(reading),
+                option("--include", &reading.include),
+                option("--team", &arguments.team),
+                option("--target", &arguments.target),
+                option("--waves", free.as_deref().map(Path::display)),
+            ];
+            ("write the policies of the waves", words.concat())
+        }
+        Some(file) if has_node || home.join(init::CONFIG_FILE).exists() => {
+            ("plan the first wave", option("plan", [file.display()]))
+        }
+        Some(file) => {
+            let words = [
+                vec!["init".to_owned()],
+                option("--source", [source]),
+                path_options(reading),
+                option("--target", [home.join("lake").display()]),
+                option("--dir", home.is_absolute().then(|| home.display())),
+                option("--policy", [file.display()]),
+            ];
+            ("set up a node for the first wave", words.concat())
+        }
+    };
+    let has_secrets = reading.storage.iter().any(|(key, value)| secrets::is_secret(key, value));
+    let keys = if has_secrets { "; add your secret --storage options again" } else { "" };
+    output::tell("\n");
+    output::next(&format!("{purpose}{keys}"), &words.iter().map(String::as_str).collect::<Vec<_>>());
+    Ok(())
+}
+
+/// The folder for the files of a suggested command: the current one, unless that is in the source.
+fn outside_of(source: &str) -> Result<PathBuf> {
+    let source = PathBuf::from(absolute(source)?);
+    let is_inside = Path::new(&absolute(".")?).starts_with(&source);
+    Ok(if is_inside { source.with_file_name("skein") } else { PathBuf::new() })
+}
+
+fn policy_file(folder: &Path, policy: &WavePolicy) -> PathBuf {
+    folder.join(policy.name.replace('/', "-") + ".yaml")
 }
 
 /// Starts an assessment, and shows its progress until it has a result.
@@ -73,7 +168,7 @@ pub(crate) fn await_result(client: &Client, connection: &str, request: &AssessRe
     client.get(&format!("{path}.json"), &[])
 }
 
-fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: Format) -> Result<Exit> {
+fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: Format) -> Result<Assessment> {
     let path = format!("/v1/connections/{connection}/assessment");
     let target = arguments.target.clone().map(ConnectionName);
     let request = AssessRequest { include: arguments.reading.include.clone(), team: arguments.team.clone(), target };
@@ -84,46 +179,54 @@ fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: For
     if let Some(folder) = &arguments.waves {
         std::fs::create_dir_all(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
         for policy in assessment.waves.iter().flat_map(|wave| &wave.policies) {
-            write(&folder.join(policy.name.replace('/', "-") + ".yaml"), &policy.document)?;
+            write(&policy_file(folder, policy), &policy.document)?;
         }
     }
     if format == Format::Csv {
         output::csv(&client.get_text(&format!("{path}.csv"), &[])?)?;
     } else if !output::document(format, &assessment)? {
-        output::print(&render(&assessment))?;
-        if arguments.waves.is_none() {
-            note!(
-                "\nnext: --waves FOLDER writes the policies, --html FILE a page with charts, and -o csv lists every table"
-            );
-        }
+        show(&assessment)?;
     }
-    Ok(Exit::Success)
+    if let Some(file) = &arguments.html {
+        note!("Wrote the page with charts to {}.", file.display());
+    }
+    if let Some(folder) = &arguments.waves {
+        let policies = assessment.waves.iter().map(|wave| wave.policies.len() as u64).sum();
+        note!("Wrote {} to the folder {}.", counted(policies, "policy", "policies"), folder.display());
+    }
+    Ok(assessment)
 }
 
-fn render(assessment: &Assessment) -> String {
+fn show(assessment: &Assessment) -> Result<()> {
     let totals = &assessment.totals;
-    let statuses = totals.statuses.iter().map(|(status, count)| format!("{}: {}", status.label(), number(*count)));
-    let mut text = output::fitted_lines(&format!(
-        "{}, {} in {} ({} small) and {}\n{}\n",
-        output::bold(&counted(totals.tables, "table", "tables")),
+    let ready = totals.count(TableStatus::Ready);
+    let others = totals.statuses.iter().filter(|(status, _)| **status != TableStatus::Ready);
+    let others: Vec<String> = others.map(|(status, count)| format!("{}: {}", status.label(), number(*count))).collect();
+    let others = if others.is_empty() { String::new() } else { format!(" ({})", others.join(", ")) };
+    let tone = if assessment.causes.is_empty() && totals.tables > 0 { Tone::Good } else { Tone::Attention };
+    let tables = counted(totals.tables, "table", "tables");
+    let verb = if ready == 1 { "is" } else { "are" };
+    output::verdict(tone, &format!("{} of {tables} {verb} ready to migrate{others}.", number(ready)))?;
+    output::say(&format!(
+        "The source has {} in {} ({} small) and {}.\n",
         bytes(totals.bytes),
         counted(totals.files, "file", "files"),
         number(totals.small_files),
         counted(totals.partitions, "partition", "partitions"),
-        statuses.collect::<Vec<_>>().join(", ")
-    ));
-    if totals.adoptable_bytes > 0 {
-        text += &output::fitted(&format!("`strategy: adopt` would not copy {}\n", bytes(totals.adoptable_bytes)));
+    ))?;
+    output::print(&problems(assessment))?;
+    if output::is_verbose() {
+        output::print(&inventory(assessment))?;
     }
-    let has_owners = assessment.tables.iter().any(|table| table.owner.is_some());
-    for (name, all) in [
-        ("DATABASE", &assessment.databases[..]),
-        ("OWNER", if has_owners { &assessment.owners } else { &[] }),
-        ("FORMAT", &assessment.formats),
-    ] {
-        text += &groups(name, all);
-    }
-    let names = |names: &[TableName]| output::some_of(&names.iter().map(ToString::to_string).collect::<Vec<_>>());
+    output::print(&outlook(assessment))
+}
+
+fn names(names: &[TableName]) -> String {
+    output::some_of(&names.iter().map(ToString::to_string).collect::<Vec<_>>())
+}
+
+fn problems(assessment: &Assessment) -> String {
+    let mut text = String::new();
     for cause in assessment.causes.iter().take(LISTED) {
         let more = if cause.count > cause.tables.len() as u64 { ", …" } else { "" };
         let head = format!(
@@ -143,7 +246,15 @@ fn render(assessment: &Assessment) -> String {
     for (sentence, tables) in omissions.iter().take(LISTED) {
         text += &output::hanging("omitted: ", &output::one_line(&format!("{}: {sentence}", names(tables))));
     }
-    text += &rest(omissions.len());
+    text + &rest(omissions.len())
+}
+
+fn inventory(assessment: &Assessment) -> String {
+    let mut text = groups("DATABASE", &assessment.databases);
+    if assessment.tables.iter().any(|table| table.owner.is_some()) {
+        text += &groups("OWNER", &assessment.owners);
+    }
+    text += &groups("FORMAT", &assessment.formats);
     text += &listed(&["STILL WRITTEN", "HOW OFTEN", "LAST WRITE"], &assessment.active(), |table| {
         vec![table.name.to_string(), table.frequency(), table.last_write_millis.map(output::time).unwrap_or_default()]
     });
@@ -153,7 +264,16 @@ fn render(assessment: &Assessment) -> String {
     text += &listed(&["VIEW", "~READS", ">AFTER WAVE"], &assessment.views(), |view| {
         vec![view.name.to_string(), names(&view.reads), view.wave.map(|wave| wave.to_string()).unwrap_or_default()]
     });
-    text += &listed(&["WAVE", "~TABLES THAT ARE", ">TABLES", ">SIZE", "?>POLICIES"], &assessment.waves, |wave| {
+    let adoptable = assessment.totals.adoptable_bytes;
+    if adoptable > 0 {
+        text += &output::fitted(&format!("\n`strategy: adopt` would not copy {}\n", bytes(adoptable)));
+    }
+    text
+}
+
+/// The waves and the estimate.
+fn outlook(assessment: &Assessment) -> String {
+    let mut text = listed(&["WAVE", "~TABLES THAT ARE", ">TABLES", ">SIZE", "?>POLICIES"], &assessment.waves, |wave| {
         vec![
             wave.number.to_string(),
             wave.title.clone(),
@@ -162,14 +282,15 @@ fn render(assessment: &Assessment) -> String {
             wave.policies.len().to_string(),
         ]
     });
-    if !assessment.readiness.is_empty() {
+    if output::is_verbose() && !assessment.readiness.is_empty() {
         text += &format!("\n{}", crate::commands::migrations::lifecycle::cutover::readiness(&assessment.readiness));
     }
     let Some(estimate) = &assessment.estimate else {
         return text + "\nThere is no estimate: no sample could be measured.\n";
     };
     let lines: String = estimate.lines().iter().map(|(name, value)| output::field(name, 24, value)).collect();
-    format!("{text}\n{lines}{}\n", output::fitted(&estimate.basis()))
+    let basis = if output::is_verbose() { output::fitted(&estimate.basis()) + "\n" } else { String::new() };
+    format!("{text}\n{lines}{basis}")
 }
 
 fn groups(name: &str, groups: &[TableGroup]) -> String {

@@ -24,7 +24,7 @@ use crate::commands::migrations::lifecycle::verify::findings;
 use crate::commands::{report, wait};
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, Tone, note};
 
 pub(super) const POLICY: &str = "compare";
 /// Tables that are listed, and findings of each. `-o json` has all.
@@ -70,9 +70,6 @@ pub(crate) fn run(arguments: &CompareArgs, format: Format) -> Result<Exit> {
             "{target} is one table, and the source has {}\nnext: choose one with --include, or name the folder of the warehouse",
             tables.len()
         );
-    }
-    if format == Format::Table {
-        output::say(&understood::tables(&arguments.source, tables.iter().map(|row| &row.dataset)))?;
     }
     wait::until(&node.client, POLICY, wait::at_rest)?;
     let reports =
@@ -160,8 +157,12 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
         report.notes.extend_front(warnings);
     }
     reports.sort_by_key(is_equal);
-    let listed = LISTED_TABLES.max(reports.partition_point(|report| !is_equal(report)));
-    let mut table = Table::new(&["TABLE", ">SOURCE ROWS", ">TABLE ROWS", "?CHECKSUM EXPECTED", "RESULT"]);
+    let unequal = reports.partition_point(|report| !is_equal(report));
+    let tone = if reports.iter().all(|report| report.omissions.is_empty()) { Tone::Good } else { Tone::Attention };
+    output::verdict(if unequal == 0 { tone } else { Tone::Bad }, &verdict(&reports))?;
+    tell_problems(&reports);
+    let listed = if output::is_verbose() { reports.len() } else { LISTED_TABLES.max(unequal) };
+    let mut table = Table::new(&["TABLE", ">SOURCE ROWS", ">TABLE ROWS", "CHECKSUM EXPECTED", "RESULT"]);
     let mut details = String::new();
     for (number, report) in reports.iter_mut().enumerate().take(listed) {
         let row = &report.migration.row;
@@ -176,8 +177,8 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
                 row.target.to_string(),
                 output::number(source.rows),
                 output::number(target.rows),
-                source.sum.to_string(),
-                result,
+                if output::is_verbose() { source.sum.to_string() } else { String::new() },
+                output::tinted(if number < unequal { Tone::Bad } else { Tone::Good }, &result),
             ];
             comparison.more += comparison.findings.len().saturating_sub(LISTED_FINDINGS) as u64;
             comparison.findings.truncate(LISTED_FINDINGS);
@@ -187,14 +188,20 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
         }
         table.row(cells.map(Into::into).into());
     }
-    output::print(&(table.render() + &understood::rest(reports.len(), listed)))?;
+    output::print(&format!("{details}\n{}{}", table.render(), understood::rest(reports.len(), listed)))?;
     if reports.len() > 1 {
         for report in &mut reports {
             report.notes.retain(|kind| !matches!(kind, NoteKind::Comparison(ComparisonNote::ReadThrough { .. })));
         }
     }
     output::print(&understood::omissions_and_notes(&reports.iter().collect::<Vec<_>>()))?;
-    output::print(&details)?;
+    if reports.iter().any(|report| !report.omissions.is_empty()) {
+        output::say("The comparison does not cover the parts of the source that are listed as omitted.\n")?;
+    }
+    Ok(())
+}
+
+fn tell_problems(reports: &[Report]) {
     let stopped = reports.iter().filter(|report| report.comparison.is_none());
     let problems: Vec<_> = stopped
         .filter_map(|report| Some((&report.migration.row.dataset, advised(report.migration.problem.clone()?))))
@@ -205,21 +212,23 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
             output::by_cause("not compared", problems.iter().map(|(name, problem)| (name.to_string(), problem)))
         ));
     }
-    let equal = reports.iter().filter(|report| is_equal(report)).count();
-    let different = reports.len() - equal - problems.len();
-    let changed =
-        match reports.iter().filter(|report| is_equal(report) && changed_values(report).next().is_some()).count() {
-            0 => String::new(),
-            count => format!(" ({count} with {CHANGED_IN_READING})"),
-        };
-    output::say(&format!(
-        "\n{equal} equal{changed}, {different} different, {} not compared. Nothing was written to either side.\n",
-        problems.len()
-    ))?;
-    if reports.iter().any(|report| !report.omissions.is_empty()) {
-        output::say("The comparison does not cover the parts of the source that are listed as omitted.\n")?;
+}
+
+fn verdict(reports: &[Report]) -> String {
+    let count = |is_counted: fn(&Report) -> bool| reports.iter().filter(|report| is_counted(report)).count() as u64;
+    let different = count(|report| !is_equal(report) && report.comparison.is_some());
+    let stopped = count(|report| !is_equal(report) && report.comparison.is_none());
+    let parts = [
+        (different, "table differs from its source", "tables differ from their sources"),
+        (stopped, "table could not be compared", "tables could not be compared"),
+        (count(is_equal), "table equals its source", "tables equal their sources"),
+    ];
+    let parts = parts.into_iter().filter(|(count, ..)| *count > 0);
+    let text = parts.map(|(count, one, several)| output::counted(count, one, several)).collect::<Vec<_>>().join(". ");
+    match count(|report| is_equal(report) && changed_values(report).next().is_some()) {
+        0 => format!("{text}."),
+        changed => format!("{text} ({changed} with {CHANGED_IN_READING})."),
     }
-    Ok(())
 }
 
 fn advised(problem: Problem) -> Problem {

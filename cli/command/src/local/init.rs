@@ -5,21 +5,26 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
-use skein_model::connection::CheckOptions;
+use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
 
-use super::connections::{absolute, lake, legacy};
+use super::connections::{absolute, is_metastore, lake, legacy};
 use super::{OwnNode, scratch, write, yaml};
 use crate::args::InitArgs;
+use crate::client::Client;
 use crate::commands::connections;
 use crate::exit::Exit;
-use crate::output::Format;
-use crate::output::{self, note, quoted};
+use crate::input::read_policy;
+use crate::output::{self, Tone, quoted};
+
+pub(super) const CONFIG_FILE: &str = "skein-node.yaml";
 
 pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     let folder = absolute(&arguments.dir.to_string_lossy())?;
     let folder = Path::new(&folder);
-    let (config_file, policy_file) = (folder.join("skein-node.yaml"), folder.join("policy.yaml"));
-    if let Some(file) = [&config_file, &policy_file].into_iter().find(|file| file.exists()) {
+    let config_file = folder.join(CONFIG_FILE);
+    let policy_file = arguments.policy.clone().unwrap_or_else(|| folder.join("policy.yaml"));
+    let new_files = if arguments.policy.is_some() { vec![&config_file] } else { vec![&config_file, &policy_file] };
+    if let Some(file) = new_files.iter().find(|file| file.exists()) {
         bail!("{} exists already\nnext: move it away, or name another folder with --dir", file.display());
     }
     let source = absolute(&answer(
@@ -30,10 +35,10 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     )?)?;
     let target =
         absolute(&answer(&arguments.target, "--target", "Where shall the Iceberg tables be stored?", Some("lake"))?)?;
-    let patterns = arguments.reading.include.iter().map(ToString::to_string).reduce(|all, one| format!("{all},{one}"));
-    let patterns = answer(&patterns, "--include", "Which tables first (patterns over database.table)?", Some("*.*"))?;
-    let team = answer(&arguments.team, "--team", "Which team owns the policy?", Some("my-team"))?;
-    let policy = first_policy(&team, &patterns)?;
+    let new_policy = match &arguments.policy {
+        Some(file) => check_policy(file).map(|()| None)?,
+        None => Some(ask_for_policy(arguments, &source)?),
+    };
     let mut reading = arguments.reading.clone();
     // The node is for the whole warehouse, whatever the first policy selects.
     reading.include.clear();
@@ -42,28 +47,70 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     let checking = scratch()?;
     let node = OwnNode::start(checking.path(), &connections)?;
     std::fs::create_dir_all(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
-    let mut exit = Exit::Success;
-    for name in ["legacy", "lake"] {
-        output::print(&format!("\n{}\n", output::bold(&format!("connection {name}"))))?;
-        if connections::show_check(&node.client, name, &CheckOptions::default(), Format::Table)? != Exit::Success {
-            exit = Exit::Failure;
-        }
-    }
+    let steps = notable_steps(&node.client)?;
     write(&config_file, &configuration(arguments, &folder.join("node"), &connections)?)?;
-    write(&policy_file, &policy)?;
-    note!("\nwritten: {} and {}", config_file.display(), policy_file.display());
-    if exit != Exit::Success {
-        note!("a check has failed: correct the configuration before you go on");
+    if let Some(policy) = &new_policy {
+        write(&policy_file, policy)?;
     }
+    let here = absolute(".")?;
+    let names: Vec<_> =
+        new_files.iter().map(|file| file.strip_prefix(&here).unwrap_or(file).to_string_lossy()).collect();
+    let written = format!("Wrote {}", names.join(" and "));
+    let (exit, purpose) = if connections::has_failed(&steps) {
+        output::verdict(Tone::Bad, &format!("{written}, but the check of a connection failed."))?;
+        (Exit::Failure, "correct the configuration, start the node, and plan the policy")
+    } else {
+        output::verdict(Tone::Good, &format!("{written}. Source and target passed their checks."))?;
+        (Exit::Success, "start the node, and plan the policy")
+    };
+    output::print(&connections::render_steps(&steps))?;
     let shell = |path: &Path| quoted(&path.to_string_lossy()).into_owned();
     output::tell(&format!(
-        "next: start the node, and plan the policy\n  skein-node --config {} &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",
+        "\nnext: {purpose}\n  skein-node --config {} &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",
         shell(&config_file),
         arguments.listen,
         shell(&folder.join("node/token")),
         shell(&policy_file)
     ));
     Ok(exit)
+}
+
+/// Checks both connections, and returns the steps that are shown.
+fn notable_steps(client: &Client) -> Result<Vec<CheckStep>> {
+    // The check of a source goes on to the lake, unless it fails first.
+    let mut steps = connections::check(client, "legacy", &CheckOptions::default())?;
+    if connections::has_failed(&steps) {
+        let mut of_lake = connections::check(client, "lake", &CheckOptions::default())?;
+        of_lake.retain(|new| !steps.iter().any(|old| old.step == new.step && old.subject == new.subject));
+        steps.extend(of_lake);
+    }
+    steps.retain(|step| match step.result {
+        CheckResult::Failed | CheckResult::Warning => true,
+        CheckResult::Ok => output::is_verbose(),
+        // These name options that only `skein connections check` has.
+        CheckResult::Skipped => false,
+    });
+    Ok(steps)
+}
+
+fn check_policy(file: &Path) -> Result<()> {
+    let name = quoted(&file.to_string_lossy()).into_owned();
+    let Ok(policy) = skein_policy::parse(&read_policy(file)?) else {
+        bail!("{name} is not a valid policy\nnext: see its errors with `skein lint {name}`");
+    };
+    if policy.spec.source.connection.0 != "legacy" || policy.spec.target.connection.0 != "lake" {
+        bail!(
+            "{name} names a connection that the new node lacks\nnext: call its source `legacy` and its target `lake`"
+        );
+    }
+    Ok(())
+}
+
+fn ask_for_policy(arguments: &InitArgs, source: &str) -> Result<String> {
+    let patterns = arguments.reading.include.iter().map(ToString::to_string).reduce(|all, one| format!("{all},{one}"));
+    let patterns = answer(&patterns, "--include", "Which tables first (patterns over database.table)?", Some("*.*"))?;
+    let team = answer(&arguments.team, "--team", "Which team owns the policy?", Some("my-team"))?;
+    first_policy(&team, &patterns, source)
 }
 
 /// The flag's value, or the answer to a question. Without a terminal, the default.
@@ -105,7 +152,11 @@ connections:
     ))
 }
 
-fn first_policy(team: &str, patterns: &str) -> Result<String> {
+fn first_policy(team: &str, patterns: &str, source: &str) -> Result<String> {
+    let file_types = "
+    # Parquet files without a description keep their own types, such as UTC timestamps.
+    read: [{ datasets: [\"*.*\"], fileTypes: true }]";
+    let read = if is_metastore(source) { "" } else { file_types };
     let document = format!(
         "# What moves where. `skein docs policy` has every key, and `skein lint` checks this file.
 apiVersion: skein/v1
@@ -115,12 +166,12 @@ spec:
   source:
     connection: legacy
     # Patterns over database.table.
-    include: {}
+    include: {}{read}
   target:
     connection: lake
   # Each plan waits for `skein approve`.
   approval: {{ required: true }}
-  # No cut-over begins until these items of `skein plan`'s list are met.
+  # No cut-over begins until these items are met: `skein docs readiness`.
   cutover: {{ require: {} }}
   # For tables that are still written:
   # follow: {{ every: 1h }}

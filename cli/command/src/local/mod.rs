@@ -7,12 +7,9 @@ pub(crate) mod compare;
 mod connections;
 pub(crate) mod copy;
 mod description;
-mod earlier;
 pub(crate) mod init;
-mod recheck;
 mod rules;
 mod secrets;
-mod table_paths;
 mod understood;
 
 use std::fs::{DirBuilder, File};
@@ -42,9 +39,16 @@ struct OwnNode {
 impl OwnNode {
     /// Starts a node whose configuration, data and log are in `folder`.
     fn start(folder: &Path, connections: &Value) -> Result<Self> {
+        Self::start_as("node", folder, connections)
+    }
+
+    /// The same, with another `name` for the files of its configuration and log.
+    fn start_as(name: &str, folder: &Path, connections: &Value) -> Result<Self> {
         let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
         made.with_context(|| format!("{} cannot be made", folder.display()))?;
-        let (file, data, log) = (folder.join("node.yaml"), folder.join("data"), folder.join("node.log"));
+        let file = folder.join(format!("{name}.yaml"));
+        let log = folder.join(format!("{name}.log"));
+        let data = folder.join("data");
         let mut config = json!({ "node": { "listen": "127.0.0.1:0", "tls": "off", "dataDir": data }, "connections": connections, "agent": { "background": false } });
         refuse_references(&config)?;
         let secrets = secrets::move_to_variables(&mut config["connections"]);

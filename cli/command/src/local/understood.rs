@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use skein_model::ids::TableName;
-use skein_model::omission::OmissionKind;
+use skein_model::note::{NoteKind, Notes, SourceNote, TextNote, TimestampNote, WorkNote};
+use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::source::{SourceColumn, SourceFormat};
 use skein_protocol::api::Report;
 
-use crate::output::{self, counted, one_line, some_of};
+use crate::output::{self, Tone, counted, one_line, some_of};
 
 const LABEL_WIDTH: usize = 14;
 
-/// The first line of the command.
+/// The tables that the source was taken for.
 pub(super) fn tables<'a>(source: &str, names: impl Iterator<Item = &'a TableName>) -> String {
     let mut names: Vec<String> = names.map(ToString::to_string).collect();
     names.sort();
@@ -20,7 +21,7 @@ pub(super) fn tables<'a>(source: &str, names: impl Iterator<Item = &'a TableName
 }
 
 /// The files and columns of each table.
-pub(super) fn sources(sources: &[PlanSource]) -> String {
+pub(super) fn sources(sources: &[&PlanSource]) -> String {
     let mut text = String::new();
     for source in sources {
         let files = counted(source.files.len() as u64, "file", "files");
@@ -34,20 +35,57 @@ pub(super) fn sources(sources: &[PlanSource]) -> String {
             }
         }
     }
+    text
+}
+
+/// Warns if the tables look like the partitions of one table.
+pub(super) fn layout_warning(sources: &[&PlanSource]) -> String {
     let may_be_partition =
-        |source: &PlanSource| source.columns == sources[0].columns && !source.location.contains(".db/");
-    if sources.len() > 1 && sources.iter().all(may_be_partition) {
-        text += &output::fitted(
-            "These tables have the same columns. If they are the partitions of one table, copy them to a new TARGET with --folder-columns NAME.\n",
-        );
+        |source: &&PlanSource| source.columns == sources[0].columns && !source.location.contains(".db/");
+    if sources.len() < 2 || !sources.iter().all(may_be_partition) {
+        return String::new();
     }
-    text + "\n"
+    output::hanging(
+        "note: ",
+        "These tables have the same columns. If they are the partitions of one table, copy them to a new TARGET with --folder-columns NAME.",
+    )
 }
 
 fn is_partition_of(source: &PlanSource, column: &SourceColumn) -> bool {
     match &source.format {
         SourceFormat::Delta(format) => format.partition_columns.contains(&column.name),
         _ => column.partition,
+    }
+}
+
+/// The notes that are shown, beside the `omissions`.
+pub(super) fn sentences(notes: &Notes, omissions: &Omissions) -> Vec<String> {
+    let mut notes = notes.clone();
+    if output::is_verbose() {
+        return notes.sentences_beside(omissions);
+    }
+    notes.retain(|kind| !is_routine(kind));
+    // Without its columns, this note is the same for all tables, and is printed once.
+    let drops_zone = |kind: &NoteKind| matches!(kind, NoteKind::Timestamps(TimestampNote::ZoneDropped { .. }));
+    let zone = "UTC timestamps lose their time zone; --file-types keeps them as timestamptz.";
+    let zone = notes.kinds().any(drops_zone).then(|| zone.to_owned());
+    notes.retain(|kind| !drops_zone(kind));
+    notes.sentences_beside(omissions).into_iter().chain(zone).collect()
+}
+
+/// Notes that a sound table has too. Any other kind, including a future one, is always shown.
+fn is_routine(kind: &NoteKind) -> bool {
+    match kind.unmerged() {
+        NoteKind::Text(TextNote::Csv { encoding, has_header, has_decimal_commas, .. }) => {
+            encoding == "UTF-8" && *has_header && !has_decimal_commas
+        }
+        NoteKind::Text(TextNote::JsonLines { encoding, .. }) => encoding == "UTF-8",
+        NoteKind::Source(SourceNote::Undescribed)
+        | NoteKind::Text(TextNote::TypesInferred { .. } | TextNote::StaysString { .. } | TextNote::MoreStayStrings { .. })
+        // Values that do lose nanoseconds are counted as an omission.
+        | NoteKind::Timestamps(TimestampNote::CutToMicroseconds { .. } | TimestampNote::InstantsKept { .. })
+        | NoteKind::Work(WorkNote::ExpectedFiles { .. } | WorkNote::DeduplicationStages { .. }) => true,
+        _ => false,
     }
 }
 
@@ -69,7 +107,7 @@ pub(super) fn notes<'a>(tables: impl Iterator<Item = (&'a TableName, Vec<String>
 pub(super) fn omissions_and_notes(reports: &[&Report]) -> String {
     let omissions = reports.iter().map(|report| (&report.migration.row.dataset, &report.omissions));
     let others =
-        reports.iter().map(|report| (&report.migration.row.dataset, report.notes.sentences_beside(&report.omissions)));
+        reports.iter().map(|report| (&report.migration.row.dataset, sentences(&report.notes, &report.omissions)));
     output::omissions(omissions) + &notes(others)
 }
 
@@ -81,13 +119,15 @@ pub(super) fn changed_values(reports: &[&Report]) -> String {
     let entries = reports.iter().flat_map(|report| report.omissions.entries());
     let overridden: u64 =
         entries.filter(|omission| omission.kind == OmissionKind::OverriddenValues).map(|omission| omission.count).sum();
-    format!("Values changed in reading: {}.\n", output::number(misfits + overridden))
+    let changed = misfits + overridden;
+    let line = format!("Values changed in reading: {}.", output::number(changed));
+    format!("{}\n", if changed == 0 { line } else { output::tinted(Tone::Attention, &line) })
 }
 
 /// The last line of a list that is cut.
 pub(super) fn rest(all: usize, listed: usize) -> String {
     match all.saturating_sub(listed) {
         0 => String::new(),
-        more => format!("and {} more; -o json lists all\n", output::number(more as u64)),
+        more => format!("and {} more; --verbose lists all\n", output::number(more as u64)),
     }
 }

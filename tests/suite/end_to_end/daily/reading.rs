@@ -10,7 +10,8 @@ const ROWS: &str = "SELECT i AS id FROM range(50) t(i)";
 fn every_help_fits_and_has_the_global_options_apart() {
     let (cli, mut open) = (Cli::alone(), vec![String::new()]);
     while let Some(command) = open.pop() {
-        let help = cli.run(&command.split_whitespace().chain(["--help"]).collect::<Vec<_>>()).ended_with(0).stdout;
+        let asking = if command.is_empty() { "help" } else { "--help" };
+        let help = cli.run(&command.split_whitespace().chain([asking]).collect::<Vec<_>>()).ended_with(0).stdout;
         assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
         let (own, global) = help.split_once("\nGlobal options:\n").unwrap_or_else(|| panic!("{help}"));
         for option in ["--server <", "--token-file <", "--ca-file <", "--token <", "--output <"] {
@@ -47,7 +48,7 @@ fn long_names_stay_whole_and_everything_else_fits() {
     std::fs::write(world.root().join("policy.yaml"), &text).expect("it can be written");
     let mut person = Terminal::new(&node.cli, world.root());
     person.enter("skein plan policy.yaml", 2).shows(long);
-    assert_eq!(person.count("2 by copy"), 1, "one reason is told once");
+    assert_eq!(person.count("copied without changes"), 1, "one diff is shown once");
     node.cli.apply(&text);
     person.enter("skein approvals", 0).shows(long);
     node.cli.migrate(&text);
@@ -75,7 +76,9 @@ fn a_node_is_shown_and_found_by_its_name() {
     node.wait_until_ready();
     node.cli.migrate(&policy("music", "music.*", ""));
     let mut person = Terminal::new(&node.cli, world.root());
-    for command in ["status", "node list", "fleet show", "show music.short", "node show north", "node drain north"] {
+    for command in
+        ["status -v", "node list", "fleet show", "show music.short -v", "node show north", "node drain north"]
+    {
         person.enter(&format!("skein {command}"), 0).shows("north");
     }
     person.enter("skein list --owner north", 0).shows("music.short");

@@ -1,7 +1,7 @@
 //! `skein assess`.
 
 use serde_json::{Value, json};
-use skein_tests::{Cli, Options, World, contents, policy};
+use skein_tests::{Cli, Options, World, contents, free_address, policy};
 
 use super::shell;
 
@@ -101,4 +101,21 @@ fn a_team_assesses_only_its_own_tables_and_cannot_fetch_the_result_of_another() 
     assert_eq!(listed["items"][0]["assessed"]["status"], "ready");
     operator.run(&["assess", "legacy", "--team", "hr"]).ended_with(1);
     viewer.run(&["assess", "legacy"]).ended_with(1);
+}
+
+#[test]
+fn a_folder_is_assessed_by_its_bare_name_and_the_next_steps_lead_to_the_plan_of_its_first_wave() {
+    let world = World::with(&[("a.db/t/x", FEW)]);
+    let folder = world.root().join("legacy");
+    let next = |said: &str| said.split_once("next: ").unwrap().1.split_once('\n').unwrap().1.trim_end().to_owned();
+    let assessed = shell(&folder, "skein assess warehouse").ended_with(0);
+    assert!(assessed.stdout.starts_with("1 of 1 table is ready to migrate."), "{assessed:?}");
+    let written = shell(&folder, &next(&assessed.stderr)).ended_with(0).stderr;
+    assert!(written.contains("Wrote 1 policy to the folder waves."), "{written}");
+
+    let set_up = shell(&folder, &format!("{} --listen {} --verbose", next(&written), free_address())).ended_with(0);
+    assert_eq!(set_up.stdout.matches("wrote, read and removed a file").count(), 1, "{set_up:?}");
+    assert!(!set_up.stdout.contains("--database"), "{set_up:?}");
+    let planned = shell(&folder, &format!("trap 'kill $!; wait' EXIT\n{}", next(&set_up.stderr))).ended_with(2);
+    assert!(planned.stdout.contains("a.t"), "{planned:?}");
 }

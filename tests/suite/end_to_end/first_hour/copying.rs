@@ -20,7 +20,7 @@ fn published(answer: &Value) -> Vec<String> {
 #[test]
 fn the_printed_lines_read_the_table_and_a_second_run_catches_up() {
     let world = World::with(&[("music.db/plays/dt=1/a", FEW), ("music.db/other/a", FEW)]);
-    let copy = "skein copy legacy/warehouse/music.db/plays/ 'my lake'";
+    let copy = "skein copy legacy/warehouse/music.db/plays/ 'my lake' --verbose";
     let rows_by = |screen: &str| {
         let lines = |reader: &str| {
             screen
@@ -110,8 +110,8 @@ fn plain_files_are_copied_with_their_reading_and_again_when_asked_or_gone() {
     let world = World::with(&[("shop/events/2024/01/a.parquet", FEW), ("shop/events/2024/02/a.parquet", FEW)]);
     std::fs::write(world.warehouse().join("shop/events/README.md"), "# Events").unwrap();
     let copy = |arguments: &str| shell(world.root(), &format!("skein copy legacy/warehouse/{arguments}"));
-    let said = copy("shop new --include events").ended_with(0).stdout;
-    assert!(said.starts_with("legacy/warehouse/shop is read as 1 table: shop.events"), "{said}");
+    let said = copy("shop new --include events --verbose").ended_with(0).stdout;
+    assert!(said.contains("legacy/warehouse/shop is read as 1 table: shop.events"), "{said}");
     for part in
         ["dir0 string, dir1 string", "note: omitted from shop.events:", "README.md", "Values changed in reading: 0."]
     {
@@ -121,12 +121,14 @@ fn plain_files_are_copied_with_their_reading_and_again_when_asked_or_gone() {
     assert!(said.contains("default.a is published"), "{said}");
 
     let named = "shop new --layout database --folder-columns year,month";
-    let said = copy(&format!("{named} --anew")).ended_with(0).stdout;
+    let said = copy(&format!("{named} --anew --verbose")).ended_with(0).stdout;
     assert!(said.contains("year string, month string"), "{said}");
     for removed in ["new/*", "new/shop/events", "new/catalog.db*"] {
+        // After a second run, the table's last round is a verification.
+        copy(named).ended_with(0);
         shell(world.root(), &format!("rm -r {removed}")).ended_with(0);
         let said = copy(named).ended_with(0).stdout;
-        assert!(said.contains("6 rows read"), "{removed}: {said}");
+        assert!(said.contains("equals its source: 6 rows"), "{removed}: {said}");
     }
 
     std::fs::write(world.warehouse().join("shop/events/2024/01/a.parquet"), "PAR1 cut off").unwrap();
@@ -194,6 +196,10 @@ fn wrong_places_and_rules_are_refused_by_name_and_leave_nothing() {
         ("copy legacy/warehouse new --policy - <<<'fliter: id > 0'", "spec.fliter"),
         ("copy legacy/warehouse new --policy - <<<'source: [a]'", "must be mappings"),
         ("copy legacy/warehouse new --policy - <<<'follow: {}'", "needs a node that keeps running"),
+        ("copy legacy/warehouse new --policy /dev/null", "is empty"),
+        ("copy legacy/warehouse new --policy - <<<$'---\\n# mask: later'", "is empty"),
+        ("compare legacy/warehouse new --policy /dev/null", "is empty"),
+        ("init --source legacy/warehouse --dir new --policy /dev/null", "is empty"),
         ("init --target new", "--source is missing"),
         ("init --source legacy/warehouse --target new --dir new --team ''\"'\"$'\\t\\a'", "owner"),
     ] {
@@ -262,7 +268,7 @@ fn a_later_run_takes_reordered_columns_prints_notes_and_refuses_another_reading(
     }
     let said = run(r"printf 'name,id\nBo,2\n' > t/new.csv; skein copy t new --verify", 0);
     assert!(said.contains("and has 2") && said.contains("merged into ONE table"), "{said}");
-    assert!(run("skein copy t new --header false --anew", 0).contains("4 rows read"));
+    assert!(run("skein copy t new --header false --anew", 0).contains("equals its source: 4 rows"));
 }
 
 #[test]
@@ -281,5 +287,5 @@ fn a_later_run_plans_from_the_source_as_it_is_and_keeps_each_table_with_its_file
     assert!(said.contains("2 of 3 partitions are gone"), "{said}");
     let said = copy(r"mv orders.csv shop.db; mv dt=2 shop.db/t; printf 'id\n7\n8\n' > shop.db/Orders.csv", 0);
     assert!(said.contains("shop.orders 1 ") && said.contains("shop.orders_2 2 "), "{said}");
-    assert!(said.contains("dropped dt=1") && said.contains("equals its source"), "{said}");
+    assert!(said.contains("dropped dt=1") && said.contains("equal their sources"), "{said}");
 }

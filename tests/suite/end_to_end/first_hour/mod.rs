@@ -3,7 +3,9 @@
 mod assessing;
 mod comparing;
 mod copying;
+mod overlapping;
 mod pipelines;
+mod screens;
 
 use std::path::Path;
 

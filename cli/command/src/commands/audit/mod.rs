@@ -262,18 +262,16 @@ fn tell(verdict: &Verdict, format: Format) -> Result<Exit> {
     }
     let Verdict { head, compared, misfit } = verdict;
     if let Some(misfit) = misfit {
-        output::say(&format!("{misfit}\n"))?;
+        output::verdict(output::Tone::Bad, misfit)?;
         note!(
             "records 1 to {} fit; next: compare another node (--server) or an earlier export (--file)",
             head.sequence
         );
         return Ok(exit);
     }
-    output::print(&format!(
-        "all {} records fit; the newest has the hash\n{}\n",
-        output::number(head.sequence),
-        head.hash
-    ))?;
+    let records = output::number(head.sequence);
+    output::verdict(output::Tone::Good, &format!("all {records} records fit; the newest has the hash"))?;
+    output::print(&format!("{}\n", head.hash))?;
     let with = if compared.is_empty() { "no node".to_owned() } else { compared.join(", ") };
     note!(
         "compared with {with}; keep the hash: `skein audit verify --head HASH` later checks that its record still exists"

@@ -8,7 +8,7 @@ use crate::client::Client;
 use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::output;
-use crate::output::Format;
+use crate::output::{Format, Tone};
 
 const COLUMNS: u64 = 72;
 const MAX_ROWS: u32 = 10;
@@ -23,7 +23,7 @@ pub(crate) fn run(client: &Client, format: Format) -> Result<Exit> {
     if output::document(format, &demand)? {
         return Ok(Exit::Success);
     }
-    let mut lines: Vec<String> = demand.trouble.iter().map(|trouble| output::bold(trouble)).collect();
+    let mut lines: Vec<String> = demand.trouble.iter().map(|trouble| output::tinted(Tone::Bad, trouble)).collect();
     lines.push(format!("needed   {}", demand.reason));
     if demand.enabled {
         let lags =

@@ -7,7 +7,7 @@ use crate::args::MessagesCommand;
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::Format;
-use crate::output::{self, Table};
+use crate::output::{self, Table, Tone};
 
 pub(crate) fn run(client: &Client, command: MessagesCommand, format: Format) -> Result<Exit> {
     let MessagesCommand::Test { receiver } = command;
@@ -16,6 +16,12 @@ pub(crate) fn run(client: &Client, command: MessagesCommand, format: Format) -> 
     let exit = if failed { Exit::Failure } else { Exit::Success };
     if output::document(format, &tests)? {
         return Ok(exit);
+    }
+    if !tests.receivers.is_empty() {
+        let delivered = tests.receivers.iter().filter(|test| test.delivered).count();
+        let all = output::counted(tests.receivers.len() as u64, "receiver", "receivers");
+        let tone = if failed { Tone::Bad } else { Tone::Good };
+        output::verdict(tone, &format!("The test message reached {delivered} of {all}."))?;
     }
     let mut table = Table::new(&["RESULT", "~RECEIVER", "~WHY"]);
     for test in &tests.receivers {

@@ -9,6 +9,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
+use skein_ledger::Standing;
 use skein_ledger::members::pool::PoolLimits;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
@@ -21,7 +22,7 @@ use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::node_program;
 use crate::output::Format;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, Tone, note};
 
 /// What `skein-node init` says that it made.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -75,18 +76,19 @@ fn found(init: &FleetInit, format: Format) -> Result<Exit> {
     let (server, token_file) = (format!("https://{listen}"), format!("{data_dir}/token"));
     let [config, server, token_file, member] =
         [config, &server, &token_file, fleet_address].map(|word| output::quoted(word));
+    output::verdict(Tone::Good, "The fleet is created. No node is running yet.")?;
     output::print(&format!(
-        "a fleet is founded; nothing runs yet
-
+        "
 {}
   {token}
 
+Once the first node runs, this shows the fleet:
+  skein --server {server} --token-file {token_file} fleet show
+Each further node joins with its own configuration and token (`skein fleet token`):
+  skein-node --config FILE --join {member} --token TOKEN
+
 next: start the first node
   skein-node --config {config}
-look at it, on this machine
-  skein --server {server} --token-file {token_file} fleet show
-then, on each further machine, with its own configuration and token (skein fleet token)
-  skein-node --config FILE --join {member} --token TOKEN
 ",
         files.concat()
     ))?;
@@ -193,9 +195,17 @@ fn show(client: &Client, format: Format) -> Result<Exit> {
     if output::document(format, &view)? {
         return Ok(Exit::Success);
     }
-    let trouble = view.trouble().map(|trouble| format!("{}\n\n", output::bold(&trouble))).unwrap_or_default();
+    let active = view.nodes.iter().filter(|row| row.standing == Standing::Active).count() as u64;
+    let (tone, verdict) = match view.trouble() {
+        Some(trouble) => (if view.quorum { Tone::Attention } else { Tone::Bad }, trouble),
+        None => (
+            Tone::Good,
+            format!("The fleet is healthy, with {}.", output::counted(active, "active node", "active nodes")),
+        ),
+    };
+    output::verdict(tone, &verdict)?;
     let upgrade = view.upgrade().map(|upgrade| format!("{upgrade}\n")).unwrap_or_default();
-    output::say_lines(&format!("{trouble}{}\n{upgrade}\n", output::one_line(&head(&view))))?;
+    output::say_lines(&format!("{}\n{upgrade}\n", output::one_line(&head(&view))))?;
     output::print(&node::table(&view.nodes, false))?;
     suggest_silent(&view);
     Ok(Exit::Success)
@@ -213,7 +223,8 @@ pub(crate) fn suggest_silent(view: &FleetView) -> bool {
 pub(crate) fn head(view: &FleetView) -> String {
     let names = Names::of(&view.nodes);
     let leader = match view.leader {
-        Some(leader) => format!("led by node {} (term {})", names.label(leader), view.term),
+        Some(leader) if output::is_verbose() => format!("led by node {} (term {})", names.label(leader), view.term),
+        Some(leader) => format!("led by node {}", names.label(leader)),
         None => "without a leader".to_owned(),
     };
     let quorum = if view.quorum { "quorum" } else { "NO QUORUM: nothing can be recorded" };

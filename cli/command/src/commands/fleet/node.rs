@@ -130,7 +130,9 @@ fn text(detail: &NodeDetail) -> String {
     let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 11, value));
     line("standing", row.standing_word());
     line("role", row.role.as_str());
-    line("session", &row.session.to_string());
+    if output::is_verbose() {
+        line("session", &row.session.to_string());
+    }
     line("address", &row.address);
     line("api", &row.api);
     line("zone", &row.zone);

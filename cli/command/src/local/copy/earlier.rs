@@ -11,20 +11,25 @@ use skein_model::source::{DescribedBy, SourceFormat};
 use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PlannedDataset};
 
-use super::{advice, plan_afresh};
 use crate::client::Client;
+use crate::local::{advice, plan_afresh};
 use crate::output;
 
-/// Keeps the detection by folders for a target that began with it, because its tables have their names from it.
-pub(super) fn keep_layout(folder: &Path, connection: &mut Value, is_told: bool) -> Result<()> {
+/// The source's connection of the last command that kept its progress in `folder`; null if there was none.
+pub(super) fn connection_in(folder: &Path) -> Result<Value> {
     let file = folder.join("node.yaml");
     if !file.exists() {
-        return Ok(());
+        return Ok(Value::Null);
     }
     let unreadable = || format!("{} cannot be read", file.display());
     let text = std::fs::read_to_string(&file).with_context(unreadable)?;
     let config: Value = skein_policy::read_yaml(&text).with_context(unreadable)?;
-    if config["connections"]["legacy"]["detectLayout"] == true {
+    Ok(config["connections"]["legacy"].clone())
+}
+
+/// Keeps the detection by folders for a target that began with it, because its tables have their names from it.
+pub(super) fn keep_layout(folder: &Path, connection: &mut Value, is_told: bool) -> Result<()> {
+    if connection_in(folder)?["detectLayout"] == true {
         connection["detectLayout"] = Value::Bool(true);
         if !is_told {
             connection["layout"] = Value::Null;

@@ -9,8 +9,9 @@ use serde_json::Value;
 use skein_model::ids::TableName;
 use skein_protocol::api::MigrationRow;
 
-use super::{earlier, write};
+use super::earlier;
 use crate::client::Client;
+use crate::local::write;
 
 /// The `tablePaths` of the source's connection, as they are kept between commands.
 pub(super) struct TablePaths {
@@ -35,6 +36,10 @@ impl TablePaths {
 
     pub(super) fn has(&self, table: &TableName) -> bool {
         self.paths.contains_key(table)
+    }
+
+    pub(super) fn get(&self, table: &TableName) -> Option<&String> {
+        self.paths.get(table)
     }
 
     pub(super) fn add_to(&self, connection: &mut Value) -> Result<()> {

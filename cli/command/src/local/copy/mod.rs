@@ -1,0 +1,310 @@
+//! `copy`: migrates tables with nothing else set up.
+
+mod earlier;
+mod overlap;
+mod recheck;
+mod result;
+mod table_paths;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, anyhow, bail};
+use serde_json::{Value, json};
+use skein_ledger::Phase;
+use skein_model::connection::is_object;
+use skein_model::ids::{Generation, TableName};
+use skein_model::plan::Planned;
+use skein_policy::Policy;
+use skein_protocol::api::{Action, ApplyAnswer, MigrationRow, PlanDiff};
+
+use super::connections::{absolute, lake, legacy, warehouse_below};
+use super::rules::{PolicyArguments, policy_of};
+use super::{OwnNode, advice, anew, on_interrupt, scratch, understood, write};
+use crate::args::CopyArgs;
+use crate::client::Client;
+use crate::commands::{plan, wait};
+use crate::exit::Exit;
+use crate::output::Format;
+use crate::output::{self, Tone, note};
+use overlap::{Ledgers, Overlap};
+use recheck::Rechecks;
+use result::{CopiedTable, LISTED, is_published};
+use table_paths::TablePaths;
+
+const POLICY: &str = "copy";
+/// A policy that names so many tables stays within the size limit of documents.
+const TABLES_PER_POLICY: usize = 400;
+
+/// What a command copies, whichever ledger records it.
+#[derive(Clone, Copy)]
+struct CopyJob<'a> {
+    arguments: &'a CopyArgs,
+    connections: &'a Value,
+    document: &'a str,
+    policy: &'a Policy,
+}
+
+pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
+    let (source, target) = (absolute(&arguments.source)?, absolute(&arguments.target)?);
+    let (document, policy) = policy_of(&PolicyArguments {
+        command: POLICY,
+        source: &arguments.source,
+        reading: &arguments.reading,
+        policy: arguments.policy.as_deref(),
+        file_types: arguments.file_types,
+    })?;
+    let mut reading = arguments.reading.clone();
+    reading.include.clone_from(&policy.spec.source.include);
+    let state = match &arguments.state {
+        Some(state) => PathBuf::from(absolute(&state.to_string_lossy())?),
+        None if is_object(&target) => PathBuf::from(absolute("skein-state")?),
+        None => Path::new(&target).join(".skein"),
+    };
+    for (what, written) in [("target", Path::new(&target)), ("folder for progress", &state)] {
+        if written.starts_with(&source) {
+            bail!(
+                "the {what} {} is inside the source, which is never written to\nnext: name a folder beside it",
+                written.display()
+            );
+        }
+    }
+    let ledgers = Ledgers { state: &state, target: &target, catalog: arguments.catalog.as_deref() };
+    let folder = ledgers.folder_of(&source);
+    if !reading.describes_folders()
+        && !folder.exists()
+        && let Some(warehouse) = warehouse_below(Path::new(&source))
+    {
+        bail!(
+            "{source} is the folder above a warehouse\nnext: name {}, which has the NAME.db folders; or say with --layout how to read this one",
+            warehouse.display()
+        );
+    }
+    let mut connections = json!({ "legacy": legacy(&source, &reading)?, "lake": lake(&target, arguments.catalog.as_deref(), &state, &reading)? });
+    let is_layout_told = reading.layout.is_some() || !reading.folder_columns.is_empty();
+    earlier::keep_layout(&folder, &mut connections["legacy"], is_layout_told)?;
+    let mut paths = TablePaths::load(&folder, &connections["legacy"])?;
+    paths.add_to(&mut connections["legacy"])?;
+    if let Some(file) = &arguments.save_description {
+        if Path::new(&absolute(&file.to_string_lossy())?).starts_with(&source) {
+            bail!("{} is inside the source, which is never written to\nnext: name a file beside it", file.display());
+        }
+        super::description::save(file, &connections, &document)?;
+    }
+    if arguments.dry_run {
+        // A node on the real state would go on with what it had begun.
+        let folder = scratch()?;
+        return dry_run(&OwnNode::start(folder.path(), &connections)?.client, &arguments.source, &document, format);
+    }
+    let mut node = OwnNode::start(&folder, &connections)?;
+    on_interrupt(if arguments.anew {
+        "interrupted: the same command without --anew goes on, and repeats no finished batch"
+    } else {
+        "interrupted: the same command goes on, and repeats no finished batch"
+    })?;
+    discard_stopped_rounds(&node.client, &policy)?;
+    let published: Vec<_> = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
+    // An earlier release, or a command that was interrupted, has not recorded the paths of its tables.
+    let unrecorded: Vec<_> = published.iter().filter(|row| !paths.has(&row.dataset)).collect();
+    if paths.record(&node.client, unrecorded.into_iter())? {
+        node.stop()?;
+        paths.add_to(&mut connections["legacy"])?;
+        node = OwnNode::start(&folder, &connections)?;
+    }
+    let job = CopyJob { arguments, connections: &connections, document: &document, policy: &policy };
+    let rechecks = job.update(&node.client, &folder, published)?;
+    let rows = selected(&node.client, &policy)?;
+    paths.record(&node.client, rows.iter().filter(|row| !rechecks.contains_key(&row.id)))?;
+    let mut tables = result::gather(&node.client, &rows, rechecks)?;
+    node.stop()?;
+    job.update_overlaps(&ledgers, &source, &mut tables)?;
+    result::show(&arguments.source, &tables, &folder, format)
+}
+
+impl CopyJob<'_> {
+    /// Copies the selected tables that the ledger in `folder` has not `published`, and syncs and verifies the others.
+    fn update(self, client: &Client, folder: &Path, published: Vec<MigrationRow>) -> Result<Rechecks> {
+        let Self { arguments, connections, document, policy } = self;
+        if arguments.anew && !published.is_empty() {
+            anew::check_sources(&published, connections, document)?;
+            anew::roll_back(client, &published, "copying anew")?;
+        } else {
+            anew::roll_back(client, &anew::erased(client, published)?, "gone from the target, and copied again")?;
+            let kept: Vec<_> = selected(client, policy)?.into_iter().filter(is_published).collect();
+            earlier::check_reading(client, &kept, connections, document, policy)?;
+        }
+        let earlier = copy(client, folder, document, policy)?;
+        let mut rechecks = recheck::run(client, earlier, arguments.verify)?;
+        let gone = anew::gone(client, selected(client, policy)?)?;
+        if !gone.is_empty() {
+            anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
+            let kept: BTreeSet<_> = copy(client, folder, document, policy)?.iter().map(|row| row.id).collect();
+            rechecks.retain(|id, _| kept.contains(id));
+        }
+        Ok(rechecks)
+    }
+
+    /// Updates the tables whose targets exist because a command with another SOURCE has published them, and replaces their results.
+    fn update_overlaps(self, ledgers: &Ledgers<'_>, source: &str, tables: &mut [CopiedTable]) -> Result<()> {
+        let mut refused: Vec<&mut CopiedTable> = tables.iter_mut().filter(|table| table.is_foreign()).collect();
+        for part in refused.chunks_mut(TABLES_PER_POLICY) {
+            let mut open: BTreeMap<TableName, &mut CopiedTable> =
+                part.iter_mut().map(|table| (table.row().dataset.clone(), &mut **table)).collect();
+            let document = overlap::narrowed(self.document, open.keys())?;
+            // The other tables are published by now, so no error may hide their result.
+            let overlaps = ledgers.overlaps(source, self.connections, &document).unwrap_or_else(|error| {
+                note!("warning: earlier copies into this target are not checked: {}", output::causes(&error));
+                Vec::new()
+            });
+            for overlap in overlaps {
+                let shared = overlap.tables.iter().filter_map(|name| open.get(name)).filter(|table| table.is_foreign());
+                let targets = shared.map(|table| (table.row().dataset.clone(), table.row().target.clone())).collect();
+                match self.update_overlap(&overlap, &targets) {
+                    Ok(results) => {
+                        for result in results {
+                            if let Some(table) = open.get_mut(&result.row().dataset)
+                                && table.is_foreign()
+                            {
+                                **table = result;
+                            }
+                        }
+                    }
+                    Err(error) => {
+                        for (_, table) in open.iter_mut().filter(|(name, _)| targets.contains_key(*name)) {
+                            table.obstacle = Some(output::causes(&error));
+                        }
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs this job on another command's ledger, for the source tables that it has published under the same `targets`.
+    fn update_overlap(self, overlap: &Overlap, targets: &BTreeMap<TableName, TableName>) -> Result<Vec<CopiedTable>> {
+        if overlap.is_unfinished {
+            bail!(
+                "the copy of {} into this target has not finished\nnext: run that command to its end",
+                overlap.source
+            );
+        }
+        let node = OwnNode::start_as("overlap", &overlap.folder, self.connections)?;
+        let mut shared = selected(&node.client, self.policy)?;
+        shared.retain(|row| targets.get(&row.dataset) == Some(&row.target));
+        if shared.is_empty() {
+            return node.stop().map(|()| Vec::new());
+        }
+        let document = overlap::narrowed(self.document, shared.iter().map(|row| &row.dataset))?;
+        let policy = skein_policy::parse(&document).map_err(|_| anyhow!("a policy cannot name these tables"))?;
+        discard_stopped_rounds(&node.client, &policy)?;
+        let published = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
+        let job = CopyJob { document: &document, policy: &policy, ..self };
+        let rechecks = job.update(&node.client, &overlap.folder, published)?;
+        let tables = result::gather(&node.client, &selected(&node.client, &policy)?, rechecks)?;
+        node.stop().map(|()| tables)
+    }
+}
+
+pub(super) fn dry_run(client: &Client, source: &str, document: &str, format: Format) -> Result<Exit> {
+    let (mut planned, totals, _) = plan::planned(client, document)?;
+    let mut names = Vec::new();
+    for one in &mut planned {
+        match &mut one.planned {
+            Planned::Ready(plan) => names.push(plan.source.dataset.clone()),
+            Planned::Refused(refusal) => {
+                names.push(refusal.dataset.clone());
+                refusal.problems = refusal.problems.drain(..).map(advice::within_dry_run).collect();
+            }
+        }
+    }
+    // As a tree of JSON values, a plan takes several times its own memory.
+    if format == Format::Table || !output::document(format, &json!({ "datasets": planned, "totals": totals }))? {
+        let plans = || planned.iter().filter_map(result::plan_of);
+        let tone = if totals.refused == 0 { Tone::Good } else { Tone::Bad };
+        output::verdict(tone, &format!("Dry run: {}", plan::summary(&totals).trim()))?;
+        output::say(&understood::tables(source, names.iter()))?;
+        let sources: Vec<_> = plans().take(LISTED).map(|plan| &plan.source).collect();
+        if planned.len() == 1 || output::is_verbose() {
+            output::print(&understood::sources(&sources))?;
+        }
+        output::print(&understood::layout_warning(&sources))?;
+        output::print(&match planned.as_slice() {
+            [one] => format!("\n{}", plan::whole(one)),
+            all => {
+                let notes = plans().map(|plan| (&plan.source.dataset, PlanDiff::further_notes(plan)));
+                plan::table(all) + &understood::notes(notes)
+            }
+        })?;
+    }
+    Ok(if totals.refused == 0 { Exit::Success } else { Exit::NotCommitted })
+}
+
+pub(super) fn selected(client: &Client, policy: &Policy) -> Result<Vec<MigrationRow>> {
+    let all = client.migrations(&[], u32::MAX)?.items.into_iter();
+    let mut rows: Vec<_> =
+        all.filter(|row| policy.spec.source.selects(&row.dataset) && row.phase != Phase::Cancelled).collect();
+    // A migration that was rolled back counts only until another one has taken its place.
+    rows.sort_by_key(|row| (row.dataset.clone(), row.phase == Phase::RolledBack, std::cmp::Reverse(row.generation)));
+    rows.dedup_by(|later, first| later.dataset == first.dataset && later.phase == Phase::RolledBack);
+    Ok(rows)
+}
+
+/// Discards the rounds that an earlier command left stopped or waiting for an approval: the source may have changed since.
+fn discard_stopped_rounds(client: &Client, policy: &Policy) -> Result<()> {
+    let mut rows = selected(client, policy)?;
+    rows.retain(|row| is_published(row) && matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
+    let refused: BTreeSet<_> =
+        anew::act(client, Action::Cancel, &rows)?.refused.iter().map(|one| one.migration).collect();
+    // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
+    rows.retain(|row| refused.contains(&row.id));
+    anew::act(client, Action::Resume, &rows).map(drop)
+}
+
+/// Copies the tables that are not published yet, and returns the others.
+fn copy(client: &Client, folder: &Path, document: &str, policy: &Policy) -> Result<Vec<MigrationRow>> {
+    let before = selected(client, policy)?;
+    let rules = check_rules(folder, policy, &before)?;
+    let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein copy")], document, None)?;
+    write(&rules_file(folder, applied.generation), &rules)?;
+    overlap::mark_unfinished(folder)?;
+    let done: u64 =
+        before.iter().filter(|row| row.phase != Phase::RolledBack).map(|row| u64::from(row.batches_done)).sum();
+    if done > 0 && before.iter().any(|row| row.phase.is_active()) {
+        note!("resuming: {} done already", output::counted(done, "batch is", "batches are"));
+    }
+    let mut rows = selected(client, policy)?;
+    let is_stopped = |row: &MigrationRow| matches!(row.phase, Phase::Paused | Phase::Quarantined | Phase::RolledBack);
+    let stopped: BTreeSet<_> = before.iter().filter(|row| is_stopped(row)).map(|row| row.id).collect();
+    rows.retain(|row| is_stopped(row) && stopped.contains(&row.id));
+    // One that cannot be retried keeps its problem, which is shown at the end.
+    anew::act(client, Action::Retry, &rows)?;
+    wait::until(client, POLICY, wait::at_rest)?;
+    overlap::mark_finished(folder)?;
+    Ok(before.into_iter().filter(is_published).collect())
+}
+
+/// A published table keeps the rules that it was made with, so other rules would be passed over in silence.
+fn check_rules(folder: &Path, policy: &Policy, before: &[MigrationRow]) -> Result<String> {
+    let mut rules = serde_json::to_value(&policy.spec)?;
+    (rules["source"], rules["run"]) = (Value::Null, Value::Null);
+    if policy.spec.source.read.iter().any(|rule| rule.file_types == Some(true)) {
+        rules["fileTypes"] = Value::Bool(true);
+    }
+    let rules = rules.to_string();
+    let generations: BTreeMap<_, _> =
+        before.iter().filter(|row| is_published(row)).map(|row| (row.generation, row)).collect();
+    for (generation, row) in generations {
+        // A command that is killed just after it has applied the policy leaves no file.
+        if std::fs::read_to_string(rules_file(folder, generation)).is_ok_and(|earlier| earlier != rules) {
+            bail!(
+                "{} was published with other rules\nnext: pass the same --policy and --file-types as then, or add --anew to copy it from the beginning",
+                row.target
+            );
+        }
+    }
+    Ok(rules)
+}
+
+fn rules_file(folder: &Path, generation: Generation) -> PathBuf {
+    folder.join(format!("rules-{generation}.json"))
+}

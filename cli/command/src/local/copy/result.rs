@@ -1,0 +1,256 @@
+//! The result of `copy`: its verdict, the tables that stopped, the published tables with their notes, and a next step.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::Result;
+use serde_json::json;
+use skein_ledger::Phase;
+use skein_model::plan::{Plan, PlanSource, Planned};
+use skein_model::problem::Code;
+use skein_protocol::api::{MigrationRow, PlannedDataset, Report};
+
+use super::recheck::{Checked, Recheck, Rechecks};
+use crate::client::Client;
+use crate::commands::migrations::anomalies;
+use crate::exit::Exit;
+use crate::local::{advice, understood};
+use crate::output::{self, Format, Table, Tone, counted, note, number};
+
+/// Tables that are listed one by one.
+pub(super) const LISTED: usize = 20;
+const SHOWN_ANOMALIES: usize = 3;
+
+/// One selected table, at the end of the command.
+pub(super) struct CopiedTable {
+    report: Report,
+    /// Present if an earlier command has published it.
+    recheck: Option<Recheck>,
+    /// Present for the first [`LISTED`] tables that this command has copied.
+    source: Option<PlanSource>,
+    /// Why it could not be updated, although an earlier command with another SOURCE has published it.
+    pub(super) obstacle: Option<String>,
+}
+
+impl CopiedTable {
+    pub(super) fn row(&self) -> &MigrationRow {
+        &self.report.migration.row
+    }
+
+    /// Whether the table of its name in the catalog is unknown to its ledger.
+    pub(super) fn is_foreign(&self) -> bool {
+        matches!(self.row().problem, Some(Code::TargetExists | Code::TargetModified))
+    }
+
+    fn checked(&self) -> Checked {
+        self.recheck.as_ref().map_or(Checked::Rows, |recheck| recheck.checked)
+    }
+
+    fn is_done(&self) -> bool {
+        let row = self.row();
+        row.phase == Phase::Committed
+            // A proved table is done, even if the removal of its staged files waits for an outage.
+            && row.problem.is_none_or(|code| code == Code::ConnectionResting)
+            && self.checked() != Checked::Failed
+            && row.follow.as_ref().is_none_or(|follow| follow.behind == 0)
+    }
+}
+
+pub(super) fn is_published(row: &MigrationRow) -> bool {
+    row.phase == Phase::Committed || (row.follow.is_some() && row.phase != Phase::RolledBack)
+}
+
+pub(super) fn plan_of(one: &PlannedDataset) -> Option<&Plan> {
+    match &one.planned {
+        Planned::Ready(plan) => Some(plan),
+        Planned::Refused(_) => None,
+    }
+}
+
+/// Reads all that [`show`] needs, so that the node can stop.
+pub(super) fn gather(client: &Client, rows: &[MigrationRow], mut rechecks: Rechecks) -> Result<Vec<CopiedTable>> {
+    let mut tables = Vec::new();
+    for row in rows {
+        let report = client.get(&format!("/v1/migrations/{}/report", row.id), &[])?;
+        tables.push(CopiedTable { report, recheck: rechecks.remove(&row.id), source: None, obstacle: None });
+    }
+    for table in tables.iter_mut().filter(|table| table.is_done() && table.recheck.is_none()).take(LISTED) {
+        let planned: PlannedDataset = client.get(&format!("/v1/migrations/{}/plan", table.row().id), &[])?;
+        table.source = plan_of(&planned).map(|plan| plan.source.clone());
+    }
+    Ok(tables)
+}
+
+pub(super) fn show(source: &str, tables: &[CopiedTable], folder: &Path, format: Format) -> Result<Exit> {
+    let (done, stopped): (Vec<_>, Vec<_>) = tables.iter().partition(|table| table.is_done());
+    let exit = if stopped.is_empty() { Exit::Success } else { Exit::NotCommitted };
+    if format != Format::Table {
+        let reports: Vec<_> = tables.iter().map(|table| &table.report).collect();
+        let rechecks: Vec<_> = tables.iter().flat_map(|table| &table.recheck).collect();
+        output::document(format, &json!({ "tables": reports, "publishedEarlier": rechecks }))?;
+        tell_obstacles(&stopped);
+        return Ok(exit);
+    }
+    let (tone, caveat) = match done.iter().any(|table| !table.report.omissions.is_empty()) {
+        true => (Tone::Attention, " The notes below list what was omitted or changed in reading."),
+        false => (Tone::Good, ""),
+    };
+    output::verdict(if stopped.is_empty() { tone } else { Tone::Bad }, &(verdict(&done, &stopped) + caveat))?;
+    tell_failures(&stopped);
+    let sources: Vec<&PlanSource> = done.iter().flat_map(|table| &table.source).collect();
+    if output::is_verbose() {
+        output::say(&format!("\n{}", understood::tables(source, tables.iter().map(|table| &table.row().dataset))))?;
+        output::print(&understood::sources(&sources))?;
+    }
+    for section in [listing(&done), remarks(tables) + &understood::layout_warning(&sources)] {
+        if !section.is_empty() {
+            output::print(&format!("\n{section}"))?;
+        }
+    }
+    for table in done.iter().filter(|table| !table.report.anomalies.causes.is_empty()).take(LISTED) {
+        let title = output::bold(&format!("anomalies of {}", table.row().target));
+        output::print(&format!("\n{title}\n{}", anomalies::render(&table.report.anomalies, SHOWN_ANOMALIES)))?;
+    }
+    if output::is_verbose() {
+        output::say(&format!("\nThe node's log is {}\n", folder.join("node.log").display()))?;
+    }
+    if let Some(first) = done.first()
+        && (stopped.is_empty() || output::is_verbose())
+    {
+        show_readers(first)?;
+    }
+    if stopped.iter().any(|table| table.obstacle.is_none()) {
+        note!("\nnext: fix the causes above, and run the same command again");
+    }
+    Ok(exit)
+}
+
+/// Claims equality only if this command has read every row.
+fn verdict(done: &[&CopiedTable], stopped: &[&CopiedTable]) -> String {
+    let are_read = done.iter().all(|table| table.checked() == Checked::Rows);
+    // A table that existed has rows of others, too.
+    let are_equal = are_read && !done.iter().any(|table| table.row().is_change);
+    let published = match done {
+        [] => String::new(),
+        [only] if are_equal => format!("{} is published and equals its source", only.row().target),
+        [only] => format!("{} is published", only.row().target),
+        _ if are_equal => format!("{} tables are published and equal their sources", number(done.len() as u64)),
+        _ => format!("{} tables are published", number(done.len() as u64)),
+    };
+    let has_rules =
+        done.iter().any(|table| table.row().strategy.as_deref().is_some_and(|one| !["copy", "adopt"].contains(&one)));
+    let rules = if are_equal && has_rules { " under the rules" } else { "" };
+    let rows: Option<u64> = done.iter().map(|table| table.row().rows_now()).sum();
+    let rows = rows.map(|rows| format!(": {}", counted(rows, "row", "rows"))).unwrap_or_default();
+    let failed = counted(stopped.len() as u64, "table needs", "tables need");
+    match (done, stopped) {
+        ([], []) => "No table is selected.".to_owned(),
+        (_, []) => format!("{published}{rules}{rows}."),
+        ([], _) => format!("{failed} attention."),
+        _ => format!("{failed} attention. {published}{rules}{rows}."),
+    }
+}
+
+fn tell_failures(stopped: &[&CopiedTable]) {
+    let mut problems = Vec::new();
+    for table in stopped.iter().filter(|table| table.obstacle.is_none() || is_published(table.row())) {
+        let row = table.row();
+        match (&table.report.migration.problem, &row.follow) {
+            (Some(problem), _) => {
+                problems.push((&row.dataset, advice::within_copy(problem.clone(), is_published(row))))
+            }
+            (None, Some(follow)) if follow.behind > 0 || follow.question.is_some() => {
+                note!("{} is behind its source: {}", row.dataset, follow.question.as_ref().unwrap_or(&follow.summary));
+            }
+            (None, _) => note!("{} is not verified", row.dataset),
+        }
+    }
+    if stopped.iter().any(|table| is_published(table.row()) && table.row().problem.is_none()) {
+        note!("to accept a change of columns or rows, {}", advice::ANEW);
+    }
+    if !problems.is_empty() {
+        let problems = problems.iter().map(|(name, problem)| (name.to_string(), problem));
+        output::tell(&format!("\n{}", output::all_by_cause("stopped", problems)));
+    }
+    tell_obstacles(stopped);
+}
+
+fn tell_obstacles(stopped: &[&CopiedTable]) {
+    let mut by_obstacle: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for table in stopped {
+        if let Some(obstacle) = &table.obstacle {
+            by_obstacle.entry(obstacle).or_default().push(table.row().dataset.to_string());
+        }
+    }
+    for (obstacle, names) in by_obstacle {
+        output::tell(&output::fitted_lines(&format!("\n{} cannot be updated: {obstacle}\n", output::some_of(&names))));
+    }
+}
+
+fn listing(done: &[&CopiedTable]) -> String {
+    let listed = if output::is_verbose() { done.len() } else { LISTED };
+    let mut listing = Table::new(&["TABLE", ">ROWS", ">REMOVED BY RULES", "CHECKSUM EXPECTED", "READ BACK"]);
+    for table in done.iter().take(listed) {
+        let mut removed = String::new();
+        let mut checksum = String::new();
+        if let (None, Some(evidence)) = (&table.recheck, &table.report.table) {
+            if !evidence.removed.is_empty() {
+                removed = number(evidence.removed.iter().map(|rule| rule.rows.rows).sum());
+            }
+            if output::is_verbose() {
+                checksum = evidence.expected.sum.to_string();
+            }
+        }
+        let read_back = match table.checked() {
+            Checked::Rows => output::tinted(Tone::Good, "equal"),
+            Checked::Metadata => "earlier; in sync, and its files are present".to_owned(),
+            Checked::Nothing | Checked::Failed => output::tinted(Tone::Attention, "earlier; not checked now"),
+        };
+        let cells = [table.row().target.to_string(), table.row().rows_cell(), removed, checksum, read_back];
+        listing.row(cells.map(Into::into).into());
+    }
+    listing.render() + &understood::rest(done.len(), listed)
+}
+
+/// What has changed in tables that were published earlier, and what all tables lack of their sources.
+fn remarks(tables: &[CopiedTable]) -> String {
+    let earlier = || tables.iter().filter_map(|table| Some((table.recheck.as_ref()?, &table.report)));
+    let mut text = String::new();
+    for (recheck, _) in earlier() {
+        text.extend(recheck.events.iter().map(|event| output::fitted(&format!("{}: {event}\n", recheck.target))));
+    }
+    if earlier().any(|(recheck, _)| recheck.checked == Checked::Metadata) {
+        text += &output::fitted("Rows that were copied earlier were not read again; --verify does that.\n");
+    }
+    let copied: Vec<&Report> =
+        tables.iter().filter(|table| table.is_done() && table.recheck.is_none()).map(|table| &table.report).collect();
+    for report in &copied {
+        // Only the report's own verdict counts rejected and replaced rows.
+        let has_more = report.table.as_ref().is_some_and(|table| table.rejects.is_some() || table.change.is_some());
+        if has_more || output::is_verbose() {
+            text += &output::fitted(&format!("{}\n", report.verdict));
+        }
+    }
+    if !copied.is_empty() {
+        text += &understood::changed_values(&copied);
+        text += &understood::omissions_and_notes(&copied);
+    }
+    text += &output::omissions(earlier().map(|(recheck, report)| (&recheck.target, &report.omissions)));
+    let of_rounds =
+        earlier().map(|(recheck, report)| (&recheck.target, understood::sentences(&recheck.notes, &report.omissions)));
+    text + &understood::notes(of_rounds)
+}
+
+fn show_readers(table: &CopiedTable) -> Result<()> {
+    let target = &table.row().target;
+    if output::is_verbose() {
+        for hint in &table.report.readers {
+            let title = output::bold(&format!("to read {target} with {}", hint.reader));
+            output::print(&format!("\n{title}\n{}\n", output::reader(hint)))?;
+        }
+    } else if let Some(hint) = table.report.readers.first() {
+        output::say(&format!("\nnext: read {target} with {}\n", hint.reader))?;
+        output::print(&format!("{}\n", output::reader(hint)))?;
+    }
+    Ok(())
+}

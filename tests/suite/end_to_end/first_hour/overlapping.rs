@@ -1,0 +1,43 @@
+//! `skein copy` of sources that contain each other, into one target.
+
+use skein_tests::World;
+
+use super::shell;
+
+const FEW: &str = "SELECT i AS id FROM range(3) t(i)";
+
+#[test]
+fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_it_in_sync() {
+    let world = World::with(&[("a.db/first/dt=1/x", FEW), ("a.db/second/dt=1/x", FEW)]);
+    let copy = |source: &str, code| {
+        let line = format!("skein copy legacy/warehouse{source} '{}' 2>&1", world.lake().display());
+        shell(world.root(), &line).ended_with(code).stdout
+    };
+    copy("/a.db/first", 0);
+    world.write(&[("a.db/first/dt=2/x", FEW)]);
+    let said = copy(" --verify", 0);
+    assert!(said.contains("2 tables are published and equal their sources: 9 rows."), "{said}");
+
+    world.write(&[("a.db/second/dt=2/x", FEW)]);
+    let said = copy("/a.db/second", 0);
+    assert!(said.contains("a.second is published: 6 rows.") && !said.contains("a.first"), "{said}");
+    let said = copy("/a.db/second --policy - <<<'filter: id > 0'", 3);
+    assert!(said.contains("a.second was published with other rules"), "{said}");
+
+    assert!(copy("", 0).contains("2 tables are published: 12 rows."));
+
+    // The warehouse's command copies both tables now, and the ledger of the first command is outdated.
+    shell(&world.lake(), "rm -r a catalog.db*").ended_with(0);
+    copy("", 0);
+    copy("/a.db/first", 0);
+    world.agrees(&["a.first", "a.second"], &["--catalog", world.lake().join("catalog.db").to_str().unwrap()]);
+}
+
+#[test]
+fn a_table_of_the_same_name_from_another_folder_is_not_taken_over() {
+    let world = World::with(&[("_old/a.db/t/x", "SELECT 7 AS id"), ("a.db/t/x", FEW)]);
+    shell(world.root(), "skein copy legacy/warehouse/_old/a.db/t new").ended_with(0);
+    let refused = shell(world.root(), "skein copy legacy/warehouse new --anew").ended_with(3).stderr;
+    assert!(refused.contains("TARGET_EXISTS"), "{refused}");
+    shell(world.root(), "skein compare legacy/warehouse/_old/a.db/t new").ended_with(0);
+}
