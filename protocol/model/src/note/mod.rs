@@ -6,21 +6,12 @@
 #[macro_use]
 mod macros;
 
-mod columns;
-mod lifecycle;
 mod list;
-mod listing;
 mod phrases;
-mod rules;
 mod shown;
-mod source;
-mod target;
 #[cfg(test)]
 mod tests;
-mod text;
-mod timestamps;
-mod warning;
-mod work;
+mod topics;
 
 use std::fmt;
 
@@ -30,19 +21,19 @@ use serde_json::Value;
 use crate::ids::TableName;
 use crate::omission::{Omission, Omissions};
 use crate::wording;
-pub use columns::{ColumnNote, FilesLike};
-pub use lifecycle::{ComparisonNote, RetirementNote, RoundNote};
 pub use list::Notes;
 pub(crate) use list::StoredNotes;
-pub use listing::ListingNote;
 pub use phrases::{FILE_TYPES, NameList};
-pub use rules::{MergeNote, RuleNote, TypeInTable};
-pub use source::{AbsentValue, DeltaNote, IcebergNote, SourceNote};
-pub use target::TargetNote;
-pub use text::{OrderEvidence, StringReason, TextNote};
-pub use timestamps::TimestampNote;
-pub use warning::{LossCause, LostMask, Warning};
-pub use work::{FileGrouping, TrialNote, WorkNote};
+pub use topics::columns::{ColumnNote, FilesLike};
+pub use topics::lifecycle::{ComparisonNote, RetirementNote, RoundNote};
+pub use topics::listing::ListingNote;
+pub use topics::rules::{MergeNote, RuleNote, TypeInTable};
+pub use topics::source::{AbsentValue, DeltaNote, IcebergNote, SourceNote};
+pub use topics::target::TargetNote;
+pub use topics::text::{OrderEvidence, StringReason, TextNote};
+pub use topics::timestamps::TimestampNote;
+pub use topics::warning::{LossCause, LostMask, Warning};
+pub use topics::work::{FileGrouping, TrialNote, WorkNote};
 
 /// The facts of a note, by topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{Plan, PlanTarget};
 use crate::ids::TableUuid;
+use crate::plan::{Plan, PlanTarget};
 
 /// Where rejected rows go, and how many may.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -1,7 +1,7 @@
 //! Notes on the table that a plan creates or changes.
 
-use super::phrases::{optional, quoted};
 use crate::ids::{ConnectionName, TableName};
+use crate::note::phrases::{optional, quoted};
 use crate::shown;
 
 sentences! {

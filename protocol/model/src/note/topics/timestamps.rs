@@ -1,6 +1,6 @@
 //! Notes on the time zones, calendars and precision of a source's dates and timestamps.
 
-use super::phrases::FILE_TYPES;
+use crate::note::phrases::FILE_TYPES;
 
 sentences! {
     /// How dates and timestamps are read. Readiness for a cut-over and the format of an adoption depend on these.

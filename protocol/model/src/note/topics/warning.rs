@@ -4,8 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::phrases::optional;
 use crate::ids::{ConnectionName, TableName};
+use crate::note::phrases::optional;
 use crate::shown;
 
 sentences! {

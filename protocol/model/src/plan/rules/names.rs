@@ -1,6 +1,6 @@
 //! The names of rules for people. Plans and evidence identify a rule by its position, as in `clean[0]`.
 
-use super::{Plan, Rule};
+use crate::plan::{Plan, Rule};
 
 impl Rule {
     /// Its key in a policy.

@@ -1,6 +1,6 @@
 //! Notes on a source table as a whole, and on the table formats Iceberg and Delta.
 
-use super::phrases::{optional, quoted};
+use crate::note::phrases::{optional, quoted};
 use crate::shown;
 
 sentences! {

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Origin, Plan, PlanSource};
 use crate::hash::Hash256;
 use crate::lifecycle::split_label;
+use crate::plan::{Origin, Plan, PlanSource};
 use crate::problem::Problem;
 use crate::shown;
 use crate::source::SourceFormat;

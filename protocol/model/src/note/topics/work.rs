@@ -1,7 +1,7 @@
 //! Notes on how a plan's work is done, and on the trials that were run for it.
 
-use super::phrases::optional;
 use crate::ids::ConnectionName;
+use crate::note::phrases::optional;
 use crate::shown::{self, counted};
 
 sentences! {

@@ -1,6 +1,6 @@
 //! Notes on text tables, CSV and JSON lines.
 
-use super::phrases::{NameList, optional};
+use crate::note::phrases::{NameList, optional};
 
 sentences! {
     /// How text is split into columns, and which types these get.

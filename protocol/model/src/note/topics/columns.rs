@@ -1,6 +1,6 @@
 //! Notes on columns whose files differ from the table, or whose values do not fit their type.
 
-use super::phrases::{FILE_TYPES, percent};
+use crate::note::phrases::{FILE_TYPES, percent};
 use crate::shown;
 use crate::types::DataType;
 

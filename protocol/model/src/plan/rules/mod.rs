@@ -1,0 +1,5 @@
+//! The parts of a plan that go with its rules: masked columns, the table of rejects, and the names of the rules.
+
+pub(super) mod masking;
+mod names;
+pub mod rejects;
