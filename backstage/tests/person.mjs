@@ -57,6 +57,35 @@ export class Person {
     await this.page.getByRole('listbox').waitFor({ state: 'detached' });
   }
 
+  /** Waits until the plugin shows this primary button, checks that it shows no other, and presses it. */
+  async pressPrimary(name) {
+    const primary = this.page.locator('[data-skein] :is(a, button)[data-variant=primary]');
+    await primary.getByText(name, { exact: true }).waitFor();
+    assert.deepEqual(await primary.allInnerTexts(), [name]);
+    await primary.press('Enter');
+  }
+
+  /** Reads the effect in the open dialog, and confirms it. */
+  async confirm(effect) {
+    const dialog = this.page.getByRole('dialog');
+    await dialog.getByText(effect).first().waitFor();
+    await dialog.locator('button[data-variant=primary]').press('Enter');
+    await dialog.waitFor({ state: 'detached' });
+  }
+
+  seesItem(list, text) {
+    return this.page
+      .getByRole('list', { name: list, exact: true })
+      .getByRole('listitem')
+      .filter({ hasText: text })
+      .first()
+      .waitFor();
+  }
+
+  unfold(title) {
+    return this.page.locator('summary').filter({ hasText: title }).first().press('Enter');
+  }
+
   async lacks(name) {
     assert.equal(await this.page.getByRole('button', { name, exact: true }).count(), 0, name);
   }

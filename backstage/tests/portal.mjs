@@ -1,7 +1,7 @@
 // The example app as a process, on the three real nodes of the console's tests.
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { openSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 // The workspace runs in a copy outside of the repository.
@@ -81,6 +81,23 @@ export class Portal {
       ...(body && { method: 'POST', body: JSON.stringify(body) }),
     });
     return { status: answer.status, body: await answer.json().catch(() => undefined) };
+  }
+
+  /** Adds a table with one string column to the warehouse. */
+  addTable(name, column, values) {
+    const [database, table] = name.split('.');
+    const folder = join(this.site.warehouse, 'warehouse', `${database}.db`, table);
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, 'part-0'), `${values.join('\n')}\n`);
+    const file = join(this.site.warehouse, 'metastore.json');
+    const { tables } = JSON.parse(readFileSync(file, 'utf8'));
+    tables[name] = {
+      columns: [{ name: column, type: 'string' }],
+      serde: 'org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe',
+      input_format: 'org.apache.hadoop.mapred.TextInputFormat',
+    };
+    writeFileSync(`${file}.new`, JSON.stringify({ tables }));
+    renameSync(`${file}.new`, file);
   }
 
   /** How many migrations the catalog shows a person. */

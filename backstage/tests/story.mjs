@@ -52,6 +52,13 @@ const titlesFor = async name =>
 const notified = (name, title) =>
   until(`${name} is told ${title}`, async () => (await titlesFor(name)).some(one => title.test(one)), 500);
 
+async function readsDiff(person) {
+  await person.seesItem('Changes', /^- owner/);
+  await person.seesItem('Changes', /^- dropDuplicates/);
+  await person.sees('Sample rows of podcasts.');
+  assert.equal(await person.page.getByText('CREATE TABLE').count(), 0);
+}
+
 step('the catalog has every migration, and follows a change of phase', async t => {
   t.diagnostic(`${await portal.mirrored()} entities after ${(Date.now() - portal.startedAt) / 1000} s`);
   await inCatalog(
@@ -84,11 +91,15 @@ step('a data owner chooses tables, corrects a rule, reads the plans and submits 
     await olga.type(/^Column.*drop/, 'owner');
     await olga.lacks('Submit');
     await olga.press('Show plans');
-    await olga.press(/podcasts.episodes →/);
-    await olga.sees('Columns of podcasts.episodes');
+    await olga.sees('4 tables with the same changes');
+    await readsDiff(olga);
   });
+  for (const title of ['Notes, columns and SQL', 'podcasts.episodes →', 'All columns', 'Spark SQL'])
+    await olga.unfold(title);
+  await olga.sees('Columns of podcasts.episodes');
+  await olga.sees('CREATE TABLE');
   await olga.press('Submit');
-  await olga.sees('Needs approval 4');
+  await olga.sees('Awaiting approval 4');
   await olga.press(/podcasts.episodes/, 'row');
   await olga.sees('This plan waits for an approver');
   await olga.lacks('Approve');
@@ -97,6 +108,20 @@ step('a data owner chooses tables, corrects a rule, reads the plans and submits 
 step('a viewer finds everything, keeps the filter in the address, and is refused any change', async () => {
   const vera = await visit('vera', '/migrations');
   await vera.inspect('list', () => vera.sees('Rolling back'));
+  const search = await vera.page.getByRole('searchbox', { name: 'Search' }).boundingBox();
+  assert.ok(search.y + search.height < vera.page.viewportSize().height, `the search is at ${search.y} px`);
+  await vera.seesItem('Legend', 'Published');
+  assert.match(await vera.page.getByRole('figure').innerText(), /^[\d,]+\s+tables\s+0\s.*\d:\d\d/);
+  await vera.inspect('teams', async () => {
+    await vera.press('Waves and teams', 'tab');
+    await vera.seesItem('Teams', /team-playlists.* published/);
+  });
+  await vera.press('Tables', 'tab');
+  const phases = await site.phases();
+  await vera.press(`Cancelled or rolled back ${phases.cancelled + phases.rolled_back}`, 'radio');
+  await vera.sees('campaigns.campaign_0001');
+  await vera.press(`Done ${phases.committed}`, 'radio');
+  await vera.sees('songs.songs_0001');
   await vera.press(/^Need a person/, 'radio');
   await vera.choose('Team', 'team-catalogue');
   await vera.type('Search', 'lyrics_0002');
@@ -104,6 +129,8 @@ step('a viewer finds everything, keeps the filter in the address, and is refused
   await vera.page.reload();
   await vera.press(/lyrics.lyrics_0002/, 'row');
   await vera.inspect('failed', () => vera.sees('What to do'));
+  const { problem } = await site.call('GET', '/v1/migrations/lyrics.lyrics_0002');
+  assert.equal(await vera.page.getByText(problem.why.replaceAll('`', '')).count(), 1);
   await vera.lacks('Retry');
   await vera.page.goto('/migrations/new');
   await vera.sees('Skein refused this: FORBIDDEN');
@@ -130,18 +157,21 @@ step('an approver is notified, approves on the entity page, rejects one, and app
   await paul.sees('for you: podcasts');
   await paul.screenshot('notifications');
   await paul.press(/for you: podcasts/, 'link');
-  await paul.press(/podcasts.episodes/, 'row');
+  await paul.pressPrimary('Review the plans');
+  await paul.inspect('plans', () => readsDiff(paul));
+  await paul.press('podcasts.episodes', 'link');
   await paul.press('Show in catalog', 'link');
   await paul.sees('olga submitted it');
   await paul.sees('Plan and evidence');
   await paul.sees('episodes-hive');
   await paul.screenshot('entity');
   await paul.page.goto(`${paul.page.url()}/migration`);
-  await paul.inspect('approval', () => paul.sees('This plan waits for you'));
-  await paul.press('Approve');
+  await paul.inspect('approval', () => readsDiff(paul));
+  await paul.sees('This plan waits for you');
+  await paul.pressPrimary('Approve');
   await paul.type('Reason', 'read it');
   await paul.press('Approve 1');
-  await paul.seesPhase('Copied');
+  await paul.seesPhase('Published');
 
   await paul.press('Migrations', 'link');
   await paul.press(/podcasts.chapters/, 'row');
@@ -160,13 +190,20 @@ step('an approver is notified, approves on the entity page, rejects one, and app
   await paul.press('Approve 2');
   await paul.sees('Published 2');
   await paul.sees('SOURCE_CHANGED');
-  await paul.inspect('programme', () => paul.sees('2 copied'));
+  await paul.inspect('programme', () => paul.sees('2 published'));
+  const icons = paul.page.locator('[data-skein] span', { hasText: /^Published/ }).locator('> svg');
+  const colours = await icons.evaluateAll(all => all.map(icon => globalThis.getComputedStyle(icon).color));
+  assert.deepEqual(colours, Array(3).fill(colours[0]), 'the legend and both rows');
+  await paul.sees('The lake holds 24 rows in 2 published tables');
+  await paul.press(/^Blockers/, 'tab');
+  await paul.sees(/podcasts.hosts: SOURCE_CHANGED: .*part-00000/);
   await paul.press('Inbox', 'link');
-  await paul.inspect('inbox', () => paul.sees('1 migration is paused'));
+  await paul.inspect('inbox', () => paul.sees('1 table is paused'));
+  await paul.sees('See the problem');
   assert.match(JSON.stringify(await site.call('GET', '/v1/audit?actor=user:default/paul')), /plans_approved.*read it/);
 });
 
-step('the owner is told, finds the lineage and the evidence, and takes a table back', async () => {
+step('the owner is told, finds the lineage and the evidence, and rolls a table back', async () => {
   await notified('olga', /published: podcasts/);
   await notified('olga', /1 migration paused for a difference: podcasts/);
   await until(
@@ -196,32 +233,57 @@ step('the owner is told, finds the lineage and the evidence, and takes a table b
     await olga.press('Verify every row');
     await olga.sees('rows were read on each side');
   });
-  await olga.press('Cut-over', 'tab');
+  await olga.sees('skein consumers scan . --policy podcasts');
+  await olga.inspect('readiness', async () => {
+    await olga.press('Cut-over', 'tab');
+    await olga.sees('items are met');
+  });
+  const open = await olga.page
+    .getByRole('table', { name: 'Open before the cut-over' })
+    .locator('tbody tr')
+    .allInnerTexts();
+  assert.match(open[0], /consumers scanned\s+open, required.*skein consumers scan/s);
+  assert.doesNotMatch(open.join(), /\bmet,|`|scan them/);
   await olga.press('Cut over');
   await olga.sees('"consumers scanned" is open');
   await olga.press('Go back');
   const scan = { consumers: [], unreadFiles: 0 };
   await site.call('POST', '/v1/policies/podcasts/consumers', { repository: 'jobs', scan });
-  await olga.press('Cut over');
+  await olga.pressPrimary('Cut over');
+  await olga.unfold('Steps and tables');
   await olga.sees('Every row of source and target is compared');
-  await olga.page.getByRole('dialog').getByRole('button', { name: 'Cut over' }).click();
-  await olga.inspect('cutover', async () => {
-    await olga.press('Cut-over', 'tab');
-    await olga.sees('waits for approval (0 of 1)');
-  });
+  await olga.confirm(/podcasts.episodes.*14 days/);
+  await olga.seesItem('Steps', /Cut over\s*Awaiting approval/);
+  await olga.inspect('cutover', () => olga.sees('waits for approval (0 of 1)'));
+  for (const name of ['Sync now', 'Roll back', 'Approve the cut-over']) await olga.lacks(name);
   const approval = ['/skein/cutovers/1/decision', { decision: 'approve' }];
   assert.equal((await portal.call('vera', ...approval)).status, 403);
   assert.equal((await portal.call('paul', ...approval)).status, 200);
-  await olga.sees('waits until somebody confirms');
+  await olga.pressPrimary('Confirm that the writers are stopped');
+  await olga.confirm('podcasts.episodes');
+  const timer = olga.page.getByRole('timer');
+  await olga.inspect('countdown', () => timer.waitFor());
+  const secondsLeft = async () => {
+    const [, minutes, seconds] = /^(\d+) min (\d+) s$/.exec(await timer.innerText());
+    return 60 * Number(minutes) + Number(seconds);
+  };
+  const atFirst = await secondsLeft();
+  await until('the countdown runs', async () => (await secondsLeft()) < atFirst, 200);
+  await olga.pressPrimary('Watch the cut-over');
+  await olga.sees('Tables of the policy');
   await olga.press('Give up');
   await olga.page.getByRole('dialog').getByRole('button', { name: 'Give up' }).click();
   await olga.sees('given up at');
+  await olga.page.goBack();
   await olga.press('Roll back');
   await olga.press('Roll back 1');
   await olga.seesPhase('Rolled back');
   await olga.sees('readers find an empty table');
   await olga.page.setViewportSize({ width: 390, height: 844 });
   await olga.screenshot('phone');
+  await olga.press('All migrations', 'link');
+  await olga.sees('The lake holds 12 rows in 1 published table');
+  await olga.screenshot('phone-list');
 });
 
 step('a template plans and applies as the person who runs it', async () => {
@@ -314,9 +376,67 @@ step('the owner sees the anomaly that holds a table, and marks it as expected', 
   await site.reach('odd', 'committed', 1);
 });
 
+step('the primary buttons take a stuck table through its fix and a second approval to retirement', async () => {
+  portal.addTable('guests.people', 'born', ['Jan 1 2000', 'Feb 17 1985', 'Dec 24 1990']);
+  portal.addTable('guests.towns', 'name', ['Lund']);
+  await site.apply('guests', 'team-podcasts', 'guests', {
+    schema: { cast: [{ column: 'born', type: 'date', ifMissing: 'skip' }] },
+    cutover: { quiet: '1s', probation: '1s' },
+  });
+  const page = `/migrations/${await idOf('guests.people')}`;
+  const olga = await visit('olga', page);
+  await olga.inspect('fix', () => olga.sees('A fix is ready for guests.people'));
+  await olga.pressPrimary('Review the fix');
+  await olga.pressPrimary('Accept');
+  await olga.confirm('Lossless');
+  await olga.sees('Review the plans');
+
+  const paul = await visit('paul', '/migrations?policy=guests');
+  await paul.pressPrimary('Review the plans');
+  await paul.pressPrimary('Approve 2 plans');
+  await paul.confirm('guests.people');
+  await site.reach('guests', 'committed', 2);
+
+  const { document } = await site.call('GET', '/v1/policies/guests');
+  document.spec.schema.add = [{ name: 'origin', type: 'string', default: 'hive' }];
+  await olga.page.goto('/migrations/new');
+  await olga.press(/^Edit as YAML/);
+  await olga.type('YAML', JSON.stringify(document));
+  await olga.pressPrimary('Show plans');
+  await olga.sees('target column origin');
+  await olga.screenshot('revision');
+  await olga.pressPrimary('Replace the policy');
+  await olga.press(/guests.people/, 'row');
+  await olga.seesPhase('Published');
+  await olga.pressPrimary('Sync now');
+  await olga.confirm('guests.people');
+
+  await paul.pressPrimary('Review the plan');
+  await paul.seesItem('Changes', /^~ born/);
+  await paul.seesItem('Since the last approval', /^\+ origin/);
+  assert.doesNotMatch(await paul.page.getByRole('list', { name: 'Since the last approval' }).innerText(), /born/);
+  await paul.sees('1985-02-17');
+  await paul.screenshot('second-approval');
+  for (const [person, button] of [
+    [paul, 'Approve'],
+    [olga, 'Cut over'],
+    [paul, 'Approve the cut-over'],
+    [olga, 'Confirm that the writers are stopped'],
+    [olga, 'Retire'],
+  ]) {
+    await person.pressPrimary(button);
+    await person.confirm('guests.people');
+  }
+  await olga.seesPhase('Retired');
+  // The site's catalog `vault` is locked, so Skein cannot rule out that it uses the old files.
+  await olga.sees('No removal is advised');
+  await olga.sees(/^Rows\s*3\b/);
+  await olga.screenshot('retired');
+});
+
 step('the death of a node is not noticed; without Skein the page says so and the catalog stays', async () => {
   const vera = await visit('vera', `/migrations/${await idOf('podcasts.sponsors')}`);
-  await vera.seesPhase('Needs approval');
+  await vera.seesPhase('Awaiting approval');
   const failed = [];
   vera.page.on('response', response => response.status() >= 500 && failed.push(response.url()));
   await site.nodes[2].kill();
@@ -333,7 +453,7 @@ step('the death of a node is not noticed; without Skein the page says so and the
   await Promise.all(site.nodes.map(node => node.kill()));
   await vera.sees('What you see below is from before');
   await vera.inspect('away', () => vera.sees('Skein is not reachable'));
-  assert.deepEqual([await portal.entities('vera'), await portal.entities('olga')], [total, 6]);
+  assert.deepEqual([await portal.entities('vera'), await portal.entities('olga')], [total, 8]);
 });
 
 test('no page had a script error, a fault of axe or a secret', () => assert.deepEqual(Person.faults, []));

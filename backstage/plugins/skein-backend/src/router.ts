@@ -46,7 +46,7 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
     permission: skeinOperatePermission,
     slow: true,
   },
-  { method: 'get', path: /^\/(policies|proposals(\/\d+)?)$/, permission: skeinReadPermission, slow: true },
+  { method: 'get', path: /^\/(policies(\/[\w-]+)?|proposals(\/\d+)?)$/, permission: skeinReadPermission, slow: true },
   { method: 'post', path: /^\/proposals(\/\d+\/(accept|dismiss))?$/, permission: skeinApplyPermission, slow: true },
 ];
 

@@ -1,6 +1,15 @@
 // What the plugins add to the types of Skein's API.
 
-import type { BulkAction, Plan, PlanSource, PlanTotals, Refusal } from './generated';
+import type {
+  BulkAction,
+  Plan,
+  PlanDiff,
+  PlanSource,
+  PlanTotals,
+  PublishedTable,
+  ReadinessItem,
+  Refusal,
+} from './generated';
 
 /** The actions that the plugins offer. */
 export type PortalAction = Exclude<BulkAction, 'replay'>;
@@ -10,6 +19,7 @@ export type Page<T> = { items: T[]; total: number; next: string | null };
 /** A plan without the lists of its files. */
 export type PlanOutline = Pick<Plan, 'target' | 'strategy' | 'rules' | 'notes' | 'script' | 'undo'> & {
   source: Pick<PlanSource, 'dataset' | 'columns'>;
+  diff?: PlanDiff | null;
 };
 
 /** What the backend plugin makes of Skein's stream of plans. The lists are cut; the totals are complete. */
@@ -18,6 +28,11 @@ export type PolicyPreview = {
   /** A policy of this name exists. */
   replaces: boolean;
   plans: PlanOutline[];
+  /** Every table that can be migrated, by its diff. A node of an earlier release sends no diffs. */
+  groups: { diff: PlanDiff; tables: string[] }[];
+  /** Published tables whose rules would change. */
+  published: PublishedTable[];
+  readiness: ReadinessItem[];
   refusals: Refusal[];
   /** Dropped masks, and what the policy means for its published tables. */
   warnings: string[];

@@ -1,4 +1,5 @@
 export type * from './api';
+export * from './diffs';
 export * from './entities';
 export * from './generated';
 export * from './permissions';

@@ -2,6 +2,8 @@ import { Route, Routes } from 'react-router-dom';
 import { ProposalPage, ProposalsPage } from './agent/Proposals';
 import { MigrationsPage } from './list/MigrationsPage';
 import { MigrationPage } from './migration/MigrationPage';
+import { CutoverPage } from './next/CutoverPage';
+import { ApprovalsPage } from './plan/ApprovalsPage';
 import { NewPolicyPage } from './policy/NewPolicyPage';
 import { InboxPage } from './programme/Inbox';
 
@@ -11,6 +13,8 @@ export function Router(): JSX.Element {
       <Routes>
         <Route index element={<MigrationsPage />} />
         <Route path="inbox" element={<InboxPage />} />
+        <Route path="approvals/:policy" element={<ApprovalsPage />} />
+        <Route path="cutovers/:number" element={<CutoverPage />} />
         <Route path="new" element={<NewPolicyPage />} />
         <Route path="proposals" element={<ProposalsPage />} />
         <Route path="proposals/:number" element={<ProposalPage />} />

@@ -2,10 +2,13 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import {
   type ApplyAnswer,
+  groupByDiff,
+  type PlanDiff,
   type PlannedDataset,
   type PlanTotals,
   type PolicyPreview,
   type Problem,
+  type ReadinessItem,
   SkeinError,
   withQuery,
 } from '@skein/backstage-plugin-common';
@@ -15,8 +18,14 @@ import type { Caller } from './People';
 const SHOWN = 100;
 
 type Selected = Pick<ApplyAnswer, 'warnings' | 'published'>;
-type Line = { selected?: Selected; dataset?: PlannedDataset; failed?: Problem; end?: PlanTotals };
-type Plans = Pick<PolicyPreview, 'plans' | 'refusals' | 'warnings' | 'totals'>;
+type Line = {
+  selected?: Selected;
+  dataset?: PlannedDataset;
+  readiness?: { items: ReadinessItem[] };
+  failed?: Problem;
+  end?: PlanTotals;
+};
+type Plans = Omit<PolicyPreview, 'policy' | 'replaces'>;
 
 /** The name of a policy, and whether one of that name exists. An invalid document has an empty name. */
 export async function identifyPolicy(call: Caller, body: string): Promise<Pick<PolicyPreview, 'policy' | 'replaces'>> {
@@ -32,7 +41,10 @@ export async function identifyPolicy(call: Caller, body: string): Promise<Pick<P
 }
 
 export async function planPolicy(call: Caller, body: string): Promise<PolicyPreview> {
-  return { ...(await identifyPolicy(call, body)), ...(await call({ path: '/v1/plan', body, read: readPlans })) };
+  return {
+    ...(await identifyPolicy(call, body)),
+    ...(await call({ path: '/v1/plan?readiness=true', body, read: readPlans })),
+  };
 }
 
 export function applyPolicy(call: Caller, body: string, reason?: string): Promise<ApplyAnswer> {
@@ -46,11 +58,28 @@ function warningsOf({ warnings = [], published = [] }: Selected): string[] {
 }
 
 async function readPlans(input: Readable): Promise<Plans> {
-  const shown: Omit<Plans, 'totals'> = { plans: [], refusals: [], warnings: [] };
+  const shown: Omit<Plans, 'groups' | 'totals'> = {
+    plans: [],
+    refusals: [],
+    warnings: [],
+    published: [],
+    readiness: [],
+  };
+  const diffs: { table: string; diff: PlanDiff }[] = [];
   for await (const text of createInterface({ input })) {
-    const { selected, dataset, failed, end }: Line = JSON.parse(text);
-    if (selected) shown.warnings = warningsOf(selected);
-    if (end) return { ...shown, totals: end };
+    const { selected, dataset, readiness, failed, end }: Line = JSON.parse(text);
+    if (selected) {
+      shown.warnings = warningsOf(selected);
+      shown.published = (selected.published ?? []).slice(0, SHOWN).filter(({ changes }) => changes.length > 0);
+    }
+    if (readiness) shown.readiness = readiness.items;
+    if (end) {
+      const groups = groupByDiff(diffs).map(group => ({
+        diff: group[0].diff,
+        tables: group.map(({ table }) => table),
+      }));
+      return { ...shown, groups, totals: end };
+    }
     if (failed)
       throw new SkeinError({
         status: 502,
@@ -62,9 +91,11 @@ async function readPlans(input: Readable): Promise<Plans> {
     if (!dataset) continue;
     if ('refused' in dataset.planned) {
       if (shown.refusals.length < SHOWN) shown.refusals.push(dataset.planned.refused);
-    } else if ('ready' in dataset.planned && shown.plans.length < SHOWN) {
+    } else if ('ready' in dataset.planned) {
       // A whole plan names every file of its table.
       const { source, target, strategy, rules, notes, script, undo } = dataset.planned.ready;
+      if (dataset.diff) diffs.push({ table: source.dataset, diff: dataset.diff });
+      if (shown.plans.length >= SHOWN) continue;
       shown.plans.push({
         source: { dataset: source.dataset, columns: source.columns },
         target,
@@ -73,6 +104,7 @@ async function readPlans(input: Readable): Promise<Plans> {
         notes,
         script,
         undo,
+        diff: dataset.diff,
       });
     }
   }

@@ -13,8 +13,9 @@ import { useNavigate, useParams } from 'react-router-dom';
 import { useRead, useWrite } from '../api/hooks';
 import { useRights } from '../api/rights';
 import { Ask } from '../lifecycle/Confirm';
+import { PolicyStep } from '../next/PolicyStep';
 import { time } from '../parts/format';
-import { Code, Facts, Rows, Section, Stack } from '../parts/layout';
+import { Code, Facts, Prose, Rows, Section, Stack } from '../parts/layout';
 import { Await, ProblemAlert, RequestAlert } from '../parts/problems';
 import { RowsTable } from '../parts/SampleRows';
 import styles from '../parts/styles.module.css';
@@ -134,7 +135,9 @@ function Lines({ title, lines }: { title: string; lines: string[] }): JSX.Elemen
       <ul className={styles.lines}>
         {lines.map(line => (
           <li key={line}>
-            <Text>{line}</Text>
+            <Text>
+              <Prose>{line}</Prose>
+            </Text>
           </li>
         ))}
       </ul>
@@ -152,8 +155,9 @@ function Proposal({ path }: { path: string }): JSX.Element {
             icon
             status={effectOf(row)[1]}
             title={row.state === 'working' ? 'The agent is working on it' : effectOf(row)[0]}
-            description={row.summary}
+            description={<Prose>{row.summary}</Prose>}
           />
+          {row.state === 'accepted' && <PolicyStep policy={row.policy} />}
           <Section title="About">
             <Facts
               facts={{
@@ -169,7 +173,7 @@ function Proposal({ path }: { path: string }): JSX.Element {
             {row.state === 'open' && rights.mayApply && rights.may('retry', row.team) && (
               <div className={styles.wrap}>
                 {generation && (
-                  <Ask verb="Accept" path={`${path}/accept`} body={{ generation }} destructive={isRisky(row)}>
+                  <Ask isPrimary verb="Accept" path={`${path}/accept`} body={{ generation }} destructive={isRisky(row)}>
                     <Text as="p">
                       {effectOf(row)[0]}: {row.summary}. This makes a new generation of the policy, whose plans need
                       approval as any others.

@@ -17,6 +17,7 @@ export type Rights = {
   /** Without a team: in any team. */
   may(action: PortalAction, team?: string): boolean;
   mayApply: boolean;
+  seesRows(team: string): boolean;
 };
 
 /** Which buttons to offer. The backend and Skein decide for themselves. */
@@ -30,5 +31,6 @@ export function useRights(): Rights {
   return {
     may: (action, team) => (isDecision(action) ? approves && has('approver', team) : operates && has('operator', team)),
     mayApply: applies && has('operator'),
+    seesRows: team => (approves && has('approver', team)) || (operates && has('operator', team)),
   };
 }

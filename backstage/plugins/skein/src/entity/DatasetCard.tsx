@@ -9,6 +9,7 @@ import {
   withQuery,
 } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
+import { rowsNow } from '../parts/format';
 import { Facts, Section } from '../parts/layout';
 import { PhaseLabel, Progress } from '../parts/phases';
 import { Await } from '../parts/problems';
@@ -45,6 +46,7 @@ export function DatasetCard(): JSX.Element {
                   Phase: (
                     <PhaseLabel phase={row.phase} stage={row.stage} lacksRows={Boolean(row.follow?.missingRows)} />
                   ),
+                  Rows: rowsNow(row),
                   Error: row.problem,
                   Lag: row.follow?.summary ?? row.oldRules,
                   Progress: <Progress row={row} />,

@@ -3,7 +3,6 @@ import { useEntity } from '@backstage/plugin-catalog-react';
 import { Link } from '@backstage/ui';
 import { MIGRATION_ANNOTATION, type MigrationDetail } from '@skein/backstage-plugin-common';
 import { type Loaded, useRead } from '../api/hooks';
-import { Actions } from '../migration/Actions';
 import { MigrationView } from '../migration/MigrationView';
 import { Status } from '../migration/Status';
 import { Section, Stack } from '../parts/layout';
@@ -31,7 +30,6 @@ export function MigrationCard(): JSX.Element {
         {detail => (
           <>
             <Status detail={detail} />
-            <Actions detail={detail} />
             <Link href={`${root}/${detail.row.id}`}>Plan and evidence</Link>
           </>
         )}

@@ -56,7 +56,7 @@ function Programme({ team }: { team: string }): JSX.Element {
     <Await loaded={useRead<{ programme: { all: Milestones } }>(withQuery('/reports', { team, details: 'false' }))}>
       {({ programme: { all } }) => (
         <Text color="secondary">
-          {Object.entries({ 'in step': all.inStep, 'handed over': all.handedOver, retired: all.retired })
+          {Object.entries({ 'in sync': all.inStep, 'cut over': all.handedOver, retired: all.retired })
             .map(([name, volume]) => `${number(volume.tables)} ${name} (${bytes(volume.bytes)})`)
             .join(', ')}
         </Text>

@@ -12,6 +12,7 @@ export type Question = {
   body?: object;
   takesReason?: boolean;
   destructive?: boolean;
+  onDone?: () => void;
   children: ReactNode;
 };
 
@@ -22,6 +23,7 @@ export function Confirm({
   body,
   takesReason = true,
   destructive,
+  onDone,
   children,
   onClose,
 }: Question & { onClose: () => void }): JSX.Element {
@@ -29,7 +31,9 @@ export function Confirm({
   const [reason, setReason] = useState('');
   async function confirm(): Promise<void> {
     const answer = await write.send(path, { ...body, ...(takesReason && { reason }) });
-    if (answer && !answer.refused?.length) onClose();
+    if (!answer || answer.refused?.length) return;
+    onClose();
+    onDone?.();
   }
   return (
     <Dialog isOpen onOpenChange={onClose} width={720}>
@@ -42,7 +46,7 @@ export function Confirm({
           )}
           <RequestAlert problem={write.problem} />
           {write.value?.refused?.map(({ migration, problem }) => (
-            <ProblemAlert key={migration} problem={problem} />
+            <ProblemAlert key={migration} title={problem.dataset ?? undefined} problem={problem} />
           ))}
         </Stack>
       </DialogBody>

@@ -1,33 +1,23 @@
-import { Button, Checkbox, Text } from '@backstage/ui';
-import type { CutoverView, CutoverDecision, MigrationRow, Retirement } from '@skein/backstage-plugin-common';
+import { Button, Text } from '@backstage/ui';
+import { counted, type CutoverView, type MigrationDetail, type Retirement } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
 import { bytes, number, time } from '../parts/format';
-import { Rows } from '../parts/layout';
-import { Await, ProblemAlert } from '../parts/problems';
+import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
-import { Ask, Confirm } from './Confirm';
-import { Readiness } from './Readiness';
+import { Ask } from './Confirm';
+import { CutoverProgress } from './CutoverProgress';
+import { CutoverRequest } from './CutoverRequest';
+import { TableReadiness } from './Readiness';
 import { RemovalSteps } from './RemovalSteps';
 
-const DECISIONS: Record<CutoverDecision, [string, string]> = {
-  approve: [
-    'Approve the cut-over',
-    'With its last approval the tables are verified, and then their writers are stopped.',
-  ],
-  confirm: [
-    'Confirm',
-    'You confirm that the writers are stopped, or that the work of the failing command was done by hand.',
-  ],
-  abort: ['Give up', 'No table is handed over. The writers go on with the old tables.'],
-};
-
-export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
+export function CutoverTab({ detail: { row, next } }: { detail: MigrationDetail }): JSX.Element {
   const mayOperate = useRights().may('resume', row.team);
   const [isAsked, setAsked] = useState(false);
   const { cutover, handover } = row.follow ?? {};
   const isOpen = cutover && !['done', 'aborted'].includes(cutover[1]);
+  const last = useRead<CutoverView>(cutover ? `/cutovers/${cutover[0]}` : undefined, { live: true });
   const body = { migrations: [row.id] };
   return (
     <>
@@ -35,11 +25,11 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
         <div className={styles.wrap}>
           {handover ? (
             <>
-              {!row.follow?.missingRows && (
+              {!row.follow?.missingRows && next?.kind !== 'retire' && (
                 <Ask verb="Retire" path="/retire" body={body} destructive>
                   <Text as="p">
                     Its probation lasts until {time(handover.probationUntil)}. Once it is retired, late writes are no
-                    longer noticed and the hand-over cannot be reverted.
+                    longer noticed and the cut-over cannot be reverted.
                   </Text>
                 </Ask>
               )}
@@ -48,9 +38,11 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
               </Ask>
             </>
           ) : (
-            <Button variant="secondary" onPress={() => setAsked(true)}>
-              Cut over
-            </Button>
+            next?.kind !== 'cutOver' && (
+              <Button variant="secondary" onPress={() => setAsked(true)}>
+                Cut over
+              </Button>
+            )
           )}
           {row.follow?.isFollowed && (
             <Ask verb="Stop following" path="/unfollow" body={body}>
@@ -69,87 +61,14 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
           )}
         </div>
       )}
-      {isAsked && <Request id={row.id} onClose={() => setAsked(false)} />}
-      {cutover ? (
-        <Last of={cutover[0]} team={row.team} />
-      ) : (
-        <Text color="secondary">A cut-over hands the table over to its writers.</Text>
-      )}
+      {isAsked && <CutoverRequest migrations={[row.id]} onClose={() => setAsked(false)} />}
       {mayOperate && handover?.retiredAt && <Space key={row.follow?.task} id={row.id} />}
-    </>
-  );
-}
-
-function Request({ id, onClose }: { id: string; onClose: () => void }): JSX.Element {
-  // The preview asks about the writers, so they do not refuse it.
-  const preview = useRead<CutoverView>('/cutovers', { body: { migrations: [id], dryRun: true, ignoreWriters: true } });
-  const [ignoreWriters, setIgnoreWriters] = useState(false);
-  const writers = preview.value?.unmovedWriters ?? [];
-  const mayBegin = preview.value && !preview.value.problem && (writers.length === 0 || ignoreWriters);
-  const body = mayBegin ? { migrations: [id], ignoreWriters } : undefined;
-  return (
-    <Confirm verb="Cut over" path="/cutovers" body={body} onClose={onClose}>
-      <Readiness items={preview.value?.readiness} />
-      <Await loaded={preview}>{cutover => <Steps cutover={cutover} />}</Await>
-      {writers.length > 0 && (
-        <>
-          <Rows title="Writers that have not moved" heads={['Writer']} rows={writers.map(writer => [writer])} />
-          <Text as="p">Stop each job before you merge its edit, and start it only after the cut-over.</Text>
-          <Checkbox isSelected={ignoreWriters} onChange={setIgnoreWriters}>
-            Cut over although they write the old table
-          </Checkbox>
-        </>
+      {row.stage && !handover && (!isOpen || cutover[1] === 'approval') && <TableReadiness id={row.id} />}
+      {cutover ? (
+        <Await loaded={last}>{view => <CutoverProgress cutover={view} offered={next?.kind} />}</Await>
+      ) : (
+        <Text color="secondary">A cut-over moves the writers from the old table to the new one.</Text>
       )}
-    </Confirm>
-  );
-}
-
-function Last({ of, team }: { of: number; team: string }): JSX.Element {
-  const rights = useRights();
-  return (
-    <Await loaded={useRead<CutoverView>(`/cutovers/${of}`, { live: true })}>
-      {cutover => (
-        <>
-          <Text as="p" weight="bold" role="status">
-            Cut-over {of}: {cutover.summary}.
-          </Text>
-          <div className={styles.wrap}>
-            {cutover.allowed
-              .filter(decision => decision in DECISIONS)
-              .filter(decision => rights.may(decision === 'approve' ? 'approve' : 'resume', team))
-              .map(decision => (
-                <Ask
-                  key={decision}
-                  verb={DECISIONS[decision][0]}
-                  path={`/cutovers/${of}/decision`}
-                  body={{ decision }}
-                  destructive={decision === 'abort'}
-                >
-                  <Text as="p">{DECISIONS[decision][1]}</Text>
-                </Ask>
-              ))}
-          </div>
-          <Steps cutover={cutover} />
-        </>
-      )}
-    </Await>
-  );
-}
-
-function Steps({ cutover: { steps, tables, problem } }: { cutover: CutoverView }): JSX.Element {
-  return (
-    <>
-      {problem && <ProblemAlert problem={problem} />}
-      <Rows
-        title="Steps of the cut-over"
-        heads={['Step', 'Began', 'What']}
-        rows={steps.map(({ name, beganAt, what }) => [name, beganAt && time(beganAt), what])}
-      />
-      <Rows
-        title="Its tables"
-        heads={['Table', 'New name', 'State']}
-        rows={tables.map(table => [table.dataset, table.target, table.problem?.why ?? table.summary])}
-      />
     </>
   );
 }
@@ -177,7 +96,7 @@ function Space({ id }: { id: string }): JSX.Element {
       {source => (
         <>
           <Text as="p">
-            The source has {number(source.files)} files with {bytes(source.bytes)}. Skein deletes none of them.
+            The source has {counted(source.files, 'file')} with {bytes(source.bytes)}. Skein deletes none of them.
           </Text>
           {source.sharedFiles > 0 && (
             <Text as="p">Do not delete them: the new table has adopted {number(source.sharedFiles)} of them.</Text>

@@ -1,21 +1,59 @@
-import type { ReadinessItem } from '@skein/backstage-plugin-common';
+import { Alert, Text } from '@backstage/ui';
+import { RiErrorWarningFill, RiQuestionLine } from '@remixicon/react';
+import { counted, type ReadinessItem } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
-import { Rows } from '../parts/layout';
+import { Disclosure, Prose, Rows } from '../parts/layout';
 import { Await } from '../parts/problems';
+import styles from '../parts/styles.module.css';
 
 export function TableReadiness({ id }: { id: string }): JSX.Element {
   const loaded = useRead<ReadinessItem[]>(`/migrations/${id}/readiness`, { live: true });
   return <Await loaded={loaded}>{items => <Readiness items={items} />}</Await>;
 }
 
-/** A node of an earlier release sends no `items`. */
+/** The items that block a cut-over come first. A node of an earlier release sends no `items`. */
 export function Readiness({ items }: { items?: ReadinessItem[] }): JSX.Element | null {
   if (!items?.length) return null;
+  const met = items.filter(({ state }) => state === 'met');
+  const open = items
+    .filter(({ state }) => state !== 'met')
+    .sort((left, right) => Number(right.isRequired) - Number(left.isRequired));
   return (
-    <Rows
-      title="Ready to cut over?"
-      heads={['Item', 'State', 'Cure']}
-      rows={items.map(({ name, isRequired, state, cure }) => [isRequired ? `${name} (required)` : name, state, cure])}
-    />
+    <>
+      <Rows
+        title="Open before the cut-over"
+        heads={['Item', 'State', 'What to do']}
+        rows={open.map(item => [item.name, <State item={item} />, <Prose>{item.cure}</Prose>])}
+      />
+      {met.length > 0 && (
+        <Disclosure title={`${counted(met.length, 'item is', 'items are')} met`}>
+          <Text as="p">{met.map(({ name }) => name).join(', ')}</Text>
+        </Disclosure>
+      )}
+    </>
   );
+}
+
+function State({ item: { state, isRequired } }: { item: ReadinessItem }): JSX.Element {
+  const Icon = state === 'open' ? RiErrorWarningFill : RiQuestionLine;
+  return (
+    <span className={`${styles.phase} ${isRequired ? styles.failed : styles.attention}`}>
+      <Icon size={16} aria-hidden />
+      {state}, {isRequired ? 'required' : 'optional'}
+    </span>
+  );
+}
+
+export function DueBeforeCopy({ id }: { id: string }): JSX.Element | null {
+  const loaded = useRead<ReadinessItem[]>(`/migrations/${id}/readiness`);
+  // A node of an earlier release has no readiness.
+  if (loaded.problem?.status === 404) return null;
+  return <Await loaded={loaded}>{items => <TimestampAdvice items={items} />}</Await>;
+}
+
+/** The only item that a plan shows, because curing it later means copying the table again. */
+export function TimestampAdvice({ items }: { items: ReadinessItem[] }): JSX.Element | null {
+  const item = items.find(({ key, state }) => key === 'timestamps' && state !== 'met');
+  if (!item) return null;
+  return <Alert icon status="warning" title="Before the first copy" description={<Prose>{item.cure}</Prose>} />;
 }

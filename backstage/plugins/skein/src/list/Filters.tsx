@@ -1,12 +1,26 @@
 import { Button, SearchField, Select, ToggleButton, ToggleButtonGroup } from '@backstage/ui';
-import type { Facets } from '@skein/backstage-plugin-common';
+import { type Facets, type TableStage, withQuery } from '@skein/backstage-plugin-common';
 import { useEffect, useState } from 'react';
+import { useRead } from '../api/hooks';
 import { number } from '../parts/format';
-import { countOf, lookOf, STAGES } from '../parts/phases';
+import { countOf, lookOf, lookOfStage, STAGES } from '../parts/phases';
 import styles from '../parts/styles.module.css';
 import { FACETS, type Filter, joinValues, splitValues } from './address';
 
-const STATES = { active: 'Active', attention: 'Need a person', completed: 'Completed' };
+type StateChoice = { label: string; state: string; phase: string; count: number };
+
+/** The API's state `completed` includes abandoned work, which must not be read as done. */
+function stateChoices(facets?: Facets): StateChoice[] {
+  const inState = (state: string): number => countOf(facets, 'state', state);
+  const abandoned = countOf(facets, 'phase', 'cancelled') + countOf(facets, 'phase', 'rolled_back');
+  return [
+    { label: 'All', state: '', phase: '', count: facets?.total ?? 0 },
+    { label: 'Active', state: 'active', phase: '', count: inState('active') },
+    { label: 'Need a person', state: 'attention', phase: '', count: inState('attention') },
+    { label: 'Done', state: 'completed', phase: 'committed,compared', count: inState('completed') - abandoned },
+    { label: 'Cancelled or rolled back', state: 'completed', phase: 'cancelled,rolled_back', count: abandoned },
+  ];
+}
 
 type Props = { filter: Filter; facets?: Facets; onChange: (change: Filter) => void };
 
@@ -14,8 +28,17 @@ export function Filters({ filter, facets, onChange }: Props): JSX.Element {
   // The address follows a key press a moment later, and the field must not wait for it.
   const [typed, setTyped] = useState<string>();
   useEffect(() => setTyped(last => (last === (filter.text ?? '') ? undefined : last)), [filter.text]);
-  const states = Object.entries(STATES).map(([id, label]) => ({ id, label, count: countOf(facets, 'state', id) }));
-  const all = { id: 'all', label: 'All', count: states.reduce((sum, { count }) => sum + count, 0) };
+  // A choice replaces the state and the phase, so its count must ignore them.
+  const isNarrowed = Boolean(filter.state || filter.phase);
+  const wider = useRead<Facets>(
+    isNarrowed ? withQuery('/migrations/facets', { ...filter, state: '', phase: '' }) : undefined,
+    { live: true, keep: true },
+  );
+  const counts = isNarrowed ? wider.value : facets;
+  const choices = stateChoices(counts);
+  const current = choices.filter(
+    ({ state, phase }) => state === (filter.state ?? '') && (!phase || phase === filter.phase),
+  );
   return (
     <>
       <div className={styles.wrap}>
@@ -23,12 +46,15 @@ export function Filters({ filter, facets, onChange }: Props): JSX.Element {
           aria-label="State"
           disallowEmptySelection
           style={{ flexWrap: 'wrap' }}
-          selectedKeys={[filter.state ?? 'all']}
-          onSelectionChange={([state]) => onChange({ state: state === 'all' ? '' : String(state), phase: '' })}
+          selectedKeys={current.map(({ label }) => label)}
+          onSelectionChange={([key]) => {
+            const { state, phase } = choices.find(({ label }) => label === key) ?? choices[0];
+            onChange({ state, phase });
+          }}
         >
-          {[all, ...states].map(({ id, label, count }) => (
-            <ToggleButton key={id} id={id}>
-              {label} {facets && number(count)}
+          {choices.map(({ label, count }) => (
+            <ToggleButton key={label} id={label}>
+              {label} {counts && number(count)}
             </ToggleButton>
           ))}
         </ToggleButtonGroup>
@@ -51,7 +77,7 @@ export function Filters({ filter, facets, onChange }: Props): JSX.Element {
           </Button>
         )}
       </div>
-      <div className={styles.fields}>
+      <div className={`${styles.fields} ${styles.filters}`}>
         {Object.entries(FACETS).map(([name, label]) => {
           const chosen = splitValues(filter[name]);
           const found = facets?.facets.find(facet => facet.name === name)?.values.map(({ value }) => value) ?? [];
@@ -59,7 +85,7 @@ export function Filters({ filter, facets, onChange }: Props): JSX.Element {
             id,
             label:
               name === 'stage'
-                ? id.replace('-', ' ')
+                ? lookOfStage(id as TableStage).label
                 : `${name === 'phase' ? lookOf(id).label : id} (${number(countOf(facets, name, id))})`,
           }));
           return (

@@ -1,9 +1,9 @@
 import { Cell, CellText, type ColumnConfig, Text } from '@backstage/ui';
 import type { MigrationRow } from '@skein/backstage-plugin-common';
-import { bytes, duration, time } from '../parts/format';
+import { bytes, duration, rowsNow, time } from '../parts/format';
 import { PhaseLabel, Progress } from '../parts/phases';
 
-/** Each id is one of Skein's keys for sorting. */
+/** Each id except `rows` is one of Skein's keys for sorting. */
 export function columns(root: string): ColumnConfig<MigrationRow>[] {
   const all: ColumnConfig<MigrationRow>[] = [
     {
@@ -24,7 +24,7 @@ export function columns(root: string): ColumnConfig<MigrationRow>[] {
       id: 'phase',
       label: 'Phase',
       width: '2fr',
-      minWidth: 160,
+      minWidth: 175,
       cell: row => (
         <Cell>
           <PhaseLabel phase={row.phase} stage={row.stage} lacksRows={Boolean(row.follow?.missingRows)} />
@@ -48,7 +48,17 @@ export function columns(root: string): ColumnConfig<MigrationRow>[] {
       ),
     },
     { id: 'policy', label: 'Policy', width: '2fr', minWidth: 120, cell: row => <CellText title={row.policy} /> },
-    { id: 'team', label: 'Team', width: '2fr', minWidth: 120, cell: row => <CellText title={row.team} /> },
+    { id: 'team', label: 'Team', width: '2fr', minWidth: 140, cell: row => <CellText title={row.team} /> },
+    {
+      id: 'rows',
+      label: 'Rows',
+      width: 130,
+      cell: row => (
+        <Cell>
+          <Text title={row.rowsNote ?? undefined}>{rowsNow(row) ?? '–'}</Text>
+        </Cell>
+      ),
+    },
     { id: 'size', label: 'Size', width: 100, cell: row => <CellText title={row.plan ? bytes(row.bytes) : '–'} /> },
     {
       id: 'changed',
@@ -61,5 +71,5 @@ export function columns(root: string): ColumnConfig<MigrationRow>[] {
       ),
     },
   ];
-  return all.map(column => ({ ...column, isSortable: true }));
+  return all.map(column => ({ ...column, isSortable: column.id !== 'rows' }));
 }

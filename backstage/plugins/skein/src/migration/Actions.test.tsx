@@ -4,13 +4,14 @@ import { mockApis, renderInTestApp, TestApiProvider } from '@backstage/test-util
 import type { MigrationDetail } from '@skein/backstage-plugin-common';
 import { screen } from '@testing-library/react';
 import { PhaseLabel } from '../parts/phases';
+import { rootRouteRef } from '../routes';
 import { Actions } from './Actions';
 
 jest.mock('../api/rights', () => ({ useRights: () => ({ may: () => true }), isDecision: () => false }));
 
 const missingRows = { summary: 'rows are missing', next: 'copy the rows', files: null };
 
-async function show(phase: string, allowed: string[]): Promise<void> {
+async function show(phase: string, allowed: string[], next?: object): Promise<void> {
   const row = { id: 'm', team: 'red', phase, follow: { handover: {}, missingRows } };
   await renderInTestApp(
     <TestApiProvider
@@ -21,8 +22,9 @@ async function show(phase: string, allowed: string[]): Promise<void> {
       ]}
     >
       <PhaseLabel phase={phase} stage="handed-over" lacksRows />
-      <Actions detail={{ row, allowed } as unknown as MigrationDetail} />
+      <Actions detail={{ row, allowed, next } as unknown as MigrationDetail} />
     </TestApiProvider>,
+    { mountedRoutes: { '/migrations': rootRouteRef } },
   );
 }
 
@@ -40,5 +42,22 @@ it('keeps the button and the warning after a resume', async () => {
   await show('committed', []);
   expect(variantOf('Copy late writes')).toBe('primary');
   expect(screen.queryByText('Rows missing')).not.toBeNull();
-  expect(screen.queryByText('Handed over')).toBeNull();
+  expect(screen.queryByText('Cut over')).toBeNull();
+}, 60_000);
+
+it("offers the node's next step once, as the primary button", async () => {
+  await show('paused', ['resume'], { kind: 'copyLate', label: 'Copy late writes', summary: 'Rows are missing.' });
+  expect(variantOf('Copy late writes')).toBe('primary');
+  expect(variantOf('Resume without the missing rows')).toBe('secondary');
+}, 60_000);
+
+it('shows a step of a newer node as a quoted command', async () => {
+  await show('committed', [], {
+    kind: 'polish',
+    label: 'Polish',
+    summary: 'It is dull.',
+    command: ['polish', "a'; b"],
+  });
+  expect(screen.queryByText("skein polish 'a'\\''; b'")).not.toBeNull();
+  expect(screen.queryByRole('button', { name: 'Polish' })).toBeNull();
 }, 60_000);

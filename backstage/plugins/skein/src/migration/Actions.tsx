@@ -11,14 +11,16 @@ import { useState } from 'react';
 import { useRead, useWrite } from '../api/hooks';
 import { useRights } from '../api/rights';
 import { Ask } from '../lifecycle/Confirm';
+import { NextStepBox } from '../next/NextStepBox';
 import { ActionDialog, type ActionRequest, ACTIONS } from '../parts/ActionDialog';
 import { sentence, withNames } from '../parts/format';
-import { Rows } from '../parts/layout';
+import { Disclosure, Rows } from '../parts/layout';
 import { Await, ProblemAlert, RequestAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
+import { PlanChanges, SinceApproval } from '../plan/Diff';
 
 /** Whose turn it is, and the buttons for what this person may do now. */
-export function Actions({ detail: { row, allowed, withoutRounds } }: { detail: MigrationDetail }): JSX.Element {
+export function Actions({ detail: { row, allowed, withoutRounds, next } }: { detail: MigrationDetail }): JSX.Element {
   const rights = useRights();
   const approval = useRead<ApprovalRow | null>(
     row.phase === 'approval' ? `/migrations/${row.id}/approval` : undefined,
@@ -29,49 +31,61 @@ export function Actions({ detail: { row, allowed, withoutRounds } }: { detail: M
   const [request, setRequest] = useState<ActionRequest>();
   const sync = useWrite<ActionAnswer>();
   const maySync =
-    row.phase === 'committed' && !withoutRounds && !row.follow?.handover && rights.may('resume', row.team);
+    row.phase === 'committed' &&
+    !withoutRounds &&
+    !row.follow?.handover &&
+    !next?.cutover &&
+    next?.kind !== 'sync' &&
+    rights.may('resume', row.team);
   const missingRows = row.follow?.missingRows;
   // A node of an earlier release reports late writes only by its pause.
   const hasLateWrites = Boolean(missingRows) || row.problem === 'LATE_WRITE';
-  const mayCopyLate = hasLateWrites && rights.may('resume', row.team);
+  const mayCopyLate = hasLateWrites && next?.kind !== 'copyLate' && rights.may('resume', row.team);
   const decisions: PortalAction[] = [];
   if (approval && !approval.refused) decisions.push('approve');
   if (approval?.mayReject) decisions.push('reject');
-  const actions = [...decisions, ...allowed].filter(action => action in ACTIONS && rights.may(action, row.team));
+  const actions = [...decisions, ...allowed]
+    .filter(action => action in ACTIONS && rights.may(action, row.team))
+    // The step's button only links to a plan, and an open cut-over is given up in its own tab.
+    .filter(action => action === 'approve' || action !== next?.kind)
+    .filter(action => action !== 'rollback' || !next?.cutover);
+  const buttons = (
+    <div className={styles.wrap}>
+      {mayCopyLate && (
+        <Ask verb="Copy late writes" path="/late" body={{ migrations: [row.id] }} isPrimary={!next}>
+          <Text as="p">
+            Partitions of the old table that got new files are copied and proved. Skein refuses this if the writers of
+            the new table have changed one of them.
+          </Text>
+        </Ask>
+      )}
+      {maySync && (
+        <Button
+          variant="secondary"
+          isDisabled={sync.pending}
+          onPress={() => sync.send('/sync', { migrations: [row.id] })}
+        >
+          Sync now
+        </Button>
+      )}
+      {actions.map(action => (
+        <Button
+          key={action}
+          variant={action === 'approve' ? 'primary' : 'secondary'}
+          onPress={() => setRequest({ action, scope: { migrations: [row.id] }, plan: row.plan })}
+        >
+          {action === 'resume' && missingRows ? 'Resume without the missing rows' : ACTIONS[action].verb}
+        </Button>
+      ))}
+    </div>
+  );
   return (
     <>
       {approval && <Turn approval={approval} mine={actions.includes('approve')} />}
-      {approval?.approvedBefore && <Changes key={row.plan} id={row.id} />}
-      {(actions.length > 0 || maySync || mayCopyLate) && (
-        <div className={styles.wrap}>
-          {mayCopyLate && (
-            <Ask verb="Copy late writes" path="/late" body={{ migrations: [row.id] }} isPrimary>
-              <Text as="p">
-                Partitions of the old table that got new files are copied and proved. Skein refuses this if the writers
-                of the new table have changed one of them.
-              </Text>
-            </Ask>
-          )}
-          {maySync && (
-            <Button
-              variant="secondary"
-              isDisabled={sync.pending}
-              onPress={() => sync.send('/sync', { migrations: [row.id] })}
-            >
-              Sync now
-            </Button>
-          )}
-          {actions.map(action => (
-            <Button
-              key={action}
-              variant={action === 'approve' ? 'primary' : 'secondary'}
-              onPress={() => setRequest({ action, scope: { migrations: [row.id] }, plan: row.plan })}
-            >
-              {action === 'resume' && missingRows ? 'Resume without the missing rows' : ACTIONS[action].verb}
-            </Button>
-          ))}
-        </div>
-      )}
+      {approval?.sinceApproval && <SinceApproval diff={approval.sinceApproval} />}
+      {approval?.approvedBefore && <Changes key={row.plan} id={row.id} withRules={!approval.sinceApproval} />}
+      {next && row.phase !== 'approval' && <NextStepBox step={next} team={row.team} currentPage={row.id} />}
+      {buttons}
       <RequestAlert problem={sync.problem} />
       {sync.value?.refused.map(({ migration, problem }) => (
         <ProblemAlert key={migration} problem={problem} />
@@ -104,21 +118,23 @@ function Turn({
   );
 }
 
-function Changes({ id }: { id: string }): JSX.Element {
+/** A node of an earlier release sends no diff since the last approval, so the rules are listed here too. */
+function Changes({ id, withRules }: { id: string; withRules: boolean }): JSX.Element {
   return (
     <Await loaded={useRead<PlanDifference>(`/migrations/${id}/difference`)}>
-      {({ changes, partitions }) => (
-        <Rows
-          title="Changes since the plan that was last approved"
-          heads={['What', 'Before', 'Now']}
-          rows={[
-            ...changes.map(({ part, name, before, after }) => [`${part} ${name}`, before ?? '–', after ?? '–']),
-            ...Object.entries(partitions ?? {}).flatMap(([change, names]) =>
-              names.map(name => [`partition ${name}`, '–', change]),
-            ),
-          ]}
-        />
-      )}
+      {({ changes, partitions }) => {
+        const rows = Object.entries(partitions ?? {}).flatMap(([change, names]) => names.map(name => [name, change]));
+        return (
+          <>
+            {withRules && <PlanChanges title="Since the last approval" changes={changes} />}
+            {rows.length > 0 && (
+              <Disclosure title="Changed partitions" startsOpen={withRules}>
+                <Rows title="Partitions since the last approval" heads={['Partition', 'Change']} rows={rows} />
+              </Disclosure>
+            )}
+          </>
+        );
+      }}
     </Await>
   );
 }

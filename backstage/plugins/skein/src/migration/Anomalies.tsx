@@ -4,7 +4,7 @@ import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
 import { Ask } from '../lifecycle/Confirm';
 import { number, withNames } from '../parts/format';
-import { Rows } from '../parts/layout';
+import { Prose, Rows } from '../parts/layout';
 import { Await } from '../parts/problems';
 
 export function Anomalies({ row }: { row: MigrationRow }): JSX.Element {
@@ -22,7 +22,7 @@ export function Anomalies({ row }: { row: MigrationRow }): JSX.Element {
               heads={['Partitions around it', 'Finding', 'State', ...(mayMark ? ['Action'] : [])]}
               rows={findings.map(finding => [
                 <Chart signal={finding.signal} />,
-                finding.sentence.split('`').map((part, at) => (at % 2 ? <code key={at}>{part}</code> : part)),
+                <Prose>{finding.sentence}</Prose>,
                 stateOf(finding),
                 ...(mayMark ? [<Mark path={path} finding={finding} />] : []),
               ])}

@@ -52,13 +52,13 @@ export function Evidence({ id }: { id: string }): JSX.Element {
 /** A node of an earlier release sends no `rows`. */
 function TableEvidence({ table, rows }: { table: NonNullable<Report['table']>; rows?: Report['rows'] }): JSX.Element {
   const { witness } = table;
-  const { sums = [], accounts = [], misfits = [], checks = table.checks } = rows ?? {};
+  const { sums = [], steps = sums, accounts = [], misfits = [], checks = table.checks } = rows ?? {};
   return (
     <>
       <Rows
         title="Counts and checksums"
         heads={['What', 'Rows', 'Checksum']}
-        rows={sums.map(([step, sum]) => [step, number(sum.rows), <code>{sum.sum}</code>])}
+        rows={steps.map(([step, sum]) => [step, number(sum.rows), <code>{sum.sum}</code>])}
       />
       {accounts.length > 0 && <Rows title="Where the rows went" heads={['Where', 'Rows']} rows={accounts} />}
       {misfits.length > 0 && <Rows title="Values that do not fit" heads={['Column', 'Values']} rows={misfits} />}

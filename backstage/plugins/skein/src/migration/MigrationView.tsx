@@ -1,15 +1,12 @@
 import { Card, CardBody, Tab, TabList, TabPanel, Tabs } from '@backstage/ui';
-import type { MigrationDetail } from '@skein/backstage-plugin-common';
+import type { MigrationDetail, MigrationRow } from '@skein/backstage-plugin-common';
 import { useRights } from '../api/rights';
 import { CutoverTab } from '../lifecycle/CutoverTab';
 import { PartialRollback } from '../lifecycle/PartialRollback';
-import { TableReadiness } from '../lifecycle/Readiness';
 import { Comparison, Verification } from '../lifecycle/Verification';
 import { number, time, withNames } from '../parts/format';
 import { Rows, Section, Stack } from '../parts/layout';
 import { PhaseLabel } from '../parts/phases';
-import { SampleRows } from '../parts/SampleRows';
-import { Actions } from './Actions';
 import { Anomalies } from './Anomalies';
 import { Consumers } from './Consumers';
 import { Evidence } from './Evidence';
@@ -18,34 +15,34 @@ import { PlanTab } from './PlanTab';
 import { Rounds } from './Rounds';
 import { Status } from './Status';
 
+function firstTab(row: MigrationRow, hasRounds: boolean): string {
+  if (row.problem === 'ANOMALY') return 'Anomalies';
+  if (row.phase === 'approval') return 'Plan';
+  if (hasRounds && row.follow?.verified?.result === 'differs') return 'Verification';
+  if (hasRounds && row.follow?.cutover) return 'Cut-over';
+  return row.phase === 'committed' || (row.compares && row.batchesDone > 0) ? 'Evidence' : 'Plan';
+}
+
 export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Element {
   const { row, batches, history } = detail;
   const rights = useRights();
-  const seesRows = row.plan && (rights.may('approve', row.team) || rights.may('retry', row.team));
   const mayUndo = rights.may('rollback', row.team) && !row.follow?.handover;
-  const usualTab = row.phase === 'committed' || (row.compares && row.batchesDone > 0) ? 'Evidence' : 'Plan';
+  const hasRounds = Boolean(row.follow || row.phase === 'committed') && !detail.withoutRounds;
   // A key makes a tab read its document again when that has changed.
   const tabs = {
-    Plan: <PlanTab key={`${row.plan} ${row.problem}`} row={row} />,
-    ...(seesRows && { 'Sample rows': <SampleRows key={row.plan} path={`/migrations/${row.id}/preview?rows=4`} /> }),
+    Plan: <PlanTab key={`${row.plan} ${row.problem}`} detail={detail} />,
     Evidence: row.compares ? <Comparison row={row} /> : <Evidence key={`${row.run} ${row.phase}`} id={row.id} />,
+    ...(hasRounds && { 'Cut-over': <CutoverTab detail={detail} /> }),
     ...(!row.compares && { Anomalies: <Anomalies row={row} />, Consumers: <Consumers row={row} /> }),
-    ...((row.follow || row.phase === 'committed') &&
-      !detail.withoutRounds && {
-        Rounds: (
-          <>
-            <Rounds key={row.follow?.rounds} id={row.id} />
-            {mayUndo && <PartialRollback id={row.id} />}
-          </>
-        ),
-        Verification: <Verification row={row} />,
-        'Cut-over': (
-          <>
-            <CutoverTab row={row} />
-            {row.stage && <TableReadiness id={row.id} />}
-          </>
-        ),
-      }),
+    ...(hasRounds && {
+      Rounds: (
+        <>
+          <Rounds key={row.follow?.rounds} id={row.id} />
+          {mayUndo && <PartialRollback id={row.id} />}
+        </>
+      ),
+      Verification: <Verification row={row} />,
+    }),
     Batches: (
       <Rows
         title={batches.length < row.batches ? `The first ${number(batches.length)} batches` : 'Batches'}
@@ -78,11 +75,10 @@ export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Elem
     <>
       <Section title="Status">
         <Status detail={detail} />
-        <Actions detail={detail} />
       </Section>
       <Card data-skein>
         <CardBody>
-          <Tabs defaultSelectedKey={row.problem === 'ANOMALY' ? 'Anomalies' : usualTab}>
+          <Tabs key={row.follow?.cutover?.[0]} defaultSelectedKey={firstTab(row, hasRounds)}>
             <TabList aria-label="Details">
               {Object.keys(tabs).map(name => (
                 <Tab key={name} id={name}>

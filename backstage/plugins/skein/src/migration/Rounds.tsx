@@ -14,7 +14,7 @@ export function Rounds({ id }: { id: string }): JSX.Element {
         ) : (
           <Rows
             title="Rounds"
-            heads={['Round', 'When', 'Change', 'Added', 'Removed', 'Rows', 'Checksum', 'Snapshot']}
+            heads={['Round', 'When', 'Change', 'Rows added', 'Rows removed', 'Rows afterwards', 'Checksum', 'Snapshot']}
             rows={rounds.map(round => [
               round.number,
               time(round.validatedAt),

@@ -1,52 +1,41 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
 import { Alert, Link, Text } from '@backstage/ui';
-import { type MigrationDetail, type Phase, withQuery } from '@skein/backstage-plugin-common';
-import { bytes, duration, number, time } from '../parts/format';
+import { type MigrationDetail, type Problem, withQuery } from '@skein/backstage-plugin-common';
+import { bytes, duration, number, rowsNow, time } from '../parts/format';
 import { Facts } from '../parts/layout';
-import { lookOf, PhaseLabel, Progress } from '../parts/phases';
+import { PhaseLabel, Progress } from '../parts/phases';
 import { ProblemAlert, Warnings } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
+import { Actions } from './Actions';
+import { LifeSteps } from './LifeSteps';
 
-const STEPS: [string, Phase[]][] = [
-  ['Plan', ['queued', 'preparation']],
-  ['Approve', ['approval']],
-  ['Copy', ['ready', 'execution']],
-  ['Validate', ['validation']],
-  ['Publish', ['commit']],
-];
+const FIX_IS_READY = "Review the agent's fix, which changes the policy and leaves the source as it is";
+
+/** The problems of the table and of its last task, each once. */
+function problemsOf({ row, problem, next }: MigrationDetail): Problem[] {
+  const main = problem ?? row.follow?.problem;
+  const ofTask = row.follow?.taskProblem;
+  const problems: Problem[] = [];
+  if (main) problems.push(next?.kind === 'reviewFix' ? { ...main, next: FIX_IS_READY } : main);
+  if (ofTask && (ofTask.code !== main?.code || ofTask.why !== main.why)) problems.push(ofTask);
+  return problems;
+}
 
 export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
   const root = useRouteRef(rootRouteRef)();
-  const { row, waitsFor, pace, problem, emptyUntil } = detail;
+  const { row, waitsFor, pace, next, emptyUntil } = detail;
   return (
     <>
       <Warnings warnings={row.warnings} />
       <div className={styles.wrap} role="status" aria-label="Phase">
         <PhaseLabel phase={row.phase} stage={row.stage} lacksRows={Boolean(row.follow?.missingRows)} />
-        {waitsFor && <Text color="secondary">Waits for {waitsFor}</Text>}
+        {waitsFor && !next && <Text color="secondary">Waits for {waitsFor}</Text>}
       </div>
-      {!row.compares && <Steps detail={detail} />}
-      <Facts
-        facts={{
-          [`Source, in ${row.sourceConnection}`]: row.dataset,
-          [`Target, in ${row.targetConnection}`]: row.follow?.handover?.name ?? row.target,
-          Policy: <Link href={withQuery(root, { policy: row.policy })}>{row.policy}</Link>,
-          Team: <Link href={withQuery(root, { team: row.team })}>{row.team}</Link>,
-          Engine: detail.engine,
-          Size: row.plan && bytes(row.bytes),
-          Rows: row.rowsIn > 0 && `${number(row.rowsIn)} read, ${number(row.rowsOut)} written`,
-          Lag: row.follow?.summary,
-          Rounds: row.follow && `${number(row.follow.rounds)}; the table has ${number(row.follow.rows)} rows`,
-          Verified: row.follow?.verified && `${time(row.follow.verified.atMillis)}: ${row.follow.verified.summary}`,
-          'Under way': row.follow?.task,
-          Progress: row.batches > 0 && <Progress row={row} />,
-          'Time left': row.phase === 'execution' && pace && `about ${duration(pace.remainingSeconds * 1000)}`,
-        }}
-      />
-      {problem && <ProblemAlert problem={problem} />}
-      {row.follow?.problem && !problem && <ProblemAlert problem={row.follow.problem} />}
-      {row.follow?.taskProblem && <ProblemAlert problem={row.follow.taskProblem} />}
+      {!row.compares && <LifeSteps detail={detail} />}
+      {problemsOf(detail).map((problem, index) => (
+        <ProblemAlert key={index} problem={problem} />
+      ))}
       {row.follow?.question && (
         <Alert icon status="warning" title={`The next round needs an approval: ${row.follow.question}.`} />
       )}
@@ -57,37 +46,29 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
           title={`Until ${time(emptyUntil)}, readers find an empty table under the name ${row.target}.`}
         />
       )}
+      <Actions detail={detail} />
+      <Facts
+        facts={{
+          [`Source, in ${row.sourceConnection}`]: row.dataset,
+          [`Target, in ${row.targetConnection}`]: row.follow?.handover?.name ?? row.target,
+          Policy: <Link href={withQuery(root, { policy: row.policy })}>{row.policy}</Link>,
+          Team: <Link href={withQuery(root, { team: row.team })}>{row.team}</Link>,
+          Engine: detail.engine,
+          'Rows in the plan':
+            row.phase === 'approval' && !row.follow && row.rowsPlanned !== null && number(row.rowsPlanned),
+          Size: row.plan && bytes(row.bytes),
+          Rows: row.rowsNote ? `${rowsNow(row)} (${row.rowsNote})` : rowsNow(row),
+          [row.compares ? 'Comparison' : 'First copy']:
+            row.rowsIn > 0 &&
+            `${number(row.rowsIn)} rows read${row.compares ? '' : `, ${number(row.rowsOut)} written`}`,
+          Lag: row.follow?.summary,
+          Rounds: row.follow && number(row.follow.rounds),
+          Verified: row.follow?.verified && `${time(row.follow.verified.atMillis)}: ${row.follow.verified.summary}`,
+          'Under way': row.follow?.task,
+          Progress: row.batches > 0 && <Progress row={row} />,
+          'Time left': row.phase === 'execution' && pace && `about ${duration(pace.remainingSeconds * 1000)}`,
+        }}
+      />
     </>
-  );
-}
-
-function Steps({ detail: { row, spans } }: { detail: MigrationDetail }): JSX.Element {
-  const ofRun = spans.filter(({ run }) => run === row.run);
-  const stepOf = (phase: Phase): number => STEPS.findIndex(([, phases]) => phases.includes(phase));
-  const reached =
-    row.phase === 'committed'
-      ? STEPS.length
-      : Math.max(0, stepOf(row.from ?? row.phase), ...ofRun.map(({ phase }) => stepOf(phase)));
-  return (
-    <ol className={`${styles.fields} ${styles.steps}`} aria-label="Steps">
-      {STEPS.map(([name, phases], index) => {
-        const own = ofRun.filter(({ phase }) => phases.includes(phase));
-        const millis = own.reduce((sum, { from, to }) => sum + (to ?? Date.now()) - from, 0);
-        let look: { tone?: string; label: string } = { label: 'Not begun' };
-        if (index < reached)
-          look = { tone: styles.done, label: own.length > 0 ? `Done in ${duration(millis)}` : 'Passed' };
-        if (index === reached) look = lookOf(row.phase);
-        return (
-          <li key={name} className={look.tone} aria-current={index === reached ? 'step' : undefined}>
-            <Text as="div" weight="bold">
-              {name}
-            </Text>
-            <Text variant="body-small" color="secondary">
-              {look.label}
-            </Text>
-          </li>
-        );
-      })}
-    </ol>
   );
 }

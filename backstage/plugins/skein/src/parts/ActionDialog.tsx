@@ -24,7 +24,7 @@ export const ACTIONS: Record<PortalAction, { verb: string; effect: string; destr
   rollback: {
     verb: 'Roll back',
     effect:
-      'The published table is withdrawn. For some minutes its readers find an empty table. A table that existed before stays, without the change. The source stays as it is.',
+      'The published table is removed from the catalog. For some minutes its readers find an empty table. A table that existed before stays, without the change. The source stays as it is.',
     destructive: true,
   },
 };
@@ -63,7 +63,11 @@ export function ActionDialog({
 
   return (
     <Dialog isOpen onOpenChange={close} width={560}>
-      <DialogHeader>{preview.value ? `${verb} ${counted(seen.length, 'migration')}?` : verb}</DialogHeader>
+      <DialogHeader>
+        {preview.value
+          ? `${verb} ${seen.length === 1 ? preview.value.datasets[0] : counted(seen.length, 'migration')}?`
+          : verb}
+      </DialogHeader>
       <DialogBody data-skein>
         <Stack>
           {write.value ? (

@@ -11,6 +11,7 @@ function shown(value: string | null | undefined): ReactNode {
 }
 
 function cell(row: TrialRow, before: number, after: number): ReactNode {
+  if (after < 0) return <del>{shown(row.before[before])}</del>;
   const now = row.after[after];
   if (!now?.changed) return shown(row.before[before]);
   return (
@@ -49,23 +50,24 @@ export function RowsTable({ preview }: { preview: RowsPreview }): JSX.Element {
     <>
       <Rows
         title={`Sample rows of ${dataset}`}
-        heads={['Column', ...rows.map(({ row, fate }) => `Row ${row}, ${fate}`)]}
+        heads={['Column', ...rows.map(({ fate }, index) => `Sample ${index + 1}, ${fate}`)]}
         rows={[...kept, ...dropped].map(({ label, before, after }) => [
           label,
           ...rows.map(row => cell(row, before, after)),
         ])}
       />
       <Text as="p" color="secondary">
-        The rules were tried on {counted(read, 'row')}, of which {number(broken)} break one. Duplicates are not removed
-        here.
+        {broken > 0 ? `A rule fails on ${number(broken)} of` : 'No rule fails on'} {counted(read, 'sampled row')}. The
+        sample keeps duplicates.
       </Text>
-      {rows
-        .filter(({ reason }) => reason)
-        .map(({ file, row, reason }) => (
-          <Text as="p" key={`${file} ${row}`}>
-            Row {row} of {file}: {reason}
-          </Text>
-        ))}
+      {rows.map(
+        ({ file, row, reason }, index) =>
+          reason && (
+            <Text as="p" key={index}>
+              Sample {index + 1}, row {row} of {file}: {reason}
+            </Text>
+          ),
+      )}
     </>
   );
 }

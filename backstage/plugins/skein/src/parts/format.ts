@@ -1,3 +1,5 @@
+import type { MigrationRow } from '@skein/backstage-plugin-common';
+
 export function number(value: number): string {
   return value.toLocaleString('en');
 }
@@ -16,8 +18,35 @@ export function duration(millis: number): string {
   return seconds < 172_800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`;
 }
 
+/** In UTC, as the node's sentences on the same page have it. */
 export function time(millis: number): string {
-  return new Date(millis).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+  return new Date(millis).toISOString().replace('T', ' ').replace(/\.\d+/, '');
+}
+
+export function date(millis: number): string {
+  return time(millis).split(' ')[0];
+}
+
+/** A duration to the second, for a clock that runs. */
+export function clock(millis: number): string {
+  const seconds = Math.max(0, Math.round(millis / 1000));
+  if (seconds < 60) return `${seconds} s`;
+  const hours = seconds >= 3600 ? `${Math.floor(seconds / 3600)} h ` : '';
+  return `${hours}${Math.floor(seconds / 60) % 60} min ${seconds % 60} s`;
+}
+
+/** The arguments of `skein` as a line that can be pasted into a shell. */
+export function commandLine(words: string[]): string {
+  const quoted = words.map(word => (/^[\w./=:,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`));
+  return ['skein', ...quoted].join(' ');
+}
+
+/** The rows that the lake holds now, or nothing for a table that is not published. */
+export function rowsNow({ rows, rowsNote, follow, phase, rowsOut, isChange }: MigrationRow): string | undefined {
+  if (typeof rows === 'number') return number(rows);
+  if (rowsNote) return 'unknown';
+  // A node of an earlier release sends no `rows`.
+  return rows === undefined && phase === 'committed' && !isChange ? number(follow?.rows ?? rowsOut) : undefined;
 }
 
 export function sentence(text: string): string {

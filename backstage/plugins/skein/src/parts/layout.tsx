@@ -1,5 +1,5 @@
 import { Card, CardBody, CardHeader, Flex, Text } from '@backstage/ui';
-import type { ReactNode } from 'react';
+import { type ReactNode, useState } from 'react';
 import styles from './styles.module.css';
 
 export function Stack({ children }: { children: ReactNode }): JSX.Element {
@@ -27,7 +27,7 @@ export function Section({ title, children }: { title: string; children: ReactNod
 
 export function Facts({ facts }: { facts: Record<string, ReactNode> }): JSX.Element {
   return (
-    <dl className={`${styles.fields} ${styles.top}`}>
+    <dl className={`${styles.fields} ${styles.facts} ${styles.top}`}>
       {Object.entries(facts)
         .filter(([, value]) => value)
         .map(([name, value]) => (
@@ -48,6 +48,32 @@ export function Facts({ facts }: { facts: Record<string, ReactNode> }): JSX.Elem
 
 export function Code({ children }: { children: string }): JSX.Element {
   return <pre className={styles.code}>{children}</pre>;
+}
+
+/** A message of Skein, in which backticks mark code. */
+export function Prose({ children }: { children: string }): JSX.Element {
+  return <>{children.split(/`([^`]+)`/).map((part, index) => (index % 2 ? <code key={index}>{part}</code> : part))}</>;
+}
+
+/** Content on request. It is not rendered while closed, and so sends no requests. */
+export function Disclosure({
+  title,
+  startsOpen = false,
+  children,
+}: {
+  title: string;
+  startsOpen?: boolean;
+  children: ReactNode;
+}): JSX.Element {
+  const [isOpen, setOpen] = useState(startsOpen);
+  return (
+    <details className={styles.disclosure} open={isOpen} onToggle={event => setOpen(event.currentTarget.open)}>
+      <summary>
+        <Text>{title}</Text>
+      </summary>
+      {isOpen && <Stack>{children}</Stack>}
+    </details>
+  );
 }
 
 /** For reading only. Backstage's own table cuts long text, and makes every cell a stop for the keyboard. */

@@ -25,7 +25,7 @@ type Look = { label: string; tone: string; Icon: RemixiconComponentType };
 
 /** In the order of the bar. */
 export const PHASES: Record<Phase, Look> = {
-  committed: { label: 'Published', tone: styles.done, Icon: RiCheckboxCircleFill },
+  committed: { label: 'Published', tone: styles.published, Icon: RiCheckboxCircleFill },
   compared: { label: 'Compared, equal', tone: styles.done, Icon: RiEqualLine },
   commit: { label: 'Publishing', tone: styles.running, Icon: RiUploadCloud2Line },
   validation: { label: 'Validating', tone: styles.running, Icon: RiScales3Line },
@@ -34,7 +34,7 @@ export const PHASES: Record<Phase, Look> = {
   rolling_back: { label: 'Rolling back', tone: styles.running, Icon: RiArrowGoBackLine },
   ready: { label: 'Ready', tone: styles.waiting, Icon: RiHourglassLine },
   queued: { label: 'Queued', tone: styles.waiting, Icon: RiTimeLine },
-  approval: { label: 'Needs approval', tone: styles.attention, Icon: RiUserFollowFill },
+  approval: { label: 'Awaiting approval', tone: styles.attention, Icon: RiUserFollowFill },
   paused: { label: 'Paused', tone: styles.attention, Icon: RiPauseCircleFill },
   quarantined: { label: 'Quarantined', tone: styles.failed, Icon: RiErrorWarningFill },
   rolled_back: { label: 'Rolled back', tone: styles.waiting, Icon: RiHistoryLine },
@@ -43,11 +43,11 @@ export const PHASES: Record<Phase, Look> = {
 
 export const STAGES: Record<TableStage, Omit<Look, 'Icon'>> = {
   planned: { label: 'Planned', tone: styles.planned },
-  copied: { label: 'Copied', tone: styles.copied },
-  'in-step': { label: 'In step', tone: styles.inStep },
-  'consumers-moved': { label: 'Consumers moved', tone: styles.running },
-  'handed-over': { label: 'Handed over', tone: styles.handedOver },
-  retired: { label: 'Retired', tone: styles.done },
+  copied: PHASES.committed,
+  'in-step': { label: 'In sync', tone: styles.inSync },
+  'consumers-moved': { label: 'Consumers moved', tone: styles.consumersMoved },
+  'handed-over': { label: 'Cut over', tone: styles.cutOver },
+  retired: { label: 'Retired', tone: styles.retired },
 };
 
 /** A newer Skein may have more phases, and an address may name anything. */

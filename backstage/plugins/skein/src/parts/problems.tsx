@@ -3,13 +3,14 @@ import { PORTAL_FORBIDDEN, type Problem, type ProblemDocument, UNREACHABLE } fro
 import type { ReactNode } from 'react';
 import type { Loaded } from '../api/hooks';
 import { sentence } from './format';
+import { Prose } from './layout';
 
 /** Warnings that must be read before anything else. */
 export function Warnings({ warnings = [] }: { warnings?: string[] }): JSX.Element {
   return (
     <>
       {warnings.map(warning => (
-        <Alert key={warning} icon status="warning" title="Warning" description={warning} />
+        <Alert key={warning} icon status="warning" title="Warning" description={<Prose>{warning}</Prose>} />
       ))}
     </>
   );
@@ -26,10 +27,10 @@ export function ProblemAlert({ problem, title }: { problem: Problem; title?: str
       description={
         <>
           <div>
-            <strong>Cause:</strong> {problem.what}: {sentence(problem.why)}
+            <strong>Cause:</strong> {problem.what}: <Prose>{sentence(problem.why)}</Prose>
           </div>
           <div>
-            <strong>What to do:</strong> {sentence(problem.next)}
+            <strong>What to do:</strong> <Prose>{sentence(problem.next)}</Prose>
           </div>
         </>
       }
@@ -63,7 +64,7 @@ export function RequestAlert({ problem, stale }: { problem?: ProblemDocument; st
             </div>
           ))}
           <div>
-            <strong>What to do:</strong> {sentence(problem.next)}
+            <strong>What to do:</strong> <Prose>{sentence(problem.next)}</Prose>
           </div>
           {stale && <div>What you see below is from before. It updates when Skein is back.</div>}
         </>

@@ -8,6 +8,8 @@ import { type Draft, emptyDraft, toYaml } from './draft';
 import { Review } from './Review';
 import { TablePicker } from './TablePicker';
 
+const GATE_NAMES = RECOMMENDED_GATES.join(', ').replace(/[A-Z]/g, ' $&').toLowerCase();
+
 function only(values: string[]): string {
   return values.length === 1 ? values[0] : '';
 }
@@ -55,7 +57,7 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
         <Section title="Policy">
           <TextAreaField
             label="YAML"
-            description="The command `skein docs policy` describes every key."
+            description="To read about every key, run: skein docs policy"
             rows={20}
             value={yaml}
             onChange={setYaml}
@@ -157,8 +159,7 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
       {draft.strategy !== 'compare' && (
         <Section title="Cut-over">
           <Text as="p">
-            No cut-over begins until these checks are met: {RECOMMENDED_GATES.join(', ')}. To change the list, edit the
-            policy as YAML.
+            No cut-over begins until these checks are met: {GATE_NAMES}. To change the list, edit the policy as YAML.
           </Text>
           <div className={styles.fields}>
             <TextField
@@ -200,7 +201,7 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
           )}
         </div>
         <Checkbox isSelected={draft.follow} onChange={follow => change({ follow })}>
-          The tables are still written: keep them in step every hour
+          The tables are still written: keep them in sync every hour
         </Checkbox>
         <Checkbox isSelected={draft.notBySubmitter} onChange={notBySubmitter => change({ notBySubmitter })}>
           Somebody other than me must approve

@@ -1,24 +1,17 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
-import {
-  Accordion,
-  AccordionGroup,
-  AccordionPanel,
-  AccordionTrigger,
-  Alert,
-  Button,
-  Text,
-  TextField,
-} from '@backstage/ui';
+import { Alert, Button, Text, TextField } from '@backstage/ui';
 import { type ApplyAnswer, counted, type PolicyPreview, withQuery } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useNavigate } from 'react-router-dom';
 import { useWrite } from '../api/hooks';
+import { TimestampAdvice } from '../lifecycle/Readiness';
 import { bytes, number } from '../parts/format';
-import { Section } from '../parts/layout';
-import { PlanView } from '../parts/PlanView';
+import { Disclosure, Section, Stack } from '../parts/layout';
 import { ProblemAlert, RequestAlert, Warnings } from '../parts/problems';
 import { SampleRows } from '../parts/SampleRows';
 import styles from '../parts/styles.module.css';
+import { Diff, groupTitle, PlanChanges, TableNames } from '../plan/Diff';
+import { PlanView } from '../plan/PlanView';
 import { rootRouteRef } from '../routes';
 
 /** Only a policy whose plans are on the screen can be submitted. */
@@ -51,20 +44,22 @@ export function Review({ policy, missing }: { policy: string; missing: string[] 
         >
           Show plans
         </Button>
-        <Button variant="secondary" isDisabled={missing.length > 0} onPress={() => setTried(policy)}>
-          Try on sample rows
-        </Button>
+        {!preview?.groups.length && (
+          <Button variant="secondary" isDisabled={missing.length > 0} onPress={() => setTried(policy)}>
+            Try on sample rows
+          </Button>
+        )}
         <Text color="secondary" role="status">
           {missing.length > 0 && `Still missing: ${missing.join(', ')}. `}
           {preview ? summaryOf(preview) : 'Planning records nothing and moves no data.'}
         </Text>
       </div>
-      {tried === policy && <SampleRows path="/preview?rows=4" body={{ policy }} />}
+      {tried === policy && !preview?.groups.length && <SampleRows path="/preview?rows=4" body={{ policy }} />}
       <RequestAlert problem={plan.problem} />
       {preview && (
         <>
           <Warnings warnings={preview.warnings} />
-          <Plans preview={preview} />
+          <Plans preview={preview} document={policy} />
           <div className={styles.fields}>
             <TextField label="Reason" secondaryLabel="for the audit log" value={reason} onChange={setReason} />
             <div>
@@ -74,26 +69,39 @@ export function Review({ policy, missing }: { policy: string; missing: string[] 
             </div>
           </div>
           <RequestAlert problem={apply.problem} />
+          {preview.plans.length > 0 && (
+            <Disclosure
+              title={`Notes, columns and SQL of ${counted(preview.plans.length, 'table')}`}
+              startsOpen={preview.groups.length === 0}
+            >
+              {preview.plans.map(one => (
+                <Disclosure key={one.source.dataset} title={`${one.source.dataset} → ${one.target.name}`}>
+                  <PlanView plan={one} />
+                </Disclosure>
+              ))}
+            </Disclosure>
+          )}
         </>
       )}
     </Section>
   );
 }
 
-function summaryOf({ totals, plans, refusals, warnings }: PolicyPreview): string {
-  const [kept, hidden] = [
-    (warnings.length > 0 ? 0 : totals.settled) + totals.unchanged,
-    totals.ready + totals.refused - plans.length - refusals.length,
-  ];
+function summaryOf({ totals, plans, groups, refusals, warnings }: PolicyPreview): string {
+  const kept = (warnings.length > 0 ? 0 : totals.settled) + totals.unchanged;
+  const hidden = totals.refused - refusals.length + (groups.length > 0 ? 0 : totals.ready - plans.length);
   return [
-    `${counted(totals.ready, 'table')} can be migrated (${bytes(totals.bytes)}).`,
+    totals.ready + totals.refused > 0
+      ? `${counted(totals.ready, 'table')} can be migrated (${bytes(totals.bytes)}).`
+      : 'No table needs a first plan.',
     totals.refused > 0 ? `${number(totals.refused)} cannot, and would go into quarantine.` : '',
     kept > 0 ? `Nothing changes for ${number(kept)}.` : '',
     hidden > 0 ? `The list leaves out ${number(hidden)}.` : '',
   ].join(' ');
 }
 
-function Plans({ preview: { policy, replaces, plans, refusals } }: { preview: PolicyPreview }): JSX.Element {
+function Plans({ preview, document }: { preview: PolicyPreview; document: string }): JSX.Element {
+  const { policy, replaces, groups, published, readiness, refusals } = preview;
   return (
     <>
       {refusals.flatMap(({ dataset, problems }) =>
@@ -101,19 +109,24 @@ function Plans({ preview: { policy, replaces, plans, refusals } }: { preview: Po
           <ProblemAlert key={`${dataset} ${index}`} title={dataset} problem={problem} />
         )),
       )}
-      <AccordionGroup>
-        {plans.map(plan => (
-          <Accordion key={plan.source.dataset}>
-            <AccordionTrigger
-              title={`${plan.source.dataset} → ${plan.target.name}`}
-              subtitle={`${plan.strategy.kind}, ${counted(plan.notes.length, 'note')}`}
-            />
-            <AccordionPanel>
-              <PlanView plan={plan} />
-            </AccordionPanel>
-          </Accordion>
-        ))}
-      </AccordionGroup>
+      {groups.map(({ diff, tables }, index) => (
+        <Stack key={tables[0]}>
+          <Text as="p" weight="bold">
+            {groupTitle(tables.length)}
+          </Text>
+          <TableNames names={tables} />
+          <Diff diff={diff} />
+          <Disclosure title="Sample rows" startsOpen={index === 0}>
+            <SampleRows path={withQuery('/preview', { dataset: tables[0], rows: 4 })} body={{ policy: document }} />
+          </Disclosure>
+        </Stack>
+      ))}
+      {published.map(({ dataset, changes }, index) => (
+        <Disclosure key={dataset} title={`${dataset} is published with other rules`} startsOpen={index === 0}>
+          <PlanChanges title="Compared with the plan that made its rows" changes={changes} />
+        </Disclosure>
+      ))}
+      {groups.length > 0 && <TimestampAdvice items={readiness} />}
       {replaces && (
         <Alert
           icon

@@ -2,9 +2,11 @@ import { useRouteRef } from '@backstage/core-plugin-api';
 import { Container, Header, Link } from '@backstage/ui';
 import type { InboxItem } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
+import { pageOf } from '../next/kinds';
 import { duration } from '../parts/format';
-import { Rows, Section } from '../parts/layout';
+import { Prose, Rows, Section } from '../parts/layout';
 import { Await } from '../parts/problems';
+import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
 
 export function InboxPage(): JSX.Element {
@@ -26,23 +28,29 @@ export function InboxPage(): JSX.Element {
   );
 }
 
-function addressOf(root: string, { kind, example, query }: InboxItem): string {
+function addressOf(root: string, { kind, cutover, query }: InboxItem): string {
   if (kind === 'proposal') return `${root}/proposals`;
-  // A cut-over is decided on the page of any of its tables.
-  return kind === 'cutover' && example ? `${root}/${example.id}` : `${root}?${query}`;
+  return kind === 'cutover' && cutover ? `${root}/cutovers/${cutover}` : `${root}?${query}`;
+}
+
+/** Leads to the page that has the step's button. */
+function NextLink({ root, item }: { root: string; item: InboxItem }): JSX.Element | null {
+  if (!item.next) return null;
+  const page = pageOf(item.next) ?? item.next.migration;
+  return <Link href={page ? `${root}/${page}` : addressOf(root, item)}>{item.next.label}</Link>;
 }
 
 export function InboxRows({ title, root, items }: { title: string; root: string; items: InboxItem[] }): JSX.Element {
   return (
     <Rows
       title={title}
-      heads={['What', 'Policy', 'Team', 'Age', 'Problem']}
+      heads={['What', 'Next step', 'Policy', 'Team', 'Age', 'Problem']}
       rows={items.map(item => [
         <Link href={addressOf(root, item)}>{item.summary}</Link>,
-        item.policy,
-        item.team,
-        duration(Date.now() - item.since),
-        item.code && `${item.code}: ${item.example?.why}`,
+        ...[<NextLink root={root} item={item} />, item.policy, item.team, duration(Date.now() - item.since)].map(
+          cell => <span className={styles.unbroken}>{cell}</span>,
+        ),
+        item.code && <Prose>{[item.example?.dataset, item.code, item.example?.why].filter(Boolean).join(': ')}</Prose>,
       ])}
     />
   );

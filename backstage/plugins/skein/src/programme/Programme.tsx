@@ -1,52 +1,55 @@
 // How far the tables have come, and what holds them up. Skein counts; this only shows it.
-import { Link, Text } from '@backstage/ui';
-import type {
-  Milestones,
-  ProgrammeGroup,
-  ProgrammeOverview,
-  StageTotal,
-  TableStage,
-} from '@skein/backstage-plugin-common';
+import { Alert, Link, Text } from '@backstage/ui';
+import { counted, type ProgrammeOverview } from '@skein/backstage-plugin-common';
 import { Link as RouterLink } from 'react-router-dom';
-import { useRead } from '../api/hooks';
+import type { Loaded } from '../api/hooks';
 import { bytes, number, time } from '../parts/format';
-import { Rows, Section } from '../parts/layout';
+import { Section } from '../parts/layout';
 import { lookOfStage, ROWS_MISSING, STAGES } from '../parts/phases';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
-import { InboxRows } from './Inbox';
+import { Course } from './Course';
 
-/** The stages whose times Skein keeps. */
-const DRAWN: [TableStage, keyof Milestones][] = [
-  ['planned', 'planned'],
-  ['copied', 'copied'],
-  ['handed-over', 'handedOver'],
-  ['retired', 'retired'],
-];
+const FEW_TABLES = 200;
 
 type Props = { root: string; programme: ProgrammeOverview };
 
-export function Programme({ root }: { root: string }): JSX.Element | null {
-  const loaded = useRead<ProgrammeOverview>('/programme', { live: true });
+export function Programme({ root, loaded }: { root: string; loaded: Loaded<ProgrammeOverview> }): JSX.Element | null {
   // A node of an earlier release has no programme.
   if (loaded.problem?.status === 404) return null;
-  if (loaded.value?.grid.length === 0) return <Databases programme={loaded.value} />;
+  if (loaded.value?.grid.length === 0) return null;
   return <Await loaded={loaded}>{programme => <Overview root={root} programme={programme} />}</Await>;
 }
 
 function Overview({ root, programme }: Props): JSX.Element {
-  const { assessed, all, waves, teams, blockers, moreBlockers, projectedEnd } = programme;
+  const { all, lake, overTime, blockers, projectedEnd } = programme;
   return (
     <Section title="Programme">
+      {blockers
+        .filter(({ code }) => code === 'LATE_WRITE')
+        .map(({ policy, summary, query }) => (
+          <Alert
+            key={query}
+            icon
+            status="danger"
+            title={
+              <Link href={`${root}?${query}`}>
+                Policy {policy}: {summary}
+              </Link>
+            }
+          />
+        ))}
+      {lake && (
+        <Text as="p">
+          The lake holds{' '}
+          <strong>
+            {lake.unknown > 0 && lake.unknown === lake.tables ? 'an unknown number of rows' : counted(lake.rows, 'row')}
+          </strong>{' '}
+          in {counted(lake.tables, 'published table')}
+          {lake.note && ` (${lake.note})`}.
+        </Text>
+      )}
       <ul className={`${styles.fields} ${styles.steps}`} aria-label="Tables that have reached each stage">
-        {assessed.tables > 0 && (
-          <li className={STAGES.planned.tone}>
-            <Text weight="bold">{number(assessed.tables)} assessed</Text>
-            <Text as="div" variant="body-small" color="secondary">
-              {bytes(assessed.bytes)}
-            </Text>
-          </li>
-        )}
         {all.stages.map(total => (
           <li key={total.stage} className={lookOfStage(total.stage).tone}>
             <Link weight="bold" href={`${root}?${total.query}`}>
@@ -58,59 +61,27 @@ function Overview({ root, programme }: Props): JSX.Element {
           </li>
         ))}
       </ul>
-      <div className={`${styles.fields} ${styles.top}`}>
-        <Course programme={programme} />
+      <div className={`${styles.fields} ${styles.halves} ${styles.top}`}>
+        <Course overTime={overTime} />
         <Grid root={root} programme={programme} />
       </div>
-      {projectedEnd && <Text>At the rate so far, the last table is handed over around {time(projectedEnd)}.</Text>}
-      <InboxRows title="Largest blockers" root={root} items={blockers} />
-      {moreBlockers > 0 && <Link href={`${root}/inbox`}>{number(moreBlockers)} more in the inbox</Link>}
-      <Groups kind="Wave" root={root} groups={waves} />
-      <Groups kind="Team" root={root} groups={teams} />
-      <Databases programme={programme} />
+      <Legend programme={programme} />
+      {projectedEnd && <Text>At the rate so far, the last table is cut over around {time(projectedEnd)}.</Text>}
     </Section>
   );
 }
 
-function Databases({ programme: { databases } }: Pick<Props, 'programme'>): JSX.Element | null {
-  if (databases.length === 0) return null;
+function Legend({ programme: { grid } }: Pick<Props, 'programme'>): JSX.Element {
+  const looks = [...Object.values(STAGES), ...(grid.some(({ lacksRows }) => lacksRows) ? [ROWS_MISSING] : [])];
   return (
-    <Rows
-      title="Assessed databases"
-      heads={['Database', 'Connection', 'Tables', 'Held up', 'Size']}
-      rows={databases.map(one => [
-        one.database,
-        one.connection,
-        number(one.tables),
-        number(one.heldUp),
-        bytes(one.bytes),
-      ])}
-    />
-  );
-}
-
-function Course({ programme: { overTime, all } }: Pick<Props, 'programme'>): JSX.Element | null {
-  if (overTime.length === 0) return null;
-  const [width, height] = [overTime.length - 1, all.stages[0].tables];
-  const line = (key: keyof Milestones): string =>
-    overTime.map(([, sum], x) => `${x},${height - sum[key].tables}`).join(' ');
-  return (
-    <div>
-      <svg
-        className={styles.course}
-        role="img"
-        aria-label="Tables by stage over time"
-        viewBox={`0 0 ${width} ${height}`}
-        preserveAspectRatio="none"
-      >
-        {DRAWN.map(([stage, key]) => (
-          <polygon key={stage} className={STAGES[stage].tone} points={`0,${height} ${line(key)} ${width},${height}`} />
-        ))}
-      </svg>
-      <Text variant="body-small" color="secondary">
-        Since {time(overTime[0][0])}
-      </Text>
-    </div>
+    <ul className={styles.wrap} aria-label="Legend">
+      {looks.map(({ label, tone }) => (
+        <li key={label} className={`${styles.phase} ${tone}`}>
+          <span className={styles.swatch} />
+          <Text variant="body-small">{label}</Text>
+        </li>
+      ))}
+    </ul>
   );
 }
 
@@ -118,7 +89,7 @@ function Course({ programme: { overTime, all } }: Pick<Props, 'programme'>): JSX
 function Grid({ root, programme: { grid, all } }: Props): JSX.Element {
   return (
     <div>
-      <div className={styles.cells} aria-hidden>
+      <div className={`${styles.cells} ${grid.length <= FEW_TABLES ? styles.largeCells : ''}`} aria-hidden>
         {grid.map(({ id, dataset, stage, needsPerson, lacksRows }) => (
           <RouterLink
             key={id}
@@ -134,24 +105,5 @@ function Grid({ root, programme: { grid, all } }: Props): JSX.Element {
         person.
       </Text>
     </div>
-  );
-}
-
-function Groups({ kind, root, groups }: { kind: string; root: string; groups: ProgrammeGroup[] }): JSX.Element | null {
-  if (groups.length < 2) return null;
-  const cell = (total: StageTotal): JSX.Element | string =>
-    total.tables === 0 ? (
-      '–'
-    ) : (
-      <Link href={`${root}?${total.query}`}>
-        {number(total.tables)} ({bytes(total.bytes)})
-      </Link>
-    );
-  return (
-    <Rows
-      title={`${kind}s`}
-      heads={[kind, ...groups[0].stages.map(({ stage }) => lookOfStage(stage).label)]}
-      rows={groups.map(({ name, stages }) => [name, ...stages.map(cell)])}
-    />
   );
 }

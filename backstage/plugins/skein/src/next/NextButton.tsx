@@ -1,0 +1,49 @@
+import { useRouteRef } from '@backstage/core-plugin-api';
+import { Button, ButtonLink, Text } from '@backstage/ui';
+import type { NextStep } from '@skein/backstage-plugin-common';
+import { useState } from 'react';
+import { useRights } from '../api/rights';
+import { Confirm } from '../lifecycle/Confirm';
+import { CutoverRequest } from '../lifecycle/CutoverRequest';
+import { Prose } from '../parts/layout';
+import { rootRouteRef } from '../routes';
+import { pageOf, requestOf } from './kinds';
+
+export type NextStepProps = { step: NextStep; team: string; currentPage?: string };
+
+/** The primary button of a page. It never links to `currentPage`. */
+export function NextButton({ step, team, currentPage }: NextStepProps): JSX.Element {
+  const root = useRouteRef(rootRouteRef)();
+  const mayAct = useRights().may(step.kind === 'approveCutover' ? 'approve' : 'resume', team);
+  // The page is live, and an open dialog must not turn into the question of a later step.
+  const [asked, setAsked] = useState<NextStep>();
+  const page = pageOf(step);
+  return (
+    <>
+      {page && page !== currentPage && <ButtonLink href={`${root}/${page}`}>{step.label}</ButtonLink>}
+      {mayAct && requestOf(step) && <Button onPress={() => setAsked(step)}>{step.label}</Button>}
+      {asked && <StepDialog step={asked} onClose={() => setAsked(undefined)} />}
+    </>
+  );
+}
+
+function StepDialog({ step, onClose }: { step: NextStep; onClose: () => void }): JSX.Element | null {
+  const request = requestOf(step);
+  if (!request) return null;
+  const effect = (
+    <Text as="p">
+      <Prose>{step.confirmation ?? step.summary}</Prose>
+    </Text>
+  );
+  if (step.kind === 'cutOver')
+    return (
+      <CutoverRequest migrations={step.migrations ?? []} onClose={onClose}>
+        {effect}
+      </CutoverRequest>
+    );
+  return (
+    <Confirm verb={step.label} {...request} onClose={onClose}>
+      {effect}
+    </Confirm>
+  );
+}
