@@ -77,7 +77,7 @@ fn status_of(code: Code) -> StatusCode {
 
 impl From<Problem> for ApiError {
     fn from(problem: Problem) -> Self {
-        Self { status: status_of(problem.code), problem, errors: Vec::new() }
+        Self { status: status_of(problem.code), problem: problem.shown(), errors: Vec::new() }
     }
 }
 

@@ -103,7 +103,7 @@ pub(super) fn cast(source: &DataType, target: &DataType) -> Result<Conversion, S
         (T::String | T::Char { .. } | T::Varchar { .. }, to)
             if is_number(to) || matches!(to, T::Boolean | T::Date | T::Timestamp | T::TimestampTz) =>
         {
-            may("a text that is no such value stops the batch")
+            may(Conversion::PARSES_STRINGS)
         }
         (T::String | T::Char { .. } | T::Varchar { .. }, T::Binary) => may("texts become their UTF-8 bytes"),
         (T::Uuid, T::Binary) => may("UUIDs become their 16 bytes"),

@@ -324,7 +324,7 @@ fn wrong_phase(migration: &Migration, what: &str) -> Problem {
         Code::WrongPhase,
         what,
         format!("the migration is in phase {}", migration.phase),
-        "look at its present state and ask for what that phase allows",
+        Problem::WRONG_PHASE_ADVICE,
     )
     .of(&migration.dataset)
 }

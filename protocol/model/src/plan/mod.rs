@@ -319,6 +319,15 @@ pub enum Conversion {
 }
 
 impl Conversion {
+    /// The `why` of a cast that parses strings. Approvals cover it, so it must not be reworded.
+    pub const PARSES_STRINGS: &str = "a text that is no such value stops the batch";
+
+    /// The `why` of a cast, as views show it.
+    #[must_use]
+    pub fn shown_reason(why: &str) -> &str {
+        if why == Self::PARSES_STRINGS { "invalid values are errors" } else { why }
+    }
+
     /// True when the value's `row128` is the same before and after, so that source and target can be compared directly.
     #[must_use]
     pub fn keeps_sum(&self) -> bool {

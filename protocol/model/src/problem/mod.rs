@@ -178,6 +178,18 @@ impl Serialize for Problem {
 }
 
 impl Problem {
+    /// The ledger's advice on a request in the wrong phase. Its answers are part of the folded state, so it must not be reworded.
+    pub const WRONG_PHASE_ADVICE: &str = "look at its present state and ask for what that phase allows";
+
+    /// A refusal of the ledger, with the advice that a person is shown.
+    #[must_use]
+    pub fn shown(mut self) -> Self {
+        if self.next == Self::WRONG_PHASE_ADVICE {
+            "check the table's state and its next step with `skein show TABLE`".clone_into(&mut self.next);
+        }
+        self
+    }
+
     /// A problem that concerns no single dataset (yet; see [`Problem::of`]).
     pub fn new(code: Code, what: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
         Self {

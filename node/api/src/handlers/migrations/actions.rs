@@ -215,11 +215,12 @@ async fn carry_out(
 
 pub(crate) fn answered(answer: Answer, asked: usize, first: MigrationId) -> ActionAnswer {
     let refused: Vec<RefusedAction> = match answer {
-        Answer::Partly(refused) => {
-            refused.into_iter().map(|(migration, problem)| RefusedAction { migration, problem }).collect()
-        }
+        Answer::Partly(refused) => refused
+            .into_iter()
+            .map(|(migration, problem)| RefusedAction { migration, problem: problem.shown() })
+            .collect(),
         // The ledger refuses a whole entry only when it names one migration.
-        Answer::Refused(problem) => vec![RefusedAction { migration: first, problem }],
+        Answer::Refused(problem) => vec![RefusedAction { migration: first, problem: problem.shown() }],
         Answer::Applied | Answer::Unchanged | Answer::PolicyApplied { .. } => Vec::new(),
     };
     let done = u32::try_from(asked.saturating_sub(refused.len())).unwrap_or(u32::MAX);

@@ -142,6 +142,7 @@ impl Examination<'_> {
 
 /// Puts a refusal with those of the same reason.
 fn refuse(refused: &mut BTreeMap<(Code, String), Refusals>, problem: Problem, dataset: Option<&TableName>) {
+    let problem = problem.shown();
     let refusals = refused.entry((problem.code, problem.why.clone())).or_insert_with(|| {
         // The problem stands for all tables of the group, so it names none.
         Refusals { count: 0, problem: Problem { dataset: None, ..problem }, datasets: Vec::new() }

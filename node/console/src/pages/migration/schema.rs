@@ -66,7 +66,7 @@ fn fate<'a>(plan: &Plan, column: &'a TargetColumn) -> Fate<'a> {
         _ if is_masked && column.data_type.is_primitive() => ("≠", "asks", "masked"),
         Conversion::Add if column.origin.source_column().is_some() => ("≠", "asks", "computed"),
         Conversion::Add => ("+", "good", "new"),
-        Conversion::Cast { why } => ("≠", "asks", why),
+        Conversion::Cast { why } => ("≠", "asks", Conversion::shown_reason(why)),
         Conversion::TrimPadding => ("≠", "asks", "without padding"),
         Conversion::Widen => ("≈", "runs", "a wider type, the same values"),
         Conversion::Same if renamed => ("→", "runs", "renamed"),
