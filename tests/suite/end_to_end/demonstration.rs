@@ -25,7 +25,7 @@ fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_i
         "playlists.playlist_0001 has to wait",
         "5 tables are proved once more and cut over",
         "5 old tables are retired",
-        "read day as a date in the format d/M/yyyy",
+        "read day as a date in the format dd/MM/yyyy",
         "3 of the 3 tables are published",
     ] {
         assert!(first.stdout.contains(part), "{part}: {}", first.stdout);
@@ -38,7 +38,7 @@ fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_i
     // Again in the same folder: what is published is left alone.
     let before = skein_tests::contents(&folder.path().join("lake"));
     let second = demo(folder.path()).ended_with(0);
-    assert!(second.stdout.contains("nothing to migrate"), "{}", second.stdout);
+    assert!(second.stdout.contains("nothing new to migrate"), "{}", second.stdout);
     assert!(second.stdout.contains("6 of 6 tables are published"), "{}", second.stdout);
     let after = skein_tests::contents(&folder.path().join("lake"));
     let changed: Vec<_> =

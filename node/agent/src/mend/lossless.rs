@@ -91,3 +91,18 @@ fn strict_form(edit: &PolicyEdit, sample: &Sample) -> Option<PolicyEdit> {
     let source = find(&sample.plan.source.columns, column)?;
     spelling::strict_cast(source, &data_type.parse::<DataType>().ok()?, format, &sample.values(column))
 }
+
+/// The summary of a change whose `casts` are proved. A strict form is a long expression, so this names the plain cast, with the one
+/// format that the strict form accepts.
+pub(super) fn summary(change: &PolicyChange, casts: &[PolicyEdit], sample: &Sample) -> String {
+    let mut change = change.clone();
+    for edit in change.edits.iter_mut().filter(|edit| casts.contains(edit)) {
+        if let PolicyEdit::Cast { column, format, .. } = edit
+            && !format.is_empty()
+            && let Some(exact) = spelling::time_pattern(format, &sample.values(column))
+        {
+            *format = exact;
+        }
+    }
+    change.summary()
+}

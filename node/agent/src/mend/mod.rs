@@ -201,14 +201,16 @@ async fn conclude(
     fixes: Vec<Fix>,
     sample: Sample,
 ) -> Result<Option<Advice>, Failure> {
-    // The strict form of a cast is a long expression, so the summary names the plain cast.
-    let summary = change.summary();
+    let mut summary = change.summary();
     let mut risks = risks::of(&change.edits, &sample);
     let casts = casts_to_prove(policy, &fixes, &sample);
     let mut proposed = TriedChange { change, changed, strict_casts: Vec::new(), sample };
     if !casts.is_empty() {
         match lossless::prove(bench, policy, focus, &proposed.change, &casts, &proposed.sample).await? {
-            CastProof::Holds(proved) => proposed = *proved,
+            CastProof::Holds(proved) => {
+                summary = lossless::summary(&proposed.change, &casts, &proposed.sample);
+                proposed = *proved;
+            }
             CastProof::Fails(why) => risks.push(sentence(&why)),
         }
     }

@@ -78,7 +78,7 @@ fn number_condition(text: &str, values: &[&str]) -> Option<String> {
 
 /// The variant of `format` that writes each value exactly as the source has it. `d/M/yyyy` also reads `01/02/2024`, for example,
 /// but only `dd/MM/yyyy` writes it.
-fn time_pattern(format: &str, values: &[&str]) -> Option<String> {
+pub(crate) fn time_pattern(format: &str, values: &[&str]) -> Option<String> {
     let formats = if format.is_empty() { ISO_PATTERNS.to_vec() } else { vec![format] };
     let is_exact = |text: &String| {
         text.parse::<TimePattern>().is_ok_and(|pattern| values.iter().all(|value| is_written_by(&pattern, value)))
