@@ -5,6 +5,7 @@ import { Company } from './company/company.js';
 import { messages } from './company/messages.js';
 import { signIn } from './company/sign_in.js';
 import { closeBrowser, openBrowser } from './console/browser.js';
+import { Shop } from './site/shop.js';
 import { Site } from './site/site.js';
 import { failover } from './failover.js';
 import { pages } from './pages.js';
@@ -14,6 +15,7 @@ import { payloads } from './payloads.js';
 import { anomalies } from './stories/anomalies.js';
 import { everyDay } from './stories/every_day.js';
 import { glance } from './stories/glance.js';
+import { journey } from './stories/journey.js';
 import { proposals } from './stories/proposals.js';
 import { roundTrip } from './stories/round_trip.js';
 
@@ -40,3 +42,4 @@ console.log(`screenshots: ${process.env.SKEIN_TEST_SCREENSHOTS}`);
 // The owner of `everyDay` must have no policy yet, and `failover` leaves a node missing.
 on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, proposals, anomalies, failover]);
 on("Skein with a company's services", new Company(), [signIn, messages]);
+on('the whole life of a policy', new Shop(), [journey]);

@@ -59,7 +59,7 @@ export function everyDay(site) {
 
     await page.getByText('Submitted, with 1 new migration.').waitFor();
     const next = page.getByRole('region', { name: 'What happens next' });
-    await next.getByText('1 plan waits. Each plan must be approved by one approver of team-podcasts').waitFor();
+    await next.getByText('1 table is here. Each plan must be approved by one approver of team-podcasts').waitFor();
     await olga.picture('story-submitted');
     assert.deepEqual(olga.faults, []);
     await olga.leave();
@@ -68,7 +68,7 @@ export function everyDay(site) {
   test('an operator gets from the first page to the cause of a pause and its remedy in 2 actions', async () => {
     const adam = await Person.signedIn(site, 'adam');
     const [{ page }, does] = [adam, new Actions(adam)];
-    await does.click('link', 'Inbox');
+    await does.click('link', /^Inbox/);
     const items = page.getByRole('region', { name: 'Waits for you' }).getByRole('listitem');
     await items.getByText('after the award show').waitFor();
     await does.click('link', /^charts\.chart_/, items.filter({ hasText: 'SOURCE_CHANGED' }));

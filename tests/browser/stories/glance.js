@@ -11,12 +11,12 @@ export function glance(site) {
     const vera = await Person.signedIn(site, 'vera', { scripts: false });
     const { page } = vera;
     await vera.picture('story-programme');
-    await page.getByRole('link', { name: /copied$/ }).first().click();
-    await page.getByRole('link', { name: 'Remove filter Stage: copied' }).waitFor();
-    assert.match(await page.locator('tbody').innerText(), /copied/);
+    await page.getByRole('link', { name: /published$/ }).first().click();
+    await page.getByRole('link', { name: 'Remove filter Stage: published' }).waitFor();
+    assert.match(await page.locator('tbody').innerText(), /published/);
     await vera.go('Inbox');
     await page.getByText('Nothing waits for you').waitFor();
-    await page.getByRole('link', { name: /failed permanently/ }).first().click();
+    await page.getByRole('link', { name: /(is|are) quarantined/ }).first().click();
     assert.match(await page.locator('tbody tr').first().innerText(), /quarantined/);
     assert.deepEqual(vera.faults, []);
     await vera.leave();
@@ -29,7 +29,7 @@ export function glance(site) {
     const { page } = vera;
     await page.getByRole('link', { name: /assessed$/ }).click();
     await page.getByRole('region', { name: 'Assessed databases' }).getByRole('rowheader').first().waitFor();
-    for (const stage of ['in step', 'consumers moved', 'handed over', 'retired']) {
+    for (const stage of ['in sync', 'consumers moved', 'cut over', 'retired']) {
       await page.locator('dl.stages').getByRole('link', { name: stage }).click();
       await page.getByRole('link', { name: `Remove filter Stage: ${stage}` }).waitFor();
       await page.goBack();

@@ -20,19 +20,18 @@ export function roundTrip(site) {
 
       await paul.go('Approvals');
       await paul.page.getByRole('link', { name: dataset }).click();
-      await paul.page.getByRole('heading', { name: 'The whole plan' }).waitFor();
-      await paul.page.getByLabel('Comment').fill('the listeners wait for it');
-      await confirmed(paul, 'Approve', 'Approve 1 plan?');
+      await paul.page.getByRole('heading', { name: 'From source to target' }).waitFor();
+      await paul.page.getByRole('region', { name: 'Sample rows' }).waitFor();
+      await confirmed(paul, 'Approve', 'Approve 1 plan?', 'the listeners wait for it');
       await paul.page.getByText('Approved 1 plan.').waitFor();
 
-      await reaches(olga, 'copied', scripts);
+      await reaches(olga, 'published as', scripts);
       await olga.page.getByText('writers moved (required)').waitFor();
       await olga.page.getByRole('listitem').filter({ hasText: 'the listeners wait for it' }).waitFor();
       await olga.page.getByRole('link', { name: 'Evidence' }).click();
       await olga.page.getByRole('heading', { name: 'The whole table' }).waitFor();
       await olga.page.getByRole('link', { name: 'Overview' }).click();
-      await olga.page.getByLabel('Comment').fill('a column was forgotten');
-      await confirmed(olga, 'Roll back', `Roll back ${dataset}?`);
+      await confirmed(olga, 'Roll back', `Roll back ${dataset}?`, 'a column was forgotten');
       await olga.page.getByText('Started to roll back 1 migration.').waitFor();
       await reaches(olga, 'rolled back', scripts);
 
@@ -62,9 +61,10 @@ async function submit({ page }, dataset) {
 }
 
 /** Presses a button, and the same again on the page that asks. */
-async function confirmed({ page }, button, question) {
+async function confirmed({ page }, button, question, comment) {
   await page.getByRole('button', { name: button }).click();
   await page.getByRole('heading', { name: question }).waitFor();
+  await page.getByLabel('Comment').fill(comment);
   await page.getByRole('button', { name: button }).click();
 }
 

@@ -47,7 +47,7 @@ fn alike_failures_are_one_line_and_are_replayed_together() {
         let browser = Browser::signed_in(&site, &token(&site, "ann", &["operator"], Some("team")).await).await;
         let page = browser.page("/console/quarantine").await;
         assert!(page.contains("4 migrations failed permanently, of 2 causes"), "{page}");
-        assert!(page.contains("Replay all 3") && page.contains("make room, then retry"), "{page}");
+        assert!(page.contains("Retry all 3") && page.contains("make room, then retry"), "{page}");
         site.world.heal();
         let done = send(&browser, "replay-all", key, "3").await;
         assert!(done.text.contains("Accepted for 3 of 3"), "{}", done.text);

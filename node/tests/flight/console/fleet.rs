@@ -56,7 +56,7 @@ fn the_first_page_says_why_migrations_are_paused_and_only_of_those_that_one_sees
         browser.act("pause", "b").await;
         let page = browser.page("/console").await;
         for part in
-            ["2 migrations are paused", "phase=paused&amp;policy=p&amp;code=BY_REQUEST", "a person asked for it"]
+            ["2 tables are paused", "phase=paused&amp;policy=p&amp;code=BY_REQUEST", "a person asked for it"]
         {
             assert!(page.contains(part), "{part}: {page}");
         }
@@ -79,7 +79,7 @@ fn a_policy_says_who_must_approve_its_plans() {
             site.apply(&policy(&format!("  approval: {approval}"))).await;
             site.until_phase("a", Phase::Approval).await;
             let page = Browser::signed_in(&site, &site.token).await.page("/console/policies/p").await;
-            assert!(page.contains("1 plan waits") && page.contains(said), "{page}");
+            assert!(page.contains("db.a waits for an approval") && page.contains(said), "{page}");
         }
     });
 }
@@ -139,7 +139,7 @@ fn policies_are_found_by_name_team_and_label_and_show_who_applied_which_generati
             [("", 2), ("?text=fir&label=", 1), ("?text=TEAM", 2), ("?label=wave%3D3", 2), ("?label=wave%3D4", 0)]
         {
             let page = browser.page(&format!("/console/policies{query}")).await;
-            assert_eq!(page.matches("1 of 1 committed").count(), found, "{query}: {page}");
+            assert_eq!(page.matches("1 of 1 published").count(), found, "{query}: {page}");
         }
         let next = browser.page("/console/policies?limit=1").await;
         assert!(next.contains("rel=\"next\"") && !next.contains(">second<"), "{next}");

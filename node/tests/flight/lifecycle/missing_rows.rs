@@ -125,7 +125,7 @@ fn the_console_leads_to_the_copy_and_says_that_a_resume_leaves_the_rows_missing(
         let (csrf, id) = (olga.csrf().await, site.id("a").to_string());
         let form = [("csrf", csrf.as_str()), ("verb", "resume"), ("chosen", id.as_str())];
         let question = olga.press("/console/act", &form, Some(HOST)).await.text;
-        assert!(question.contains("copies nothing") && question.contains("These rows stay missing"), "{question}");
+        assert!(question.contains("db.a are not copied") && question.contains("These rows stay missing"), "{question}");
         for _ in 0..2 {
             olga.act("resume", "a").await;
             sleep(A_WHILE).await;
@@ -139,7 +139,7 @@ fn the_console_leads_to_the_copy_and_says_that_a_resume_leaves_the_rows_missing(
         }
         let form = [("csrf", csrf.as_str()), ("verb", "verify"), ("policy", "p")];
         let skipped = olga.press("/console/act", &form, Some(HOST)).await.text;
-        assert!(skipped.contains("db.a: it is handed over, and lacks rows"), "{skipped}");
+        assert!(skipped.contains("db.a: it is cut over, and lacks rows"), "{skipped}");
 
         olga.act("late", "a").await;
         sleep(A_WHILE).await;

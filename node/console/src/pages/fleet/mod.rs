@@ -12,7 +12,7 @@ use axum::Extension;
 use axum::extract::State;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
-use skein_ledger::{Phase, Standing};
+use skein_ledger::Standing;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::handlers::overview;
@@ -55,14 +55,13 @@ pub(crate) async fn show(
 
 fn tiles(view: &FleetView, status: &Status, names: &NodeNames, now: u64) -> Markup {
     let all: u32 = status.phases.values().sum();
-    let committed = status.phases.get(&Phase::Committed).copied().unwrap_or_default();
     let active: Vec<&NodeRow> = view.nodes.iter().filter(|row| row.standing == Standing::Active).collect();
     let slots: u64 = active.iter().map(|row| u64::from(row.slots)).sum();
     let busy: u64 = active.iter().filter_map(|row| row.slots_busy).map(u64::from).sum();
     let number = |number: u32| shown::number(u64::from(number));
     html! {
         dl.tiles {
-            div { dt { "Published" } dd { (number(committed)) small { "of " (number(all)) " migrations" } } }
+            div { dt { "Published" } dd { (shown::number(status.published())) small { "of " (number(all)) " migrations" } } }
             div { dt { "Time left" } dd { @match status.ends_in_seconds {
                 Some(seconds) => { (shown::seconds(seconds)) small { "until about " (local_time(now + seconds * 1000)) } }
                 None => { "–" small { "nothing is running" } }

@@ -29,7 +29,7 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
     let here = format!("{}/{}{tab}", super::AT, row.id);
     let may_approve = subject.waiting.as_ref().is_some_and(|waiting| waiting.refused.is_none());
     let next = detail.next.as_ref().map(|step| NextPanel { visitor, step, team: &row.team, here: &here, may_approve });
-    let has_remedy = matches!(subject.next_kind(), Some(NextKind::ReviewFix | NextKind::CopyLate));
+    let has_fix = subject.next_kind() == Some(NextKind::ReviewFix);
     let problem = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref());
     // The first line already says what the table waits for.
     let is_repetition = subject.next_kind() == Some(NextKind::Wait);
@@ -41,7 +41,7 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
                 p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
             }
             @if let Some(follow) = &row.follow { (lag(follow)) }
-            @if let Some(problem) = problem { (problem_box(problem, (!has_remedy).then_some(problem.next.as_str()))) }
+            @if let Some(problem) = problem { (problem_box(problem, (!has_fix).then_some(problem.next.as_str()))) }
             @if let Some(next) = next { @if !is_repetition { (next.render()) } }
             (actions(visitor, subject, tab))
         }
@@ -53,7 +53,7 @@ fn standing(detail: &MigrationDetail) -> Markup {
     let row = &detail.row;
     html! {
         @match (&detail.waits_for, row.phase) {
-            (_, Phase::Paused | Phase::Quarantined) if row.stage >= Some(TableStage::Copied) => { "Stopped. Readers still see " (row.present_name()) "." }
+            (_, Phase::Paused | Phase::Quarantined) if row.stage >= Some(TableStage::Copied) => { "Stopped after it was published as " (row.present_name()) "." }
             (_, Phase::Paused | Phase::Quarantined) => { "Stopped" @if let Some(from) = row.from { " while it was " (from.label()) } "." }
             (Some(what), _) => { "Waits for " (what) "." }
             (None, Phase::Committed) => { "Published as " (row.present_name()) "." }
@@ -206,7 +206,10 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
             },
         ),
         ("Written by the first copy", html! { (shown::number(row.rows_out)) }),
-        ("Size of the source", html! { (shown::bytes(row.bytes)) }),
+        (
+            "Size of the source",
+            html! { @if row.plan.is_none() && row.bytes == 0 { "unknown" } @else { (shown::bytes(row.bytes)) } },
+        ),
         ("Run", html! { (row.run) }),
         ("Node", html! { (names.link(detail.owner)) }),
     ];

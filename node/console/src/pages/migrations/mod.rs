@@ -204,7 +204,7 @@ fn row(line: &Line, chooses: bool) -> Markup {
             } }
             td.number data-label="Rows" { (row.rows_cell()) }
             td.number data-label="Size" { @if row.bytes > 0 { (shown::bytes(row.bytes)) } }
-            td.policy data-label="Policy" title={ (row.policy) ", team " (row.team) } { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } }
+            td.policy data-label="Policy" title={ (row.policy) ", owned by " (row.team) } { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } }
             td.changed { (time(row.changed_at)) }
         }
     }

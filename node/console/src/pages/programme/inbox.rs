@@ -52,7 +52,7 @@ pub(super) fn line(item: &InboxItem) -> Markup {
     let tab = if item.kind == InboxKind::Writers { "/consumers" } else { "" };
     html! { li {
         span.badge.(tone) { (label) }
-        p { a href=(address) { (item.summary) } " " small { "policy " (item.policy) ", team " (item.team) ", " (time(item.since)) } }
+        p { a href=(address) { (item.summary) } " " small { "policy " (item.policy) ", owned by " (item.team) ", " (time(item.since)) } }
         @if let Some(example) = item.example.as_ref().filter(|_| !matches!(item.kind, InboxKind::Approval | InboxKind::Cutover)) {
             div.reason {
                 @if let Some(problem) = item.code { (code(problem)) " " }

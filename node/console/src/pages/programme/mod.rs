@@ -59,7 +59,7 @@ fn rows_tile(overview: &ProgrammeOverview) -> Markup {
 /// Assessed tables are no stage: a policy may select tables that nobody has assessed.
 fn scope(overview: &ProgrammeOverview) -> Markup {
     html! { p.lead {
-        "Each number counts the tables that have reached a stage or passed it."
+        "Each stage counts the tables that have reached or passed it."
         @if overview.assessed.tables > 0 {
             " In the sources, " a href="#assessed" { (counted(overview.assessed.tables, "table was", "tables were")) " assessed" } "."
         }
