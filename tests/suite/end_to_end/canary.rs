@@ -174,7 +174,7 @@ fn work(node: &Node, found: &mut Found) {
         &["quarantine", "list"],
         &["inbox", "--all"],
         &["show", "playlists.playlist_0001"],
-        &["show", "playlists.playlist_0001", "--plan"],
+        &["show", "playlists.playlist_0001", "--plan", "--verbose"],
         &["report", "playlists.playlist_0001", "--batches"],
         &["whoami"],
         &["token", "list", "--all"],

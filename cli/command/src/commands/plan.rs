@@ -9,7 +9,7 @@ use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::Problem;
 use skein_model::shown::partitions;
 use skein_protocol::api::{BehindTable, DiffGroup, PlanDiff, PlanLine, PlanTotals, PlannedDataset};
-use skein_protocol::readiness::ReadinessItem;
+use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
 use super::warnings;
 use crate::client::Client;
@@ -78,14 +78,15 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         return Ok(code);
     }
     let totals = PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals };
-    let tone = if totals.refused > 0 { Tone::Bad } else { Tone::Good };
+    let has_failures = totals.refused > 0 || behind.iter().any(|table| table.problem.is_some());
+    let tone = if has_failures { Tone::Bad } else { Tone::Good };
     output::verdict(tone, &format!("Plan: {}", verdict(&totals, warnings::counts(&published))))?;
     output::print(&warnings::of_policy(&warnings, &published))?;
     output::print(&table(&planned))?;
     if output::is_verbose() && !readiness.is_empty() {
         output::print(&format!("\n{}", super::migrations::lifecycle::cutover::readiness(&readiness)))?;
     }
-    let advice = lag(&behind) + &before_copy(&readiness) + &costs(&totals);
+    let advice = lag(&behind) + &before_copy(&readiness, &totals) + &costs(&totals);
     if !advice.is_empty() {
         output::print(&format!("\n{advice}"))?;
     }
@@ -117,8 +118,10 @@ fn lag(behind: &[BehindTable]) -> String {
 }
 
 /// The items of the readiness list that would take a second copy to meet later.
-fn before_copy(readiness: &[ReadinessItem]) -> String {
-    let due = readiness.iter().filter(|item| item.is_due_before_copy());
+fn before_copy(readiness: &[ReadinessItem], totals: &PlanTotals) -> String {
+    // Without a new plan, the tables are copied already, or an unknown item may only mean that they are still being planned.
+    let applies = |item: &ReadinessItem| totals.ready > 0 || totals.unchanged > 0 && item.state == ReadinessState::Open;
+    let due = readiness.iter().filter(|item| item.is_due_before_copy() && applies(item));
     due.map(|item| output::fitted(&format!("Before the first copy: {}\n", item.cure))).collect()
 }
 
@@ -283,7 +286,7 @@ fn verdict(totals: &PlanTotals, outdated: Vec<String>) -> String {
         let rows = skein_model::shown::rows_but(totals.rows, totals.uncounted);
         clauses.push(format!("{tables} to migrate ({rows}, {})", output::bytes(totals.bytes)));
     } else if outdated.is_empty() {
-        clauses.push("nothing to migrate".to_owned());
+        clauses.push("nothing new to migrate".to_owned());
     }
     clauses.extend(outdated);
     for (count, fate) in

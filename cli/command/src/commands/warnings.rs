@@ -10,8 +10,11 @@ use crate::output;
 /// Published tables with the same change whose warnings are shown, unless the output is verbose.
 const SHOWN_ALIKE: usize = 3;
 
-/// A warning is never wrapped: it may hold statements to paste.
+/// A warning with Spark statements is not wrapped, because a break within one of their strings would spoil them for pasting.
 fn line(warning: &str) -> String {
+    if !warning.contains("CALL system.") {
+        return output::hanging("warning: ", warning);
+    }
     format!("warning: {}\n", output::one_line(warning))
 }
 

@@ -51,7 +51,10 @@ fn a_plan_waits_for_those_who_may_approve_it_and_have_not_yet() {
         let browser = Browser::signed_in(&site, &ann).await;
         let page = browser.page("/console/approvals").await;
         assert!(page.contains("2 plans wait for you") && page.contains("0 of 2"), "{page}");
+        assert!(page.contains("2 tables: db.a, db.b") && page.matches("copied without changes").count() == 1, "{page}");
         assert!(page.contains("2<span class=\"unseen\"> waiting</span>"), "the navigation counts them: {page}");
+        let alone = browser.page("/console/approvals?policy=p").await;
+        assert!(alone.contains("class=\"unless-ticked primary\""), "approving all is the next step: {alone}");
         browser.act("approve", "a").await;
         assert_eq!(datasets(&waiting(&site, &ann, "?mine=true").await), ["db.b"]);
         let others = browser.page("/console/approvals?mine=false").await;
@@ -60,7 +63,7 @@ fn a_plan_waits_for_those_who_may_approve_it_and_have_not_yet() {
 
         let page = Browser::signed_in(&site, &bo).await.page(&format!("/console/approvals/{}", site.id("a"))).await;
         assert!(page.contains("1 of 2") && page.contains("ann, <time"), "{page}");
-        assert!(page.contains("the first plan of the dataset") && page.contains("<h2>Script</h2>"), "{page}");
+        assert!(page.contains("the first plan of the table") && page.contains("Spark SQL</summary>"), "{page}");
         let first = waiting(&site, &bo, "?limit=1").await;
         let second = waiting(&site, &bo, &format!("?limit=1&cursor={}", first["next"].as_str().unwrap())).await;
         assert_eq!((datasets(&first), datasets(&second), &second["next"]), (vec!["db.a"], vec!["db.b"], &Value::Null));
@@ -92,7 +95,12 @@ fn a_plan_is_compared_with_the_one_that_was_approved_before() {
         let browser = Browser::signed_in(&site, &site.token).await;
         let page = browser.page(&format!("/console/approvals/{}", site.id("a"))).await;
         assert!(page.contains("<tr class=\"add\">") && page.contains("added: "), "{page}");
-        assert!(browser.page("/console/approvals").await.contains("changed since an approval"));
+        let list = browser.page("/console/approvals").await;
+        assert!(list.contains("changed since an approval"), "{list}");
+        for page in [page, list] {
+            let (since, whole) = page.split_once("From source to target").unwrap();
+            assert!(since.contains("<b>mood</b>") && whole.contains("string = null"), "{page}");
+        }
     });
 }
 

@@ -25,7 +25,7 @@ fn a_migration_is_approved_watched_and_rolled_back_without_a_script() {
         let list = browser.page("/console/migrations?phase=approval").await;
         assert!(list.contains("db.a") && list.contains("1 migration<"), "{list}");
         let plan = browser.page(&format!("/console/migrations/{}/plan", site.id("a"))).await;
-        assert!(plan.contains("<h2>Script</h2>") && plan.contains("<h2>Columns</h2>"), "{plan}");
+        assert!(plan.contains("Spark SQL</summary>") && plan.contains("<summary>All columns</summary>"), "{plan}");
         let done = browser.act("approve", "a").await;
         assert!(done.text.contains("accepted for 1 of 1"), "{}", done.text);
         site.until_phase("a", Phase::Committed).await;

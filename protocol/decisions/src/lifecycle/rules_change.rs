@@ -4,6 +4,7 @@ use skein_model::ids::{Generation, TableName};
 use skein_model::plan::{Origin, PLAN_FORMAT, Plan, PlanTarget, SparkRole, TargetColumn};
 use skein_model::source::{DescribedBy, SourceColumn, SourceFormat};
 use skein_policy::rules::projection::same_name;
+use skein_policy::{CharRule, IntegerRule, Policy, Revision, TimestampRule, TypeRules};
 
 use super::rules::{self, rejects_columns};
 use super::source_columns::{self, ColumnChange};
@@ -36,8 +37,10 @@ pub(super) struct RulesChange {
     pub(super) of_source: Option<String>,
     /// Whether that change is only that the source was created again, with the same columns and format.
     pub(super) is_rebuilt: bool,
-    /// Whether a change of the policy alters this table's rules.
+    /// Whether the rules need an approval where the policy requires one.
     pub(super) by_policy: bool,
+    /// Whether the policy says something else of this table, also if that alters none of its present columns.
+    pub(super) is_revised: bool,
 }
 
 /// Compares the approved rules with those of a new plan. A plan of some partitions may find another format than one of all, so
@@ -72,12 +75,10 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
     let has_other_rows = makes_other_rows(approved, new, &added);
     let is_revised =
         approved.follow.as_ref().zip(new.follow.as_ref()).is_some_and(|(was, now)| was.policy != now.policy);
-    // Only a plan of every partition can show that a revision alters nothing.
-    let is_altered = is_revised && !(is_complete && substance(approved) == substance(new));
     let by_policy = has_other_rows
         || (approved.merged.len(), approved.rejects.is_some()) != (new.merged.len(), new.rejects.is_some())
         || (&approved.checks.sql, &approved.checks.rows) != (&new.checks.sql, &new.checks.rows)
-        || is_altered;
+        || is_revised;
     let addition = (!added.is_empty()).then(|| format!("the source has new columns: {}", added.join(", ")));
     let outdated = if rewrite.is_some() || has_other_rows {
         Outdated::Everything
@@ -87,7 +88,43 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
         Outdated::FilesWith(new_columns)
     };
     let outdates_rejects = approved.rejects.is_some() && rejects_columns(approved) != rejects_columns(new);
-    Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), is_rebuilt, by_policy })
+    Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), is_rebuilt, by_policy, is_revised })
+}
+
+/// Whether a new version of the policy is shown to alter nothing for a table. `new` must be a plan of every partition.
+///
+/// Equal plans do not show that: they lack settings such as `validate.anomalies`, and rules for columns that the table may gain. So the
+/// policies must be equal too, except for `schema.types`. Only the hash of the approved policy is kept, so each choice of types is tried.
+pub(super) fn alters_nothing(approved: &Plan, new: &Plan, policy: &Policy) -> bool {
+    let Some(follow) = &approved.follow else { return false };
+    if substance(approved) != substance(&rules::of(new)) {
+        return false;
+    }
+    let dataset = &new.source.dataset;
+    let mut candidate = policy.clone();
+    candidate.spec.schema = policy.spec.schema_of(dataset).into_owned();
+    candidate.spec.exceptions.clear();
+    all_type_rules().into_iter().any(|types| {
+        candidate.spec.schema.types = types;
+        Revision::key(&candidate, dataset) == follow.policy
+    })
+}
+
+fn all_type_rules() -> Vec<TypeRules> {
+    let mut all = Vec::new();
+    for char in [CharRule::KeepPadding, CharRule::Trim] {
+        for timestamp in [TimestampRule::Timestamp, TimestampRule::TimestampTz] {
+            for tinyint in [IntegerRule::Int, IntegerRule::BigInt] {
+                all.extend([IntegerRule::Int, IntegerRule::BigInt].map(|smallint| TypeRules {
+                    char,
+                    tinyint,
+                    smallint,
+                    timestamp,
+                }));
+            }
+        }
+    }
+    all
 }
 
 /// Rules without the parts that differ between two plans which do the same. It lists what to ignore and not what to compare, so that

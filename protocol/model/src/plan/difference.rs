@@ -314,14 +314,18 @@ fn described(plan: &Plan, column: &TargetColumn) -> String {
         Origin::Source { column } => format!("from {column}"),
         Origin::Constant { value: Some(value) } => format!("always {value:?}"),
         Origin::Constant { value: None } => "always null".to_owned(),
-        Origin::Computed { sql, .. } if is_masked => format!("masked as {sql}"),
+        Origin::Computed { sql, replaces: Some(source) } if is_masked => match plan.masking.name_of(source, sql) {
+            Some(mask) if *source == column.name => format!("masked with {mask}"),
+            Some(mask) => format!("from {source}, masked with {mask}"),
+            None => format!("masked as {sql}"),
+        },
         Origin::Computed { sql, .. } => format!("computed as {sql}"),
         Origin::Table => "the name of the row's table".to_owned(),
     };
     let change = match &column.conversion {
         Conversion::Same | Conversion::Add => "",
         Conversion::Widen => ", a wider type",
-        Conversion::Cast { why } => &format!(", cast: {why}"),
+        Conversion::Cast { why } => &format!(", cast: {}", Conversion::shown_reason(why)),
         Conversion::TrimPadding => ", without padding",
     };
     let doc = column.doc.as_ref().map(|doc| format!("; {doc}")).unwrap_or_default();

@@ -78,7 +78,8 @@ fn a_wish_for_an_applied_policy_reaches_its_exceptions_and_needs_approval_again(
     cli.rest();
     for table in ["crm.people", "crm.special"] {
         cli.expect(table, "approval", "");
-        assert!(cli.run(&["show", table, "--plan"]).stdout.contains("ssn is masked"));
+        let plan = cli.run(&["show", table, "--plan"]).stdout;
+        assert!(plan.lines().any(|line| line.contains("~ ssn") && line.contains("masked (")), "{plan}");
     }
     cli.expect("crm.other", "approval", "");
 }
@@ -98,7 +99,7 @@ fn the_data_suggests_types_a_date_masks_larger_partitions_and_a_key() {
     let suggest = || node.cli.document(&["agent", "--policy", "shop"]).as_array().unwrap().clone();
     let summaries: Vec<Value> = suggest().iter().map(|row| row["summary"].clone()).collect();
     let expected = [
-        "mask contact with hash",
+        "mask contact with redact",
         "cast price to decimal(18,2)",
         "read shipped as a date in the format d/M/yyyy",
         "cast dt to date",
@@ -115,6 +116,25 @@ fn the_data_suggests_types_a_date_masks_larger_partitions_and_a_key() {
     node.cli.rest();
     node.cli.approve("shop.orders");
     node.cli.expect("shop.orders", "committed", "");
+}
+
+#[test]
+fn a_wish_finds_the_format_of_dates_unless_tables_disagree_and_suggestions_name_their_table() {
+    let world = World::with(&[
+        ("crm.db/eu/x", "SELECT strftime(DATE '1950-02-07' + i::int, '%d.%m.%Y') AS birth_date FROM range(20) t(i)"),
+        ("crm.db/us/x", "SELECT strftime(DATE '1950-02-07' + i::int, '%m.%d.%Y') AS birth_date FROM range(20) t(i)"),
+    ]);
+    let node = world.start();
+    node.cli.apply(&policy("crm", "crm.*", ""));
+    let wish = ["agent", "cast birth_date to date", "--policy", "crm"];
+    let one = node.cli.document(&[&wish[..], &["--dataset", "crm.eu"]].concat());
+    assert_eq!(one["row"]["summary"], "read birth_date as a date in the format d.M.yyyy");
+    let both = node.cli.run(&wish).ended_with(1).stdout;
+    assert!(both.contains("`format`") && !both.contains("Date32"), "{both}");
+
+    let suggested = node.cli.document(&["agent", "--policy", "crm"]);
+    let summaries: Vec<&Value> = suggested.as_array().unwrap().iter().map(|row| &row["summary"]).collect();
+    assert_eq!(summaries, ["crm.eu: mask birth_date with redact", "crm.us: mask birth_date with redact"]);
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn a_new_column_and_a_large_drop_wait_for_an_approval() {
     assert!(asked.stdout.contains("the source has new columns: stars"), "{}", asked.stdout);
     let difference = node.cli.run(&["show", PLAYS, "--diff"]).ended_with(2).stdout;
     assert!(
-        difference.contains("column of the target stars") && difference.contains("partition dt=4 added"),
+        difference.contains("+ stars  bigint, from stars") && difference.contains("partition dt=4 added"),
         "{difference}"
     );
     assert_eq!(world.tables()[PLAYS]["rows"], 300);

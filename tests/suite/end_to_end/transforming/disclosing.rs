@@ -66,7 +66,7 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
         cli.run_with(&["plan", "-"], &document("run: { priority: 9 }")).ended_with(0);
 
         let masked = document(MASK);
-        let expected = [effect, "~ ssn  string, masked as sha2", "earlier snapshots", "expire_snapshots"];
+        let expected = [effect, "~ ssn  string, masked with hash", "earlier snapshots", "expire_snapshots"];
         assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(2).stdout, &expected);
         assert_has(&said(cli, &["apply", "-"], &masked), &expected);
         if name != "followed" {

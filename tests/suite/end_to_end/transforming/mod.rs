@@ -5,6 +5,7 @@ mod computing;
 mod disclosing;
 mod masking;
 mod merging;
+mod reviewing;
 
 use serde_json::Value;
 use skein_tests::{Cli, World, policy};

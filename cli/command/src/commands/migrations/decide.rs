@@ -34,10 +34,16 @@ pub(crate) struct Options<'a> {
 
 pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, format: Format) -> Result<Exit> {
     let why_skipped = |row: &MigrationRow| {
-        (row.phase != Phase::Approval).then(|| format!("no plan waits for an approval (phase {})", row.phase))
+        (row.phase != Phase::Approval).then(|| format!("no plan waits for an approval ({})", row.phase.label()))
     };
     let none = "no plan waits for approval there\nnext: `skein approvals --all` lists those that do";
-    let Selection { tables: rows, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, none)?;
+    let mut selection = Selection::read(client, choice, why_skipped)?;
+    let skipped = selection.skipped.clone();
+    if !selection.tables.is_empty() && !output::is_verbose() {
+        // Nobody expects a decision about a table that is published and needs none.
+        selection.skipped.retain(|table| table.lacks_rows || !table.is_at_rest);
+    }
+    let rows = selection.announced(format, none)?.tables;
     let verb = if options.approve { "approve" } else { "reject" };
     let mut items = items(&rows)?;
     if let Some(wanted) = options.plan {

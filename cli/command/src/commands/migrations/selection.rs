@@ -24,6 +24,9 @@ pub(crate) struct SkippedTable {
     pub(crate) why: String,
     /// Whether it lacks rows that were written after its cut-over.
     pub(crate) lacks_rows: bool,
+    /// Whether it is published, and neither stopped nor waiting for a person.
+    #[serde(skip)]
+    pub(crate) is_at_rest: bool,
 }
 
 impl SkippedTable {
@@ -38,6 +41,7 @@ impl SkippedTable {
             target: row.present_name().clone(),
             why,
             lacks_rows: row.missing_rows().is_some(),
+            is_at_rest: row.phase == Phase::Committed,
         }
     }
 }
@@ -151,7 +155,14 @@ mod tests {
             let dataset = TableName::new("db", format!("t{number}"));
             let why = if number == 0 { "it is paused" } else { "it is queued" };
             let migration = MigrationId::derive(&"p".into(), Generation(1), &dataset);
-            SkippedTable { migration, target: dataset.clone(), dataset, why: why.to_owned(), lacks_rows: false }
+            SkippedTable {
+                migration,
+                target: dataset.clone(),
+                dataset,
+                why: why.to_owned(),
+                lacks_rows: false,
+                is_at_rest: false,
+            }
         };
         let text = skipped_text(&Vec::from_iter((0..=8).map(skipped)));
         assert_eq!(

@@ -8,7 +8,7 @@ use axum::extract::{Path, State};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_model::ids::MigrationId;
-use skein_model::plan::trial::{RowFate, TrialRow};
+use skein_model::plan::trial::{MASKED, RowFate, TrialRow};
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
@@ -91,10 +91,12 @@ fn cell(row: &TrialRow, column: &PreviewColumn) -> Markup {
     };
     let (before, after) =
         (column.before.and_then(|at| row.before.get(at)), column.after.and_then(|at| row.after.get(at)));
+    // Struck through, the placeholder of a masked value would read as if the mask were removed.
+    let replaced = before.filter(|value| value.as_deref() != Some(MASKED));
     let is_changed = after.is_some_and(|cell| cell.changed);
     html! { td.wrap.add[is_changed].del[row.fate != RowFate::Written || after.is_none()] data-label={ "Row " (row.row) " " (row.fate.as_str()) } {
         @match after.filter(|_| is_changed) {
-            Some(cell) => { @if let Some(before) = before { del { (value(before)) } " → " } ins { (value(&cell.value)) } }
+            Some(cell) => { @if let Some(before) = replaced { del { (value(before)) } " → " } ins { (value(&cell.value)) } }
             None => { (before.map(value).unwrap_or_default()) }
         }
     } }

@@ -374,7 +374,17 @@ impl RoundPlanner {
             None => change,
             of_source => RulesChange { outdated: Outdated::Everything, of_source, is_rebuilt: false, ..change },
         };
-        rules_change::compare(&self.index.rules, &plan, is_complete).map(with_relocation).map_err(|why| {
+        let mut compared = rules_change::compare(&self.index.rules, &plan, is_complete);
+        if let Ok(change) = &mut compared
+            && change.is_revised
+            && change.outdated == Outdated::Nothing
+            && is_complete
+            && rules_change::alters_nothing(&self.index.rules, &plan, &self.policy)
+        {
+            change.by_policy = false;
+            change.is_revised = false;
+        }
+        compared.map(with_relocation).map_err(|why| {
             let next = if self.is_late {
                 "undo that change and ask again, or write the missing rows yourself. To migrate the table again, run \
                  `skein cutover TABLE --revert`, then roll the table back and retry"
@@ -395,7 +405,7 @@ impl RoundPlanner {
         }
     }
 
-    /// The change of the source that a person must approve.
+    /// The change that a person must approve.
     fn question(&self, change: &RulesChange, dropped: usize, known: usize) -> Option<String> {
         let follow = self.policy.spec.follow.unwrap_or_default();
         let is_allowed = matches!(change.outdated, Outdated::FilesWith(_)) && follow.new_columns == NewColumns::Add
@@ -403,7 +413,15 @@ impl RoundPlanner {
         let is_large =
             (dropped > 1 || dropped == known) && !follow.max_drop_percent.allows(dropped as u64, known as u64);
         let drop = is_large.then(|| format!("{dropped} of {known} partitions are gone from the source"));
-        let all: Vec<String> = change.of_source.clone().filter(|_| !is_allowed).into_iter().chain(drop).collect();
+        let mut all: Vec<String> = change.of_source.clone().filter(|_| !is_allowed).into_iter().chain(drop).collect();
+        // The last approval would cover this plan, although the policy may have lost the mask of a column that is yet to come.
+        let is_unseen = change.is_revised && change.outdated == Outdated::Nothing;
+        if is_unseen && follow.new_columns == NewColumns::Add && self.policy.spec.approval.required {
+            all.push(
+                "the policy has changed, and will also apply to new columns, which are added without an approval"
+                    .to_owned(),
+            );
+        }
         (!all.is_empty()).then(|| all.join("; "))
     }
 }

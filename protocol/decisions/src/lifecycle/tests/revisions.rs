@@ -3,38 +3,43 @@
 use std::collections::BTreeMap;
 
 use skein_model::lifecycle::SourceListing;
-use skein_model::plan::Plan;
-use skein_planner::samples::{policy, ready};
+use skein_model::plan::{Plan, Planned};
+use skein_planner::samples::{inspection, planned, policy};
 
 use crate::lifecycle::{rules, rules_change};
 
-const SKIPPED_DROP: &str = "schema: { drop: [{ column: absent, ifMissing: skip }] }";
-
+/// The plan of a table without a `tinyint` column.
 fn followed(spec: &str) -> Plan {
     let spec = format!("  {spec}\n");
-    let mut plan = ready(&spec);
+    let mut table = inspection();
+    table.columns.retain(|column| column.name != "Ti");
+    let Planned::Ready(mut plan) = planned(&spec, &table) else { panic!("{spec} is refused") };
     rules::mark(&mut plan, &policy(&spec), &SourceListing::default(), &BTreeMap::new());
-    plan
+    *plan
 }
 
-fn needs_approval(before: &Plan, after: &Plan, is_complete: bool) -> bool {
-    assert_ne!(before.follow, after.follow, "the policy has changed");
-    rules_change::compare(&rules::of(before), after, is_complete).unwrap().by_policy
-}
-
-#[test]
-fn a_revision_that_alters_nothing_needs_no_approval() {
-    for spec in [SKIPPED_DROP, "schema: { cast: [{ column: i, type: int }] }"] {
-        assert!(!needs_approval(&followed(""), &followed(spec), true), "{spec}");
-        assert!(needs_approval(&followed(""), &followed(spec), false), "{spec}");
-    }
+fn alters_nothing(before: &str, after: &str) -> bool {
+    let approved = rules::of(&followed(before));
+    let new = followed(after);
+    assert!(rules_change::compare(&approved, &new, true).unwrap().by_policy);
+    rules_change::alters_nothing(&approved, &new, &policy(&format!("  {after}\n")))
 }
 
 #[test]
-fn a_revision_that_alters_anything_needs_an_approval_even_if_no_row_changes() {
+fn a_type_rule_for_a_type_that_the_table_lacks_alters_nothing() {
+    let rule = "schema: { types: { tinyint: bigint } }";
+    let exception = format!("exceptions: [{{ datasets: [music.plays], {rule} }}]");
+    assert!(alters_nothing("", rule) && alters_nothing(rule, "") && alters_nothing("", &exception));
+}
+
+#[test]
+fn any_other_revision_counts_even_if_no_row_changes() {
     for spec in [
         "schema: { mask: [{ column: c, with: redact }] }",
         "schema: { types: { timestamp: timestamptz } }",
+        "schema: { mask: [{ column: absent, with: redact, ifMissing: skip }] }",
+        "schema: { drop: [{ column: absent, ifMissing: skip }], types: { tinyint: bigint } }",
+        "validate: { anomalies: pause }",
         "filter: i > 1",
         "validate: { checks: [{ sql: count(*) > 1 }] }",
         "validate: { final: [count, checksum, minmax] }",
@@ -43,10 +48,7 @@ fn a_revision_that_alters_anything_needs_an_approval_even_if_no_row_changes() {
         "target: { connection: lake, zstdLevel: 9 }",
         "target: { connection: lake, tableProperties: { tier: gold } }",
     ] {
-        assert!(needs_approval(&followed(""), &followed(spec), true), "adding {spec}");
-        assert!(needs_approval(&followed(spec), &followed(""), true), "removing {spec}");
+        assert!(!alters_nothing("", spec), "adding {spec}");
+        assert!(!alters_nothing(spec, ""), "removing {spec}");
     }
-    let mut with_subfolders = followed(SKIPPED_DROP);
-    with_subfolders.source.reading.subfolders = true;
-    assert!(needs_approval(&followed(""), &with_subfolders, true));
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::expr::{KEYED_HASH, quote_identifier, quote_text};
 use crate::hash::Hash256;
 use crate::lifecycle::split_label;
 use crate::plan::{Origin, Plan, PlanSource};
@@ -33,6 +34,34 @@ impl Masking {
     #[must_use]
     pub fn hides(&self, column: &str) -> bool {
         self.hidden.iter().any(|hidden| hidden == column)
+    }
+
+    /// The mask of a source column as a policy names it, such as `keepLast 4`, if `sql` is exactly that mask's expression. A table's
+    /// approved rules keep only the expression.
+    #[must_use]
+    pub fn name_of(&self, column: &str, sql: &str) -> Option<String> {
+        if !self.hides(column) {
+            return None;
+        }
+        let value = quote_identifier(column);
+        let mut masks = vec![("redact".to_owned(), format!("CASE WHEN FALSE THEN {value} END"))];
+        for text in [format!("CAST({value} AS STRING)"), value] {
+            masks.push(("hash".to_owned(), format!("sha2({text}, 256)")));
+            masks.push(("redact".to_owned(), format!("CASE WHEN {text} IS NOT NULL THEN '***' END")));
+            for key in self.keys.keys() {
+                masks.push((format!("keyedHash {key}"), format!("{KEYED_HASH}({text}, {})", quote_text(key))));
+            }
+            // One of the expression's numbers is the count of characters that stay.
+            for last in sql.split(' ').filter_map(|word| word.parse::<u8>().ok()) {
+                let stars = format!("repeat('*', length({text}) - {last})");
+                let kept = format!("length({text}) > {last} THEN concat({stars}, substr({text}, -{last}))");
+                masks.push((
+                    format!("keepLast {last}"),
+                    format!("CASE WHEN {kept} ELSE repeat('*', length({text})) END"),
+                ));
+            }
+        }
+        masks.into_iter().find_map(|(name, expression)| (expression == sql).then_some(name))
     }
 
     /// A problem about files that may be partitioned by a masked column, with only the form of their partition values.

@@ -9,7 +9,7 @@ use skein_model::types::DataType;
 use super::{DiffKind, DiffLine, DiffSign};
 
 /// The rules that were lowered to a column's expression. Only the notes have their names, and a plan of an earlier release or a
-/// table's rules in force have no such notes. Their lines show the expression instead.
+/// table's rules in force have no such notes. Their lines are made from the expression.
 #[derive(Default)]
 struct NamedRules<'a> {
     computed: Option<&'a str>,
@@ -89,7 +89,10 @@ fn of_column(
             hidden_sql = Some(sql.clone());
         }
         // A struct counts as hidden if only one of its fields is masked.
-        Origin::Computed { sql, .. } if is_hidden && after.is_primitive() => clauses.push(format!("masked as {sql}")),
+        Origin::Computed { sql, .. } if is_hidden && after.is_primitive() => {
+            let mask = source.and_then(|name| plan.masking.name_of(name, sql));
+            clauses.push(mask.map_or_else(|| format!("masked as {sql}"), |mask| format!("masked ({mask})")));
+        }
         Origin::Computed { sql, .. } => clauses.push(format!("computed as {sql}")),
     }
     let is_string = |of: &DataType| matches!(of, DataType::String | DataType::Char { .. } | DataType::Varchar { .. });
@@ -98,7 +101,7 @@ fn of_column(
     match &column.conversion {
         // The plan's own sentence for this case is obscure, but approvals cover it, so it cannot be reworded.
         Conversion::Cast { .. } if is_parsed => clauses.push("invalid values are errors".to_owned()),
-        Conversion::Cast { why } => clauses.push(format!("cast ({why})")),
+        Conversion::Cast { why } => clauses.push(format!("cast ({})", Conversion::shown_reason(why))),
         Conversion::TrimPadding => clauses.push("without trailing spaces".to_owned()),
         Conversion::Same | Conversion::Widen | Conversion::Add => {}
     }

@@ -11,6 +11,7 @@ mod tests;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_model::note::Note;
 use skein_model::plan::Plan;
 use skein_model::plan::difference::{PlanChange, PlanDifference, PlanPart, STRATEGY};
 use skein_model::shown;
@@ -168,6 +169,6 @@ impl PlanDiff {
     /// The sentences of a plan's notes that say more than its diff.
     #[must_use]
     pub fn further_notes(plan: &Plan) -> Vec<String> {
-        plan.notes.iter().filter(|note| !notes::is_in_diff(plan, note)).map(ToString::to_string).collect()
+        plan.notes.iter().filter(|note| !notes::is_in_diff(plan, note)).map(Note::shown).collect()
     }
 }

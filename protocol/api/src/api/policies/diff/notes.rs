@@ -1,6 +1,6 @@
 //! The lines of a diff for what the target will lack, and for the notes that an approver must not miss.
 
-use skein_model::note::{ColumnNote, Note, NoteKind, RoundNote, RuleNote, TrialNote, Warning};
+use skein_model::note::{ColumnNote, Note, NoteKind, RoundNote, RuleNote, StringReason, TextNote, TrialNote, Warning};
 use skein_model::plan::Plan;
 
 use super::{DiffKind, DiffLine, DiffSign};
@@ -32,7 +32,8 @@ fn quoted(note: &Note) -> Option<DiffLine> {
         ) => None,
         NoteKind::Warning(_)
         | NoteKind::Columns(
-            ColumnNote::InvalidBytes { .. }
+            ColumnNote::AbsentFromFiles { .. }
+            | ColumnNote::InvalidBytes { .. }
             | ColumnNote::NoValueFits { .. }
             | ColumnNote::ValuesNulled { .. }
             | ColumnNote::ValuesShortened { .. }
@@ -41,9 +42,12 @@ fn quoted(note: &Note) -> Option<DiffLine> {
             | ColumnNote::OtherCaseInAvro { .. },
         )
         | NoteKind::Rule(RuleNote::PersonalDataUnmasked { .. } | RuleNote::PersonalDataUnknown)
+        // A misspelt column in a mask looks like this.
+        | NoteKind::Rule(RuleNote::Skipped { .. } | RuleNote::SkippedWithoutColumns { .. })
+        | NoteKind::Text(TextNote::StaysString { why: StringReason::StringsAmongOthers { .. }, .. })
         | NoteKind::Round(RoundNote::CopiesEveryPartition)
         | NoteKind::Trial(TrialNote::BrokenSample { .. } | TrialNote::PartitionsReplaced { .. }) => {
-            Some(DiffLine::new(DiffSign::Warning, DiffKind::Other, "", note.to_string()))
+            Some(DiffLine::new(DiffSign::Warning, DiffKind::Other, "", note.shown()))
         }
         _ => None,
     }

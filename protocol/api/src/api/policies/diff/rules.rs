@@ -32,6 +32,53 @@ pub(super) fn lines(plan: &Plan) -> Vec<DiffLine> {
             lines.push(DiffLine::new(DiffSign::Added, DiffKind::Check, "check", text));
         }
     }
+    lines.extend(reading(plan));
+    lines.extend(weaker_checks(plan));
+    lines
+}
+
+/// The options that change which files are read, or how their values are read.
+fn reading(plan: &Plan) -> Vec<DiffLine> {
+    let reading = &plan.source.reading;
+    let mut lines = Vec::new();
+    if reading.subfolders {
+        lines.push(DiffLine::new(DiffSign::Added, DiffKind::Table, "subfolders", "files in subfolders are read too"));
+    }
+    lines.extend(reading.encoding.iter().map(|encoding| of_table("encoding", format!("text is read as {encoding}"))));
+    for (from, to) in &reading.names {
+        lines.push(DiffLine::new(
+            DiffSign::Changed,
+            DiffKind::Column,
+            to,
+            format!("read from the files' column {from}"),
+        ));
+    }
+    lines
+}
+
+/// The checks that the policy turns off or relaxes.
+fn weaker_checks(plan: &Plan) -> Vec<DiffLine> {
+    let checks = &plan.checks;
+    let warning = |name: &str, text: String| DiffLine::new(DiffSign::Warning, DiffKind::Check, name, text);
+    let mut lines = Vec::new();
+    for (is_compared, what) in [
+        (checks.batch_count, "row counts of batches"),
+        (checks.batch_checksum, "checksums of batches"),
+        (checks.final_count, "row counts of the whole table"),
+        (checks.final_checksum, "checksums of the whole table"),
+    ] {
+        // A comparison has its own proof.
+        if !is_compared && plan.comparison.is_none() {
+            lines.push(warning("validate", format!("{what} are not compared")));
+        }
+    }
+    lines.extend(
+        checks.only_nulls.iter().map(|column| warning("onlyNulls", format!("all values of {column} may become null"))),
+    );
+    if let Some(most) = checks.invalid_utf8_percent {
+        lines
+            .push(warning("invalidUtf8Percent", format!("up to {most} % of a column's values may have invalid bytes")));
+    }
     lines
 }
 

@@ -17,6 +17,7 @@ fn plan(spec: &str) -> Plan {
         partition: name == "dt",
     };
     table.columns = columns.map(column).to_vec();
+    table.inputs.masking_keys.insert("k".to_owned(), "f".to_owned());
     match planned(&format!("  {spec}\n"), &table) {
         Planned::Ready(plan) => *plan,
         Planned::Refused(refusal) => panic!("{:?}", refusal.problems),
@@ -40,6 +41,8 @@ fn each_rule_has_one_line_and_no_note_repeats_it() {
         ("schema: { cast: [{ column: id, type: bigint }] }", "~ id: int -> bigint"),
         ("schema: { order: [email] }", "~ order: the columns are reordered"),
         ("schema: { cast: [{ column: email, type: int }] }", "~ email: string -> int, invalid values are errors"),
+        ("validate: { tolerances: { onlyNulls: [music.plays.id] } }", "! onlyNulls: all values of id may become null"),
+        ("validate: { final: [count] }", "! validate: checksums of the whole table are not compared"),
         (MASK, "~ email: masked (hash)"),
         ("schema: { mask: [{ column: id, with: hash }] }", "~ id: int -> string, masked (hash)"),
         ("clean: [{ dropDuplicates: exact }]", "- dropDuplicates: removes exact duplicates"),
@@ -62,10 +65,30 @@ fn a_struct_with_one_masked_field_is_not_called_masked() {
 }
 
 #[test]
+fn a_skipped_mask_and_a_reading_option_have_lines() {
+    let mut plan = plan("schema: { mask: [{ column: e_mail, with: hash, ifMissing: skip }] }");
+    plan.source.reading.subfolders = true;
+    let lines = said(&PlanDiff::of(&plan));
+    assert_eq!(lines[0], "+ subfolders: files in subfolders are read too");
+    assert!(lines[1].starts_with('!') && lines[1].contains("e_mail"), "{lines:?}");
+}
+
+#[test]
 fn a_mask_without_its_note_is_still_shown_as_a_mask() {
-    let mut plan = plan(MASK);
-    plan.notes.clear();
-    assert!(said(&PlanDiff::of(&plan))[0].starts_with("~ email: masked as sha2("));
+    let masks = [
+        ("hash", "hash"),
+        ("redact", "redact"),
+        ("keepLast, last: 4", "keepLast 4"),
+        ("keyedHash, key: k", "keyedHash k"),
+    ];
+    for column in ["email", "id"] {
+        for (with, name) in masks {
+            let mut plan = plan(&format!("schema: {{ mask: [{{ column: {column}, with: {with} }}] }}"));
+            plan.notes.clear();
+            let lines = said(&PlanDiff::of(&plan));
+            assert!(lines[0].ends_with(&format!("masked ({name})")), "{lines:?}");
+        }
+    }
 }
 
 #[test]
@@ -83,7 +106,7 @@ fn a_lost_mask_and_another_key_differ_from_the_approved_plan() {
     let approved = plan(MASK);
     let since = |now: &Plan| said(&PlanDiff::since(&difference(&approved, now)));
     assert_eq!(since(&approved), [""; 0]);
-    assert!(since(&plan(""))[0].starts_with("~ email: string, from email (was: string, masked as sha2("));
+    assert!(since(&plan(""))[0].starts_with("~ email: string, from email (was: string, masked with hash)"));
     let mut keyed = approved.clone();
     keyed.masking.keys.insert("pii".to_owned(), "abc".to_owned());
     assert_eq!(since(&keyed), ["+ masking key pii: fingerprint abc"]);
