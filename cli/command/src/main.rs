@@ -12,6 +12,7 @@ mod dispatch;
 mod exit;
 mod input;
 mod local;
+mod next_step;
 mod node_program;
 mod output;
 mod progress;

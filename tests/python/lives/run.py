@@ -62,7 +62,7 @@ def live(options: argparse.Namespace, seed: int) -> Outcome:
     except Exception as error:  # A reader that fails on Skein's table is a finding too.
         failure = str(error) if isinstance(error, Fault) else traceback.format_exc(limit=-6)
         with suppress(Fault):
-            failure += "\n" + node.run("show", SOURCE).stdout.partition("\nTIME ")[0]
+            failure += "\n" + node.run("show", SOURCE, "--verbose").stdout.partition("\nTIME ")[0]
     finally:
         node.kill()
         if not options.keep:

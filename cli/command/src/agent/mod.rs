@@ -12,9 +12,10 @@ use skein_protocol::api::{AgentRequest, ApplyAnswer, ProposalDecision, ProposalD
 
 use crate::args::{AgentArgs, ProposalsArgs, ProposalsCommand};
 use crate::client::Client;
-use crate::commands::{next_step, preview};
+use crate::commands::preview;
 use crate::exit::Exit;
 use crate::input::{confirm, read_policy};
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, counted, note, one_line};
 use crate::progress::Progress;

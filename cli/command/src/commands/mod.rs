@@ -9,7 +9,6 @@ pub(crate) mod fleet;
 pub(crate) mod login;
 pub(crate) mod manual;
 pub(crate) mod migrations;
-pub(crate) mod next_step;
 pub(crate) mod plan;
 pub(crate) mod policy;
 pub(crate) mod preview;

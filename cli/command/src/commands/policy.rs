@@ -8,11 +8,12 @@ use anyhow::{Context, Result};
 use skein_ledger::Phase;
 use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
 
-use super::{next_step, wait, warnings};
+use super::{wait, warnings};
 use crate::args::{PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::input::{again, read_document, read_policy};
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Cell, Table, note};
 

@@ -19,7 +19,9 @@ pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Forma
     let report = get(client, migration)?;
     if !output::document(format, &report)? {
         output::print(&render(&report, batches))?;
-        if report.table.is_some() || report.comparison.is_some() {
+        if report.migration.row.problem.is_some() && report.migration.row.follow.is_some() {
+            crate::next_step::after(client, std::slice::from_ref(&report.migration.row));
+        } else if report.table.is_some() || report.comparison.is_some() {
             output::next("keep the evidence as an archive", &["bundle", migration]);
         }
     }

@@ -4,11 +4,12 @@ use anyhow::Result;
 use skein_ledger::Phase;
 use skein_protocol::api::Status;
 
+use super::fleet;
 use super::migrations::attention;
-use super::{fleet, next_step};
 use crate::client::Client;
 use crate::client::names::Names;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Cell, Table, Tone};
 
@@ -63,7 +64,17 @@ pub(crate) fn verdict(status: &Status) -> String {
     let compared = u64::from(status.comparisons).min(all);
     let mut parts = Vec::new();
     if compared < all {
-        parts.push(format!("{} published", share(status.published(), all - compared)));
+        let stages = [
+            (status.published(), "published"),
+            (status.cut_over.into(), "cut over"),
+            (status.retired.into(), "retired"),
+        ];
+        // The verdict leads with the furthest stage that every published table has reached.
+        let lead = stages.iter().rposition(|(tables, _)| *tables > 0 && *tables >= status.published()).unwrap_or(0);
+        let (tables, stage) = stages[lead];
+        parts.push(format!("{} {stage}", share(tables, all - compared)));
+        let further = stages[lead + 1..].iter().filter(|(tables, _)| *tables > 0);
+        parts.extend(further.map(|(tables, stage)| format!("{} {stage}", output::number(*tables))));
     }
     if compared > 0 {
         parts.push(format!("{} equal", share(count(status, &[Phase::Compared]), compared)));

@@ -9,8 +9,9 @@ use skein_protocol::api::{MigrationRow, Status};
 
 use super::migrations::attention;
 use crate::client::Client;
-use crate::commands::{next_step, status};
+use crate::commands::status;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, note};
 use crate::progress::Progress;
@@ -21,6 +22,8 @@ const LAST_INTERVAL: Duration = Duration::from_millis(250);
 /// A status costs the node time for each table of the policy, so a large policy is polled less often.
 const INTERVAL_PER_TABLE: Duration = Duration::from_micros(200);
 const LONGEST_INTERVAL: Duration = Duration::from_secs(2);
+/// For this long, a bar that does not move needs no explanation.
+const SILENCE: Duration = Duration::from_secs(5);
 /// Migrations that the document lists.
 const LISTED: u32 = 100;
 
@@ -37,8 +40,9 @@ struct WaitResult<'a> {
 pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: Format) -> Result<Exit> {
     let (began, timeout) = (Instant::now(), timeout.map(Duration::from_secs));
     let client = &client.with_deadline(timeout);
-    let status =
-        until(client, policy, |status| at_rest(status) || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
+    let status = watch(client, policy, Some(SILENCE), |status| {
+        at_rest(status) || timeout.is_some_and(|timeout| began.elapsed() >= timeout)
+    })?;
     let has = |phase: Phase| status.phases.get(&phase).is_some_and(|count| *count > 0);
     let (outcome, exit) =
         match [Phase::Quarantined, Phase::Paused, Phase::Approval].into_iter().find(|phase| has(*phase)) {
@@ -71,6 +75,16 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
 
 /// Shows progress until `done` holds. Returns the last status.
 pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> bool) -> Result<Status> {
+    watch(client, policy, None, done)
+}
+
+/// The same. If no batch is done after the time `silence`, it says once what the tables wait for.
+fn watch(
+    client: &Client,
+    policy: &str,
+    mut silence: Option<Duration>,
+    done: impl Fn(&Status) -> bool,
+) -> Result<Status> {
     let (mut progress, began) = (Progress::new(), Instant::now());
     let (mut interval, mut were_active) = (FIRST_INTERVAL, 0);
     let mut had_outage = false;
@@ -85,6 +99,9 @@ pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> boo
         if done(&status) {
             progress.end("");
             return Ok(status);
+        }
+        if silence.take_if(|silence| began.elapsed() >= *silence).is_some() && status.batches_done == 0 {
+            progress.end(status.next.as_ref().map_or("", |step| step.summary.as_str()));
         }
         progress.show_status(&status);
         let for_size = (INTERVAL_PER_TABLE * status.phases.values().sum()).min(LONGEST_INTERVAL);

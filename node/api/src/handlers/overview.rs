@@ -98,6 +98,11 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         status.lake = Some(lake.total());
         let workers = state.active().filter(|member| !member.draining);
         status.ends_in_seconds = outlook.ends_in(workers.map(|member| member.seat.slots).fold(0, u32::saturating_add));
+        let now = core.now();
+        let planning = state.in_phase(Phase::Preparation).filter(|one| sees(state, rights, one));
+        let asked = planning.filter(|one| policy.is_none_or(|name| *name == one.policy));
+        let settled_at = asked.filter_map(|one| skein_protocol::course::settles_until(state, one, now)).max();
+        status.ends_in_seconds = status.ends_in_seconds.max(settled_at.map(|at| (at - now).div_ceil(1_000)));
     });
     status.trouble = status.trouble.or_else(|| failing.told());
     if status.trouble.is_none() && core.now() < core.actor_dying_until.load(std::sync::atomic::Ordering::Relaxed) {
@@ -181,6 +186,8 @@ fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state:
         status.batches_done += u64::from(batch.done.is_some());
     }
     let has_open_sync = migration.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
+    status.cut_over += u32::from(migration.handover().is_some());
+    status.retired += u32::from(migration.handover().is_some_and(|handover| handover.retired.is_some()));
     status.lacking_rows += u32::from(migration.lacks_rows());
     status.syncing += u32::from(has_open_sync && migration.phase == Phase::Committed && !migration.is_handed_over());
     if let Some(plan) = migration.first_plan() {

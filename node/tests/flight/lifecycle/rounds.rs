@@ -112,7 +112,7 @@ fn a_day_of_idle_polls_records_nothing_and_moves_the_time_on() {
         let before = (site.node.status().applied_index, site.world.objects());
         sleep(Duration::from_secs(24 * 3_600)).await;
         assert_eq!((site.node.status().applied_index, site.world.objects()), before);
-        assert!(status(&site).await["summary"].as_str().unwrap().starts_with("in step as of 2026-01-02 00:0"));
+        assert!(status(&site).await["summary"].as_str().unwrap().starts_with("in sync as of 2026-01-02 00:0"));
         assert!(metric(&site, "skein_follow_lag_seconds").await <= 60);
     });
 }

@@ -171,6 +171,12 @@ pub struct Status {
     /// Tables that lack rows which were written to their sources after the cut-over.
     #[serde(default)]
     pub lacking_rows: u32,
+    /// Tables that are cut over, including the retired ones.
+    #[serde(default)]
+    pub cut_over: u32,
+    /// Tables whose sources are retired.
+    #[serde(default)]
+    pub retired: u32,
     /// All batches.
     pub batches: u64,
     /// The published tables, and the rows that they hold now.

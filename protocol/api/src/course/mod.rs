@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use skein_ledger::migration::{Migration, Phase};
 use skein_model::ids::Run;
 
-pub use waiting::waits_for;
+pub use waiting::{settles_until, waits_for};
 
 /// A time that a migration spent in one phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -15,6 +15,9 @@ pub fn waits_for(state: &State, migration: &Migration, now: u64) -> Option<Strin
         let again = again(migration, now).map(|again| format!(", and {again}")).unwrap_or_default();
         return Some(format!("{} to work again{again}", outage.cause.resource));
     }
+    if let Some(until) = settles_until(state, migration, now) {
+        return Some(format!("its newest files to stay unchanged until {} (`follow.settle`)", shown::time(until)));
+    }
     match migration.phase {
         Phase::Queued => Some("a node that inspects it".to_owned()),
         Phase::Ready => Some(match schedule::waits_for(state, migration) {
@@ -30,6 +33,17 @@ pub fn waits_for(state: &State, migration: &Migration, now: u64) -> Option<Strin
         Phase::Paused | Phase::Quarantined => Some(person(state, migration)),
         Phase::Committed | Phase::RolledBack | Phase::Cancelled | Phase::Compared => None,
     }
+}
+
+/// The time until which the first plan of a followed table waits, because its source was written a moment ago.
+#[must_use]
+pub fn settles_until(state: &State, migration: &Migration, now: u64) -> Option<u64> {
+    let is_deferred = migration.phase == Phase::Preparation
+        && migration.work.failures == 0
+        && migration.work.not_before > now
+        && state.outage_of(migration).is_none()
+        && state.policies().get(&migration.policy).is_some_and(|record| record.policy.follows);
+    is_deferred.then_some(migration.work.not_before)
 }
 
 /// The legacy engine that is asked first of all when a table is validated, and takes longest.

@@ -15,10 +15,12 @@ pub(super) fn subject(tables: &[&Migration]) -> String {
     }
 }
 
-/// What a step of this kind will do to these tables of one policy, or `None` if it changes nothing.
+/// What a step of this kind will do to these tables. `None` if it changes nothing, or is a cut-over of several policies.
 #[must_use]
 pub fn confirmation(state: &State, kind: NextKind, tables: &[&Migration]) -> Option<String> {
-    let first = tables.first()?;
+    if tables.is_empty() {
+        return None;
+    }
     let name = subject(tables);
     let time = |millis: u64| shown::seconds(millis / 1_000);
     let effect = match kind {
@@ -39,7 +41,7 @@ pub fn confirmation(state: &State, kind: NextKind, tables: &[&Migration]) -> Opt
         ),
         NextKind::Verify => format!("Skein compares every row of {name} with the source, and changes no row."),
         NextKind::CutOver | NextKind::ApproveCutover => {
-            let settings = settings(state, first)?;
+            let settings = settings(state, tables)?;
             let who = if settings.has_command { "The connection's command then stops" } else { "You then stop" };
             let names = if settings.rename { " Each new table takes the old table's name." } else { "" };
             format!(
@@ -52,7 +54,7 @@ pub fn confirmation(state: &State, kind: NextKind, tables: &[&Migration]) -> Opt
         NextKind::ConfirmWriters => format!(
             "Skein copies the last changes of {name}, and cuts over once nothing has been written for {}. Keep the \
              jobs stopped until then.",
-            time(settings(state, first)?.quiet_millis)
+            time(settings(state, tables)?.quiet_millis)
         ),
         NextKind::Retire => format!(
             "Skein stops watching {name} for late writes, and the cut-over can no longer be reverted. No file is \
@@ -90,8 +92,9 @@ fn resume(tables: &[&Migration], name: &str) -> String {
     }
 }
 
-/// The settings of a table's open cut-over, or those that a new one would get.
-fn settings(state: &State, table: &Migration) -> Option<CutoverSettings> {
+/// The settings of the tables' open cut-over, or those that a new one would get.
+fn settings(state: &State, tables: &[&Migration]) -> Option<CutoverSettings> {
+    let table = tables.first().filter(|first| tables.iter().all(|other| other.policy == first.policy))?;
     if let Some(open) = state.cutover_of(table).filter(|cutover| !cutover.step.is_end()) {
         return Some(open.settings);
     }

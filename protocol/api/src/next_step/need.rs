@@ -168,6 +168,8 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
             // A retirement ends the checks for late writes, which such a job would go on making.
             Some(_) if self.scans.unmoved(table).has_writers => Need::MovedWriters,
             Some(handover) if self.now < handover.probation_until => Need::Probation,
+            // A retirement may drop the entry by which such a reader finds the old table.
+            Some(_) if self.scans.unmoved(table).has_readers => Need::MovedReaders,
             Some(_) => Need::Retirement,
             None => self.before_cutover(table),
         }
@@ -200,10 +202,15 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
     fn needs_sync(&self, table: &Migration) -> bool {
         let lag = table.following.as_ref().map(|following| &following.lag);
         let has_trouble = lag.is_some_and(|lag| lag.problem.is_some() || lag.overdue_since.is_some());
-        let is_outdated = lag.is_some_and(|lag| lag.behind > 0) || predates_policy(table, self.record);
+        let is_behind = lag.is_some_and(|lag| lag.behind > 0) && !self.state.follows(table);
+        // New rules or columns keep a verification from comparing, and only a round applies them.
+        let was_not_compared = table
+            .verified()
+            .zip(lag)
+            .is_some_and(|(last, lag)| last.result == Comparison::Unknown && last.at_millis >= lag.as_of);
         // No sync ends a doubt, so the gate must not ask for one.
         let fails_gate = self.requires(ReadinessKey::InStep) && !is_in_step(table) && !is_doubted(table);
-        has_trouble || fails_gate || is_outdated && !self.state.follows(table)
+        has_trouble || fails_gate || is_behind || was_not_compared || predates_policy(table, self.record)
     }
 
     fn requires(&self, gate: ReadinessKey) -> bool {
@@ -212,10 +219,10 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
     }
 }
 
-/// Whether the policy has changed since the table was last compared with its source.
+/// Whether the policy has changed since the table was published or last compared with its source.
 pub(super) fn predates_policy(table: &Migration, record: &PolicyRecord) -> bool {
     let compared_at = table.following.as_ref().map_or(0, |following| following.lag.as_of);
-    table.generation != table.stands_for && compared_at < record.applied_at
+    table.generation != table.stands_for && compared_at.max(table.committed_at.unwrap_or(0)) < record.applied_at
 }
 
 pub(super) fn is_paused_by_request(state: &State, table: &Migration) -> bool {

@@ -22,9 +22,14 @@ use crate::programme::{InboxKind, waiting};
 
 const NOW: u64 = 1_000_000;
 
+/// A fleet of a recent format, with a table of another policy that no step may touch.
+fn fleet() -> Scenario {
+    skein_ledger::scenario::documents::published().0
+}
+
 fn published(tables: &[&str], document: &str) -> (Scenario, Vec<MigrationId>) {
-    let mut scenario = Scenario::default();
-    let ids = scenario.policy("p", tables, |policy| policy.document = document.to_owned());
+    let mut scenario = fleet();
+    let ids = scenario.policy("q", tables, |policy| policy.document = document.to_owned());
     ids.iter().for_each(|id| scenario.commit(*id));
     (scenario, ids)
 }
@@ -56,19 +61,23 @@ fn write_late(scenario: &mut Scenario, id: MigrationId) {
 }
 
 fn scan(scenario: &mut Scenario, state: ConsumerState) {
-    let writer = Consumer {
+    scan_use(scenario, state, true);
+}
+
+fn scan_use(scenario: &mut Scenario, state: ConsumerState, writes: bool) {
+    let consumer = Consumer {
         table: TableName::new("d", "a"),
         file: "load.sql".to_owned(),
         line: 1,
-        writes: true,
+        writes,
         state,
         level: None,
         by_model: false,
         note: String::new(),
     };
-    let scan = Some(RepositoryScan { consumers: vec![writer], ..RepositoryScan::default() });
+    let scan = Some(RepositoryScan { consumers: vec![consumer], ..RepositoryScan::default() });
     let report = ConsumersReport { repository: "jobs".to_owned(), scan };
-    scenario.fact(Entry::ConsumersReported { policy: "p".into(), report });
+    scenario.fact(Entry::ConsumersReported { policy: "q".into(), report });
 }
 
 fn table_step(scenario: &Scenario, id: MigrationId) -> NextStep {
@@ -76,7 +85,7 @@ fn table_step(scenario: &Scenario, id: MigrationId) -> NextStep {
 }
 
 fn policy_command(scenario: &Scenario) -> String {
-    of_policy(&scenario.state, &scenario.state.policies()[&"p".into()], NOW).unwrap().command.join(" ")
+    of_policy(&scenario.state, &scenario.state.policies()[&"q".into()], NOW).unwrap().command.join(" ")
 }
 
 fn inbox_step(scenario: &Scenario, kind: InboxKind) -> NextStep {
@@ -88,7 +97,7 @@ fn inbox_step(scenario: &Scenario, kind: InboxKind) -> NextStep {
 fn missing_rows_are_the_step_until_they_are_copied_also_after_a_resume_or_a_retirement() {
     let (mut scenario, ids) = published(&["a", "b"], "{}");
     ids.iter().for_each(|id| hand_over(&mut scenario, *id, NOW));
-    assert_eq!(policy_command(&scenario), "retire --policy p");
+    assert_eq!(policy_command(&scenario), "retire --policy q");
     write_late(&mut scenario, ids[1]);
     assert_eq!(policy_command(&scenario), "sync d.b --late");
     for kind in [NextKind::Resume, NextKind::Retry, NextKind::Retire] {
@@ -128,14 +137,48 @@ fn writers_move_before_a_cutover_and_before_a_retirement() {
     hand_over(&mut scenario, ids[0], NOW);
     scan(&mut scenario, ConsumerState::NeedsEdit);
     assert_eq!(table_step(&scenario, ids[0]).kind, NextKind::MoveConsumers);
+    scan_use(&mut scenario, ConsumerState::NeedsEdit, false);
+    assert_eq!(table_step(&scenario, ids[0]).label, "Move the readers");
+}
+
+#[test]
+fn a_long_command_is_cut_short_and_says_so_but_a_cutover_is_never_split() {
+    let names = Vec::from_iter((0..22).map(|number| format!("t{number}")));
+    let (mut scenario, ids) = published(&Vec::from_iter(names.iter().map(String::as_str)), "{}");
+    let step =
+        |state: &State| of_tables(&OpenFixes::of(state), &state.policies()[&"q".into()], &ids[1..], NOW).unwrap();
+    assert_eq!(step(&scenario.state).command.len(), 1 + 21);
+    ids.iter().for_each(|id| hand_over(&mut scenario, *id, NOW));
+    assert!(step(&scenario.state).summary.ends_with("The command names the first 20."));
 }
 
 #[test]
 fn a_gate_asks_for_the_command_that_meets_it() {
-    for (gate, command) in [("inStep", "sync --policy p --wait"), ("verified", "verify --policy p")] {
+    for (gate, command) in [("inStep", "sync --policy q --wait"), ("verified", "verify --policy q")] {
         let (scenario, _) = published(&["a", "b"], &format!(r#"{{"spec":{{"cutover":{{"require":["{gate}"]}}}}}}"#));
         assert_eq!(policy_command(&scenario), command);
     }
+}
+
+#[test]
+fn only_a_table_that_was_published_before_its_policy_changed_needs_a_sync() {
+    let (mut scenario, ids) = published(&["a"], "{}");
+    scenario.policy("q", &["a"], |policy| {
+        policy.hash = Hash256::of(b"another");
+        policy.follows = true;
+    });
+    assert_eq!(policy_command(&scenario), "sync d.a --wait");
+    change(&mut scenario, ids[0], |table| table.committed_at = Some(NOW));
+    assert_eq!(policy_command(&scenario), "cutover d.a");
+}
+
+#[test]
+fn tables_whose_files_must_settle_say_until_when() {
+    let mut scenario = fleet();
+    let id = scenario.policy("q", &["a"], |policy| policy.follows = true)[0];
+    scenario.fact(Entry::PreparationStarted(vec![scenario.fence(id)]));
+    change(&mut scenario, id, |table| table.work.not_before = 3_600_000);
+    assert!(table_step(&scenario, id).summary.ends_with("until 1970-01-01 01:00:00Z (`follow.settle`)."));
 }
 
 #[test]
@@ -157,8 +200,8 @@ fn no_step_undoes_a_rollback_or_clears_an_alert() {
 fn a_fix_is_the_step_unless_it_drops_data() {
     for (effect, kind) in [(ProposalEffect::Lossless, NextKind::ReviewFix), (ProposalEffect::Loses, NextKind::Inspect)]
     {
-        let mut scenario = Scenario::default();
-        let id = scenario.policy("p", &["a"], |_| ())[0];
+        let mut scenario = fleet();
+        let id = scenario.policy("q", &["a"], |_| ())[0];
         scenario.plan(id, 1, 1);
         let (batch, attempt) = scenario.start(id, 0);
         let problem = Problem::new(Code::FileDamaged, "it", "why", "next");
@@ -167,7 +210,7 @@ fn a_fix_is_the_step_unless_it_drops_data() {
         assert_eq!(scenario.migration(id).phase, Phase::Quarantined);
         assert_eq!(table_step(&scenario, id).kind, NextKind::Retry);
         let proposal = AgentProposal {
-            policy: "p".into(),
+            policy: "q".into(),
             team: "team".to_owned(),
             kind: ProposalKind::Stuck,
             key: Hash256::default(),
@@ -194,7 +237,9 @@ fn a_fix_is_the_step_unless_it_drops_data() {
 #[test]
 fn a_table_that_two_policies_migrate_is_given_by_its_id() {
     let (mut scenario, ids) = published(&["a"], "{}");
-    scenario.policy("other", &["a"], |_| ());
+    let other = scenario.policy("other", &["a"], |_| ())[0];
+    let both = [scenario.migration(ids[0]), scenario.migration(other)];
+    assert_eq!(confirmation(&scenario.state, NextKind::CutOver, &both), None, "each policy has its own rules");
     assert_eq!(policy_command(&scenario), format!("cutover {}", ids[0]));
 }
 
@@ -202,7 +247,7 @@ fn a_table_that_two_policies_migrate_is_given_by_its_id() {
 fn a_cutover_has_a_countdown_only_while_its_writers_wait() {
     let (scenario, ids) = published(&["a"], "{}");
     let settings = CutoverSettings { quiet_millis: 30, timeout_millis: 500, ..CutoverSettings::default() };
-    let mut cutover = Cutover::new(1, "p".into(), ids, settings, "ann");
+    let mut cutover = Cutover::new(1, "q".into(), ids, settings, "ann");
     cutover.stopped_at = Some(100);
     for (step, expected) in [
         (CutoverStep::Quiet, [Some(100), Some(230), Some(600)]),

@@ -1,7 +1,7 @@
 //! Turns the need of some tables into a step, with its words and its command.
 
 use skein_ledger::consumers::MOVE_WRITERS;
-use skein_ledger::cutover::{Cutover, CutoverDecision};
+use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::entry::Request;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::ProposalEffect;
@@ -91,7 +91,11 @@ impl StepSubject<'_> {
                 self.action(NextKind::Verify, "Verify", summary, "verify", None)
             }
             Need::CutoverRequest => {
-                let summary = format!("{} published, and not cut over yet.", self.says("is", "are"));
+                let mut summary = format!("{} published, and not cut over yet.", self.says("is", "are"));
+                let aborted = self.state.cutover_of(self.first).filter(|last| last.step == CutoverStep::Aborted);
+                if let Some(problem) = aborted.and_then(|last| last.problem.as_ref()) {
+                    summary += &format!(" The last cut-over was given up: {}.", problem.why);
+                }
                 self.action(NextKind::CutOver, "Cut over", summary, "cutover", None)
             }
             Need::Probation => self.probation(),
@@ -140,7 +144,12 @@ impl StepSubject<'_> {
         if self.tables.len() > 1 && all.filter(|table| is_reached_by_policy(kind, table)).count() == self.tables.len() {
             step.command.extend(["--policy".to_owned(), self.policy().to_owned()]);
         } else {
-            step.command.extend(self.tables.iter().take(NAMED).map(|table| table.id.to_string()));
+            // One job may write several of the tables, so a cut-over is never split.
+            let named = if kind == NextKind::CutOver { self.tables.len() } else { NAMED };
+            step.command.extend(self.tables.iter().take(named).map(|table| table.id.to_string()));
+            if named < self.tables.len() {
+                step.summary += &format!(" The command names the first {named}.");
+            }
         }
         step.command.extend(flag.map(str::to_owned));
         step
@@ -217,14 +226,17 @@ impl StepSubject<'_> {
         let differs = table.verified().is_some_and(|last| last.result == Comparison::Differs);
         // A published table is paused for what was found in it or in its source, and a retry would only clear that alert.
         let is_alert = table.phase == Phase::Paused && table.is_published();
+        let can_retry = !is_alert && self.state.allows(table, Request::Retry).is_ok();
         match code {
             _ if scope == Scope::Several => inspect("See the problem", &["show", &id]),
             Code::Anomaly => inspect("See the findings", &["anomalies", &id]),
+            Code::SourceChanged | Code::PlanChanged if can_retry => {
+                let summary = format!("The plan of {} is out of date.", table.dataset);
+                self.action(NextKind::Retry, "Retry", summary, "retry", None)
+            }
             _ if differs && is_alert => inspect("See what differs", &["verify", &id, "--last"]),
             _ if differs || table.difference.is_some() => inspect("See what differs", &["report", &id]),
-            _ if is_alert || self.state.allows(table, Request::Retry).is_err() => {
-                inspect("Read what to do", &["explain", &code.to_string()])
-            }
+            _ if !can_retry => inspect("Read what to do", &["explain", &code.to_string()]),
             _ => {
                 let summary = format!("Remove the cause first, or {} will stop again.", table.dataset);
                 self.action(NextKind::Retry, "Retry", summary, "retry", None)
@@ -233,8 +245,14 @@ impl StepSubject<'_> {
     }
 
     fn wait(&self) -> NextStep {
-        let summary = match course::waits_for(self.state, self.first, self.now) {
-            Some(cause) if self.tables.len() == 1 => format!("{} waits for {cause}.", self.name()),
+        let settling = self.tables.iter().filter_map(|table| course::settles_until(self.state, table, self.now));
+        let summary = match (course::waits_for(self.state, self.first, self.now), settling.max()) {
+            (Some(cause), _) if self.tables.len() == 1 => format!("{} waits for {cause}.", self.name()),
+            (_, Some(until)) => format!(
+                "Some files were written a moment ago. Their tables are planned if they stay unchanged until {} \
+                 (`follow.settle`).",
+                shown::time(until)
+            ),
             _ => format!("{} in progress.", self.says("is", "are")),
         };
         self.make(NextKind::Wait, "Follow the work", summary, &["wait", self.policy()])
@@ -294,15 +312,25 @@ impl StepSubject<'_> {
         let number = cutover.number;
         let name = self.name();
         let id = self.id();
+        let open = self.state.cutovers().values().filter(|one| one.policy == cutover.policy && !one.step.is_end());
+        // Among several open cut-overs of a policy, only a table identifies one.
+        let is_by_policy = self.tables.len() > 1 && open.count() == 1;
+        let decide = |flag: &'static str| {
+            if is_by_policy {
+                vec!["cutover", "--policy", self.policy(), flag]
+            } else {
+                vec!["cutover", id.as_str(), flag]
+            }
+        };
         let step = match cutover.waits_for() {
             Some(CutoverDecision::Approve) => {
                 let summary = format!("The cut-over of {name} waits for an approver.");
-                self.make(NextKind::ApproveCutover, "Approve the cut-over", summary, &["cutover", &id, "--approve"])
+                self.make(NextKind::ApproveCutover, "Approve the cut-over", summary, &decide("--approve"))
             }
             Some(_) => {
                 let summary = format!("First stop every job that writes {}.", self.definite_name());
                 let label = "Confirm that the writers are stopped";
-                self.make(NextKind::ConfirmWriters, label, summary, &["cutover", &id, "--confirm"])
+                self.make(NextKind::ConfirmWriters, label, summary, &decide("--confirm"))
             }
             None => {
                 let summary = match &cutover.problem {

@@ -240,7 +240,7 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
         InboxKind::Quarantined if table.compared.is_some() => {
             ("table differs from its source", "tables differ from their sources")
         }
-        InboxKind::Quarantined => ("table failed permanently", "tables failed permanently"),
+        InboxKind::Quarantined => ("table is quarantined", "tables are quarantined"),
         InboxKind::Paused => ("table is paused", "tables are paused"),
         InboxKind::Lagging if missing.is_some() => (
             "table lacks rows that were written after its cut-over",
@@ -275,6 +275,10 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
     };
     let why = missing.as_ref().map(|missing| &missing.summary).or(problem.map(|problem| &problem.why));
     let mut why = why.map(|why| shown::shortened(why, REASON_CHARS));
+    if let Some(Problem { code: Code::SourceChanged | Code::FileDamaged, what, .. }) = problem {
+        // Only the subject of these problems names the file.
+        why = why.map(|why| format!("{what}: {why}"));
+    }
     let mut summary = counted(waits.len(), one, many);
     if let Some(outage) = outage {
         // The system's error follows a path, so the reason is not cut short.

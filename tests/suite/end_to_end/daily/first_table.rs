@@ -23,10 +23,10 @@ fn the_commands_of_the_page_migrate_a_table_and_take_it_back() {
     let screen = run(shell, "").ended_with(0).stdout;
     let codes: Vec<&str> = screen.lines().filter_map(|line| line.strip_prefix("exit code ")).collect();
     assert_eq!(codes, ["2", "3", "3"], "plan, apply, and the wait after the rollback:\n{screen}");
-    for promised in ["1 of 1 committed", "target as expected", "target read back", "DuckDB", "pyiceberg"] {
+    for promised in ["1 of 1 table published", "target as expected", "target read back", "DuckDB", "pyiceberg"] {
         assert!(PAGE.contains(promised) && screen.contains(promised), "{promised}:\n{screen}");
     }
-    assert!(screen.contains("rollback: done for 1 migration") && !screen.contains("error"), "{screen}");
+    assert!(screen.contains("rollback: done for 1 table") && !screen.contains("error"), "{screen}");
     assert_fits(&screen);
     let catalog = folder.path().join("skein-first/lake/catalog.db");
     let left = skein_tests::Readers::default().document("lake.py", &["--catalog", catalog.to_str().unwrap(), "list"]);

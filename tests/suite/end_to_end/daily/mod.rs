@@ -1,6 +1,7 @@
 //! The command line as people use it every day: in a shell, 100 columns wide, following what it prints.
 
 mod first_table;
+mod journey;
 mod reading;
 mod sessions;
 mod stories;

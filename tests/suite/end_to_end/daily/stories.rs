@@ -25,7 +25,7 @@ fn a_platform_engineer_gets_from_a_new_node_to_a_team_that_serves_itself_in_four
 }
 
 #[test]
-fn a_data_owner_submits_in_three_commands_and_has_the_evidence_in_eight() {
+fn a_data_owner_submits_in_three_commands_and_has_the_table_in_six() {
     let world = world();
     let node = world.start();
     let create = ["token", "create", "anna", "--role", "operator", "--role", "approver", "--team", "team-music"];
@@ -34,14 +34,13 @@ fn a_data_owner_submits_in_three_commands_and_has_the_evidence_in_eight() {
     let mut owner = Terminal::new(&Cli { token_file: Some(token), ..node.cli.clone() }, world.root());
     owner.enter("skein lint 'my policy.yaml'", 0).shows("is valid");
     owner.follow("see what it would do", 2).shows("1 table to migrate");
-    owner.follow("submit", 3).shows("1 plan waits for an approval");
+    owner.follow("submit", 3).shows("music.songs waits for an approval");
     assert_eq!(owner.commands, 3);
-    owner.follow("review", 0).shows("music.songs");
-    owner.follow("read the plan", 0).shows("CREATE");
-    owner.follow("approve", 0).shows("done for 1 migration");
-    owner.follow("follow", 0).shows("1 of 1 committed");
-    owner.follow("see what was migrated", 0).shows("500");
-    assert_eq!(owner.commands, 8);
+    owner.follow("review the plan", 0).shows("music.songs");
+    owner.follow("approve", 0).shows("done for 1 table");
+    owner.follow("follow", 0).shows("1 of 1 table published").shows("500");
+    assert_eq!(owner.suggested("cut over"), "skein cutover music.songs");
+    assert_eq!(owner.commands, 6);
 }
 
 #[test]
@@ -56,13 +55,13 @@ fn an_operator_gets_from_the_status_to_the_cause_of_a_quarantine_in_two_commands
     node.cli.apply(&policy("night", "night.*", "approval: { required: false }"));
     let mut operator = Terminal::new(&node.cli, world.root());
     operator.enter("skein status", 0).shows("7 quarantined with FILE_DAMAGED");
-    operator.follow("this cause", 0).shows("night.t6").shows("part-0");
+    operator.follow("see the problem", 0).shows("night.t6").shows("part-0");
     assert_eq!((operator.commands, operator.count("to do")), (2, 1), "one cause is told once");
 
     for file in &files {
         std::fs::copy(world.warehouse().join("music.db/songs/part-0"), file).expect("it can be restored");
     }
-    operator.confirm("replay").follow("follow", 0).shows("7 of 7 committed");
+    operator.confirm("retry").follow("follow", 0).shows("7 of 7 tables published");
     assert_eq!(operator.commands, 4);
 }
 
@@ -77,7 +76,7 @@ fn an_operator_gets_from_the_status_to_the_cause_of_a_pause_in_two_commands() {
     // Suggestions carry the options that found the node.
     let mut operator = Terminal::new(&Cli::alone(), world.root());
     operator.enter(&format!("skein status --server {} --token-file node/token", node.cli.server), 0);
-    operator.shows("1 paused with SOURCE_CHANGED").follow("look at music.songs", 0).shows("late-arrival");
+    operator.shows("1 paused with SOURCE_CHANGED").follow("see the problem", 0).shows("late-arrival");
     assert_eq!(operator.commands, 2);
-    operator.follow("begin anew", 0).shows("done for 1 migration");
+    operator.follow("retry", 0).shows("done for 1 table");
 }

@@ -174,7 +174,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 show::scan(&scan, format)?
             }
             if let (Some(client), Some(_), Format::Table) = (&tables.client, &code.report, format) {
-                super::next_step::of_policy(client, &tables.options.mapping.policy.0);
+                crate::next_step::of_policy(client, &tables.options.mapping.policy.0);
             }
             let is_clean = scan.unread.is_empty() && !scan.uses.iter().any(|one| one.consumer.state.is_left());
             Ok(if is_clean { Exit::Success } else { Exit::Changes })
@@ -196,6 +196,11 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 if *diff { "would change" } else { "changed" },
                 scan.count(ConsumerState::NeedsPerson)
             );
+            if tables.is_applied && format == Format::Table {
+                note!(
+                    "next: stop each job that writes before you merge its edit, then repeat the scan with the same --report"
+                );
+            }
             Ok(Exit::Success)
         }
         ConsumersCommand::Verify { code, engine, since } => {

@@ -14,9 +14,10 @@ use super::outcome::await_ends;
 use super::selection::{Selection, SkippedTable, WithSkipped, filter_of, is_published};
 use crate::args::ActionArgs;
 use crate::client::Client;
-use crate::commands::{next_step, warnings};
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::confirm;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, note};
 

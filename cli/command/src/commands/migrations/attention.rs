@@ -6,7 +6,8 @@ use skein_model::problem::Code;
 use skein_protocol::api::{CauseRow, FacetName, Facets, MigrationDetail, MigrationRow, Page, QuarantineRow, Status};
 
 use crate::client::Client;
-use crate::commands::{next_step, warnings};
+use crate::commands::warnings;
+use crate::next_step;
 use crate::output::{self, note};
 
 /// Causes that are explained for each phase.

@@ -11,9 +11,9 @@ use super::show::{history, print_verdict};
 use crate::args::{QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
 use crate::client::Client;
 use crate::client::names::Names;
-use crate::commands::next_step;
 use crate::exit::Exit;
 use crate::input::confirm;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, note};
 

@@ -14,8 +14,9 @@ use super::list::brief_table;
 use super::selection::{Selection, WithSkipped, unless_published};
 use crate::args::Choice;
 use crate::client::Client;
-use crate::commands::{next_step, warnings};
+use crate::commands::warnings;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 use crate::progress::Progress;
@@ -124,7 +125,7 @@ pub(super) fn await_tables(
         if !open.is_empty() {
             outages.tell(client, &open, &mut progress)?;
             let all = done.len() + open.len();
-            progress.show_share(done.len() as u64, all as u64, &format!("{} of {all} tables", done.len()));
+            progress.show_share(done.len() as u64, all as u64, &format!("{} of {all} tables done", done.len()));
             std::thread::sleep(INTERVAL);
         }
     }

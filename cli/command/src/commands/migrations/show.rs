@@ -3,16 +3,18 @@
 use anyhow::Result;
 use skein_ledger::Phase;
 use skein_ledger::migration::HistoryItem;
+use skein_model::problem::Code;
 use skein_model::shown;
-use skein_protocol::api::{BatchRow, MigrationDetail, MigrationRow, PlannedDataset};
+use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset};
 use skein_protocol::readiness::ReadinessItem;
 use skein_protocol::stage::TableStage;
 
 use crate::client::Client;
 use crate::client::names::Names;
 use crate::commands::plan::whole;
-use crate::commands::{next_step, warnings};
+use crate::commands::warnings;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, Tone};
 
@@ -33,6 +35,7 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
             output::print(&whole(&planned))?;
             let detail: MigrationDetail = client.get(&format!("/v1/migrations/{migration}"), &[])?;
             if let Some(hash) = planned.hash.filter(|_| detail.row.phase == Phase::Approval) {
+                output::print(&for_approver(client, &detail.row)?)?;
                 output::next("approve exactly this plan", &["approve", migration, "--plan", &hash.short()]);
             }
         }
@@ -60,6 +63,22 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
     Ok(Exit::Success)
 }
 
+/// A plan alone does not show a rule that was removed, such as a mask.
+fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
+    let mut text = warnings::of_row(row);
+    let waiting: Option<ApprovalRow> = client.get(&format!("/v1/migrations/{}/approval", row.id), &[])?;
+    let Some(waiting) = waiting else { return Ok(text) };
+    let since = output::diff::grouped(waiting.changes_since_approval(), PlanDiff::AS_APPROVED);
+    if !since.is_empty() {
+        text += &format!("\nSince the last approval:\n{since}");
+    } else if waiting.approved_before.is_some() {
+        text += "\nAn earlier plan was approved. --diff shows what has changed since.\n";
+    }
+    let question = row.follow.as_ref().and_then(|follow| follow.question.as_deref());
+    text.extend(question.map(|question| output::field("question", 10, question)));
+    Ok(text)
+}
+
 pub(super) fn print_verdict(row: &MigrationRow) -> Result<()> {
     let mut state =
         Vec::from_iter(row.stage.filter(|stage| *stage > TableStage::Planned).map(|one| one.name().to_string()));
@@ -67,9 +86,10 @@ pub(super) fn print_verdict(row: &MigrationRow) -> Result<()> {
         state.push(row.phase.label().to_owned());
     }
     state.extend(row.missing_rows().map(|missing| missing.label().to_owned()));
+    state.extend(row.old_rules.clone());
     let tone = if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
         Tone::Bad
-    } else if row.phase.is_success() && row.problem.is_none() {
+    } else if row.phase.is_success() && row.problem.is_none() && row.old_rules.is_none() {
         Tone::Good
     } else {
         Tone::Attention
@@ -82,7 +102,8 @@ fn text(detail: &MigrationDetail) -> String {
     let row = &detail.row;
     let mut text = String::new();
     let mut line = |key: &str, value: &str| text.push_str(&output::field(key, KEYS, value));
-    if let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) {
+    let is_warned_of = row.missing_rows().is_some() && row.problem == Some(Code::LateWrite) && !output::is_verbose();
+    if !is_warned_of && let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) {
         let problem = next_step::with_fix(problem, detail.next.as_ref());
         line("problem", &format!("{}: {}", problem.code, problem.what));
         line("  why", &problem.why);

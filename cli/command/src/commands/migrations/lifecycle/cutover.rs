@@ -16,8 +16,8 @@ use super::super::selection::{Selection, SkippedTable};
 use super::{ask, handover, run_tasks, select};
 use crate::args::CutoverArgs;
 use crate::client::Client;
-use crate::commands::next_step;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 use crate::progress::Progress;
@@ -52,6 +52,9 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
     // A table that has become ready since the preview stays out: nobody expects its writers to be stopped.
     let spared: BTreeSet<_> = preview.skipped.iter().map(|table| table.migration).collect();
     tables.retain(|row| !spared.contains(&row.id));
+    for row in tables.iter().filter(|row| row.old_rules.is_some()) {
+        note!("warning: {} may lack the policy's new rules. Sync it first, or the cut-over can fail.", row.dataset);
+    }
     if arguments.dry_run || preview.problem.is_some() {
         print(&preview, format)?;
         if format == Format::Table {
@@ -166,7 +169,11 @@ fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Ex
         migrations,
         reason: arguments.reason.clone(),
     })?;
-    super::tasks::tell("revert", &outcome, &skipped, "writers must use the sources again", format)
+    let exit = super::tasks::tell("revert", &outcome, &skipped, "writers must use the sources again", format)?;
+    if format == Format::Table {
+        next_step::after(client, &outcome.done);
+    }
+    Ok(exit)
 }
 
 pub(crate) fn show(client: &Client, number: u64, wait: bool, format: Format) -> Result<Exit> {

@@ -1,11 +1,12 @@
 //! `inbox`: everything that waits for the caller.
 
 use anyhow::Result;
-use skein_protocol::programme::InboxItem;
+use skein_protocol::api::NextKind;
+use skein_protocol::programme::{InboxItem, InboxKind};
 
 use crate::client::Client;
-use crate::commands::next_step;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
@@ -15,6 +16,7 @@ pub(crate) fn run(client: &Client, all: bool, format: Format) -> Result<Exit> {
     if output::document(format, &shown)? {
         return Ok(Exit::Success);
     }
+    let shown = without_repeats(shown);
     let whom = if all { "a person" } else { "you" };
     if shown.is_empty() {
         note!("nothing waits for {whom}");
@@ -37,12 +39,34 @@ pub(crate) fn run(client: &Client, all: bool, format: Format) -> Result<Exit> {
             output::counted(others.len() as u64, "item waits", "items wait")
         );
     }
-    match shown.iter().find(|item| item.is_about_missing_rows()).or(shown.first()) {
+    match shown.iter().min_by_key(|item| urgency(item)) {
         Some(InboxItem { next: Some(step), .. }) => next_step::print(Some(step), None),
         Some(item) => output::next(&item.summary, &Vec::from_iter(item.command.iter().map(String::as_str))),
+        None if others.is_empty() => next_step::of_scope(client, None),
         None => {}
     }
     Ok(Exit::Success)
+}
+
+/// The order in which the node chooses the step of a policy.
+fn urgency(item: &InboxItem) -> u8 {
+    match item.kind {
+        _ if item.is_about_missing_rows() => 0,
+        InboxKind::Cutover => 1,
+        InboxKind::Quarantined | InboxKind::Paused if next_step::fix(item.next.as_ref()).is_some() => 2,
+        InboxKind::Approval => 3,
+        _ => 4,
+    }
+}
+
+/// A late write both pauses a table and leaves rows missing. One item is enough if both are about the same tables.
+fn without_repeats(mut items: Vec<InboxItem>) -> Vec<InboxItem> {
+    let only_lacks_rows = |item: &InboxItem| {
+        let step = item.next.as_ref();
+        step.is_some_and(|step| step.kind == NextKind::CopyLate && step.migrations.len() as u64 == item.tables)
+    };
+    items.retain(|item| item.kind != InboxKind::Paused || !only_lacks_rows(item));
+    items
 }
 
 fn table(items: &[InboxItem]) -> String {

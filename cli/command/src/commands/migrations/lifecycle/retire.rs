@@ -1,8 +1,8 @@
 //! `retire`: ends the probation of tables, and prints how to set their sources aside and delete them later.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use skein_decisions::lifecycle::retire::Retirement;
 use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
@@ -14,8 +14,9 @@ use super::super::selection::Selection;
 use super::{ask, handover, run_tasks, select};
 use crate::args::RetireArgs;
 use crate::client::Client;
-use crate::commands::{next_step, warnings};
+use crate::commands::warnings;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, note};
 
@@ -30,6 +31,9 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
     let mut refused = Vec::new();
     if !open.is_empty() {
         if !arguments.yes {
+            if shown.is_empty() && format == Format::Table {
+                refuse_during_probation(client, &open)?;
+            }
             let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
             let own = next_step::matching(client, NextKind::Retire, &open).and_then(|step| step.confirmation);
             note!("{}", own.as_deref().unwrap_or(general));
@@ -67,9 +71,27 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
                  rows that your jobs delete stay on disk."
             );
         }
-        next_step::after(client, &chosen);
+        // This command has just listed the sources, so it can know of late files before the node's step does.
+        let is_withheld = sources.iter().any(|source| source.retired_at.is_none() && !source.withheld.is_empty());
+        if is_withheld && chosen.iter().all(|row| row.missing_rows().is_none()) {
+            note!(
+                "\nKeep the old files. If some were written after the cut-over, `skein sync TABLE --late` copies them."
+            );
+        } else {
+            next_step::after(client, &chosen);
+        }
     }
     Ok(if refused.is_empty() { Exit::Success } else { Exit::Failure })
+}
+
+/// Spares the caller a question if the node would refuse every table.
+fn refuse_during_probation(client: &Client, tables: &[MigrationRow]) -> Result<()> {
+    let earliest = tables.iter().min_by_key(|row| handover(row).map_or(u64::MAX, |one| one.probation_until));
+    let step = earliest.and_then(|row| next_step::read_of_table(client, &row.id.to_string()));
+    match step.filter(|step| step.kind == NextKind::Probation).and_then(|step| step.until) {
+        Some(until) => bail!("nothing was retired: the probation lasts until {}", output::time(until)),
+        None => Ok(()),
+    }
 }
 
 /// The first answer makes the node read where all tables are stored, and the others reuse that.
@@ -118,12 +140,13 @@ fn text(sources: &[Retirement]) -> String {
     let bytes =
         output::bytes(sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum());
     let mut text = format!("{}\n{bytes} can be freed. Skein deletes no source file.\n", table.render());
+    let mut alike: BTreeMap<_, Vec<String>> = BTreeMap::new();
     for source in sources {
-        for (heading, lines) in source.findings() {
-            let heading = output::one_line(&format!("{}: {}", source.dataset, heading.to_lowercase()));
-            text.push_str(&format!("\n{}\n", output::bold(&heading)));
-            lines.iter().for_each(|line| text.push_str(&format!("  {}\n", output::one_line(line))));
-        }
+        source.findings().for_each(|finding| alike.entry(finding).or_default().push(source.dataset.to_string()));
+    }
+    for ((heading, lines), names) in alike {
+        text.push_str(&output::fitted(&format!("\n{}: {}\n", names.join(", "), heading.to_lowercase())));
+        lines.iter().for_each(|line| text.push_str(&format!("  {}\n", output::one_line(line))));
     }
     let premature: Vec<String> =
         sources.iter().filter(|source| source.is_premature()).map(|source| source.dataset.to_string()).collect();

@@ -9,8 +9,8 @@ use super::super::rounds::published;
 use super::{ask, await_tasks};
 use crate::args::RollbackArgs;
 use crate::client::Client;
-use crate::commands::next_step;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 

@@ -9,8 +9,9 @@ use super::super::selection::{Selection, SkippedTable, WithSkipped, is_published
 use super::{TaskOutcome, handover, run_tasks, select};
 use crate::args::Choice;
 use crate::client::Client;
-use crate::commands::{next_step, warnings};
+use crate::commands::warnings;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, note};
 

@@ -13,8 +13,9 @@ use super::super::selection::{Selection, unless_published};
 use super::{TaskOutcome, handover, run_tasks};
 use crate::args::VerifyArgs;
 use crate::client::Client;
-use crate::commands::{next_step, warnings};
+use crate::commands::warnings;
 use crate::exit::Exit;
+use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, field, note, one_line};
 

@@ -29,7 +29,8 @@ pub(crate) fn after(client: &Client, tables: &[MigrationRow]) {
     }
 }
 
-fn of_scope(client: &Client, policy: Option<&str>) {
+/// Prints the step of a policy, or the most urgent step of all.
+pub(crate) fn of_scope(client: &Client, policy: Option<&str>) {
     print(or_warning(read_of_scope(client, policy)).as_ref(), policy);
 }
 
