@@ -69,7 +69,11 @@ impl Arguments {
     pub(crate) fn read() -> Result<Self, clap::Error> {
         // clap prints the help while it parses, so the list must be chosen first.
         let lists_all = std::env::args_os().any(|word| word == "help" || word == "--verbose" || word == "-v");
-        let command = if lists_all { help::grouped(Self::command()) } else { help::brief(Self::command()) };
+        let mut command = if lists_all { help::grouped(Self::command()) } else { help::brief(Self::command()) };
+        if std::env::args_os().len() == 1 {
+            // clap takes a variable for an argument, and would then print an error in place of the help.
+            command = command.mut_args(|argument| argument.env(None));
+        }
         let matches = command.try_get_matches()?;
         let mut arguments = Self::from_arg_matches(&matches)?;
         arguments.connection.names_nodes = matches.value_source("server") != Some(ValueSource::DefaultValue);

@@ -63,7 +63,7 @@ fn copy_leads_with_its_verdict_then_its_failures_and_needs_25_lines_for_twelve_t
 #[test]
 fn the_help_fits_on_one_screen_and_names_the_full_list() {
     let folder = tempfile::tempdir().unwrap();
-    for (line, code) in [("skein --help", 0), ("skein -h", 0)] {
+    for (line, code) in [("skein --help", 0), ("skein -h", 0), ("SKEIN_SERVER=https://127.0.0.1:1 skein", 64)] {
         let help = raw_screen(&Cli::alone(), folder.path(), line, code);
         assert!(help.lines().count() < 24 && help.lines().all(|line| line.len() <= 80), "{help}");
         assert!(help.contains("`skein help` lists all"), "{help}");
