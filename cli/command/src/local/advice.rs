@@ -35,7 +35,7 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
     problem
 }
 
-/// The same for a dry run, which reads no earlier command's ledger.
+/// The same for a dry run, which does not know all tables that earlier commands have published.
 pub(super) fn within_dry_run(problem: Problem) -> Problem {
     if problem.code != Code::TargetExists {
         return within_copy(problem, false);

@@ -60,7 +60,7 @@ pub(crate) fn run(arguments: &CompareArgs, format: Format) -> Result<Exit> {
     let lake = read_only_lake(&target, arguments, &legacy, &folder)?;
     let node = OwnNode::start(&folder, &json!({ "legacy": legacy, "lake": lake }))?;
     if arguments.dry_run {
-        return dry_run(&node.client, &arguments.source, &document, format);
+        return dry_run(&node.client, &arguments.source, &document, &BTreeSet::new(), format);
     }
     on_interrupt("interrupted: neither side was written to. With --state, the same command goes on where it stopped")?;
     begin(&node.client, &document, &policy)?;

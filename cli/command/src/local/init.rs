@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
 
 use super::connections::{absolute, is_metastore, lake, legacy};
-use super::{OwnNode, scratch, write, yaml};
+use super::{OwnNode, copy, scratch, write, yaml};
 use crate::args::InitArgs;
 use crate::client::Client;
 use crate::commands::connections;
@@ -56,14 +56,31 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     let names: Vec<_> =
         new_files.iter().map(|file| file.strip_prefix(&here).unwrap_or(file).to_string_lossy()).collect();
     let written = format!("Wrote {}", names.join(" and "));
+    let copied: Vec<String> =
+        copy::published_in(&target, arguments.catalog.as_deref()).iter().map(ToString::to_string).collect();
     let (exit, purpose) = if connections::has_failed(&steps) {
         output::verdict(Tone::Bad, &format!("{written}, but the check of a connection failed."))?;
         (Exit::Failure, "correct the configuration, start the node, and plan the policy")
     } else {
-        output::verdict(Tone::Good, &format!("{written}. Source and target passed their checks."))?;
+        if copied.is_empty() {
+            output::verdict(Tone::Good, &format!("{written}. Source and target passed their checks."))?;
+        } else {
+            output::verdict(
+                Tone::Attention,
+                &format!("{written}, but `skein copy` has already written to the target."),
+            )?;
+        }
         (Exit::Success, "start the node, and plan the policy")
     };
     output::print(&connections::render_steps(&steps))?;
+    if !copied.is_empty() {
+        let warning = format!(
+            "the node will refuse the copied tables with TARGET_EXISTS: {}. To migrate them with the node, run `skein init` with \
+             another --target and --dir. To keep the copies, list them in the policy's source.exclude.",
+            output::some_of(&copied)
+        );
+        output::tell(&output::hanging("warning: ", &warning));
+    }
     let shell = |path: &Path| quoted(&path.to_string_lossy()).into_owned();
     output::tell(&format!(
         "\nnext: {purpose}\n  skein-node --config {} &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",

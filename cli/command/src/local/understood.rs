@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use skein_model::ids::TableName;
-use skein_model::note::{NoteKind, Notes, SourceNote, TextNote, TimestampNote, WorkNote};
+use skein_model::note::{NoteKind, Notes, SourceNote, StringReason, TextNote, TimestampNote, WorkNote};
 use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::source::{SourceColumn, SourceFormat};
@@ -61,16 +61,34 @@ fn is_partition_of(source: &PlanSource, column: &SourceColumn) -> bool {
 /// The notes that are shown, beside the `omissions`.
 pub(super) fn sentences(notes: &Notes, omissions: &Omissions) -> Vec<String> {
     let mut notes = notes.clone();
-    if output::is_verbose() {
-        return notes.sentences_beside(omissions);
+    // Without their columns, these notes are the same for all tables, and are printed once.
+    let mut cures = Vec::new();
+    if notes.kinds().any(drops_zone) {
+        cures.push("UTC timestamps lose their time zone; --file-types --anew keeps it.".to_owned());
     }
-    notes.retain(|kind| !is_routine(kind));
-    // Without its columns, this note is the same for all tables, and is printed once.
-    let drops_zone = |kind: &NoteKind| matches!(kind, NoteKind::Timestamps(TimestampNote::ZoneDropped { .. }));
-    let zone = "UTC timestamps lose their time zone; --file-types keeps them as timestamptz.";
-    let zone = notes.kinds().any(drops_zone).then(|| zone.to_owned());
-    notes.retain(|kind| !drops_zone(kind));
-    notes.sentences_beside(omissions).into_iter().chain(zone).collect()
+    let is_csv = notes.kinds().any(|kind| matches!(kind.unmerged(), NoteKind::Text(TextNote::Csv { .. })));
+    if is_csv && notes.kinds().any(may_spell_null) {
+        cures.push(
+            "text such as NA makes columns strings; if it means null, set null_text (`skein docs csv`) and add --anew."
+                .to_owned(),
+        );
+    }
+    if !output::is_verbose() {
+        notes.retain(|kind| !is_routine(kind) && !drops_zone(kind));
+    }
+    notes.sentences_beside(omissions).into_iter().chain(cures).collect()
+}
+
+pub(super) fn drops_zone(kind: &NoteKind) -> bool {
+    matches!(kind.unmerged(), NoteKind::Timestamps(TimestampNote::ZoneDropped { .. }))
+}
+
+/// Whether a column has a word among its numbers, times or booleans. A form has `9` for each digit.
+fn may_spell_null(kind: &NoteKind) -> bool {
+    matches!(
+        kind.unmerged(),
+        NoteKind::Text(TextNote::StaysString { why: StringReason::StringsAmongOthers { form }, .. }) if !form.contains('9')
+    )
 }
 
 /// Notes that a sound table has too. Any other kind, including a future one, is always shown.

@@ -3,6 +3,7 @@
 mod assessing;
 mod comparing;
 mod copying;
+mod cures;
 mod overlapping;
 mod pipelines;
 mod screens;

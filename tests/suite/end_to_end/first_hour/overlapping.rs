@@ -14,6 +14,14 @@ fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_i
         shell(world.root(), &line).ended_with(code).stdout
     };
     copy("/a.db/first", 0);
+    for source in ["/a.db/first", ""] {
+        let said = copy(&format!("{source} --dry-run"), 0);
+        assert!(said.contains("1 already published") && !said.contains("TARGET_EXISTS"), "{said}");
+    }
+    copy("/a.db/first --dry-run --policy - <<<'filter: id > 0'", 3);
+    let init = format!("skein init --source legacy/warehouse --target '{}' --dir first", world.lake().display());
+    let warned = shell(world.root(), &init).ended_with(0).stderr;
+    assert!(warned.contains("will refuse the copied tables with TARGET_EXISTS: a.first."), "{warned}");
     world.write(&[("a.db/first/dt=2/x", FEW)]);
     let said = copy(" --verify", 0);
     assert!(said.contains("2 tables are published and equal their sources: 9 rows."), "{said}");
@@ -37,6 +45,7 @@ fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_i
 fn a_table_of_the_same_name_from_another_folder_is_not_taken_over() {
     let world = World::with(&[("_old/a.db/t/x", "SELECT 7 AS id"), ("a.db/t/x", FEW)]);
     shell(world.root(), "skein copy legacy/warehouse/_old/a.db/t new").ended_with(0);
+    shell(world.root(), "skein copy legacy/warehouse new --dry-run").ended_with(3);
     let refused = shell(world.root(), "skein copy legacy/warehouse new --anew").ended_with(3).stderr;
     assert!(refused.contains("TARGET_EXISTS"), "{refused}");
     shell(world.root(), "skein compare legacy/warehouse/_old/a.db/t new").ended_with(0);

@@ -1,6 +1,8 @@
 //! `copy`: migrates tables with nothing else set up.
 
 mod earlier;
+mod file_types;
+mod kept_rules;
 mod overlap;
 mod recheck;
 mod result;
@@ -13,20 +15,22 @@ use anyhow::{Result, anyhow, bail};
 use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::connection::is_object;
-use skein_model::ids::{Generation, TableName};
+use skein_model::ids::TableName;
 use skein_model::plan::Planned;
+use skein_model::problem::Code;
 use skein_policy::Policy;
 use skein_protocol::api::{Action, ApplyAnswer, MigrationRow, PlanDiff};
 
-use super::connections::{absolute, lake, legacy, warehouse_below};
+use super::connections::{absolute, is_metastore, lake, legacy, warehouse_below};
 use super::rules::{PolicyArguments, policy_of};
-use super::{OwnNode, advice, anew, on_interrupt, scratch, understood, write};
+use super::{OwnNode, advice, anew, on_interrupt, scratch, understood};
 use crate::args::CopyArgs;
 use crate::client::Client;
 use crate::commands::{plan, wait};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, Tone, note};
+use kept_rules::KeptRules;
 use overlap::{Ledgers, Overlap};
 use recheck::Rechecks;
 use result::{CopiedTable, LISTED, is_published};
@@ -47,7 +51,7 @@ struct CopyJob<'a> {
 
 pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
     let (source, target) = (absolute(&arguments.source)?, absolute(&arguments.target)?);
-    let (document, policy) = policy_of(&PolicyArguments {
+    let (mut document, mut policy) = policy_of(&PolicyArguments {
         command: POLICY,
         source: &arguments.source,
         reading: &arguments.reading,
@@ -58,8 +62,7 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
     reading.include.clone_from(&policy.spec.source.include);
     let state = match &arguments.state {
         Some(state) => PathBuf::from(absolute(&state.to_string_lossy())?),
-        None if is_object(&target) => PathBuf::from(absolute("skein-state")?),
-        None => Path::new(&target).join(".skein"),
+        None => default_state(&target)?,
     };
     for (what, written) in [("target", Path::new(&target)), ("folder for progress", &state)] {
         if written.starts_with(&source) {
@@ -94,7 +97,10 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
     if arguments.dry_run {
         // A node on the real state would go on with what it had begun.
         let folder = scratch()?;
-        return dry_run(&OwnNode::start(folder.path(), &connections)?.client, &arguments.source, &document, format);
+        let published = ledgers.published_from(&source, &connections, &document, &KeptRules::of(&policy)?);
+        let published = published.unwrap_or_else(|error| unchecked(&error));
+        let node = OwnNode::start(folder.path(), &connections)?;
+        return dry_run(&node.client, &arguments.source, &document, &published, format);
     }
     let mut node = OwnNode::start(&folder, &connections)?;
     on_interrupt(if arguments.anew {
@@ -111,6 +117,12 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         paths.add_to(&mut connections["legacy"])?;
         node = OwnNode::start(&folder, &connections)?;
     }
+    // A metastore describes its tables, and an interrupted command is already copying under its own rules.
+    let may_offer = !is_metastore(&source) && !overlap::is_unfinished(&folder);
+    if may_offer && file_types::offer(&node.client, &document, &policy, format)? {
+        document = file_types::set(&document, true)?;
+        policy = skein_policy::parse(&document).map_err(|_| anyhow!("the policy does not allow --file-types"))?;
+    }
     let job = CopyJob { arguments, connections: &connections, document: &document, policy: &policy };
     let rechecks = job.update(&node.client, &folder, published)?;
     let rows = selected(&node.client, &policy)?;
@@ -119,6 +131,22 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
     node.stop()?;
     job.update_overlaps(&ledgers, &source, &mut tables)?;
     result::show(&arguments.source, &tables, &folder, format)
+}
+
+fn default_state(target: &str) -> Result<PathBuf> {
+    Ok(if is_object(target) { PathBuf::from(absolute("skein-state")?) } else { Path::new(target).join(".skein") })
+}
+
+/// The source tables that `copy` has published in `target`, as far as its default folder for progress tells.
+pub(super) fn published_in(target: &str, catalog: Option<&str>) -> BTreeSet<TableName> {
+    let published = default_state(target).and_then(|state| Ledgers { state: &state, target, catalog }.published());
+    published.unwrap_or_else(|error| unchecked(&error))
+}
+
+/// Warns that the records of earlier commands cannot be read, and goes on without them.
+fn unchecked<T: Default>(error: &anyhow::Error) -> T {
+    note!("warning: earlier copies into this target are not checked: {}", output::causes(error));
+    T::default()
 }
 
 impl CopyJob<'_> {
@@ -133,12 +161,12 @@ impl CopyJob<'_> {
             let kept: Vec<_> = selected(client, policy)?.into_iter().filter(is_published).collect();
             earlier::check_reading(client, &kept, connections, document, policy)?;
         }
-        let earlier = copy(client, folder, document, policy)?;
+        let earlier = copy(client, folder, self)?;
         let mut rechecks = recheck::run(client, earlier, arguments.verify)?;
         let gone = anew::gone(client, selected(client, policy)?)?;
         if !gone.is_empty() {
             anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
-            let kept: BTreeSet<_> = copy(client, folder, document, policy)?.iter().map(|row| row.id).collect();
+            let kept: BTreeSet<_> = copy(client, folder, self)?.iter().map(|row| row.id).collect();
             rechecks.retain(|id, _| kept.contains(id));
         }
         Ok(rechecks)
@@ -152,10 +180,8 @@ impl CopyJob<'_> {
                 part.iter_mut().map(|table| (table.row().dataset.clone(), &mut **table)).collect();
             let document = overlap::narrowed(self.document, open.keys())?;
             // The other tables are published by now, so no error may hide their result.
-            let overlaps = ledgers.overlaps(source, self.connections, &document).unwrap_or_else(|error| {
-                note!("warning: earlier copies into this target are not checked: {}", output::causes(&error));
-                Vec::new()
-            });
+            let overlaps =
+                ledgers.overlaps(source, self.connections, &document).unwrap_or_else(|error| unchecked(&error));
             for overlap in overlaps {
                 let shared = overlap.tables.iter().filter_map(|name| open.get(name)).filter(|table| table.is_foreign());
                 let targets = shared.map(|table| (table.row().dataset.clone(), table.row().target.clone())).collect();
@@ -205,9 +231,31 @@ impl CopyJob<'_> {
     }
 }
 
-pub(super) fn dry_run(client: &Client, source: &str, document: &str, format: Format) -> Result<Exit> {
-    let (mut planned, totals, _) = plan::planned(client, document)?;
-    let mut names = Vec::new();
+/// Shows the plans. The targets of the `published` tables are expected to exist.
+pub(super) fn dry_run(
+    client: &Client,
+    source: &str,
+    document: &str,
+    published: &BTreeSet<TableName>,
+    format: Format,
+) -> Result<Exit> {
+    let (mut planned, mut totals, _) = plan::planned(client, document)?;
+    let mut earlier = Vec::new();
+    planned.retain_mut(|one| {
+        if let Planned::Refused(refusal) = &mut one.planned
+            && published.contains(&refusal.dataset)
+        {
+            refusal.problems.retain(|problem| problem.code != Code::TargetExists);
+            if refusal.problems.is_empty() {
+                earlier.push(refusal.dataset.clone());
+                totals.refused -= 1;
+                totals.settled += 1;
+                return false;
+            }
+        }
+        true
+    });
+    let mut names = earlier.clone();
     for one in &mut planned {
         match &mut one.planned {
             Planned::Ready(plan) => names.push(plan.source.dataset.clone()),
@@ -218,17 +266,22 @@ pub(super) fn dry_run(client: &Client, source: &str, document: &str, format: For
         }
     }
     // As a tree of JSON values, a plan takes several times its own memory.
-    if format == Format::Table || !output::document(format, &json!({ "datasets": planned, "totals": totals }))? {
+    if format == Format::Table
+        || !output::document(format, &json!({ "datasets": planned, "totals": totals, "published": earlier }))?
+    {
         let plans = || planned.iter().filter_map(result::plan_of);
         let tone = if totals.refused == 0 { Tone::Good } else { Tone::Bad };
         output::verdict(tone, &format!("Dry run: {}", plan::summary(&totals).trim()))?;
         output::say(&understood::tables(source, names.iter()))?;
+        let unchecked = "published earlier, and not checked in a dry run; a copy syncs and verifies published tables.";
+        output::print(&understood::notes(earlier.iter().map(|table| (table, vec![unchecked.to_owned()]))))?;
         let sources: Vec<_> = plans().take(LISTED).map(|plan| &plan.source).collect();
         if planned.len() == 1 || output::is_verbose() {
             output::print(&understood::sources(&sources))?;
         }
         output::print(&understood::layout_warning(&sources))?;
         output::print(&match planned.as_slice() {
+            [] => String::new(),
             [one] => format!("\n{}", plan::whole(one)),
             all => {
                 let notes = plans().map(|plan| (&plan.source.dataset, PlanDiff::further_notes(plan)));
@@ -261,11 +314,13 @@ fn discard_stopped_rounds(client: &Client, policy: &Policy) -> Result<()> {
 }
 
 /// Copies the tables that are not published yet, and returns the others.
-fn copy(client: &Client, folder: &Path, document: &str, policy: &Policy) -> Result<Vec<MigrationRow>> {
+fn copy(client: &Client, folder: &Path, job: CopyJob<'_>) -> Result<Vec<MigrationRow>> {
+    let CopyJob { connections, document, policy, .. } = job;
     let before = selected(client, policy)?;
-    let rules = check_rules(folder, policy, &before)?;
+    let rules = KeptRules::of(policy)?;
+    rules.check(folder, &before, connections, document)?;
     let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein copy")], document, None)?;
-    write(&rules_file(folder, applied.generation), &rules)?;
+    rules.record(folder, applied.generation)?;
     overlap::mark_unfinished(folder)?;
     let done: u64 =
         before.iter().filter(|row| row.phase != Phase::RolledBack).map(|row| u64::from(row.batches_done)).sum();
@@ -281,30 +336,4 @@ fn copy(client: &Client, folder: &Path, document: &str, policy: &Policy) -> Resu
     wait::until(client, POLICY, wait::at_rest)?;
     overlap::mark_finished(folder)?;
     Ok(before.into_iter().filter(is_published).collect())
-}
-
-/// A published table keeps the rules that it was made with, so other rules would be passed over in silence.
-fn check_rules(folder: &Path, policy: &Policy, before: &[MigrationRow]) -> Result<String> {
-    let mut rules = serde_json::to_value(&policy.spec)?;
-    (rules["source"], rules["run"]) = (Value::Null, Value::Null);
-    if policy.spec.source.read.iter().any(|rule| rule.file_types == Some(true)) {
-        rules["fileTypes"] = Value::Bool(true);
-    }
-    let rules = rules.to_string();
-    let generations: BTreeMap<_, _> =
-        before.iter().filter(|row| is_published(row)).map(|row| (row.generation, row)).collect();
-    for (generation, row) in generations {
-        // A command that is killed just after it has applied the policy leaves no file.
-        if std::fs::read_to_string(rules_file(folder, generation)).is_ok_and(|earlier| earlier != rules) {
-            bail!(
-                "{} was published with other rules\nnext: pass the same --policy and --file-types as then, or add --anew to copy it from the beginning",
-                row.target
-            );
-        }
-    }
-    Ok(rules)
-}
-
-fn rules_file(folder: &Path, generation: Generation) -> PathBuf {
-    folder.join(format!("rules-{generation}.json"))
 }

@@ -2,7 +2,7 @@
 //!
 //! Each SOURCE has its own ledger. A table stays in the ledger that published it, because its index and evidence are there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -12,6 +12,7 @@ use skein_model::ids::TableName;
 use skein_model::plan::Planned;
 
 use super::earlier;
+use super::kept_rules::KeptRules;
 use super::table_paths::TablePaths;
 use crate::local::{plan_afresh, write};
 
@@ -42,7 +43,10 @@ impl Ledgers<'_> {
 
     /// The earlier commands that share tables of the policy `document` with the command for `source`.
     pub(super) fn overlaps(&self, source: &str, connections: &Value, document: &str) -> Result<Vec<Overlap>> {
-        let others = self.sources_around(source)?;
+        let mut others = self.sources()?;
+        others.retain(|other| {
+            other != source && (Path::new(source).starts_with(other) || Path::new(other).starts_with(source))
+        });
         if others.is_empty() {
             return Ok(Vec::new());
         }
@@ -59,7 +63,7 @@ impl Ledgers<'_> {
         for other in others {
             let folder = self.folder_of(&other);
             let paths = TablePaths::load(&folder, &connections["legacy"])?;
-            let is_unfinished = folder.join(UNFINISHED).exists();
+            let is_unfinished = is_unfinished(&folder);
             let shared = locations.iter().filter(|(table, location)| match paths.get(table) {
                 Some(path) => path == *location,
                 // A command records its paths when it ends.
@@ -73,21 +77,58 @@ impl Ledgers<'_> {
         Ok(overlaps)
     }
 
-    /// The sources of earlier commands that are above or below `source`.
-    fn sources_around(&self, source: &str) -> Result<Vec<String>> {
+    /// The tables that earlier commands with these `rules` have published from the files of `source`.
+    pub(super) fn published_from(
+        &self,
+        source: &str,
+        connections: &Value,
+        document: &str,
+        rules: &KeptRules,
+    ) -> Result<BTreeSet<TableName>> {
+        let mut tables = BTreeSet::new();
+        let own = self.folder_of(source);
+        if own.exists() && rules.were_used_in(&own)? {
+            tables.extend(TablePaths::load(&own, &connections["legacy"])?.into_tables());
+        }
+        for overlap in self.overlaps(source, connections, document)? {
+            if !overlap.is_unfinished && rules.were_used_in(&overlap.folder)? {
+                tables.extend(overlap.tables);
+            }
+        }
+        Ok(tables)
+    }
+
+    /// The tables that earlier commands have published from any folder.
+    pub(super) fn published(&self) -> Result<BTreeSet<TableName>> {
+        let mut tables = BTreeSet::new();
+        for source in self.sources()? {
+            let folder = self.folder_of(&source);
+            tables.extend(TablePaths::load(&folder, &earlier::connection_in(&folder)?)?.into_tables());
+        }
+        Ok(tables)
+    }
+
+    /// The folders that earlier commands have copied from.
+    fn sources(&self) -> Result<Vec<String>> {
         let mut sources = Vec::new();
+        if !self.state.exists() {
+            return Ok(sources);
+        }
         for entry in self.state.read_dir().with_context(|| format!("{} cannot be listed", self.state.display()))? {
             let folder = entry?.path();
             let connection = earlier::connection_in(&folder)?;
             let Some(other) = connection["warehouse"].as_str() else { continue };
-            let is_nested = Path::new(source).starts_with(other) || Path::new(other).starts_with(source);
-            if is_nested && other != source && folder == self.folder_of(other) {
+            if folder == self.folder_of(other) {
                 sources.push(other.to_owned());
             }
         }
         sources.sort();
         Ok(sources)
     }
+}
+
+pub(super) fn is_unfinished(folder: &Path) -> bool {
+    folder.join(UNFINISHED).exists()
 }
 
 pub(super) fn mark_unfinished(folder: &Path) -> Result<()> {

@@ -38,6 +38,10 @@ impl TablePaths {
         self.paths.contains_key(table)
     }
 
+    pub(super) fn into_tables(self) -> impl Iterator<Item = TableName> {
+        self.paths.into_keys()
+    }
+
     pub(super) fn get(&self, table: &TableName) -> Option<&String> {
         self.paths.get(table)
     }

@@ -1,0 +1,105 @@
+//! Records the rules of each `copy`. A published table keeps its rules, so a later command with other ones is refused.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use serde_json::Value;
+use skein_model::ids::Generation;
+use skein_policy::Policy;
+use skein_protocol::api::MigrationRow;
+
+use super::file_types;
+use super::result::is_published;
+use crate::local::{advice, write};
+use crate::output;
+
+const FILE_PREFIX: &str = "rules-";
+
+/// The parts of a policy that decide a table's rows and types.
+pub(super) struct KeptRules {
+    spec: Value,
+    has_file_types: bool,
+}
+
+impl KeptRules {
+    pub(super) fn of(policy: &Policy) -> Result<Self> {
+        let mut spec = serde_json::to_value(&policy.spec)?;
+        spec["source"] = Value::Null;
+        spec["run"] = Value::Null;
+        Ok(Self { spec, has_file_types: policy.spec.source.read.iter().any(|rule| rule.file_types == Some(true)) })
+    }
+
+    pub(super) fn record(&self, folder: &Path, generation: Generation) -> Result<()> {
+        write(&file(folder, generation), &self.text(self.has_file_types))
+    }
+
+    /// Refuses unless these rules, which are those of `document`, give the published ones among `rows` their present rows and types.
+    pub(super) fn check(
+        &self,
+        folder: &Path,
+        rows: &[MigrationRow],
+        connections: &Value,
+        document: &str,
+    ) -> Result<()> {
+        let mut generations: BTreeMap<Generation, Vec<&MigrationRow>> = BTreeMap::new();
+        for row in rows.iter().filter(|row| is_published(row)) {
+            generations.entry(row.generation).or_default().push(row);
+        }
+        let mut with_other_flag = Vec::new();
+        for (generation, rows) in generations {
+            // A command that is killed just after it has applied the policy leaves no file.
+            let Ok(earlier) = std::fs::read_to_string(file(folder, generation)) else { continue };
+            if earlier == self.text(!self.has_file_types) {
+                with_other_flag.extend(rows);
+            } else if earlier != self.text(self.has_file_types) {
+                bail!(
+                    "{} was published with other rules\nnext: pass the same --policy and --file-types as then, or add --anew to copy it from the beginning",
+                    rows[0].target
+                );
+            }
+        }
+        if with_other_flag.is_empty() {
+            return Ok(());
+        }
+        let unaffected = file_types::unaffected(connections, document)?;
+        with_other_flag.retain(|row| !unaffected.contains(&row.dataset));
+        if with_other_flag.is_empty() {
+            return Ok(());
+        }
+        let names: Vec<String> = with_other_flag.iter().map(|row| row.target.to_string()).collect();
+        let (then, cure) = if self.has_file_types { ("without", "leave out") } else { ("with", "add") };
+        bail!(
+            "an earlier copy published {} {then} --file-types, so the types may differ now\nnext: {cure} --file-types, or {}",
+            output::some_of(&names),
+            advice::ANEW
+        )
+    }
+
+    /// Whether a command that kept its progress in `folder` had these rules, with or without `--file-types`.
+    pub(super) fn were_used_in(&self, folder: &Path) -> Result<bool> {
+        let unreadable = || format!("{} cannot be read", folder.display());
+        let texts = [self.text(false), self.text(true)];
+        for entry in folder.read_dir().with_context(unreadable)? {
+            let entry = entry.with_context(unreadable)?;
+            if entry.file_name().to_string_lossy().starts_with(FILE_PREFIX)
+                && texts.contains(&std::fs::read_to_string(entry.path()).with_context(unreadable)?)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn text(&self, has_file_types: bool) -> String {
+        let mut rules = self.spec.clone();
+        if has_file_types {
+            rules["fileTypes"] = Value::Bool(true);
+        }
+        rules.to_string()
+    }
+}
+
+fn file(folder: &Path, generation: Generation) -> PathBuf {
+    folder.join(format!("{FILE_PREFIX}{generation}.json"))
+}
