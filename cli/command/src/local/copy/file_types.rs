@@ -9,6 +9,7 @@ use skein_model::ids::TableName;
 use skein_model::plan::{Plan, PlanSource};
 use skein_policy::Policy;
 use skein_protocol::api::PlanLine;
+use skein_terminal::Stream;
 
 use super::result::plan_of;
 use crate::client::Client;
@@ -27,7 +28,7 @@ pub(super) fn offer(client: &Client, document: &str, policy: &Policy, format: Fo
     if tables.is_empty() {
         return Ok(false);
     }
-    if format != Format::Table || !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+    if format != Format::Table || !std::io::stdin().is_terminal() || !Stream::Err.is_terminal() {
         // Some tables may be published by the time this is read.
         note!("note: UTC timestamps will lose their time zone; --file-types --anew keeps it.");
         return Ok(false);
