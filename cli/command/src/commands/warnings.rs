@@ -10,12 +10,8 @@ use crate::output;
 /// Published tables with the same change whose warnings are shown, unless the output is verbose.
 const SHOWN_ALIKE: usize = 3;
 
-/// A warning with Spark statements is not wrapped, because a break within one of their strings would spoil them for pasting.
 fn line(warning: &str) -> String {
-    if !warning.contains("CALL system.") {
-        return output::hanging("warning: ", warning);
-    }
-    format!("warning: {}\n", output::one_line(warning))
+    output::hanging("warning: ", warning)
 }
 
 /// The warnings of a policy, then those of its published tables with the rules that differ.

@@ -27,15 +27,17 @@ pub(super) fn columns(text: &str) -> usize {
     first + parts.map(|part| plain(part.split_once('m').map_or(part, |(_, rest)| rest))).sum::<usize>()
 }
 
-/// The words of a text. What stands between backticks is a command or a name, and one word if it fits into `room`.
+/// The words of a text. A command in backticks or a SQL string is one word if it fits into `room`, so that it can be pasted.
 pub(super) fn words(text: &str, room: usize) -> Vec<&str> {
     let mut words = Vec::new();
     let mut rest = text.trim_start();
     while !rest.is_empty() {
         let space = |from: usize| rest[from..].find(' ').map_or(rest.len(), |at| from + at);
         let mut end = space(0);
-        if rest[..end].matches('`').count() % 2 == 1
-            && let Some(closing) = rest[end..].find('`')
+        // Within a word, a single quote is an apostrophe.
+        let quote = if rest.starts_with('\'') { '\'' } else { '`' };
+        if rest[..end].matches(quote).count() % 2 == 1
+            && let Some(closing) = rest[end..].find(quote)
             && columns(&rest[..space(end + closing)]) <= room
         {
             end = space(end + closing);
@@ -128,6 +130,7 @@ mod tests {
     fn names_and_commands_are_never_broken() {
         assert_eq!(fitted_within("at /a/very/long/path now", 10), "at\n  /a/very/long/path\n  now");
         assert_eq!(fitted_within("then run `skein a b`, ok", 16), "then run\n  `skein a b`,\n  ok");
+        assert_eq!(fitted_within("it's at '01-01 00:00', ok", 16), "it's at\n  '01-01 00:00',\n  ok");
         assert_eq!(fitted_within("an open ` quote goes on", 12), "an open `\n  quote goes\n  on");
     }
 
