@@ -55,9 +55,7 @@ fn the_first_page_says_why_migrations_are_paused_and_only_of_those_that_one_sees
         browser.act("pause", "a").await;
         browser.act("pause", "b").await;
         let page = browser.page("/console").await;
-        for part in
-            ["2 tables are paused", "phase=paused&amp;policy=p&amp;code=BY_REQUEST", "a person asked for it"]
-        {
+        for part in ["2 tables are paused", "phase=paused&amp;policy=p&amp;code=BY_REQUEST", "a person asked for it"] {
             assert!(page.contains(part), "{part}: {page}");
         }
         let stranger = Browser::signed_in(&site, &token(&site, "s", &["viewer"], Some("others")).await).await;
