@@ -73,7 +73,7 @@ impl PoolScenario for Scenario {
 fn work_over_the_wished_time_gives_the_nodes_and_each_limit_names_itself() {
     let mut fleet = Scenario::with_pool();
     fleet.hours_of_work("a", 41, |_| {});
-    assert_eq!(fleet.reason(&settings()), "14 nodes: 41 h of work, 3 h wished");
+    assert_eq!(fleet.reason(&settings()), "14 nodes: 1 day 17 h of work, 3 h wished");
     let budget = Settings { node_hour_cost: Some(500), max_hour_cost: Some(2000), ..settings() };
     for (settings, nodes, limit) in [
         (Settings { connections: [("lake".into(), 12)].into(), ..settings() }, 12, "lake allows 12 batches"),
@@ -81,7 +81,7 @@ fn work_over_the_wished_time_gives_the_nodes_and_each_limit_names_itself() {
         (Settings { min_nodes: 20, ..settings() }, 20, "minNodes is 20"),
         (budget, 4, "maxCostPerHour allows 4, the work costs about 20.50"),
     ] {
-        assert_eq!(fleet.reason(&settings), format!("{nodes} nodes: 41 h of work, 3 h wished, {limit}"));
+        assert_eq!(fleet.reason(&settings), format!("{nodes} nodes: 1 day 17 h of work, 3 h wished, {limit}"));
     }
 }
 
