@@ -9,6 +9,21 @@ import { until } from './site/until.js';
 const WORK = 40;
 
 export function failover(site) {
+  test('a live page repeats a refresh that has failed', async () => {
+    const adam = await Person.signedIn(site, 'adam');
+    // Without its stream, nothing else refreshes the page.
+    await adam.page.route(/\/console\/events/, (route) => route.abort());
+    await Promise.all([adam.page.waitForRequest(/\/console\/events/), adam.page.reload()]);
+    const address = adam.page.url();
+    const failures = [(route) => route.abort(), (route) => route.fulfill({ status: 503, body: '' })];
+    await adam.page.route(address, (route) => (failures.length > 0 ? failures.shift()(route) : route.continue()));
+    const refreshed = adam.page.waitForResponse((response) => response.url() === address && response.ok());
+    await adam.page.locator('#stream').dispatchEvent('changed');
+    await refreshed;
+    assert.equal(failures.length, 0);
+    await adam.leave();
+  });
+
   test('when its node is killed, a browser goes on at another one, signed in, with every event', async () => {
     const [first, dying, third] = site.nodes;
     // Work that the store holds could take every slot of the node that inherits it.

@@ -59,7 +59,7 @@ pub(super) fn live(visitor: &Visitor, about: About<'_>, content: Markup) -> Mark
         p.connection role="status" data-connection="open" data-lost="Connection lost: this page may be out of date. Reconnecting."
             data-back="Connected again." {}
         div #stream hidden hx-swap="none" "hx-sse:connect"={ "/console/events?after=" (visitor.seen) (about) } {}
-        div #live hx-get="" hx-trigger="changed from:#stream" hx-select="#live" hx-swap="outerMorph" "hx-status:4xx"="swap:none"
+        div #live hx-get="" hx-trigger="changed from:#stream, retry" hx-select="#live" hx-swap="outerMorph" "hx-status:4xx"="swap:none"
             "hx-status:5xx"="swap:none" { (content) }
     }
 }

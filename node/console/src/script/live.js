@@ -5,7 +5,9 @@
   const SILENCE = 45000;
   // Long enough to be read.
   const NEWS = 10000;
+  const RETRY = 3000;
   let timer;
+  let retryTimer;
 
   function say(lost) {
     for (const notice of document.querySelectorAll("[data-connection]")) {
@@ -30,6 +32,14 @@
     // A hidden page is not connected; it connects again when it is looked at.
     clearTimeout(timer);
     if (!document.hidden) timer = setTimeout(() => say(true), SILENCE);
+  });
+
+  // The stream announces each change once, so a failed refresh would leave the page out of date.
+  document.addEventListener("htmx:finally:request", ({ detail: { ctx } }) => {
+    if (ctx.sourceElement.id !== "live") return;
+    clearTimeout(retryTimer);
+    const hasFailed = ctx.text === undefined || ctx.response.status >= 500;
+    if (hasFailed) retryTimer = setTimeout(() => htmx.trigger(ctx.sourceElement, "retry"), RETRY);
   });
 
   htmx.registerExtension("live", {
