@@ -7,7 +7,7 @@ use skein_model::ids::NodeId;
 use skein_node_cluster::fabric::{CallError, Fabric};
 use skein_wire::Kind;
 
-use crate::site::{DEADLINE, LOOPBACK, Site, question};
+use crate::site::{DEADLINE, LOOPBACK, Site, off_thread, question};
 
 /// For calls that shall not be answered.
 const SHORT: Duration = Duration::from_millis(300);
@@ -44,9 +44,10 @@ async fn long_frames_travel_both_ways() {
     let site = Site::new(4);
     let (one, two) = (site.node(1).await, site.node(2).await);
     for blob in [vec![7_u8; 40 << 20], (0..6_000_000_u32).flat_map(u32::to_le_bytes).collect()] {
-        let frame = skein_wire::encode(Kind::BlobPut, &blob).unwrap();
+        let sent = blob.clone();
+        let frame = off_thread(move || skein_wire::encode(Kind::BlobPut, &sent).unwrap()).await;
         let answer = one.fabric.call(two.at(), Some(two.id), frame, DEADLINE).await.unwrap();
-        assert!(skein_wire::decode::<Vec<u8>>(Kind::Answer, &answer).unwrap() == blob);
+        assert!(off_thread(move || skein_wire::decode::<Vec<u8>>(Kind::Answer, &answer).unwrap()).await == blob);
     }
     assert_eq!(two.fabric.held().frames_kib, 0, "nothing is held when all is answered");
 }

@@ -148,6 +148,12 @@ impl Numbers {
     }
 }
 
+/// Encoding a long frame takes seconds in unoptimised code. All nodes of a test share one thread, which must go on sending keep-alives.
+#[expect(clippy::disallowed_methods, reason = "these tests use real sockets and real time")]
+pub(crate) async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    tokio::task::spawn_blocking(work).await.unwrap()
+}
+
 #[async_trait]
 impl Answering for Numbers {
     async fn answer(&self, from: Peer, frame: Vec<u8>) -> Result<Vec<u8>, Problem> {
@@ -160,7 +166,8 @@ impl Answering for Numbers {
                 number => Ok(skein_wire::encode(Kind::Answer, &(number + 1)).unwrap()),
             },
             Kind::BlobPut => {
-                Ok(skein_wire::encode(Kind::Answer, &skein_wire::decode::<Vec<u8>>(kind, &frame).unwrap()).unwrap())
+                let blob = off_thread(move || skein_wire::decode::<Vec<u8>>(kind, &frame).unwrap()).await;
+                Ok(off_thread(move || skein_wire::encode(Kind::Answer, &blob).unwrap()).await)
             }
             Kind::Join => self.join(&frame),
             other => panic!("nobody asks for {other:?}"),
