@@ -34,7 +34,7 @@ pub(crate) struct Options<'a> {
 
 pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, format: Format) -> Result<Exit> {
     let why_skipped = |row: &MigrationRow| {
-        (row.phase != Phase::Approval).then(|| format!("no plan waits for an approval ({})", row.phase.label()))
+        (row.phase != Phase::Approval).then(|| format!("no plan waits for an approval (phase {})", row.phase))
     };
     let none = "no plan waits for approval there\nnext: `skein approvals --all` lists those that do";
     let mut selection = Selection::read(client, choice, why_skipped)?;
