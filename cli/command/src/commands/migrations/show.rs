@@ -132,6 +132,10 @@ fn text(detail: &MigrationDetail) -> String {
             line("probation", &format!("until {}", output::time(handover.probation_until)));
         }
     }
+    // Scripts find the table's metadata file by this key.
+    if let Some(location) = &detail.metadata_location {
+        line("visible", location);
+    }
     if let Some(until) = detail.empty_until {
         line("readers", &shown::empty_until(until));
     }
@@ -163,7 +167,6 @@ fn details(detail: &MigrationDetail, names: &Names) -> String {
         line("rounds", &format!("{}{open}", output::number(follow.rounds)));
         follow.scanned_at.iter().for_each(|at| line("listed", &format!("all partitions at {}", output::time(*at))));
     }
-    detail.metadata_location.iter().for_each(|location| line("metadata", location));
     let columns = [
         "BATCH",
         "STATE",
