@@ -1,4 +1,4 @@
-//! What a command prints at 80 columns, in a form that `expect_test::expect!` can hold. `UPDATE_EXPECT=1` rewrites the snapshots.
+//! A command's output at 80 columns, in a form that `expect_test::expect!` can hold. `UPDATE_EXPECT=1` rewrites the snapshots.
 
 use std::path::Path;
 

@@ -24,7 +24,7 @@ pub enum TransformError {
         value: String,
         /// The target's type.
         to: ArrowType,
-        /// What would be lost, or Arrow's error if no single value is at fault.
+        /// The loss that the cast would cause, or Arrow's error if no single value is at fault.
         why: Option<String>,
         /// The row, where it is known.
         row: Option<usize>,

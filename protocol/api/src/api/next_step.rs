@@ -59,7 +59,7 @@ pub struct NextStep {
     pub label: String,
     /// Its reason, in sentences. Commands are in backticks.
     pub summary: String,
-    /// What will happen to the tables. Null if the step changes nothing.
+    /// The step's effect on the tables. Null if the step changes nothing.
     pub confirmation: Option<String>,
     /// The arguments of its `skein` command.
     pub command: Vec<String>,

@@ -136,7 +136,7 @@ pub struct LakeTotal {
     pub unknown: u64,
     /// The tables that are cut over. `rows` lacks what their writers have done since.
     pub cut_over: u64,
-    /// What `rows` leaves out, in words.
+    /// A sentence on the tables and writes that `rows` leaves out.
     pub note: Option<String>,
 }
 

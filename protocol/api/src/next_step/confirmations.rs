@@ -15,7 +15,7 @@ pub(super) fn subject(tables: &[&Migration]) -> String {
     }
 }
 
-/// What a step of this kind will do to these tables. `None` if it changes nothing, or is a cut-over of several policies.
+/// The effect of a step of this kind on these tables. `None` if it changes nothing, or is a cut-over of several policies.
 #[must_use]
 pub fn confirmation(state: &State, kind: NextKind, tables: &[&Migration]) -> Option<String> {
     if tables.is_empty() {

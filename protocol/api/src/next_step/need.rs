@@ -17,7 +17,7 @@ use skein_policy::{CutoverRules, ReadinessKey};
 
 use crate::stage::{PolicyScans, is_in_step};
 
-/// What a table needs, the most urgent first.
+/// The needs that a table can have, the most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Need {
     LateCopy,

@@ -3,7 +3,7 @@
 //! In: the state, a period, whose policies. Out: [`Summary`], without the parts that need documents (`proofs`). A migration
 //! counts where it stood at the end of the period, if it came there within it or was still under way; so a report on a month
 //! that is over says the same later, except for the rows that its tables hold now.
-//! What a later run has taken the place of (rows, problems) is not known any more, and left out.
+//! Rows and problems that a later run has replaced are no longer known, and are left out.
 
 use std::collections::BTreeMap;
 

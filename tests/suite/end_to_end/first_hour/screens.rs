@@ -1,4 +1,4 @@
-//! What a new user sees first, at 80 columns.
+//! A new user's first screens, at 80 columns.
 
 use expect_test::expect;
 use skein_tests::{Cli, python};

@@ -1,4 +1,4 @@
-//! What the author and the approver of a policy see: plans as diffs, and the changes since the last approval.
+//! The output for the author and the approver of a policy: plans as diffs, and the changes since the last approval.
 
 use expect_test::expect;
 use serde_json::json;

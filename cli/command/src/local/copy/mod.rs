@@ -40,7 +40,7 @@ const POLICY: &str = "copy";
 /// A policy that names so many tables stays within the size limit of documents.
 const TABLES_PER_POLICY: usize = 400;
 
-/// What a command copies, whichever ledger records it.
+/// The arguments and policy of one copy, whichever ledger records it.
 #[derive(Clone, Copy)]
 struct CopyJob<'a> {
     arguments: &'a CopyArgs,

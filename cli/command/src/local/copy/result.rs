@@ -212,7 +212,7 @@ fn listing(done: &[&CopiedTable]) -> String {
     listing.render() + &understood::rest(done.len(), listed)
 }
 
-/// What has changed in tables that were published earlier, and what all tables lack of their sources.
+/// The changes to tables that were published earlier, and the omissions of all tables.
 fn remarks(tables: &[CopiedTable]) -> String {
     let earlier = || tables.iter().filter_map(|table| Some((table.recheck.as_ref()?, &table.report)));
     let mut text = String::new();

@@ -66,7 +66,7 @@ pub async fn annotate(api: &Api, waiting: &mut ApprovalRow) {
     }
 }
 
-/// What a plan changes since the last approval. For a round, `approved` is the table's first plan, and later approvals are found in
+/// A plan's changes since the last approval. For a round, `approved` is the table's first plan, and later approvals are found in
 /// the table's index.
 pub async fn since_approval(core: &Core, approved: Hash256, plan: Hash256) -> Result<PlanDifference, DocumentError> {
     let before: Plan = core.document("the earlier plan", approved).await?;

@@ -1,4 +1,4 @@
-//! What will be done: the plan as a diff with its details on request, and what changed since the plan that was approved last.
+//! The plan as a diff with its details on request, and its changes since the plan that was approved last.
 
 use std::sync::Arc;
 
@@ -99,7 +99,7 @@ pub(crate) fn whole(plan: &Plan, sample: Markup) -> Markup {
     }
 }
 
-/// What changed since the last approval.
+/// The changes since the last approval.
 pub(crate) fn changes(difference: &PlanDifference) -> Markup {
     let PlanDifference { size_before, size_after, script, partitions, .. } = difference;
     let new_notes: Vec<_> =

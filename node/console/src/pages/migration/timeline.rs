@@ -38,7 +38,7 @@ pub(super) fn timeline(detail: &MigrationDetail, names: &NodeNames, now: u64) ->
     }
 }
 
-/// What a run achieved. A first copy stays the present run until a round begins, so its last entry may be about something else.
+/// The result of a run. A first copy stays the present run until a round begins, so its last entry may be about something else.
 fn ending(run: Run, spans: &[Span], history: &[HistoryItem]) -> String {
     let phase = spans.last().map(|last| last.phase);
     let mut items = history.iter().filter(|item| item.run == run);

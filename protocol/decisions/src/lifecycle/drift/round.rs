@@ -7,7 +7,7 @@ use skein_planner::script;
 
 use crate::lifecycle::{TableIndex, rules};
 
-/// What `round` changes in a table that was published with the plan `first`. `index` is present if the table has had rounds.
+/// The changes that `round` makes to a table that was published with the plan `first`. `index` is present if the table has had rounds.
 #[must_use]
 pub fn round_difference(first: &Plan, index: Option<&TableIndex>, round: &Plan) -> PlanDifference {
     let before = comparable(index.map_or(first, |index| &index.rules));

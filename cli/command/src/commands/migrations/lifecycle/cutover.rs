@@ -339,7 +339,7 @@ fn text(cutover: &CutoverView, with_steps: bool) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).map(|part| format!("\n{part}")).collect()
 }
 
-/// What should hold before a cut-over, the most pressing first. Items that are met need `--verbose`.
+/// The readiness items of a cut-over, the most pressing first. Items that are met need `--verbose`.
 pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
     let mut shown =
         Vec::from_iter(items.iter().filter(|item| item.state != ReadinessState::Met || output::is_verbose()));
