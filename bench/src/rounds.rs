@@ -75,6 +75,7 @@ impl Ledger {
             notes: 0,
             rules,
             is_change: Default::default(),
+            is_inference: false,
             spark: None,
             without_rounds: Default::default(),
         };

@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use skein_model::pages::Granularity;
 use skein_model::problem::ProblemKind;
 use skein_node::{Node, NodeHandle, founding};
 use skein_node_cluster::env::Env;
@@ -116,6 +117,7 @@ impl Machine {
                 agent,
                 data_catalogs,
                 packs_files: seed >= crate::plan::lives::FIRST_SEED && seed % 2 == 1,
+                granularity: if seed % 4 < 2 { Granularity::TINY } else { Granularity::NORMAL },
                 ..Config::for_tests()
             },
             net,

@@ -116,6 +116,7 @@ pub(crate) fn of_entry(entry: &Entry, answer: &Answer) -> Vec<&'static str> {
         }
         (Entry::Replanned { .. }, Answer::Applied) => marks.push("planned again"),
         (Entry::TablesFound { .. }, Answer::PolicyApplied { .. }) => marks.push("new table found"),
+        (Entry::ChecksPlanned(..), Answer::Applied) => marks.push("check batches planned"),
         (Entry::BatchReturned { .. }, Answer::Applied) => marks.push("batch returned"),
         (Entry::Approved { .. }, _) if applied => marks.push("plan approved"),
         (Entry::Committed { .. }, Answer::Applied) => marks.push("migration committed"),

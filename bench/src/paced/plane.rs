@@ -13,12 +13,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CollectRequest, Collected, CommitRequest,
-    Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest,
-    ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
-    SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedFile, StagedKind, StagedRound,
-    StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
-    WitnessRequest,
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CollectRequest,
+    Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable,
+    ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest,
+    Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedFile,
+    StagedKind, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
+    TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::evidence::RuleCheck;
 use skein_model::hash::Hash256;
@@ -32,7 +32,7 @@ use skein_model::plan::change::{ExistingRequest, ExistingTable};
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::plan::{Plan, PlanTarget, SqlCheck};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{DescribedBy, Documentation, SourceColumn, SourceFile, SourceFormat};
+use skein_model::source::{DescribedBy, Documentation, SourceColumn, SourceFiles, SourceFormat};
 use skein_model::types::DataType;
 use skein_model::witness::Answer;
 
@@ -162,6 +162,7 @@ impl Parts {
                 occupied_by,
             },
             absent_columns: Default::default(),
+            deferred: None,
             inputs: Default::default(),
             view: None,
             adoption: Default::default(),
@@ -325,12 +326,13 @@ impl SourceReader for PacedPlane {
         unsupported("views")
     }
 
-    async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+    async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {
         self.0.dataset(&plan.source.dataset).map(Dataset::files)
     }
 
-    async fn list_partitions(&self, _: ListRequest) -> Result<SourceListing, Failure> {
-        unsupported("list_partitions")
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
+        let files = self.0.dataset(&request.dataset)?.files();
+        Ok(SourceListing { files, ..SourceListing::default() })
     }
 
     async fn witness(&self, _: WitnessRequest) -> Result<Answer, Failure> {
@@ -385,6 +387,11 @@ impl BatchRunner for PacedPlane {
         self.0.shared.trace(of_batch("begin_batch", &request));
         tokio::time::sleep(takes).await;
         self.call(of_batch("run_batch", &request), move |parts| parts.finish_batch(&request, &read)).await
+    }
+
+    /// Its files have a few rows each, so it leaves them to `read_staged`.
+    async fn run_check(&self, _: BatchRequest, _: CheckTask) -> Result<CheckResult, Failure> {
+        Ok(CheckResult::Read(FileReadings::new()))
     }
 
     async fn try_plan(&self, _: Arc<Plan>, _: Trial, _: u64) -> Result<TrialResult, Failure> {
@@ -472,8 +479,18 @@ impl TargetCatalog for PacedPlane {
         unsupported("target_state")
     }
 
-    async fn target_head(&self, _: ConnectionName, _: TableName) -> Result<Option<TargetHead>, Failure> {
-        unsupported("target_head")
+    async fn target_head(&self, _: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        // Every poll asks this, so it is not traced.
+        let Some(metadata_location) = self.0.points_at(&name)? else { return Ok(None) };
+        Ok(Some(TargetHead {
+            uuid: self.0.metadata(&metadata_location)?.0.uuid,
+            metadata_location,
+            version: Default::default(),
+            sequence: 1,
+            last_field_id: 1,
+            marker: None,
+            ownership: Default::default(),
+        }))
     }
 
     async fn existing_table(&self, _: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {

@@ -12,7 +12,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 use skein_model::ids::TableName;
-use skein_model::source::SourceFile;
+use skein_model::source::{SourceFile, SourceFiles};
 
 use crate::rows::Row;
 
@@ -138,7 +138,7 @@ impl Warehouse {
 
 impl Dataset {
     /// Its files as an inspection finds them.
-    pub(crate) fn files(&self) -> Vec<SourceFile> {
+    pub(crate) fn files(&self) -> SourceFiles {
         let rows = u64::from(self.rows);
         let file = |number: u32| SourceFile {
             path: format!("part-{number:05}"),
@@ -149,6 +149,7 @@ impl Dataset {
             rows: Some(rows),
             row_groups: vec![rows],
             deleted: None,
+            borders: Vec::new(),
         };
         (0..self.batches).map(file).collect()
     }

@@ -19,6 +19,8 @@ pub(super) const MISSING_EVENTS: &str = "it has plain rows where the events of a
 /// What one file tells.
 #[derive(Debug, Clone)]
 pub struct Tail {
+    /// The number of files that it stands for. The others are [like](Tail::is_like) this one.
+    pub files: usize,
     /// Rows of the file.
     pub rows: u64,
     /// Rows of each part that can be read by itself; empty where the format has none.
@@ -46,6 +48,7 @@ impl Tail {
     pub fn of_groups(row_groups: Vec<u64>, schema: Arc<FileSchema>, calendar: WriterCalendar) -> Self {
         let rows = row_groups.iter().fold(0_u64, |sum, rows| sum.saturating_add(*rows));
         Self {
+            files: 1,
             rows,
             row_groups,
             schema,
@@ -57,6 +60,28 @@ impl Tail {
             long_times: Vec::new(),
             omissions: Vec::new(),
         }
+    }
+
+    /// Whether the two differ only in how many rows they have, and both or neither are empty.
+    pub fn is_like(&self, other: &Self) -> bool {
+        let Self {
+            files: _,
+            rows,
+            row_groups: _,
+            schema,
+            calendar,
+            avro,
+            events,
+            unadoptable,
+            durations,
+            long_times,
+            omissions,
+        } = self;
+        (*rows == 0) == (other.rows == 0)
+            && (calendar, events, unadoptable) == (&other.calendar, &other.events, &other.unadoptable)
+            && (durations, long_times, omissions) == (&other.durations, &other.long_times, &other.omissions)
+            && (Arc::ptr_eq(schema, &other.schema) || *schema == other.schema)
+            && *avro == other.avro
     }
 
     /// The same, if the file holds `events` exactly where they are expected. Hive writes empty buckets as plain files.

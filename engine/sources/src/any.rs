@@ -9,7 +9,7 @@ use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::plan::Plan;
-use skein_model::source::{Documentation, SourceFile};
+use skein_model::source::{Documentation, SourceFiles};
 
 use super::description::metastore::MetastoreTables;
 use super::hive::{HiveSource, Origin};
@@ -86,7 +86,7 @@ impl Source {
     ///
     /// # Errors
     /// `SOURCE_CHANGED` if the table is not what was planned; what looking at it finds.
-    pub fn list_files(&self, plan: &Plan) -> Result<Vec<SourceFile>, Failure> {
+    pub fn list_files(&self, plan: &Plan) -> Result<SourceFiles, Failure> {
         match self {
             Self::Hive(source) => source.list_files(plan),
             Self::Iceberg(source) => source.list_files(plan),

@@ -24,6 +24,7 @@ use super::description::{self, Description, TableDescription, table_reading};
 use super::listing::Subfolders;
 use super::listing::beside::BesideTables;
 use super::location::layout::FolderLayout;
+use super::location::recent::RecentDatabases;
 use super::location::{self, Located, Roots, unreadable};
 
 /// The locations that a metastore has for the tables that `include` selects.
@@ -48,6 +49,7 @@ pub struct HiveSource {
     layout: OnceLock<FolderLayout>,
     /// Found once after each selection, because that takes a listing of each database.
     beside: Mutex<Option<BesideTables>>,
+    pub(super) databases: RecentDatabases,
 }
 
 /// Who knows of the tables.
@@ -72,6 +74,7 @@ impl HiveSource {
             progress: ReadProgress::default(),
             layout: OnceLock::new(),
             beside: Mutex::default(),
+            databases: RecentDatabases::default(),
         }
     }
 
@@ -101,6 +104,7 @@ impl HiveSource {
             progress: ReadProgress::default(),
             layout: OnceLock::new(),
             beside: Mutex::default(),
+            databases: RecentDatabases::default(),
         }
     }
 
@@ -294,9 +298,9 @@ impl HiveSource {
             ));
         };
         let warehouse = Path::new(&config.warehouse);
-        let folder = self
-            .layout(config)
-            .and_then(|layout| layout.folder_of(roots.places(), warehouse, &config.table_paths, dataset));
+        let folder = self.layout(config).and_then(|layout| {
+            layout.folder_of(roots.places(), warehouse, &config.table_paths, dataset, &self.databases)
+        });
         match folder.map_err(|error| unreadable(warehouse, &error))? {
             Some(folder) => {
                 let mut located = roots.resolve(&folder)?;

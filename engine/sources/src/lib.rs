@@ -32,6 +32,7 @@ pub use any::Source;
 pub use footprint::ConnectionStorage;
 pub use hive::{HiveSource, table_locations};
 pub use iceberg::IcebergSource;
+pub use inspection::large_text::surveys::survey_inputs;
 pub use location::location_of;
 pub use read::read_input_as;
 pub use read::{DEFAULT_BATCH_ROWS, InputReader, read_input};

@@ -52,15 +52,14 @@ impl HiveSource {
             return Err(failed(missing_folder(&located.path)));
         }
         let acid = described.and_then(|table| table.acid.as_ref());
-        let coverage = Coverage { scope: &request.scope, finds_signs: true };
+        let coverage = Coverage { scope: &request.scope, finds_signs: true, ..Coverage::ALL };
         let subfolders = self.subfolders(dataset, described, &request.reading);
         let found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
         require_roots()?;
         if let Some(problem) = findings.finish().0.into_iter().next() {
             return Err(failed(problem));
         }
-        let own =
-            found.files.iter().filter_map(|file| Some((file.partition.clone(), hash(file.own.as_ref()?).first_word())));
+        let own = found.files.own_formats.into_iter().map(|(partition, own)| (partition, hash(&own).first_word()));
         let mut skipped = described.map(|table| table.skipped.clone()).unwrap_or_default();
         skipped.extend(found.skipped);
         let read_by = (described.map(definition), self.hive_version(), self.writer_zone(dataset), self.csv_header());
@@ -73,10 +72,10 @@ impl HiveSource {
             is_atomic: acid.is_some(),
             is_registered: matches!(described_by, DescribedBy::Metastore { .. }),
             formats: own.collect(),
-            files: found.files.iter().map(|file| seen_files::source_file(file, None)).collect(),
+            files: found.files.list,
             acid: acid.map(|state| AcidSnapshot {
                 state: state.clone(),
-                delete_files: found.acid.deletes.values().map(|file| seen_files::source_file(file, None)).collect(),
+                delete_files: found.acid.deletes.values().map(seen_files::source_file).collect(),
                 deletions: BTreeMap::new(),
             }),
             skipped,

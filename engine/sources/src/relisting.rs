@@ -7,7 +7,7 @@ use skein_model::data_plane::Failure;
 use skein_model::lifecycle::PartitionScope;
 use skein_model::plan::{Plan, source_changes};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{AvroFormat, DescribedBy, SourceFile, SourceFormat};
+use skein_model::source::{AvroFormat, DescribedBy, SourceFiles, SourceFormat};
 
 use super::delta::DeltaTable;
 use super::findings::{Findings, changed};
@@ -23,7 +23,7 @@ impl HiveSource {
     /// # Errors
     /// `SOURCE_CHANGED` if the table is described no longer or differently, or lies elsewhere; what the walk over its folder
     /// finds.
-    pub fn list_files(&self, plan: &Plan) -> Result<Vec<SourceFile>, Failure> {
+    pub fn list_files(&self, plan: &Plan) -> Result<SourceFiles, Failure> {
         let source = &plan.source;
         let dataset = &source.dataset;
         let (description, described_by) =
@@ -88,10 +88,11 @@ impl HiveSource {
         if let Some(problem) = problems.into_iter().next() {
             return Err(location::failure(problem));
         }
-        let files: Vec<SourceFile> = listing.files.iter().map(|found| seen_files::source_file(found, None)).collect();
+        let files = listing.files.list;
         if let Some(snapshot) = snapshot {
-            let deletes = listing.acid.deletes.values().map(|found| seen_files::source_file(found, None));
-            let of_deletes = || source_changes::differences(&snapshot.delete_files, &deletes.collect::<Vec<_>>());
+            let deletes = listing.acid.deletes.values().map(seen_files::source_file);
+            let of_deletes =
+                || source_changes::differences(&snapshot.delete_files.iter().cloned().collect(), &deletes.collect());
             if let Some(Problem { why, .. }) = source_changes::changes(plan, &files).or_else(of_deletes) {
                 return Err(changed(
                     dataset,

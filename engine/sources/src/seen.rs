@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::source::{DescribedBy, Documentation, OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::inspection::FilePositions;
+use skein_model::source::{DescribedBy, Documentation, OtherFormat, SourceColumn, SourceFiles, SourceFormat};
 
 /// What an inspection saw, apart from problems and notes.
 pub(super) struct Seen {
@@ -10,10 +11,11 @@ pub(super) struct Seen {
     pub(super) described_by: DescribedBy,
     pub(super) format: Option<SourceFormat>,
     pub(super) columns: Vec<SourceColumn>,
-    pub(super) files: Vec<SourceFile>,
+    pub(super) files: SourceFiles,
     pub(super) other_formats: Vec<OtherFormat>,
     pub(super) documentation: Documentation,
-    pub(super) absent_columns: BTreeMap<String, Vec<u32>>,
+    pub(super) absent_columns: BTreeMap<String, FilePositions>,
+    pub(super) deferred: Option<String>,
     pub(super) misread: BTreeMap<String, Vec<skein_model::lifecycle::Partition>>,
 }
 
@@ -25,10 +27,11 @@ impl Seen {
             described_by,
             format: None,
             columns: Vec::new(),
-            files: Vec::new(),
+            files: SourceFiles::new(),
             other_formats: Vec::new(),
             documentation: Documentation::default(),
             absent_columns: BTreeMap::new(),
+            deferred: None,
             misread: BTreeMap::new(),
         }
     }

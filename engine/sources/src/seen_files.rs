@@ -3,7 +3,7 @@
 //! In: listed files, their format. Out: [`Tails`], files in the form of the plan; files that cannot be read as problems.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use skein_engine_formats::kind::SelfDescribing;
@@ -14,6 +14,7 @@ use skein_engine_formats::tail::Tail;
 use skein_engine_formats::tails::tails;
 use skein_engine_storage::files::Archived;
 use skein_engine_storage::places::Places;
+use skein_model::inspection::FilePositions;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceFile;
 
@@ -21,15 +22,24 @@ use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::location::unreadable;
 
+/// Files whose footers are held at once.
+pub(crate) const FILES_AT_ONCE: usize = 4_096;
+/// A tail is compared with so many earlier kinds. If it is like an older one, that only costs memory.
+const COMPARED_KINDS: usize = 256;
+/// The kind of a file whose tail cannot be read.
+const UNREAD: u32 = u32::MAX;
+
 /// The meaning of the first file's first bytes.
 pub(crate) fn first_magic(places: &Places, listing: &Listing, findings: &mut Findings) -> Option<Magic> {
-    let first = listing.files.first()?;
+    let first = listing.files.iter().next()?;
     match magic::magic_of(places, &first.path) {
         Ok(magic) => Some(magic),
         Err(error) => {
             findings.add(unreadable(&first.path, &error));
             if Archived::caused(&error) {
-                count_archived(places, &listing.files[1..], findings);
+                for (number, files) in listing.files.chunks(FILES_AT_ONCE).enumerate() {
+                    count_archived(places, &files[usize::from(number == 0)..], findings);
+                }
             }
             None
         }
@@ -47,11 +57,14 @@ fn count_archived(places: &Places, files: &[Found], findings: &mut Findings) {
 }
 
 /// Tails of a table's files; those that could not be read are problems.
+#[derive(Default)]
 pub(crate) struct Tails {
-    /// Tails in the order of the files.
+    /// One tail for each kind of file, in the order of their first files. Most tables have a few kinds.
     pub(crate) known: Vec<Tail>,
-    /// Position among the listed files, for each known tail.
-    of: Vec<usize>,
+    /// The path of the first file of each kind.
+    first_paths: Vec<String>,
+    /// For each listed file, the position of its kind.
+    kinds: Vec<u32>,
 }
 
 impl Tails {
@@ -74,45 +87,82 @@ impl Tails {
     }
 
     /// For each of these columns that some files lack, their positions.
-    pub(crate) fn absent<'a>(&self, names: impl Iterator<Item = &'a str>) -> BTreeMap<String, Vec<u32>> {
-        let lacking = |name: &str| -> Vec<u32> {
-            // Most files share their schema with the one before them.
-            let mut last = (std::ptr::null(), false);
-            let files = self.known.iter().zip(&self.of).filter(|(tail, _)| {
-                if last.0 != Arc::as_ptr(&tail.schema) {
-                    last = (
-                        Arc::as_ptr(&tail.schema),
-                        !tail.schema.is_nameless() && tail.schema.positions(name).is_empty(),
-                    );
-                }
-                last.1
-            });
-            files.filter_map(|(_, file)| u32::try_from(*file).ok()).collect()
+    pub(crate) fn absent<'a>(&self, names: impl Iterator<Item = &'a str>) -> BTreeMap<String, FilePositions> {
+        let lacking = |name: &str| {
+            let lacks = |tail: &Tail| !tail.schema.is_nameless() && tail.schema.positions(name).is_empty();
+            let kinds: Vec<usize> = (0..self.known.len()).filter(|kind| lacks(&self.known[*kind])).collect();
+            (!kinds.is_empty()).then(|| self.files_of(&kinds).into_iter().collect())
         };
-        names.map(|name| (name.to_owned(), lacking(name))).filter(|(_, files)| !files.is_empty()).collect()
+        names.filter_map(|name| Some((name.to_owned(), lacking(name)?))).collect()
     }
 
-    /// Reads the tails of all listed files.
-    pub(crate) fn read(places: &Places, format: SelfDescribing, listing: &Listing, findings: &mut Findings) -> Self {
-        let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
-        let mut all = Self { known: Vec::with_capacity(paths.len()), of: Vec::with_capacity(paths.len()) };
-        for (index, tail) in tails(places, format, &paths, findings.progress()).into_iter().enumerate() {
-            let role = listing.acid.roles.get(&listing.files[index].relative);
-            match tail.and_then(|tail| tail.expecting(role.is_some_and(|role| role.file.events))) {
-                Ok(tail) => {
-                    all.known.push(tail);
-                    all.of.push(index);
+    /// The positions of the files of these kinds, which are sorted.
+    pub(crate) fn files_of(&self, kinds: &[usize]) -> Vec<u32> {
+        let files = (0..).zip(&self.kinds).filter(|(_, kind)| kinds.binary_search(&(**kind as usize)).is_ok());
+        files.map(|(position, _)| position).collect()
+    }
+
+    /// Reads the tails of all listed files, and gives the files their rows.
+    pub(crate) fn read(
+        places: &Places,
+        format: SelfDescribing,
+        listing: &mut Listing,
+        findings: &mut Findings,
+    ) -> Self {
+        let mut all = Self { kinds: Vec::with_capacity(listing.files.len()), ..Self::default() };
+        // The old list is freed as the new one grows.
+        let mut unread = std::mem::take(&mut listing.files.list).into_iter().peekable();
+        while unread.peek().is_some() {
+            let files: Vec<SourceFile> = unread.by_ref().take(FILES_AT_ONCE).collect();
+            let paths: Vec<PathBuf> = files.iter().map(|file| listing.files.place(file)).collect();
+            let paths: Vec<&Path> = paths.iter().map(PathBuf::as_path).collect();
+            let read = tails(places, format, &paths, findings.progress());
+            for ((mut file, path), tail) in files.into_iter().zip(paths).zip(read) {
+                let has_events = listing.acid.roles.get(&file.path).is_some_and(|role| role.file.events);
+                let mut kind = UNREAD;
+                match tail.and_then(|tail| tail.expecting(has_events)) {
+                    Ok(mut tail) => {
+                        file.rows = Some(tail.rows);
+                        file.row_groups = std::mem::take(&mut tail.row_groups);
+                        kind = all.add(tail, &file.path);
+                    }
+                    Err(DecodeFailure::Io(error)) => findings.add(unreadable(path, &error)),
+                    Err(failure) => refused(places, format, path, &file.path, failure, findings),
                 }
-                Err(DecodeFailure::Io(error)) => findings.add(unreadable(paths[index], &error)),
-                Err(failure) => refused(places, format, &listing.files[index], failure, findings),
+                all.kinds.push(kind);
+                listing.files.list.push(file);
             }
         }
         all
     }
 
-    /// The paths of the files whose tails are known.
-    pub(crate) fn paths<'a>(&self, listing: &'a Listing) -> Vec<&'a str> {
-        self.of.iter().map(|file| listing.files[*file].relative.as_str()).collect()
+    /// Returns the position of the tail's kind.
+    fn add(&mut self, tail: Tail, path: &str) -> u32 {
+        let mut recent = (0..self.known.len()).rev().take(COMPARED_KINDS);
+        let kind = recent.find(|kind| self.known[*kind].is_like(&tail)).unwrap_or(self.known.len());
+        match self.known.get_mut(kind) {
+            Some(known) => known.files += 1,
+            None => {
+                self.known.push(tail);
+                self.first_paths.push(path.to_owned());
+            }
+        }
+        u32::try_from(kind).expect("a listing has fewer files")
+    }
+
+    /// Whether each file's tail could be read.
+    pub(crate) fn is_complete(&self) -> bool {
+        !self.kinds.contains(&UNREAD)
+    }
+
+    /// The first file of each known tail.
+    pub(crate) fn paths(&self) -> Vec<&str> {
+        self.first_paths.iter().map(String::as_str).collect()
+    }
+
+    /// The known tails with their first files.
+    pub(crate) fn with_paths_mut(&mut self) -> impl Iterator<Item = (&mut Tail, &String)> {
+        self.known.iter_mut().zip(&self.first_paths)
     }
 
     /// All columns get the names under which a table finds them, for each file as `reading` says.
@@ -125,24 +175,27 @@ impl Tails {
         }
     }
 
-    /// All listed files in the form of the plan.
-    pub(crate) fn files(&self, listing: &Listing) -> Vec<SourceFile> {
-        listing.files.iter().zip(self.by_file(listing)).map(|(found, tail)| source_file(found, tail)).collect()
+    /// The tail that stands for the file at a position. Its rows may be those of another file.
+    pub(crate) fn of_file(&self, position: usize) -> Option<&Tail> {
+        self.known.get(self.kinds[position] as usize)
     }
 
-    /// The tail of each listed file.
-    pub(crate) fn by_file(&self, listing: &Listing) -> Vec<Option<&Tail>> {
-        let mut known: Vec<Option<&Tail>> = vec![None; listing.files.len()];
-        for (tail, file) in self.known.iter().zip(&self.of) {
-            known[*file] = Some(tail);
-        }
-        known
+    /// [`Self::of_file`] for each listed file.
+    pub(crate) fn by_file(&self) -> impl Iterator<Item = Option<&Tail>> {
+        (0..self.kinds.len()).map(|position| self.of_file(position))
     }
 }
 
-fn refused(places: &Places, format: SelfDescribing, found: &Found, failure: DecodeFailure, findings: &mut Findings) {
-    let (name, relative) = (format.name(), &found.relative);
-    let other = match magic::magic_of(places, &found.path) {
+fn refused(
+    places: &Places,
+    format: SelfDescribing,
+    path: &Path,
+    relative: &str,
+    failure: DecodeFailure,
+    findings: &mut Findings,
+) {
+    let name = format.name();
+    let other = match magic::magic_of(places, path) {
         Ok(Magic::Other(name)) => Some(name),
         Ok(Magic::SelfDescribing(other)) if other != format => Some(other.name()),
         _ => None,
@@ -178,16 +231,7 @@ fn refused(places: &Places, format: SelfDescribing, found: &Found, failure: Deco
     }
 }
 
-/// A listed file in the form of the plan.
-pub(crate) fn source_file(found: &Found, tail: Option<&Tail>) -> SourceFile {
-    SourceFile {
-        path: found.relative.clone(),
-        bytes: found.identity.bytes,
-        modified_nanos: found.identity.modified_nanos,
-        version: found.identity.version.clone(),
-        partition: found.partition.clone(),
-        rows: tail.map(|tail| tail.rows),
-        row_groups: tail.map(|tail| tail.row_groups.clone()).unwrap_or_default(),
-        deleted: None,
-    }
+/// A listed file in the form of the plan, without rows.
+pub(crate) fn source_file(found: &Found) -> SourceFile {
+    found.identity.clone().into_file(found.relative.clone(), found.partition.clone())
 }

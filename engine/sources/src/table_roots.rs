@@ -158,6 +158,6 @@ mod tests {
         assert!(problems.iter().any(|found| found.why == problem.why), "{problems:?}");
 
         fs::write(table.join("_KEEP"), "").unwrap();
-        assert_eq!(source.list_partitions(&request).unwrap().files, []);
+        assert_eq!(source.list_partitions(&request).unwrap().files.len(), 0);
     }
 }

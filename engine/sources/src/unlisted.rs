@@ -6,7 +6,7 @@ use skein_engine_storage::places::object;
 use skein_model::omission::{Omission, OmissionKind};
 
 use super::findings::Findings;
-use super::listing::{MAX_FILES, kind_of_hidden_file};
+use super::listing::{MAX_DETAILED_FILES, kind_of_hidden_file};
 use super::location::Roots;
 use super::location::tree::FOLDER_MARK;
 
@@ -43,9 +43,9 @@ pub(super) fn below(
     };
     let places = roots.places();
     if object(table).is_some() {
-        match places.objects_below(table, MAX_FILES) {
+        match places.objects_below(table, MAX_DETAILED_FILES) {
             Ok(objects) => {
-                if objects.len() >= MAX_FILES {
+                if objects.len() >= MAX_DETAILED_FILES {
                     not_listed("the folder has too many files to list");
                 }
                 // An object without a byte marks a folder.

@@ -7,6 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
+use skein_model::lifecycle::Partition;
 use skein_model::source::SourceFile;
 
 use crate::files::Stat;
@@ -39,6 +40,27 @@ impl Identity {
         let since = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         let modified_nanos = since.and_then(|since| u64::try_from(since.as_nanos()).ok()).unwrap_or(0);
         Self { bytes: metadata.len(), modified_nanos, version: version(metadata) }
+    }
+
+    /// The identity with which `file` was listed.
+    pub fn planned(file: &SourceFile) -> Self {
+        Self { bytes: file.bytes, modified_nanos: file.modified_nanos, version: file.version.clone() }
+    }
+
+    /// The file at `path` as a listing has it, without rows.
+    pub fn into_file(self, path: String, partition: Partition) -> SourceFile {
+        let Self { bytes, modified_nanos, version } = self;
+        SourceFile {
+            path,
+            bytes,
+            modified_nanos,
+            version,
+            partition,
+            rows: None,
+            row_groups: Vec::new(),
+            borders: Vec::new(),
+            deleted: None,
+        }
     }
 
     /// Whether `file` was planned with this identity.

@@ -12,18 +12,18 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use skein_model::connection::{in_store, is_hdfs, is_object};
 
-use crate::files::{Files, ListedFolder, Opened, Stat};
+use crate::files::{BelowFolder, Files, FolderFilter, FolderVisitor, ListedFolder, Opened, Stat};
 use crate::fingerprint::Identity;
 
 /// The ways to look at places: of a machine and of the stores that its connections name.
 #[derive(Debug, Clone)]
 pub struct Places {
     files: Files,
-    /// Present within one inspection: the last folder that was listed to its end.
+    /// Present within one inspection: the last folder that was listed.
     listed: Option<Arc<Mutex<Option<ListedObjects>>>>,
 }
 
-/// A folder in a store, and all objects below it.
+/// A folder in a store, and the objects below it: all of them, if they are fewer than [`ONE_PAGE`].
 type ListedObjects = (String, Vec<(String, Stat)>);
 
 /// Fewer objects than a store lists in one answer.
@@ -56,8 +56,8 @@ pub fn object(place: &Path) -> Option<&str> {
 }
 
 /// The place of a planned file: below its table's, or by itself.
-pub fn place_of(location: &str, file: &str) -> PathBuf {
-    if is_object(file) { PathBuf::from(file) } else { Path::new(location).join(file) }
+pub fn place_of(location: impl AsRef<Path>, file: &str) -> PathBuf {
+    if is_object(file) { PathBuf::from(file) } else { location.as_ref().join(file) }
 }
 
 /// Whether a planned file lies below its table's place.
@@ -80,13 +80,37 @@ impl Places {
     pub fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
         let Some(listed) = &self.listed else { return self.files.list_below(location, most) };
         let mut listed = listed.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, found)) = listed.as_ref().filter(|(folder, _)| folder == location) {
+        if let Some((folder, found)) = &*listed
+            && folder == location
+            && (found.len() < ONE_PAGE || most <= ONE_PAGE)
+        {
             return Ok(found.iter().take(most).cloned().collect());
         }
         let mut found = self.files.list_below(location, most.max(ONE_PAGE))?;
-        *listed = (found.len() < ONE_PAGE).then(|| (location.to_owned(), found.clone()));
+        *listed = Some((location.to_owned(), found.iter().take(ONE_PAGE).cloned().collect()));
         found.truncate(most);
         Ok(found)
+    }
+
+    /// As [`Files::visit_below`].
+    pub fn visit_below(
+        &self,
+        location: &str,
+        filter: Option<FolderFilter<'_>>,
+        visitor: FolderVisitor<'_>,
+    ) -> io::Result<()> {
+        let known = self.listed.as_ref().and_then(|listed| {
+            let listed = listed.lock().unwrap_or_else(PoisonError::into_inner);
+            let (folder, found) = listed.as_ref()?;
+            (folder == location && found.len() < ONE_PAGE).then(|| found.clone())
+        });
+        let Some(known) = known else { return self.files.visit_below(location, filter, visitor) };
+        for (path, stat) in known {
+            if visitor(BelowFolder::Object(path, stat)).is_break() {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Opens a file, links followed.
@@ -142,6 +166,7 @@ impl Places {
         if let Some(listed) = &self.listed
             && let Some((known, found)) = &*listed.lock().unwrap_or_else(PoisonError::into_inner)
             && known == location
+            && found.len() < ONE_PAGE
         {
             return Ok(found.iter().any(|(path, _)| path.split_once('/').is_some_and(|(first, _)| first == name)));
         }
@@ -162,9 +187,10 @@ impl Places {
     pub fn entries(&self, folder: &Path) -> io::Result<Vec<Entry>> {
         let mut entries = Vec::new();
         if let Some(location) = object(folder) {
-            let ListedFolder { objects, folders } = self.files.list_folder(location)?;
+            let ListedFolder { objects, mut folders } = self.files.list_folder(location)?;
+            folders.sort_unstable();
             // Some tools mark folders by objects of their names.
-            let files = objects.into_iter().map(|(name, _)| name).filter(|name| !folders.contains(name));
+            let files = objects.into_iter().map(|(name, _)| name).filter(|name| folders.binary_search(name).is_err());
             let files: Vec<(String, bool)> = files.map(|name| (name, false)).collect();
             for (name, is_folder) in files.into_iter().chain(folders.into_iter().map(|name| (name, true))) {
                 entries.push(Entry { path: folder.join(&name), name: name.into(), folder: is_folder, link: false });
@@ -189,12 +215,6 @@ impl Places {
         Ok(files.map(|(path, stat)| (folder.join(path), stat.into())).collect())
     }
 
-    /// All objects below a folder in a store, which must be fewer than `most`. Marks of folders are among them.
-    pub fn all_objects_below(&self, folder: &Path, most: usize) -> io::Result<Vec<(PathBuf, Identity)>> {
-        let found = complete(self.list_below(&folder.to_string_lossy(), most)?, most)?;
-        Ok(found.into_iter().map(|(path, stat)| (folder.join(path), stat.into())).collect())
-    }
-
     /// As [`Files::list_folder`].
     pub fn list_folder(&self, location: &str) -> io::Result<ListedFolder> {
         self.files.list_folder(location)
@@ -203,14 +223,14 @@ impl Places {
 
 /// Refuses a listing that was cut at `most` entries. Hidden files count as entries, so a limit on data files would not notice it.
 pub fn complete<T>(found: Vec<T>, most: usize) -> io::Result<Vec<T>> {
-    if found.len() < most {
-        return Ok(found);
-    }
-    let why = format!(
-        "it holds more than {} files, hidden ones included; merge small files, or migrate it in parts",
-        most - 1
-    );
-    Err(io::Error::new(io::ErrorKind::InvalidInput, why))
+    if found.len() < most { Ok(found) } else { Err(too_many_files(most - 1)) }
+}
+
+/// The error of a folder that holds more than `limit` files.
+pub fn too_many_files(limit: usize) -> io::Error {
+    let why =
+        format!("it holds more than {limit} files, hidden ones included; merge small files, or migrate it in parts");
+    io::Error::new(io::ErrorKind::InvalidInput, why)
 }
 
 /// A location in a store, spelt in one way.

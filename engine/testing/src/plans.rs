@@ -14,7 +14,7 @@ use skein_model::plan::{
     Conversion, Dialect, OrderBy, Origin, Plan, PlanSource, PlanTarget, PlannedChecks, Strategy, StrategyKind,
     TargetColumn,
 };
-use skein_model::source::{DescribedBy, SourceFormat};
+use skein_model::source::{DescribedBy, SourceFiles, SourceFormat};
 
 /// Working memory of batches.
 pub const MEMORY: u64 = 64 << 20;
@@ -93,7 +93,7 @@ pub fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
             format: SourceFormat::Parquet(Default::default()),
             described_by: DescribedBy::Footers,
             columns: Vec::new(),
-            files: Vec::new(),
+            files: SourceFiles::new(),
             other_formats: Vec::new(),
             reading: Default::default(),
         },
@@ -129,7 +129,10 @@ pub fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
         rejects: None,
         anomalies: Default::default(),
         comparison: None,
+        inference: None,
         grants: Default::default(),
+        dated_partitions: None,
+        only_batch: None,
     }
 }
 

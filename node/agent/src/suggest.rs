@@ -158,7 +158,7 @@ fn date_of_parts(sample: &Sample) -> Option<Idea> {
 
 fn small_partitions(sample: &Sample) -> Option<Idea> {
     let source = &sample.plan.source;
-    let count = source.files.iter().map(|file| &file.partition).collect::<BTreeSet<_>>().len();
+    let count = source.files.partitions().len();
     let mean = sample.plan.source_bytes() / count.max(1) as u64;
     let first = source
         .columns

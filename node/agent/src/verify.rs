@@ -95,14 +95,19 @@ impl Sample {
         if self.result.is_whole && self.result.read == self.result.rows.len() as u64 {
             return Ok(self.clone());
         }
-        let mut partitions: BTreeMap<_, BTreeMap<&str, Vec<&str>>> = BTreeMap::new();
+        let mut partitions: BTreeMap<_, BTreeMap<String, Vec<String>>> = BTreeMap::new();
         for file in &self.plan.source.files {
-            partitions.entry(&file.partition).or_default().entry(folder_of(&file.path)).or_default().push(&file.path);
+            partitions
+                .entry(file.partition)
+                .or_default()
+                .entry(folder_of(&file.path).to_owned())
+                .or_default()
+                .push(file.path);
         }
         let mut ranked = Vec::new();
         for folders in partitions.values() {
             let files = folders.values().flat_map(|files| files.iter().take(WIDE_FILES).enumerate());
-            ranked.extend(files.map(|(place, path)| (folders.len() == 1, place, *path)));
+            ranked.extend(files.map(|(place, path)| (folders.len() == 1, place, path.as_str())));
         }
         ranked.sort_unstable();
         let wanted = ranked.into_iter().take(WIDE_FILES).map(|(.., path)| (path.to_owned(), 1)).collect();
@@ -210,8 +215,8 @@ pub(crate) async fn check(bench: &dyn Workbench, policy: Arc<Policy>, focus: &Fo
         Planned::Ready(plan) => plan.into(),
         Planned::Refused(mut refusal) => return Err(obstacle(refusal.problems.swap_remove(0), None)),
     };
-    let named = plan.source.files.iter().map(|file| &file.path).filter(|path| focus.hint.contains(*path));
-    let whole = named.max_by_key(|path| path.len()).cloned();
+    let named = plan.source.files.iter().map(|file| file.path).filter(|path| focus.hint.contains(path));
+    let whole = named.max_by_key(String::len);
     let rows = match (focus.reads_all_rows, focus.is_whole) {
         (true, _) => Scan::ALL_ROWS,
         (false, true) => SCANNED_ROWS,

@@ -41,7 +41,7 @@ pub(crate) async fn anomalies(
     }
     // The plan only tells why nothing was scored, and can be large.
     let needs_plan = plan.is_none() && runs.iter().all(|run| run.scoring.is_none());
-    let loaded = match first.map(|first| &first.plan).or(migration.plan.as_deref()).filter(|_| needs_plan) {
+    let loaded = match first.map(|first| &first.plan).or(migration.table_plan()).filter(|_| needs_plan) {
         Some(summary) => Some(core.document::<Plan>("the plan", summary.hash).await?),
         None => None,
     };

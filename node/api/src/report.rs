@@ -11,8 +11,9 @@ use skein_model::data_plane::BatchResult;
 use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, BatchNo, StageNo};
-use skein_model::plan::{Batch, Plan};
+use skein_model::plan::{Batch, Plan, StageKind};
 use skein_model::printable::printable_script;
+use skein_model::witness::Scope;
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::lifecycle::drift;
 use skein_node_runtime::lifecycle::published::documents;
@@ -35,7 +36,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
     detail.row = core.poll_times.refresh(detail.row);
     drift::annotate(core, &mut detail.row).await;
     let (whole, migration) = (migration, &*migration.as_published());
-    let plan = match &migration.plan {
+    let plan = match migration.table_plan() {
         Some(plan) => Some(core.document::<Plan>("the plan", plan.hash).await?),
         None => None,
     };
@@ -146,8 +147,9 @@ async fn batches(
     let is_shown = |id: BatchId| {
         let Some(plan) = plan else { return true };
         let is_unit = plan.batch(id).is_some_and(|batch| batch.pack.is_some());
-        let is_repeated = plan.packs() && id.stage.0 as usize + 2 == plan.stages.len();
-        !is_repeated && (!is_unit || migration.open_stage().is_none())
+        let is_repeated = plan.packs()
+            && plan.stage(id.stage).is_some_and(|stage| matches!(stage.kind, StageKind::Write | StageKind::Merge));
+        !is_repeated && (!is_unit || migration.open_stage().is_none() || migration.checking.is_some())
     };
     let done = all_batches(migration).into_iter().filter_map(|(id, state)| state.done.map(|(blob, _)| (id, blob)));
     let mut shown: Vec<(BatchId, Vec<Hash256>)> = Vec::new();
@@ -162,14 +164,14 @@ async fn batches(
     }
     let reads = shown.into_iter().map(|(id, parts)| async move {
         let parts: Vec<BatchResult> = documents(core, "a batch's result", parts).await?;
-        Ok((id.to_string(), packing::unit_of(parts).evidence))
+        Ok((id.to_string(), packing::unit_of(parts, plan.and_then(Scope::of).as_ref()).evidence))
     });
     stream::iter(reads).buffered(READS_AT_ONCE).try_collect().await
 }
 
 fn all_batches(migration: &Migration) -> Vec<(BatchId, &BatchState)> {
     let mut all = Vec::new();
-    for (stage, states) in (0_u32..).map(StageNo).zip(&migration.stages) {
+    for (stage, states) in (0_u32..).map(StageNo).zip(migration.planned_stages()) {
         all.extend((0_u32..).map(BatchNo).zip(states).map(|(batch, state)| (BatchId { stage, batch }, state)));
     }
     all

@@ -30,7 +30,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
     let (follow, run, migration) = (FollowStatus::of(state, migration), migration.run, &*migration.as_published());
     let (batches_done, batches) = migration.batch_counts();
     let totals = migration.totals_of(migration.first_stages());
-    let plan = migration.plan.as_ref();
+    let plan = migration.table_plan();
     let policy = state.policies().get(&migration.policy).map(|record| &record.policy);
     MigrationRow {
         id: migration.id,
@@ -100,7 +100,11 @@ pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> Migra
 }
 
 fn batch_rows(migration: &Migration) -> Vec<BatchRow> {
-    let rows = batches(migration).take(MAX_BATCHES).map(|(id, batch)| batch_row(id, batch));
+    let rows = batches(migration).take(MAX_BATCHES).map(|(id, batch)| {
+        let row = batch_row(id, batch);
+        // Clients read this document as the result of a batch that copies.
+        if migration.is_check_batch(id) { BatchRow { evidence: None, ..row } } else { row }
+    });
     // The sums of a comparison name partitions of the table, whose values may lack their masks.
     rows.map(|row| if migration.compares { BatchRow { rows_out: 0, evidence: None, ..row } } else { row }).collect()
 }

@@ -18,6 +18,7 @@ struct Bytes(u64);
 impl Fold for Bytes {
     type Entry = Vec<u8>;
     type Answer = u64;
+    type Part = ();
 
     fn apply(&mut self, _: u64, proposal: &Proposal<Vec<u8>>) -> u64 {
         self.0 += proposal.entry.len() as u64;

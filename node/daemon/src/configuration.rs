@@ -7,17 +7,25 @@ use std::process::Command;
 use anyhow::{Context, Result, anyhow};
 use skein_engine_storage::files::{CredentialsFault, check_credentials};
 use skein_model::connection::Connection;
+use skein_model::pages::Granularity;
 use skein_node_runtime::config::{Config, Reference, parse};
 use skein_terminal::{one_line, tell};
 
 use crate::output;
+
+/// With the value `tiny`, the small tables of tests get the pages and batches of huge ones.
+const TEST_GRANULARITY: &str = "SKEIN_TEST_GRANULARITY";
 
 /// Reads the configuration, or says everything that is wrong with it.
 pub(crate) fn read(file: &Path) -> Result<Config> {
     let bytes = std::fs::read(file)
         .with_context(|| format!("the configuration {} cannot be read (name it with --config)", file.display()))?;
     let text = skein_model::text::decode(&bytes).with_context(|| format!("the configuration {}", file.display()))?;
-    parse(&text, cores(), &lookup).map_err(|errors| refusal(file, &errors))
+    let mut config = parse(&text, cores(), &lookup).map_err(|errors| refusal(file, &errors))?;
+    if std::env::var(TEST_GRANULARITY).is_ok_and(|value| value == "tiny") {
+        config.granularity = Granularity::TINY;
+    }
+    Ok(config)
 }
 
 fn refusal(file: &Path, errors: &[impl ToString]) -> anyhow::Error {

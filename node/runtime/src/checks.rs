@@ -123,6 +123,10 @@ impl Witness<State> for Checker {
         violations.into_iter().for_each(|violation| self.broken.note(violation));
     }
 
+    fn may_run_ahead(&self) -> bool {
+        true
+    }
+
     fn replaced(&mut self, index: u64, state: &State) {
         self.watch.rebase(index, state).into_iter().for_each(|violation| self.broken.note(violation));
         if self.whole {

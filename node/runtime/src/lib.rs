@@ -20,3 +20,4 @@ pub mod messages;
 pub mod metrics;
 pub mod policies;
 pub mod task;
+mod timetable;

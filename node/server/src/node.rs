@@ -16,7 +16,7 @@ use skein_model::ids::NodeId;
 use skein_node_api::{Frontend, Server, TOKEN_FILE};
 use skein_node_cluster::env::Env;
 use skein_node_cluster::fabric::FabricSetup;
-use skein_node_cluster::ledger::{Boot, Ledger, LedgerError, Peers, Subscription};
+use skein_node_cluster::ledger::{Boot, Ledger, LedgerConfig, LedgerError, Peers, Subscription};
 use skein_node_cluster::pki::{self, Authority, Identity};
 use skein_node_runtime::actors::{Tree, TreeError};
 use skein_node_runtime::checks::Broken;
@@ -126,7 +126,8 @@ impl Node {
         let mut witnesses = Vec::from_iter(config.checks.witness(&broken));
         witnesses.push(journal.witness());
         witnesses.push(Box::new(QuarantineLog::new(own_id.clone())));
-        let ledger = match Ledger::<State>::open_watched(&env, config.ledger.clone(), peers.clone(), witnesses).await {
+        let ledger_config = LedgerConfig { granularity: config.granularity, ..config.ledger.clone() };
+        let ledger = match Ledger::<State>::open_watched(&env, ledger_config, peers.clone(), witnesses).await {
             Ok(ledger) => ledger,
             Err(error) => {
                 let lost = matches!(error, LedgerError::DoesNotOpen { .. } | LedgerError::Damaged { .. });

@@ -64,6 +64,7 @@ async fn remove_others(ledger: &Ledger<State>, node: NodeId, reason: &str) -> Re
     let all: Vec<_> = ledger.read(|state| state.migrations().values().map(documents).collect());
     let (migrations, mut incomplete) = (all.len(), Vec::new());
     for (table, documents) in all {
+        let documents = ledger.blobs().with_parts(documents).await?;
         incomplete.extend((!ledger.blobs().missing(documents).await?.is_empty()).then_some(table));
     }
     Ok(Recovered { node, removed, migrations, incomplete, has_new_authority: false })

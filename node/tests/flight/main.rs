@@ -13,6 +13,7 @@ mod messages;
 mod missing_documents;
 mod old_plans;
 mod outages;
+mod pieces;
 mod publishing;
 mod requests;
 mod same_seed;

@@ -56,7 +56,7 @@ async fn until_step(site: &Site, step: CutoverStep) {
 async fn recovered(mut company: Company) -> (Site, Vec<Vec<u8>>) {
     let founder = &company.sites[0];
     let mut documents = Vec::new();
-    for hash in founder.node.read(State::documents) {
+    for hash in founder.node.ledger().blobs().with_parts(founder.node.read(State::documents)).await.unwrap() {
         documents.push(founder.node.ledger().blobs().get(hash).await.unwrap().unwrap());
     }
     company.grow().await;

@@ -73,7 +73,8 @@ fn a_node_that_stops_gives_its_documents_to_learners_before_they_vote() {
 /// Whether a node's own disk has every document that its state refers to.
 async fn holds_all(site: &Site) -> bool {
     let stored = site.node.ledger().blobs().hashes().await.unwrap();
-    site.node.read(State::documents).iter().all(|document| stored.contains(document))
+    let documents = site.node.ledger().blobs().with_parts(site.node.read(State::documents)).await.unwrap();
+    documents.iter().all(|document| stored.contains(document))
 }
 
 /// One voter, which is going to promote the next two nodes that join.

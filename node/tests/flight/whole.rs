@@ -60,10 +60,32 @@ fn rules_with_several_stages_keep_one_row_of_each_key() {
         site.apply(&policy("  clean: [{ keepOne: { key: [id], orderBy: [] } }]")).await;
         site.until_committed().await;
         assert_eq!(site.world.visible(&name), Some(vec![1, 2, 3, 4, 5, 6]));
-        let stages = site.look("a", |migration| migration.stages.iter().map(Vec::len).collect::<Vec<_>>());
+        let stages =
+            site.look("a", |migration| migration.stages.iter().map(skein_ledger::Batches::len).collect::<Vec<_>>());
         assert_eq!(stages.len(), 3);
         let report = site.get(&format!("/v1/migrations/{}/report", site.id("a"))).await;
         assert_eq!(report["table"]["removed"][0]["rows"]["rows"], json!(5));
+    });
+}
+
+#[test]
+fn a_large_table_is_deduplicated_through_shuffles_and_sorted_through_merges() {
+    simulate(async {
+        let mut ground = Ground::new(3);
+        ground.config.packs_files = true;
+        ground.config.granularity.range_rows = 8;
+        let name = table("a");
+        let files: Vec<Vec<u64>> = (0..7).map(|file| (3 * file..3 * file + 5).collect()).collect();
+        ground.world.add_table(&name, &files);
+        let site = ground.start(DAWN).await.unwrap();
+        let document = policy("  clean: [{ keepOne: { key: [id], orderBy: [] } }]");
+        site.apply(&document.replace("connection: lake", "connection: lake, sortBy: [{ column: id }]")).await;
+        site.until_committed().await;
+        assert_eq!(site.world.visible(&name), Some((0..23).collect()));
+        // Two shuffling stages each way, and three merging stages.
+        assert_eq!(site.look("a", |migration| migration.stages.len()), 11);
+        let report = site.get(&format!("/v1/migrations/{}/report", site.id("a"))).await;
+        assert_eq!(report["table"]["removed"][0]["rows"]["rows"], json!(12));
     });
 }
 

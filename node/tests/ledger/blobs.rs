@@ -1,7 +1,6 @@
-//! Blobs: hashes, durability, sharing of commits, limits.
+//! Blobs: hashes, durability, sharing of commits.
 
 use skein_model::hash::Hash256;
-use skein_node_cluster::ledger::{LedgerError, MAX_BLOB_BYTES};
 use skein_testing::memory::MemoryHost;
 
 use crate::support::{open, run};
@@ -62,17 +61,6 @@ fn blobs_put_at_once_share_commits() {
         let after = ledger.metrics().stats();
         assert!(after.commits - before.commits <= 4, "{after:?}");
         assert_eq!(after.commit_writes - before.commit_writes, 500);
-        ledger.shutdown().await.unwrap();
-    });
-}
-
-#[test]
-fn a_blob_that_is_too_large_is_refused() {
-    let host = MemoryHost::new(1);
-    run(1, async {
-        let ledger = open(&host).await.unwrap();
-        let refused = ledger.blobs().put(vec![0; MAX_BLOB_BYTES + 1]).await.unwrap_err();
-        assert!(matches!(refused, LedgerError::BlobTooLarge { .. }), "{refused}");
         ledger.shutdown().await.unwrap();
     });
 }

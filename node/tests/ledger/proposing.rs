@@ -131,16 +131,16 @@ fn an_entry_that_is_too_large_is_refused_and_nothing_else_is_harmed() {
     let host = MemoryHost::new(1);
     run(1, async {
         let ledger = open(&host).await.unwrap();
-        let refused = ledger.propose("x".repeat(Kind::Proposal.max_bytes()), "test").await.unwrap_err();
+        let refused = ledger.propose("x".repeat(Kind::LargeProposal.max_bytes()), "test").await.unwrap_err();
         assert!(matches!(refused, LedgerError::NotStorable { .. }), "{refused}");
         assert_eq!(refused.outcome(), Outcome::NotDone);
-        // The largest that is allowed are several to a batch, and several batches.
-        let large: Vec<String> = (0..6).map(|n| n.to_string().repeat(Kind::Proposal.max_bytes() - 100)).collect();
-        for answer in propose_all(&ledger, &large).await {
-            answer.unwrap();
+        // Large ones go in pieces, and keep their places among small ones.
+        let texts = [1, 5 << 20, 2, 3, 1 << 20, 4].map(|bytes| "x".repeat(bytes));
+        for ((index, text), answer) in (1..).zip(&texts).zip(propose_all(&ledger, &texts).await) {
+            assert!(answer.unwrap() == (index, format!("{text}@{index}")), "the answer to proposal {index}");
         }
         assert_eq!(ledger.read_at(|index, _| index), 6);
-        assert!(ledger.metrics().stats().batches >= 3, "half a log entry holds two of them");
+        assert!(ledger.metrics().stats().batches >= 24, "a piece has a quarter of a megabyte");
         ledger.shutdown().await.unwrap();
     });
 }

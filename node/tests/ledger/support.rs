@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use skein_ledger::fold::{Fold, Proposal};
+use skein_model::pages::Granularity;
 use skein_node_cluster::env::{Env, NoDataPlane};
 use skein_node_cluster::ledger::{Ledger, LedgerConfig, LedgerError};
 use skein_testing::memory::MemoryHost;
@@ -20,6 +21,18 @@ pub(crate) struct Register {
 impl Fold for Register {
     type Entry = String;
     type Answer = String;
+    type Part = Vec<(String, Vec<u64>)>;
+
+    fn split(&mut self, items: usize) -> Vec<Self::Part> {
+        if self.indexes.len() <= items {
+            return Vec::new();
+        }
+        Vec::from_iter(std::mem::take(&mut self.indexes)).chunks(items).map(<[_]>::to_vec).collect()
+    }
+
+    fn join(&mut self, parts: Vec<Self::Part>) {
+        self.indexes.extend(parts.into_iter().flatten());
+    }
 
     fn apply(&mut self, index: u64, proposal: &Proposal<String>) -> String {
         self.indexes.entry(proposal.entry.clone()).or_default().push(index);
@@ -36,7 +49,8 @@ pub(crate) fn env(host: &MemoryHost) -> Env {
 
 /// Snapshots and purges after very few entries, so that short runs have them.
 pub(crate) fn small() -> LedgerConfig {
-    LedgerConfig { snapshot_every: 4, kept_after_snapshot: 2, ..LedgerConfig::default() }
+    let granularity = Granularity { tables_per_snapshot_part: 4, ..Granularity::NORMAL };
+    LedgerConfig { snapshot_every: 4, kept_after_snapshot: 2, granularity, ..LedgerConfig::default() }
 }
 
 pub(crate) async fn open(host: &MemoryHost) -> Result<Registry, LedgerError> {

@@ -6,6 +6,7 @@
 //! The crate has no clocks, randomness, tasks, sockets or files. The node records each decision and then acts on it.
 
 pub mod anomaly;
+pub mod checking;
 pub mod fleet;
 pub mod guard;
 pub mod judge;

@@ -28,7 +28,7 @@ pub use rules::audit::Audited;
 pub use rules::requests::{Applied, Keyed};
 pub use rules::whole::Whole;
 pub use step::{AppliedChange, Fleet};
-pub use view::{BatchView, IntentView, MigrationView, Seen};
+pub use view::{IntentView, MigrationView, Seen};
 pub use watch::Watch;
 
 /// Holds, or why it does not.

@@ -133,9 +133,11 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::LateFilesListed { fence, .. }
         | Entry::RoundClosed { fence, .. }
         | Entry::LagChanged { fence, .. }
+        | Entry::IndexStored(fence, _)
         | Entry::Outage(fence, _)
         | Entry::Replanned { fence, .. }
         | Entry::Postponed { fence, .. }
+        | Entry::ChecksPlanned(fence, _)
         | Entry::BatchReturned { fence, .. } => vec![*fence],
         Entry::SessionOpened { .. }
         | Entry::PolicyApplied { .. }

@@ -3,13 +3,14 @@
 //! In: records of the ledger. Out: [`MigrationView`]s and [`Seen`]s, which the invariants compare before and after an entry.
 //! Not here: what must be true of them.
 
-use skein_ledger::entry::RulesApproval;
+use std::collections::BTreeSet;
+
+use skein_ledger::entry::{Entry, RulesApproval};
 use skein_ledger::members::{Member, Standing};
-use skein_ledger::migration::{BatchState, Migration, Phase, WithdrawReason};
+use skein_ledger::migration::{BatchCounts, BatchState, Batches, Migration, Phase, WithdrawReason};
 use skein_ledger::tasks::{Comparison, Depth, Task};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, Epoch, Generation, NodeId, PolicyName, Run, SessionNo, TableUuid};
-use skein_model::plan::BatchTotals;
 use skein_model::problem::Code;
 
 /// A migration as far as the invariants look at it.
@@ -39,8 +40,8 @@ pub struct MigrationView {
     pub plan: Option<Box<(Hash256, Option<u64>)>>,
     /// The approved plan, and who approved it.
     pub approved: Option<Box<(Hash256, String)>>,
-    /// Batches by stage.
-    pub stages: Vec<Vec<BatchView>>,
+    /// Batches by stage. They share their memory with the state for as long as that does not change them.
+    pub stages: Vec<Batches>,
     /// Number of the next hand-out.
     pub next_attempt: Attempt,
     /// The present hand-out of work that is not a batch.
@@ -70,7 +71,7 @@ pub struct MigrationView {
     /// The rules that were approved.
     pub approved_rules: Option<Box<Hash256>>,
     /// Results of the last run that this one may keep.
-    pub earlier: Vec<Hash256>,
+    pub earlier: BTreeSet<Hash256>,
     /// The task that waits or runs.
     pub task: Option<Box<Task>>,
     /// Whether the open round does that task.
@@ -81,23 +82,16 @@ pub struct MigrationView {
     pub has_handover: bool,
     /// Whether its plan changes a table that exists.
     pub is_change: bool,
+    /// The first stage of check batches, while its validation has some.
+    pub first_check_stage: Option<usize>,
 }
 
-/// A batch as far as the invariants look at it.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct BatchView {
-    /// The open hand-out.
-    pub running: Option<Attempt>,
-    /// Who runs it.
-    pub runner: Option<NodeId>,
-    /// Evidence and totals, once it is done.
-    pub done: Option<(Hash256, BatchTotals)>,
-    /// Attempts that failed.
-    pub failures: u32,
-    /// Nodes that ended while they ran it.
-    pub deaths: Vec<NodeId>,
-    /// Not before this time.
-    pub not_before: u64,
+/// One batch before and after an entry.
+pub(crate) struct BatchChange<'a> {
+    pub(crate) stage: usize,
+    pub(crate) number: usize,
+    pub(crate) before: &'a BatchState,
+    pub(crate) after: &'a BatchState,
 }
 
 /// A table that is going to be published, or was.
@@ -150,7 +144,7 @@ impl MigrationView {
             problem: migration.problem.as_ref().map(|problem| problem.code),
             plan: migration.plan.as_ref().map(|plan| Box::new((plan.hash, plan.rows))),
             approved: migration.approved.as_ref().map(|approved| Box::new((approved.0, approved.1.clone()))),
-            stages: migration.stages.iter().map(|batches| batches.iter().map(BatchView::of).collect()).collect(),
+            stages: migration.stages.clone(),
             next_attempt: migration.next_attempt,
             work_attempt: migration.work.attempt,
             work_failures: migration.work.failures,
@@ -179,6 +173,7 @@ impl MigrationView {
             is_task: migration.open_task().is_some(),
             verified: migration.verified().map(|verified| (verified.depth, verified.result, verified.rounds)),
             is_change: migration.is_change(),
+            first_check_stage: migration.checking.as_ref().map(|checking| checking.first_stage as usize),
             has_handover: migration.handover().is_some(),
             has_round: migration.round().is_some(),
             rounds: migration.following.as_ref().filter(|one| one.first.is_some()).map(|one| one.rounds),
@@ -188,15 +183,43 @@ impl MigrationView {
         }
     }
 
+    /// The phase that a pause or a quarantine records. Check batches count as the validation.
+    pub(crate) fn stops_in(&self) -> Phase {
+        if self.first_check_stage.is_some() { Phase::Validation } else { self.phase }
+    }
+
     /// One batch.
     #[must_use]
-    pub fn batch(&self, id: BatchId) -> Option<&BatchView> {
+    pub fn batch(&self, id: BatchId) -> Option<&BatchState> {
         self.stages.get(id.stage.0 as usize)?.get(id.batch.0 as usize)
     }
 
     /// All batches.
-    pub fn batches(&self) -> impl Iterator<Item = &BatchView> {
+    pub fn batches(&self) -> impl Iterator<Item = &BatchState> {
         self.stages.iter().flatten()
+    }
+
+    /// The batches that differ from those of `before`, and those that `entry` may have had to change. For all others, a rule
+    /// about one batch holds as it did before.
+    pub(crate) fn batch_changes<'a>(&'a self, before: &'a Self, entry: &Entry) -> Vec<BatchChange<'a>> {
+        let named = match entry {
+            Entry::BatchStarted { batch, .. } | Entry::BatchDone { batch, .. } | Entry::BatchFailed { batch, .. } => {
+                Some(*batch)
+            }
+            _ => None,
+        };
+        // A finished batch clears all deaths, and the end of a node adds one to the batches that it ran.
+        let is_concerned = |counts: &BatchCounts| counts.with_deaths > 0 || named.is_none() && counts.has_running();
+        let mut changes = Vec::new();
+        for (stage, (later, earlier)) in self.stages.iter().zip(&before.stages).enumerate() {
+            let mut numbers = BTreeSet::from_iter(later.differences(earlier));
+            numbers.extend(named.filter(|id| id.stage.0 as usize == stage).map(|id| id.batch.0 as usize));
+            numbers.extend(earlier.select(is_concerned).map(|(number, _)| number));
+            let change =
+                |number| Some(BatchChange { stage, number, before: earlier.get(number)?, after: later.get(number)? });
+            changes.extend(numbers.into_iter().filter_map(change));
+        }
+        changes
     }
 
     /// Whether every batch is done.
@@ -208,20 +231,7 @@ impl MigrationView {
     /// Whether any batch is handed out.
     #[must_use]
     pub fn runs(&self) -> bool {
-        self.batches().any(|batch| batch.running.is_some())
-    }
-}
-
-impl BatchView {
-    fn of(batch: &BatchState) -> Self {
-        Self {
-            running: batch.running,
-            runner: batch.running.and(batch.runner),
-            done: batch.done,
-            failures: batch.failures,
-            deaths: batch.deaths.clone(),
-            not_before: batch.not_before,
-        }
+        BatchCounts::of_stages(&self.stages).has_running()
     }
 }
 

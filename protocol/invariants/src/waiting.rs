@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use skein_ledger::entry::Entry;
 use skein_ledger::migration::{Migration, Phase};
 use skein_ledger::state::State;
-use skein_model::ids::{BatchId, Generation, MigrationId, NodeId, PolicyName};
+use skein_model::ids::{Generation, MigrationId, NodeId, PolicyName};
 
 use super::rules::order::PATIENCE_MILLIS;
 use super::view::MigrationView;
@@ -203,18 +203,7 @@ fn has_room(state: &State, policy: &PolicyName) -> bool {
 }
 
 fn could_run(migration: &Migration, at_millis: u64) -> bool {
-    let mut stages = migration.stages.iter().enumerate();
-    let Some((stage, batches)) = stages.find(|(_, batches)| batches.iter().any(|batch| batch.done.is_none())) else {
-        return false;
-    };
-    let free = |number: usize| {
-        let id = BatchId {
-            stage: skein_model::ids::StageNo(u32::try_from(stage).unwrap_or(u32::MAX)),
-            batch: skein_model::ids::BatchNo(u32::try_from(number).unwrap_or(u32::MAX)),
-        };
-        migration
-            .batch(id)
-            .is_some_and(|batch| batch.done.is_none() && batch.failures == 0 && batch.not_before <= at_millis)
-    };
-    batches.iter().all(|batch| batch.running.is_none()) && (0..batches.len()).any(free)
+    let Some(batches) = migration.stages.iter().find(|batches| batches.counts().has_open()) else { return false };
+    let mut free = batches.select(|counts| counts.has_free(at_millis));
+    !batches.counts().has_running() && free.any(|(_, batch)| batch.failures == 0)
 }

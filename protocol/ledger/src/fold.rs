@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
-use skein_wire::Format;
+use skein_wire::{Format, Kind, RawBytes};
 
 /// Answers that are remembered for one session. A session has at most a quarter of this many proposals in
 /// flight, and answers below its oldest open proposal are dropped, so the limit is never met in practice.
@@ -19,6 +19,8 @@ pub const ANSWERS_PER_SESSION: usize = 4096;
 /// Sessions that are remembered. A session is one start of one node, and a proposal is repeated for half a
 /// minute at most: more starts than this within that time do not happen.
 pub const SESSIONS_KEPT: usize = 4096;
+/// The pieces of a proposal whose node has stopped are dropped after this many other proposals.
+const PIECES_KEPT_FOR: u64 = 100_000;
 
 /// Something that a node wants to be a fact.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +37,30 @@ pub struct Proposal<E> {
     pub entry: E,
 }
 
+/// A piece of the frame of a proposal that is too large for one entry of the log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProposalPiece {
+    /// The proposal's position within its session.
+    pub sequence: u64,
+    /// The piece's position within the frame.
+    pub offset: u64,
+    /// The piece itself.
+    pub bytes: RawBytes,
+    /// Whether it completes the proposal.
+    pub is_last: bool,
+    /// The proposal's [new blobs](Fold::new_blobs), on the last piece: the leader checks them before it can read the proposal.
+    pub blobs: Vec<Hash256>,
+}
+
+/// The pieces of a proposal that have arrived.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+struct UnfinishedProposal {
+    sequence: u64,
+    frame: RawBytes,
+    /// The index when its last piece arrived.
+    last_index: u64,
+}
+
 /// A state that proposals fold into. `apply` is a pure function: the same log gives the same state,
 /// byte for byte, on every node and at every start.
 pub trait Fold: Default + Clone + Send + Sync + Serialize + DeserializeOwned + 'static {
@@ -42,6 +68,16 @@ pub trait Fold: Default + Clone + Send + Sync + Serialize + DeserializeOwned + '
     type Entry: Serialize + DeserializeOwned + Clone + Debug + Send + Sync + 'static;
     /// What the proposer gets to know; refusals are answers too.
     type Answer: Serialize + DeserializeOwned + Clone + Debug + Send + Sync + 'static;
+    /// A part of the state that a snapshot stores in a frame of its own.
+    type Part: Serialize + DeserializeOwned + Send + 'static;
+
+    /// Takes the bulk out of a large state, in parts of about `items` items. A small state stays whole.
+    fn split(&mut self, _items: usize) -> Vec<Self::Part> {
+        Vec::new()
+    }
+
+    /// Puts back all the parts that [`Self::split`] took.
+    fn join(&mut self, _parts: Vec<Self::Part>) {}
 
     /// Folds one proposal in. `index` counts applied proposals without a gap, from 1.
     fn apply(&mut self, index: u64, proposal: &Proposal<Self::Entry>) -> Self::Answer;
@@ -88,6 +124,8 @@ pub struct Folded<F: Fold> {
     index: u64,
     state: F,
     sessions: BTreeMap<u64, Session<F::Answer>>,
+    /// By session. Each has at most one proposal under way in pieces.
+    unfinished: BTreeMap<u64, UnfinishedProposal>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -108,7 +146,7 @@ impl<A> Default for Session<A> {
 
 impl<F: Fold> Default for Folded<F> {
     fn default() -> Self {
-        Self { index: 0, state: F::default(), sessions: BTreeMap::new() }
+        Self { index: 0, state: F::default(), sessions: BTreeMap::new(), unfinished: BTreeMap::new() }
     }
 }
 
@@ -146,7 +184,52 @@ impl<F: Fold> Folded<F> {
             session.settled_below = oldest + 1;
         }
         self.forget_old_sessions();
+        self.unfinished.retain(|_, proposal| index.saturating_sub(proposal.last_index) < PIECES_KEPT_FOR);
         Folding::Answered { index, answer, repeated: false }
+    }
+
+    /// Adds a piece, and returns the proposal if that completes it. A piece that is repeated or out of turn changes nothing.
+    pub fn add_piece(&mut self, session: u64, piece: &ProposalPiece) -> Option<Proposal<F::Entry>> {
+        let sequence = piece.sequence;
+        let is_over = |known: &Session<_>| sequence < known.settled_below || known.answers.contains_key(&sequence);
+        if self.sessions.get(&session).is_some_and(is_over) {
+            return None;
+        }
+        let unfinished = self.unfinished.entry(session).or_default();
+        if unfinished.sequence < sequence {
+            *unfinished = UnfinishedProposal { sequence, ..UnfinishedProposal::default() };
+        }
+        if unfinished.sequence != sequence || unfinished.frame.0.len() as u64 != piece.offset {
+            return None;
+        }
+        unfinished.frame.0.extend_from_slice(&piece.bytes.0);
+        unfinished.last_index = self.index;
+        if !piece.is_last {
+            return None;
+        }
+        let frame = self.unfinished.remove(&session)?.frame;
+        // The proposer has read the frame back. If it failed here, it would on every node, and the proposer would get no answer.
+        let proposal = skein_wire::decode(Kind::LargeProposal, &frame.0).ok()?;
+        Some(Proposal { sequence, ..proposal })
+    }
+
+    /// The answer for a last piece that completed nothing: the proposal's first answer, if it has one.
+    #[must_use]
+    pub fn earlier_answer(&self, session: u64, sequence: u64) -> Folding<F::Answer> {
+        match self.sessions.get(&session).and_then(|session| session.answers.get(&sequence)) {
+            Some((index, answer)) => Folding::Answered { index: *index, answer: answer.clone(), repeated: true },
+            None => Folding::Forgotten,
+        }
+    }
+
+    /// See [`Fold::split`]. Nodes of earlier releases read only whole states.
+    pub fn split(&mut self, items: usize) -> Vec<F::Part> {
+        if self.state.format() < Format::PAGES { Vec::new() } else { self.state.split(items) }
+    }
+
+    /// See [`Fold::join`].
+    pub fn join(&mut self, parts: Vec<F::Part>) {
+        self.state.join(parts);
     }
 
     /// Notes that a session waits for no answer below `sequence`.
@@ -170,8 +253,6 @@ impl<F: Fold> Folded<F> {
 
 #[cfg(test)]
 mod tests {
-    use skein_wire::Kind;
-
     use super::*;
 
     #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -180,6 +261,7 @@ mod tests {
     impl Fold for Sum {
         type Entry = u64;
         type Answer = u64;
+        type Part = ();
 
         fn apply(&mut self, _index: u64, proposal: &Proposal<u64>) -> u64 {
             self.0 += proposal.entry;
@@ -244,11 +326,40 @@ mod tests {
     }
 
     #[test]
+    fn a_proposal_in_pieces_is_applied_once_despite_repeated_pieces_and_a_snapshot_in_between() {
+        let whole = proposal(7, 2, 5);
+        let frame = skein_wire::encode(Kind::LargeProposal, &whole).unwrap();
+        let piece = |sequence, start: usize, end: usize| ProposalPiece {
+            sequence,
+            offset: start as u64,
+            bytes: RawBytes(frame[start..end].to_vec()),
+            is_last: end == frame.len(),
+            blobs: Vec::new(),
+        };
+        let [abandoned, first, second, last] =
+            [piece(1, 0, 2), piece(2, 0, 4), piece(2, 4, 8), piece(2, 8, frame.len())];
+        let mut folded = Folded::<Sum>::default();
+        for piece in [&abandoned, &first, &last, &second, &first, &abandoned, &second] {
+            assert_eq!(folded.add_piece(7, piece), None);
+        }
+        assert_eq!(folded.earlier_answer(7, 2), Folding::Forgotten);
+
+        let (_, mut folded) = Format::NEWEST.check_storable(Kind::Snapshot, &folded).unwrap();
+        assert_eq!(folded.add_piece(7, &last), Some(whole.clone()));
+        folded.apply(&whole);
+        for piece in [&first, &second, &last] {
+            assert_eq!(folded.add_piece(7, piece), None);
+        }
+        assert_eq!(folded.earlier_answer(7, 2), answered(1, 5, true));
+        assert!(folded.unfinished.is_empty());
+    }
+
+    #[test]
     fn a_fold_survives_its_frame() {
         let mut folded = Folded::<Sum>::default();
         folded.apply(&proposal(7, 1, 5));
         let frame = skein_wire::check_storable(Kind::Snapshot, &folded).unwrap();
-        assert_eq!(frame, [9, 8, 0, 1, 5, 1, 7, 0, 1, 1, 1, 1, 5]);
+        assert_eq!(frame, [9, 8, 0, 1, 5, 1, 7, 0, 1, 1, 1, 1, 5, 0]);
         let mut back: Folded<Sum> = skein_wire::decode(Kind::Snapshot, &frame).unwrap();
         assert_eq!(back.apply(&proposal(7, 1, 5)), answered(1, 5, true));
     }

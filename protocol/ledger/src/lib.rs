@@ -27,6 +27,7 @@ pub mod state;
 pub mod views;
 
 mod apply;
+mod changes;
 mod due;
 mod migrations;
 mod tally;
@@ -34,9 +35,10 @@ mod tally;
 mod tests;
 
 pub use apply::{Joining, Kept};
+pub use changes::ChangeCursor;
 pub use due::Queue;
 pub use entry::{Answer, Entry};
 pub use members::{Member, Seat, Standing};
-pub use migration::{BatchState, Migration, Phase, following, late_files, outage, tasks};
+pub use migration::{BatchCounts, BatchState, Batches, Migration, Phase, following, late_files, outage, tasks};
 pub use migrations::Migrations;
 pub use state::State;

@@ -156,6 +156,9 @@ pub struct PlanSummary {
     pub is_change: bool,
     /// Spark's part in the work.
     pub spark: Option<skein_model::plan::SparkRole>,
+    /// Whether it only infers the column types for the plan of the next run.
+    #[serde(default)]
+    pub is_inference: bool,
 }
 
 /// The approval that a plan of a changing source needs.

@@ -289,6 +289,9 @@ catalogue! {
     VoterWithoutDocuments "voter-without-documents"
         "A node gets its vote as soon as it has the log, and fetches the documents later.",
         seen by "a majority of the voters holds every document";
+    PagesLeftBehind "pages-left-behind"
+        "A new voter is given the documents without their pages.",
+        seen by "a majority of the voters holds every document";
     EntryAheadOfDocuments "entry-ahead-of-documents"
         "An entry is recorded although only earlier voters hold its documents.",
         seen by "a majority of the voters holds every document";

@@ -18,6 +18,7 @@ pub mod lifecycle;
 pub mod note;
 pub mod omission;
 pub mod outgoing;
+pub mod pages;
 pub mod partitioning;
 pub mod plan;
 pub mod printable;

@@ -10,7 +10,7 @@ use skein_model::partitioning::Transform;
 use skein_model::plan::{Origin, Plan, Stage, StageKind, Strategy, StrategyKind};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
-use skein_model::source::{SourceFile, SourceFormat};
+use skein_model::source::{SourceFile, SourceFiles, SourceFormat};
 
 use super::columns::RESERVED;
 use super::stages;
@@ -53,38 +53,39 @@ fn obstacle(plan: &Plan, inspection: &Inspection) -> Option<&'static str> {
 }
 
 /// The partitions that are copied, by the reason.
-fn copied<'a>(all: &'a [SourceFile], inspection: &'a Inspection) -> BTreeMap<String, BTreeSet<&'a Partition>> {
+fn copied<'a>(all: &'a SourceFiles, inspection: &'a Inspection) -> BTreeMap<String, BTreeSet<&'a Partition>> {
     let mut copied: BTreeMap<String, BTreeSet<&Partition>> = BTreeMap::new();
     let others = &inspection.other_formats;
     let own = inspection.format.iter().filter(|format| !matches!(format, SourceFormat::Parquet(_)));
     let other = others
         .iter()
-        .flat_map(|other| other.files.iter().filter_map(|file| Some((&other.format, all.get(*file as usize)?))));
-    for (format, file) in own.flat_map(|format| all.iter().map(move |file| (format, file))).chain(other) {
+        .flat_map(|other| other.files.iter().map(|file| (&other.format, all.partition_at(*file as usize))));
+    for (format, partition) in
+        own.flat_map(|format| all.partitions().into_iter().map(move |one| (format, one))).chain(other)
+    {
         let why = match format {
             SourceFormat::Parquet(_) => "they are described otherwise than the table".to_owned(),
             other => format!("their files are {}, and only Hive's Parquet is adopted", other.name()),
         };
-        copied.entry(why).or_default().insert(&file.partition);
+        copied.entry(why).or_default().insert(partition);
     }
-    for file in all.iter().filter(|file| file.deleted.is_some()) {
-        copied.entry("a file stores deleted rows".to_owned()).or_default().insert(&file.partition);
+    for partition in all.partitions_with(|file| file.deleted.is_some()) {
+        copied.entry("a file stores deleted rows".to_owned()).or_default().insert(partition);
     }
     // Readers take these characters in a location for parts of a URL or a pattern.
-    for file in all
-        .iter()
-        .filter(|file| [&file.path, &inspection.location].iter().any(|path| path.contains(['%', '#', '?', '*', '['])))
-    {
-        copied.entry("a file's path has one of % # ? * [".to_owned()).or_default().insert(&file.partition);
+    for partition in all.partitions_with(|file| {
+        [&file.path, &inspection.location].iter().any(|path| path.contains(['%', '#', '?', '*', '[']))
+    }) {
+        copied.entry("a file's path has one of % # ? * [".to_owned()).or_default().insert(partition);
     }
     let is_reserved = |name: &str| RESERVED.iter().any(|one| one.eq_ignore_ascii_case(name));
     if let Some(column) = inspection.columns.iter().find(|column| is_reserved(&column.name)) {
         let why = format!("Iceberg's readers have a column {} of their own", column.name);
-        copied.entry(why).or_default().extend(all.iter().map(|file| &file.partition));
+        copied.entry(why).or_default().extend(all.partitions());
     }
     if let Some(column) = inspection.columns.iter().find(|column| !column.partition && column.name.contains('.')) {
         let why = format!("pyiceberg cannot filter by {} under that name in a data file", column.name);
-        copied.entry(why).or_default().extend(all.iter().map(|file| &file.partition));
+        copied.entry(why).or_default().extend(all.partitions());
     }
     for (why, partitions) in &inspection.adoption.misread {
         copied.entry(why.clone()).or_default().extend(partitions);

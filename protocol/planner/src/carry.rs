@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{FileId, Partition};
 use skein_model::note::WorkNote;
+use skein_model::pages::Granularity;
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{
     Batch, BatchInput, BatchTotals, KeptBatch, Plan, PlanKind, PlanSource, PlanTarget, PlannedChecks, StrategyKind,
 };
-use skein_model::source::SourceFormat;
+use skein_model::source::{SourceFiles, SourceFormat};
 
 use super::{coupling, layout, script, spark, stages};
 
@@ -20,6 +21,7 @@ pub fn keep_batches(
     earlier: &Plan,
     results: &[Option<(Hash256, BatchTotals)>],
     may_pack: bool,
+    sizes: Option<&Granularity>,
 ) -> Vec<KeptBatch> {
     let Some(batches) = earlier.stages.last().map(|stage| &stage.batches).filter(|_| does_the_same(plan, earlier))
     else {
@@ -47,20 +49,20 @@ pub fn keep_batches(
     let others = batches.iter().enumerate().filter(|(number, _)| !kept.contains_key(number));
     let pieces = others.flat_map(|(_, batch)| &batch.inputs).filter_map(|input| {
         let file = positions.get(&input.file).copied().filter(|file| begun.contains(file))?;
-        Some(stages::batch_of(BatchInput { file, ..*input }, &plan.source.files[file as usize]))
+        Some(stages::batch_of(BatchInput { file, ..*input }, &plan.source.files.at(file as usize)))
     });
     let pieces: Vec<Batch> = pieces.collect();
-    let rest: Vec<(u32, _)> = (0..).zip(&plan.source.files).filter(|(position, _)| !begun.contains(position)).collect();
-    let files: Vec<_> = rest.iter().map(|(_, file)| (*file).clone()).collect();
+    let (rest, files): (Vec<u32>, SourceFiles) =
+        (0..).zip(&plan.source.files).filter(|(position, _)| !begun.contains(position)).unzip();
     let (mut stages, _) = stages::stages(&files, &plan.source.columns, &plan.rules);
     for input in stages.iter_mut().flat_map(|stage| &mut stage.batches).flat_map(|batch| &mut batch.inputs) {
-        input.file = rest[input.file as usize].0;
+        input.file = rest[input.file as usize];
     }
     stages.last_mut().expect("every plan has a stage that writes").batches.extend(pieces);
     plan.stages = stages;
     spark::cut_ranges(plan);
     if may_pack {
-        layout::arrange(plan);
+        layout::arrange(plan, sizes);
     }
     if plan.strategy.spark.is_some() {
         plan.script = script::render(plan);
@@ -73,6 +75,7 @@ pub fn keep_batches(
             let position = u32::try_from(last.len()).expect("plans count in 32 bits");
             done.extend(results[part].map(|(result, totals)| (position, result, totals)));
             batch.pack.iter_mut().for_each(|pack| pack.count = 0);
+            batch.reads = None;
             last.push(batch);
         }
     }
@@ -128,7 +131,7 @@ fn unchanged_files(plan: &Plan, earlier: &Plan) -> BTreeMap<u32, u32> {
         };
         let partition = &file.partition;
         let is_same = is_read_alike
-            && plan.source.files[at as usize] == *file
+            && plan.source.files.at(at as usize) == file
             && now.get(partition)?.context == before.get(partition)?.context
             && is_witnessed(plan, partition) == is_witnessed(earlier, partition);
         is_same.then_some((was, at))
@@ -146,7 +149,11 @@ fn keep_whole_classes(plan: &Plan, earlier: &Plan, kept: &mut BTreeMap<usize, Ba
     let mut open: BTreeSet<Partition> = changed.map(|partition| coupling.class(partition)).collect();
     let batches = earlier.stages.last().map_or(&[][..], |stage| &stage.batches);
     let classes = |batch: &Batch| -> BTreeSet<Partition> {
-        batch.inputs.iter().map(|input| coupling.class(&earlier.source.files[input.file as usize].partition)).collect()
+        batch
+            .inputs
+            .iter()
+            .map(|input| coupling.class(earlier.source.files.partition_at(input.file as usize)))
+            .collect()
     };
     let classes: Vec<BTreeSet<Partition>> = batches.iter().map(classes).collect();
     loop {

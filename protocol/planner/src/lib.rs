@@ -12,6 +12,7 @@ mod conversion;
 pub mod coupling;
 pub mod existing;
 pub mod format;
+pub mod inference;
 pub mod layout;
 mod masked_paths;
 pub mod merge;
@@ -44,7 +45,7 @@ use skein_model::plan::{
     StrategyKind, TargetColumn,
 };
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{DescribedBy, Documentation, SourceFile};
+use skein_model::source::{DescribedBy, Documentation};
 use skein_model::types::DataType;
 use skein_policy::{BatchComparison, FinalComparison, IfMissing, Policy};
 
@@ -124,20 +125,7 @@ pub fn plan(
     inspection: &Inspection,
 ) -> Planned {
     let draft = draft(policy, migration, generation, target, inspection);
-    finish(draft, inspection.files.clone(), policy, inspection)
-}
-
-/// The same without a copy of the inspection's files, of which there may be a million.
-#[must_use]
-pub fn plan_taking_files(
-    policy: &Policy,
-    migration: MigrationId,
-    generation: Generation,
-    target: &TableName,
-    inspection: &mut Inspection,
-) -> Planned {
-    let draft = draft(policy, migration, generation, target, inspection);
-    finish(draft, std::mem::take(&mut inspection.files), policy, inspection)
+    finish(draft, policy, inspection)
 }
 
 /// The plan as far as it needs no list of files of its own.
@@ -249,7 +237,10 @@ fn draft(
         merged: inspection.inputs.merged.clone(),
         rejects,
         comparison: None,
+        inference: None,
         anomalies: None,
+        dated_partitions: None,
+        only_batch: None,
         // A grant on one of several tables must not open the rows of the others.
         grants: Some(inspection.documentation.grants.clone())
             .filter(|_| change.is_none() && inspection.inputs.merged.is_empty())
@@ -265,10 +256,10 @@ fn draft(
     Planned::Ready(Box::new(plan))
 }
 
-fn finish(draft: Planned, files: Vec<SourceFile>, policy: &Policy, inspection: &Inspection) -> Planned {
+fn finish(draft: Planned, policy: &Policy, inspection: &Inspection) -> Planned {
     let Planned::Ready(mut plan) = draft else { return draft };
     let dataset = &inspection.dataset;
-    plan.source.files = files;
+    plan.source.files = inspection.files.clone();
     if policy.spec.strategy == skein_policy::Strategy::Adopt
         && let Err(problem) = adoption::adopt(&mut plan, inspection)
     {

@@ -15,7 +15,7 @@ pub(super) fn partitioned_columns(table: &Inspection) -> impl Iterator<Item = &S
     keys.chain(table.partitioning.iter().map(|field| &field.column)).chain(&table.partitioned_columns)
 }
 
-fn masked_columns(schema: &SchemaRules) -> Vec<&str> {
+pub(super) fn masked_columns(schema: &SchemaRules) -> Vec<&str> {
     schema.all().into_iter().filter(|one| one.key == "mask").map(|one| one.rule.column()).collect()
 }
 
@@ -38,7 +38,8 @@ pub(super) fn problems(schema: &SchemaRules, inspection: &Inspection) -> Vec<Pro
         return Vec::new();
     }
     // Imported files keep the folders of the table that they came from, whatever their partition is now.
-    let folders = inspection.files.iter().flat_map(|file| file.path.rsplit('/').skip(1));
+    let paths = inspection.files.folders_with(|_| true);
+    let folders = paths.iter().flat_map(|path| path.split('/'));
     let mut exposed: BTreeSet<&str> = folders.filter_map(|folder| Some(folder.split_once('=')?.0)).collect();
     exposed.extend(partitioned_columns(inspection).map(String::as_str));
     let problem = |mask: &str| {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::inspection::Inspection;
+use skein_model::inspection::{FilePositions, Inspection};
 use skein_model::note::{MergeNote, TypeInTable};
 use skein_model::omission::Omission;
 use skein_model::plan::merge::{partition_positions, united_file, united_path};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceColumn;
+use skein_model::source::{SourceColumn, SourceFiles};
 use skein_model::types::DataType;
 use skein_policy::{Policy, SchemaRules};
 
@@ -21,9 +21,10 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
     let mut union = Inspection {
         described_by: first.described_by.without_acid(),
         columns: Vec::new(),
-        files: Vec::new(),
+        files: SourceFiles::new(),
         other_formats: Vec::new(),
         absent_columns: Default::default(),
+        deferred: None,
         problems: Vec::new(),
         notes: Default::default(),
         omissions: Default::default(),
@@ -62,21 +63,29 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
     union.partitioning.retain(|field| tables.iter().all(|table| table.partitioning.contains(field)));
     for table in &tables {
         let positions = partition_positions(&union.columns, &table.columns);
-        union.files.extend(table.files.iter().map(|file| united_file(&table.dataset, &positions, file)));
+        union.files.extend(table.files.iter().map(|file| united_file(&table.dataset, &positions, &file)));
         union.format = union.format.filter(|_| table.format.is_some());
     }
-    union.files.sort_by(|one, other| one.path.cmp(&other.path));
+    union.files.sort_by_path();
     union.absent_columns = absent_columns(&union, &tables);
     union.inputs.merged = tables.iter().filter_map(Inspection::as_source).collect();
     union
 }
 
 /// For each column that some files lack, their positions in the union.
-fn absent_columns(union: &Inspection, tables: &[Inspection]) -> BTreeMap<String, Vec<u32>> {
-    let positions: BTreeMap<&String, u32> = union.files.iter().map(|file| &file.path).zip(0..).collect();
+fn absent_columns(union: &Inspection, tables: &[Inspection]) -> BTreeMap<String, FilePositions> {
+    let position = |path: String| {
+        let position = union.files.position_of(&path).expect("the union has the files of its tables");
+        u32::try_from(position).expect("a table has fewer than 2^32 files")
+    };
     let mut absent: BTreeMap<String, Vec<u32>> = BTreeMap::new();
     for table in tables {
-        let united: Vec<u32> = table.files.iter().map(|file| positions[&united_path(&table.dataset, file)]).collect();
+        if table.absent_columns.is_empty()
+            && union.columns.iter().all(|column| find(&table.columns, &column.name).is_some())
+        {
+            continue;
+        }
+        let united: Vec<u32> = table.files.iter().map(|file| position(united_path(&table.dataset, &file))).collect();
         for column in &union.columns {
             let files = match find(&table.columns, &column.name) {
                 None => united.clone(),
@@ -84,8 +93,8 @@ fn absent_columns(union: &Inspection, tables: &[Inspection]) -> BTreeMap<String,
                     .absent_columns
                     .get(&own.name)
                     .into_iter()
-                    .flatten()
-                    .map(|file| united[*file as usize])
+                    .flat_map(FilePositions::iter)
+                    .map(|file| united[file as usize])
                     .collect(),
             };
             absent.entry(column.name.clone()).or_default().extend(files);
@@ -93,7 +102,7 @@ fn absent_columns(union: &Inspection, tables: &[Inspection]) -> BTreeMap<String,
     }
     absent.retain(|_, files| !files.is_empty());
     absent.values_mut().for_each(|files| files.sort_unstable());
-    absent
+    absent.into_iter().map(|(name, files)| (name, files.into_iter().collect())).collect()
 }
 
 /// Adds the column that `first` is the first of.

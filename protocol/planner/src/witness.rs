@@ -8,7 +8,7 @@ use skein_model::hash::Hash256;
 use skein_model::inspection::Inspection;
 use skein_model::note::WorkNote;
 use skein_model::plan::{PlannedRule, Rule};
-use skein_model::source::{SourceColumn, SourceFile, SourceFormat};
+use skein_model::source::{SourceColumn, SourceFiles, SourceFormat};
 use skein_model::types::DataType;
 use skein_model::witness::{Rows, Witnessed};
 use skein_policy::Policy;
@@ -69,13 +69,13 @@ fn is_told_apart_alike(column: &SourceColumn) -> bool {
 
 /// The values of the first partition column of a large table that stand for all: some by chance, which is the same at each planning.
 /// With them the number of all values and the bytes of those chosen.
-fn sample(columns: &[SourceColumn], files: &[SourceFile], most: u64) -> Option<(Vec<Option<String>>, usize, u64)> {
-    if !columns.iter().any(|column| column.partition) || files.iter().map(|file| file.bytes).sum::<u64>() <= most {
+fn sample(columns: &[SourceColumn], files: &SourceFiles, most: u64) -> Option<(Vec<Option<String>>, usize, u64)> {
+    if !columns.iter().any(|column| column.partition) || files.bytes() <= most {
         return None;
     }
     let mut sizes: BTreeMap<Option<&str>, u64> = BTreeMap::new();
-    for file in files {
-        *sizes.entry(file.partition.first()?.as_deref()).or_default() += file.bytes;
+    for (position, file) in files.iter().enumerate() {
+        *sizes.entry(files.partition_at(position).first()?.as_deref()).or_default() += file.bytes;
     }
     let mut order: Vec<(Hash256, Option<&str>, u64)> = sizes
         .iter()
@@ -95,6 +95,8 @@ fn sample(columns: &[SourceColumn], files: &[SourceFile], most: u64) -> Option<(
 
 #[cfg(test)]
 mod tests {
+    use skein_model::source::SourceFile;
+
     use super::*;
 
     #[test]
@@ -109,8 +111,9 @@ mod tests {
             rows: None,
             row_groups: Vec::new(),
             deleted: None,
+            borders: Vec::new(),
         };
-        let files: Vec<SourceFile> = (0..100).chain(0..100).map(file).collect();
+        let files: SourceFiles = (0..100).chain(0..100).map(file).collect();
         let (values, all, bytes) = sample(std::slice::from_ref(&column), &files, 300).expect("it is too large");
         assert_eq!((values.len(), all, bytes), (15, 100, 300));
         assert_eq!(sample(std::slice::from_ref(&column), &files, 300), Some((values, all, bytes)));

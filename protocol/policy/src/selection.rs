@@ -121,6 +121,8 @@ impl Source {
             spark: SparkReading::Never,
             dropped: Vec::new(),
             known: None,
+            sampled_files: Default::default(),
+            scan: Default::default(),
             file_types: rules().find_map(|rule| rule.file_types).unwrap_or_default(),
         }
     }

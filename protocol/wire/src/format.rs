@@ -125,6 +125,10 @@ impl Format {
     pub const SPREADING: Self = Self(9);
     /// Problems are stored with their kinds, and entries of a history with their events.
     pub const KINDS: Self = Self(9);
+    /// Documents may name pages. Documents and snapshots are stored and sent in pieces.
+    pub const PAGES: Self = Self(9);
+    /// Stages that shuffle identities and duplicate rows, or merge sorted runs.
+    pub const SHUFFLES: Self = Self(9);
 }
 
 impl Format {

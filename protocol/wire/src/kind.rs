@@ -70,6 +70,10 @@ kinds! {
         Proposal = 7, up to 4 << 20;
         /** The state that the log folds into; 5 was one without access tokens. */
         Snapshot = 8, up to MAX_FRAME_BYTES;
+        /** Some migrations of a state whose snapshot has several frames. */
+        SnapshotPart = 9, up to MAX_FRAME_BYTES;
+        /** A proposal that may enter the log in pieces. Every node applies it in one step. */
+        LargeProposal = 10, up to 32 << 20;
     }
     TRAVELLING {
         /** Entries of the log for a follower: up to four full ones. */

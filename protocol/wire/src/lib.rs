@@ -12,6 +12,7 @@ mod format;
 mod kind;
 mod older;
 pub mod plain;
+mod raw;
 mod seal;
 #[cfg(test)]
 mod tests;
@@ -22,15 +23,16 @@ use serde::de::DeserializeOwned;
 use format::Payload;
 pub use format::{Format, answer, decode_answer};
 pub use kind::Kind;
+pub use raw::RawBytes;
 pub use seal::{COMPRESS_FROM_BYTES, HEAD_BYTES, Head, head, open, seal};
 
 /// The newest format, as the first byte of its frames.
 pub const VERSION: u8 = Format::NEWEST.0;
 /// Format, kind, flags.
 pub const HEADER_BYTES: usize = 3;
-/// No frame is longer: the largest is a snapshot of the state, about 2 KB a migration; this is room for
-/// 100,000 of them and still fits in memory beside the state itself.
-pub const MAX_FRAME_BYTES: usize = 256 << 20;
+/// No frame is longer. Only the frames of a snapshot may have this size, which is room for the lists of over ten million tables,
+/// or for as many batches of one table.
+pub const MAX_FRAME_BYTES: usize = 2 << 30;
 /// The payload is as it was encoded.
 const NO_FLAGS: u8 = 0;
 /// The payload is its decoded length (4 bytes, little-endian) and an LZ4 block. Only frames that travel have it.

@@ -9,7 +9,7 @@ use super::course::Course;
 use crate::client::{self, Call, Said};
 
 fn runs_batch(state: &State, node: NodeId) -> bool {
-    let mut batches = state.in_phase(Phase::Execution).flat_map(|migration| migration.stages.iter().flatten());
+    let mut batches = state.due(Phase::Execution).flat_map(|migration| migration.stages.iter().flatten());
     batches.any(|batch| batch.running.is_some() && batch.runner == Some(node))
 }
 

@@ -88,6 +88,7 @@ impl PolicyPlan {
     fn validation(&self) -> &'static str {
         match self.priority % COMPARE_LESS_EACH {
             _ if self.recipe.rejects_below.is_some() => "",
+            0 | 1 if self.has_check => "  validate: { checks: [{ name: counted, sql: count(distinct id) >= 0 }] }\n",
             _ if self.has_check => "  validate: { checks: [{ name: counted, sql: count(*) >= 0 }] }\n",
             0 => "  validate: { eachBatch: [count], final: [count, nulls] }\n",
             1 => "  validate: { eachBatch: [count, checksum], final: [count, checksum] }\n",
@@ -108,6 +109,10 @@ impl PolicyPlan {
             if mode == ChangeMode::Upsert {
                 keys.push_str(", upsert: { key: [artist], orderBy: [{ column: id, direction: desc }] }");
             }
+        }
+        // Sorting brings the stages that merge and pack.
+        if self.arrival == Arrival::Alone && !self.adopts && self.priority % 3 == 1 {
+            keys.push_str(", sortBy: [{ column: id }]");
         }
         keys
     }

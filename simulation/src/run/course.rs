@@ -82,6 +82,8 @@ impl Course {
                 }
                 if table.is_opaque {
                     world.make_opaque(&table.name);
+                } else if matches!(seed % 16, 4 | 5) {
+                    world.make_undescribed(&table.name);
                 }
                 if let Some(files) = &table.existing {
                     world.add_existing(

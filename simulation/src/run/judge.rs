@@ -3,13 +3,15 @@
 //! In: the course, when it is over. Out: failures, counts, marks. Holds: which checks there are. Not here: the invariants
 //! (`skein_invariants`), the auditor's rules.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use futures::FutureExt;
 use skein_invariants::{check_world, end};
 use skein_ledger::migration::history::HistoryEvent;
 use skein_ledger::tasks::Comparison;
-use skein_ledger::{Migration, Phase};
+use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::TableName;
+use skein_model::pages;
 use skein_testing::scripted::{Arrival, What};
 
 use super::course::Course;
@@ -36,6 +38,7 @@ impl Course {
         failures.extend(self.names());
         failures.extend(self.ends());
         failures.extend(self.lineage());
+        failures.extend(self.pages());
         if self.outside.is_quiet() {
             failures
                 .extend(self.world.staging_tables().iter().map(|table| format!("no-staging-table-is-left: {table}")));
@@ -74,6 +77,25 @@ impl Course {
                 .map(|one| format!("lineage: no event tells of {}; the last loss: {:?}", one.target, queue.loss))
                 .collect()
         })
+    }
+
+    /// Some node has each page of the ledger's documents. This reads the documents, and not the nodes' own tables of links.
+    fn pages(&self) -> Vec<String> {
+        let nodes: Vec<_> = self.fleet.machines.iter().filter_map(Machine::node).collect();
+        let Some(first) = nodes.first().filter(|_| self.outside.is_quiet()) else { return Vec::new() };
+        let read = |hash| nodes.iter().find_map(|node| node.ledger().blobs().get_here(hash).now_or_never()?.ok()?);
+        let mut documents: Vec<Vec<u8>> = first.read(State::documents).into_iter().filter_map(read).collect();
+        let mut seen = BTreeSet::new();
+        let mut failures = Vec::new();
+        while let Some(document) = documents.pop() {
+            for page in pages::named_by(&document).into_iter().filter(|page| seen.insert(*page)) {
+                match read(page.hash()) {
+                    Some(bytes) => documents.push(bytes),
+                    None => failures.push(format!("pages-are-kept: no node has page {}", page.hash().short())),
+                }
+            }
+        }
+        failures
     }
 
     /// All machines must have the same state at the same index.

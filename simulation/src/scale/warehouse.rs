@@ -175,6 +175,7 @@ impl Warehouse {
             rows: Some(self.file_rows(number, index).0),
             row_groups: Vec::new(),
             deleted: None,
+            borders: Vec::new(),
         };
         Inspection {
             view: None,
@@ -204,6 +205,7 @@ impl Warehouse {
                 occupied_by: None,
             },
             absent_columns: Default::default(),
+            deferred: None,
             inputs: Default::default(),
         }
     }

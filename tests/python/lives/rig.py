@@ -51,8 +51,9 @@ class Answer:
 
 
 class Node:
-    def __init__(self, programs: Path, folder: Path) -> None:
+    def __init__(self, programs: Path, folder: Path, granularity: str = "normal") -> None:
         self.programs = programs
+        self.granularity = granularity
         self.folder = folder
         self.warehouse = folder / "warehouse"
         self.lake = folder / "lake"
@@ -71,8 +72,9 @@ class Node:
         }
         config = self.folder / "node.yaml"
         config.write_text(json.dumps({"node": {"listen": self.address, "dataDir": str(self.folder / "data")}, "connections": connections}))
+        environment = os.environ | {"SKEIN_TEST_GRANULARITY": self.granularity}
         with (self.folder / "node.log").open("ab") as log:
-            process = subprocess.Popen([NO_CLOUDS, self.programs / "skein-node", "--config", config], stdout=log, stderr=log)
+            process = subprocess.Popen([NO_CLOUDS, self.programs / "skein-node", "--config", config], stdout=log, stderr=log, env=environment)
         self.process = process
         wait_until(lambda: process.poll() is not None or self.run("list").code == 0, "the node to answer")
         require(process.poll() is None, f"the node does not start: {(self.folder / 'node.log').read_text()[-900:]}")

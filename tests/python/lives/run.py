@@ -53,7 +53,7 @@ def live(options: argparse.Namespace, seed: int) -> Outcome:
     warnings.filterwarnings("ignore", module="pyiceberg")
     logging.getLogger("pyiceberg").setLevel(logging.ERROR)
     folder = Path(tempfile.mkdtemp(prefix=f"skein-life-{seed}-")).resolve()
-    node = Node(options.programs.resolve(), folder)
+    node = Node(options.programs.resolve(), folder, granularity="tiny" if seed % 2 else "normal")
     policy = Policy.draw(Random(f"{seed} policy"))
     life = Life(node, policy, Random(seed))
     failure = None

@@ -13,7 +13,7 @@ use skein_model::data_plane::{
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName, TableUuid};
 use skein_model::plan::{Plan, Planned};
-use skein_model::source::SourceFile;
+use skein_model::source::SourceFiles;
 use skein_tests::policy as policy_of;
 use tokio::runtime::{Builder, Runtime};
 
@@ -93,7 +93,7 @@ impl Lake {
         done(self.runtime.block_on(self.engine.select(request))).contains(&self.name)
     }
 
-    pub(crate) fn list_again(&self) -> Result<Vec<SourceFile>, Failure> {
+    pub(crate) fn list_again(&self) -> Result<SourceFiles, Failure> {
         self.runtime.block_on(self.engine.list_source(Arc::clone(&self.plan)))
     }
 
@@ -148,7 +148,8 @@ impl Lake {
 
     pub(crate) fn read(&self, table: &StagedTable, files: Vec<StagedFile>) -> TableReading {
         let (plan, table) = (Arc::clone(&self.plan), table.clone());
-        let request = ReadRequest { plan, table, files: Arc::new(files), memory_bytes: MEMORY_BYTES };
+        let request =
+            ReadRequest { plan, table, files: Arc::new(files), checked: Arc::default(), memory_bytes: MEMORY_BYTES };
         done(self.runtime.block_on(self.engine.read_staged(request)))
     }
 
@@ -217,6 +218,7 @@ impl Lake {
             run: Run(1),
             up_to: Epoch(1),
             keep,
+            scratch: Vec::new(),
         };
         done(self.runtime.block_on(self.engine.collect(request)))
     }

@@ -112,8 +112,10 @@ impl Site {
         };
         let mut plan = self.plan.clone();
         let listed = self.engine.list_source(Arc::new(plan.clone())).await.expect("it can be listed");
-        let (file, found) = (&mut plan.source.files[0], &listed[0]);
-        (file.bytes, file.modified_nanos, file.version) = (found.bytes, found.modified_nanos, found.version.clone());
+        let found = listed.at(0);
+        plan.source.files.update_at(0, |file| {
+            (file.bytes, file.modified_nanos, file.version) = (found.bytes, found.modified_nanos, found.version);
+        });
         self.attempts += 1;
         let read = match tokio::time::timeout(PATIENCE, self.engine.run_batch(request(&plan, self.attempts))).await {
             Err(_) => Seen::of(Outcome::Stalled),

@@ -162,33 +162,37 @@ fn ask(
     document: &str,
     with_readiness: bool,
 ) -> Result<(Vec<PlannedDataset>, PlanTotals, PlanRemarks)> {
+    planned_with(client, document, &[("lag", "true"), ("readiness", &with_readiness.to_string())])
+}
+
+/// Asks for plans with any parameters of `/v1/plan`.
+pub(crate) fn planned_with(
+    client: &Client,
+    document: &str,
+    query: &[(&str, &str)],
+) -> Result<(Vec<PlannedDataset>, PlanTotals, PlanRemarks)> {
     let mut progress = Progress::new();
     let (mut planned, mut totals, mut selected) = (Vec::new(), None, 0);
     let mut failed = None;
     let mut remarks = PlanRemarks::default();
-    client.stream_policy(
-        "/v1/plan",
-        &[("lag", "true"), ("readiness", &with_readiness.to_string())],
-        document,
-        |line: PlanLine| {
-            match line {
-                PlanLine::Selected { datasets, revises, warnings, published, .. } => {
-                    selected = datasets;
-                    remarks = PlanRemarks { revises, warnings, published, ..PlanRemarks::default() };
-                }
-                PlanLine::Dataset(one) => {
-                    planned.push(*one);
-                    let line = format!("planned {} of {selected} tables", planned.len());
-                    progress.show_share(planned.len() as u64, selected.into(), &line);
-                }
-                PlanLine::Behind(table) => remarks.behind.push(table),
-                PlanLine::Readiness { items } => remarks.readiness = items,
-                PlanLine::Failed(problem) => failed = Some(problem),
-                PlanLine::End(end) => totals = Some(end),
+    client.stream_policy("/v1/plan", query, document, |line: PlanLine| {
+        match line {
+            PlanLine::Selected { datasets, revises, warnings, published, .. } => {
+                selected = datasets;
+                remarks = PlanRemarks { revises, warnings, published, ..PlanRemarks::default() };
             }
-            Ok(())
-        },
-    )?;
+            PlanLine::Dataset(one) => {
+                planned.push(*one);
+                let line = format!("planned {} of {selected} tables", planned.len());
+                progress.show_share(planned.len() as u64, selected.into(), &line);
+            }
+            PlanLine::Behind(table) => remarks.behind.push(table),
+            PlanLine::Readiness { items } => remarks.readiness = items,
+            PlanLine::Failed(problem) => failed = Some(problem),
+            PlanLine::End(end) => totals = Some(end),
+        }
+        Ok(())
+    })?;
     progress.end("");
     if let Some(problem) = failed {
         return Err(problem.into());

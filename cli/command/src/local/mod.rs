@@ -98,11 +98,15 @@ impl Drop for OwnNode {
 
 /// Plans for an empty target, so that tables that are published already are planned, too.
 fn plan_afresh(connections: &Value, document: &str) -> Result<Vec<PlannedDataset>> {
+    plan_afresh_with(connections, document, &[])
+}
+
+fn plan_afresh_with(connections: &Value, document: &str, query: &[(&str, &str)]) -> Result<Vec<PlannedDataset>> {
     let folder = scratch()?;
     let target = folder.path().join("lake");
     let lake = json!({ "kind": "iceberg", "warehouse": target, "catalogFile": target.join("catalog.db") });
     let node = OwnNode::start(&folder.path().join("node"), &json!({ "legacy": connections["legacy"], "lake": lake }))?;
-    let (planned, ..) = crate::commands::plan::planned(&node.client, document)?;
+    let (planned, ..) = crate::commands::plan::planned_with(&node.client, document, query)?;
     node.stop().map(|()| planned)
 }
 

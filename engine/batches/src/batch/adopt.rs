@@ -62,7 +62,7 @@ impl ReadFile {
                 columns.extend(leaf.facts(&self.constant(value).map_err(broken)?));
             }
         }
-        let source = &plan.source.files[self.position as usize];
+        let source = &plan.source.files.at(self.position as usize);
         let parts = partitioner.map(|partitioner| partitioner.split(&self.first_row)).transpose()?;
         Ok(StagedFile {
             location: location_of(&plan.source, source),
@@ -119,13 +119,14 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
             Some(file) if file.position == kept.file => file.rows += rows,
             _ => read.push(ReadFile { position: kept.file, rows, first_row: first_row(kept.target).map_err(broken)? }),
         }
-        let source = &plan.source.files[kept.file as usize];
-        profiler.iter_mut().try_for_each(|profiler| profiler.add(&source.partition, kept.target)).map_err(broken)?;
+        let partition = plan.source.files.partition_at(kept.file as usize);
+        profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target)).map_err(broken)?;
         witness.iter_mut().try_for_each(|witness| witness.add(work, kept.target))?;
         let before = expecting.expected.rows.sum.0;
         expecting.add(work, kept)?;
         if summed {
-            let sum: &mut Sum128 = adopted_sums.entry(location_of(&plan.source, source)).or_default();
+            let sum: &mut Sum128 =
+                adopted_sums.entry(location_of(&plan.source, &plan.source.files.at(kept.file as usize))).or_default();
             sum.0 = sum.0.wrapping_add(expecting.expected.rows.sum.0.wrapping_sub(before));
         }
         Ok(())
@@ -135,7 +136,7 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
     let mut files = Vec::new();
     for file in &read {
         let copied = |why: &str| {
-            let path = &plan.source.files[file.position as usize].path;
+            let path = plan.source.files.at(file.position as usize).path;
             check("a batch is copied, because readers would misread a file of it", format!("{path}: {why}"))
         };
         match passed.audits.get(&file.position) {
@@ -145,7 +146,7 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
         }
     }
     let share = |(file, staged): (&ReadFile, &StagedFile)| FileShare {
-        partition: plan.source.files[file.position as usize].partition.clone(),
+        partition: plan.source.files.partition_at(file.position as usize).clone(),
         sum: adopted_sums[&staged.location],
     };
     let follow = plan.follow.as_ref().map(|_| read.iter().zip(&files).map(share).collect());

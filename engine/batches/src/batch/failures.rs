@@ -17,10 +17,15 @@ pub(crate) fn placed(work: &Work<'_>, error: TransformError, place: Place, keep:
         None => row,
         Some(keep) => keep.set_indices().nth(row).unwrap_or(row),
     });
-    let path = work.plan().source.files.get(place.file as usize).map_or("", |file| file.path.as_str());
+    let mut path = work.plan().source.files.get(place.file as usize).map(|file| file.path).unwrap_or_default();
+    let mut first = place.row + 1;
+    if place.uncounted_bytes > 0 {
+        first -= place.uncounted_bytes;
+        path = format!("{path}, counted from byte {}", place.uncounted_bytes);
+    }
     let text = match row {
-        Some(row) => format!("row {} of {path}", place.row + row as u64 + 1),
-        None => format!("in {path}, rows from {}", place.row + 1),
+        Some(row) => format!("row {} of {path}", first + row as u64),
+        None => format!("in {path}, rows from {first}"),
     };
     error.into_failure(work.plan(), Some(&text))
 }

@@ -1,5 +1,6 @@
 //! Small warehouses for tests: tables of given rows, plans by the planner, and whole runs of all their stages.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,6 +21,8 @@ use skein_model::connection::HiveFiles;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, StagedFile};
 use skein_model::ids::{BatchId, BatchNo, Generation, MigrationId, StageNo, TableName};
 use skein_model::inspection::TargetState;
+use skein_model::pages::Granularity;
+use skein_model::plan::pack::PackMode;
 use skein_model::plan::{Batch, BatchInput, Plan, Planned, Stage, StageKind};
 
 use super::{Counters, Work, run_batch};
@@ -43,7 +46,19 @@ pub(crate) struct Ran {
     /// The batches of the last stage.
     pub(crate) results: Vec<BatchResult>,
     /// All batches.
-    pub(crate) all: Vec<BatchResult>,
+    pub(crate) all: BTreeMap<BatchId, BatchResult>,
+}
+
+impl Ran {
+    /// The files that a node gives to a batch.
+    pub(crate) fn prior(&self, plan: &Plan, id: BatchId) -> Vec<StagedFile> {
+        let mut batches = plan.reads_of(id).map(|reads| plan.batches_in(reads)).unwrap_or_default();
+        if let Some(window) = plan.batch(id).and_then(|batch| batch.pack?.window()) {
+            let first_keys = batches.iter().filter_map(|id| Some((self.all[id].first_key.clone()?, *id)));
+            batches = packing::MergedFiles::new(plan, first_keys.collect()).of_window(window);
+        }
+        batches.iter().flat_map(|id| self.all[id].files.clone()).collect()
+    }
 }
 
 impl Warehouse {
@@ -114,25 +129,30 @@ impl Warehouse {
     /// Runs all stages; each batch's evidence must hold.
     pub(crate) fn try_run(&self, plan: &Arc<Plan>) -> Result<Ran, Failure> {
         self.clear_lake();
-        let mut ran = Ran { files: Vec::new(), results: Vec::new(), all: Vec::new() };
+        let mut ran = Ran { files: Vec::new(), results: Vec::new(), all: BTreeMap::new() };
         for (number, stage) in (0..).zip(&plan.stages) {
-            let prior = Arc::new(std::mem::take(&mut ran.files));
-            let before = std::mem::take(&mut ran.results);
+            ran.files.clear();
+            ran.results.clear();
             for batch in 0..u32::try_from(stage.batches.len()).unwrap() {
                 let id = BatchId { stage: StageNo(number), batch: BatchNo(batch) };
+                let prior = Arc::new(ran.prior(plan, id));
                 let result = match stage.batches[batch as usize].pack {
-                    None => self.batch(plan, id, &prior)?,
-                    Some(pack) => {
-                        let written = pack.written_by().filter(|_| pack.part == 0);
-                        let written = written.map(|number| before[number as usize].clone()).collect();
-                        packing::completed(plan, pack, self.batch(plan, id, &prior)?, written)
+                    Some(pack) if stage.kind == StageKind::Pack => {
+                        let stage = plan.writing_stage().unwrap();
+                        let written = |number| ran.all[&BatchId { stage, batch: BatchNo(number) }].clone();
+                        let own = match pack.mode {
+                            PackMode::Keep => BatchResult::default(),
+                            _ => self.batch(plan, id, &prior)?,
+                        };
+                        packing::completed(plan, pack, own, pack.carried().map(written).collect())
                     }
+                    _ => self.batch(plan, id, &prior)?,
                 };
                 if let Some(difference) = judge::batch(plan, id, &result.evidence) {
                     panic!("{difference}\n{:#?}", result.evidence);
                 }
                 ran.files.extend(result.files.iter().cloned());
-                ran.all.push(result.clone());
+                ran.all.insert(id, result.clone());
                 ran.results.push(result);
             }
         }
@@ -197,6 +217,22 @@ pub(crate) fn staged(mut plan: Plan, ranges: u32) -> Plan {
         Stage { kind: StageKind::Resolve, batches: (0..ranges).map(|range| batch(Vec::new(), Some(range))).collect() },
         Stage { kind: StageKind::Write, batches: pieces },
     ];
+    plan
+}
+
+/// The plan as a fleet with tiny sizes arranges it, as if each row group had 64 MiB.
+pub(crate) fn spread(mut plan: Plan, sizes: &Granularity) -> Plan {
+    let files = plan.source.files.clone();
+    plan.source.files.update(|file| file.bytes = (64 << 20) * file.row_groups.len() as u64);
+    let file_bytes = std::mem::replace(&mut plan.target.file_bytes, 32 << 20);
+    let has_stages = plan.stages.len() > 1;
+    plan = staged(plan, 1);
+    if !has_stages {
+        plan.stages.drain(..2);
+    }
+    skein_planner::layout::arrange(&mut plan, Some(sizes));
+    plan.source.files = files;
+    plan.target.file_bytes = file_bytes;
     plan
 }
 

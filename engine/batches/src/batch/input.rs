@@ -11,7 +11,7 @@ use skein_model::data_plane::Failure;
 use skein_model::evidence::ColumnReading;
 use skein_model::lifecycle::Partition;
 use skein_model::plan::BatchInput;
-use skein_model::source::SourceFormat;
+use skein_model::source::{SourceFiles, SourceFormat};
 use skein_model::sums::RowCounts;
 
 use super::spark::ExportReader;
@@ -25,8 +25,10 @@ pub(crate) type Readings = BTreeMap<String, ColumnReading>;
 pub(crate) struct Place {
     /// Position in the plan's list of files.
     pub(super) file: u32,
-    /// The first row's number in the whole file.
+    /// The first row's [position](skein_model::source::SourceFile::row_positions) in the whole file.
     pub(super) row: u64,
+    /// The part of `row` that is the offset of an uncounted piece.
+    pub(super) uncounted_bytes: u64,
 }
 
 enum OpenInput<'a> {
@@ -40,6 +42,16 @@ impl OpenInput<'_> {
             Self::File(reader) => reader.next().transpose(),
             Self::Export(reader) => reader.next_batch(),
         }
+    }
+}
+
+/// Uncounted pieces are read one by one, so that a row's position does not depend on how a stage has grouped them.
+fn read_apart(input: BatchInput, files: &SourceFiles) -> Vec<BatchInput> {
+    match input.row_groups {
+        Some((first, count)) if files.at(input.file as usize).has_uncounted_pieces() => {
+            (first..first + count).map(|piece| BatchInput { row_groups: Some((piece, 1)), ..input }).collect()
+        }
+        _ => vec![input],
     }
 }
 
@@ -69,19 +81,20 @@ impl<'a> Sources<'a> {
     /// Reads other inputs than the batch's.
     pub(super) fn of(work: &'a Work<'a>, mut inputs: Vec<BatchInput>, texts: TextForm) -> Self {
         let files = &work.plan().source.files;
-        let partition = |input: &BatchInput| files.get(input.file as usize).map(|file| file.partition.as_slice());
+        let partition = |input: &BatchInput| files.partition_at(input.file as usize);
         inputs.sort_by(|one, other| {
             partition(one)
-                .cmp(&partition(other))
+                .cmp(partition(other))
                 .then(one.file.cmp(&other.file))
                 .then(one.row_groups.cmp(&other.row_groups))
         });
+        let inputs: Vec<BatchInput> = inputs.into_iter().flat_map(|input| read_apart(input, files)).collect();
         let location = |input: &BatchInput| {
             let (table, own) = work.plan().table_of(input.file)?;
             if matches!(table.format, SourceFormat::Opaque(_)) {
                 return None;
             }
-            Some(skein_engine_sources::location_of(table, table.files.get(own as usize)?))
+            Some(skein_engine_sources::location_of(table, &table.files.get(own as usize)?))
         };
         let throttle = if work.plan().is_rewrite() { None } else { work.throttle.cloned() };
         let files = work.files.reading(inputs.iter().filter_map(location)).throttled(throttle);
@@ -137,9 +150,9 @@ impl<'a> Sources<'a> {
             plan.table_of(input.file).ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
         if matches!(table.format, SourceFormat::Opaque(_)) {
             let reader = Box::new(ExportReader::new(self.work, table, input.file)?);
-            Counters::add(&self.work.counters.bytes_read, table.files[own as usize].bytes);
+            Counters::add(&self.work.counters.bytes_read, table.files.at(own as usize).bytes);
             self.footer_rows = None;
-            self.reader = Some((OpenInput::Export(reader), Place { file: input.file, row: 0 }));
+            self.reader = Some((OpenInput::Export(reader), Place { file: input.file, row: 0, uncounted_bytes: 0 }));
             return Ok(());
         }
         let mut reader =
@@ -154,7 +167,13 @@ impl<'a> Sources<'a> {
             .get(input.file as usize)
             .ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
         let (mut row, mut bytes) = (0, file.bytes);
-        if let Some((first, count)) = input.row_groups {
+        if let Some((first, count)) = input.row_groups
+            && !file.borders.is_empty()
+        {
+            let range = file.piece_range(first, count);
+            row = file.row_positions(input.row_groups).start;
+            bytes = range.end - range.start;
+        } else if let Some((first, count)) = input.row_groups {
             let rows = |groups: &[u64]| groups.iter().sum::<u64>();
             let (first, end) = (first as usize, first as usize + count as usize);
             let groups = file
@@ -167,7 +186,8 @@ impl<'a> Sources<'a> {
             bytes = u64::try_from(share).unwrap_or(bytes);
         }
         Counters::add(&self.work.counters.bytes_read, bytes);
-        self.reader = Some((OpenInput::File(Box::new(reader)), Place { file: input.file, row }));
+        let uncounted_bytes = if file.has_uncounted_pieces() { row } else { 0 };
+        self.reader = Some((OpenInput::File(Box::new(reader)), Place { file: input.file, row, uncounted_bytes }));
         Ok(())
     }
 
@@ -198,6 +218,6 @@ impl<'a> Sources<'a> {
 
     /// The counts of a file's partition.
     pub(super) fn counts_of(&mut self, file: u32) -> &mut RowCounts {
-        self.counts.entry(&self.work.plan().source.files[file as usize].partition).or_default()
+        self.counts.entry(self.work.plan().source.files.partition_at(file as usize)).or_default()
     }
 }

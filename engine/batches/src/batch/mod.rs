@@ -13,6 +13,8 @@ mod dedup;
 mod failures;
 #[cfg(test)]
 pub(crate) mod fixture;
+mod indexed_file;
+mod infer;
 mod input;
 mod pack;
 mod partition_count;
@@ -29,7 +31,7 @@ mod write;
 use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::plan::BatchKind;
 
-use dedup::{identify, matching, resolve};
+use dedup::{identify, matching, resolve, shuffle};
 pub use trial::try_plan;
 pub use work::{Counters, Work};
 
@@ -43,12 +45,15 @@ pub const BATCH_ROWS: usize = 16 * 1024;
 /// As the parts say; the outcome is always that nothing that counts was done: a file that was written is in no result.
 pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
     Counters::time(&work.counters.batch_micros, || match work.kind()? {
+        BatchKind::Infer { settings } => infer::infer(work, settings),
         BatchKind::Identify { ranges } => identify::identify(work, ranges),
         BatchKind::Match { ranges } => matching::identify_matches(work, ranges),
         BatchKind::Resolve => resolve::resolve(work),
         BatchKind::Write => write::write(work),
         BatchKind::Adopt => adopt::adopt_or_copy(work),
         BatchKind::Rewrite => rewrite::rewrite(work),
+        BatchKind::Shuffle => shuffle::shuffle(work),
+        BatchKind::Merge => pack::merge_runs(work),
         BatchKind::Pack => pack::pack(work),
         BatchKind::Compact => pack::compact::compact(work),
         BatchKind::Verify { round, planned, side } => verify::verify(work, round, planned, side),

@@ -1,6 +1,6 @@
 //! Estimates how many partitions a plan's target gets, from rows at a few places of its source.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 use skein_engine_catalogs::iceberg::partition::Partitioner;
@@ -82,7 +82,7 @@ fn most_possible(plan: &Plan, seen: &Seen) -> Option<u64> {
         }
     };
     let by_fields = (0..plan.target.partitioning.len()).try_fold(1_u64, |all, field| all.checked_mul(of_field(field)?));
-    let sources = || plan.source.files.iter().map(|file| &file.partition).collect::<BTreeSet<_>>().len() as u64;
+    let sources = || plan.source.files.partitions().len() as u64;
     by_fields.into_iter().chain(is_uniform(plan).then(sources)).min()
 }
 

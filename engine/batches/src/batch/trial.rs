@@ -104,10 +104,11 @@ pub(super) fn apply(transform: &mut Transform, batch: &RecordBatch) -> Result<Tr
 /// The files of a sample in the order in which they are read, and how many of them must be.
 fn sampled_files(plan: &Plan, scan: &Scan) -> (Vec<usize>, usize) {
     let files = &plan.source.files;
-    let filled: Vec<usize> = (0..files.len()).filter(|at| files[*at].bytes > 0 && files[*at].rows != Some(0)).collect();
+    let filled: Vec<usize> =
+        files.iter().enumerate().filter(|(_, file)| file.bytes > 0 && file.rows != Some(0)).map(|(at, _)| at).collect();
     let count = if plan.merged.is_empty() { SAMPLE_FILES } else { SAMPLE_FILES_OF_MERGE }.min(filled.len());
     let named = scan.whole.iter().chain(scan.wanted.iter().map(|(file, _)| file));
-    let named = named.flat_map(|path| filled.iter().copied().filter(move |at| files[*at].path == *path));
+    let named = named.flat_map(|path| filled.iter().copied().filter(move |at| files.at(*at).path == *path));
     let spread = (0..count).map(|number| filled[number * (filled.len() - 1) / (count - 1).max(1)]);
     let mut seen = BTreeSet::new();
     let mut all: Vec<usize> = named.chain(spread).filter(|at| seen.insert(*at)).collect();
@@ -126,7 +127,7 @@ fn sample(work: &Work<'_>, transform: &mut Transform, scan: &Scan) -> Result<Tri
             result.is_whole = false;
             break;
         }
-        let path = &plan.source.files[file].path;
+        let path = &plan.source.files.at(file).path;
         let wanted: Vec<u64> = scan.wanted.iter().filter(|(of, _)| of == path).map(|(_, row)| *row).collect();
         let mut faults = 0;
         read(work, file, |batch, place| {
@@ -195,7 +196,7 @@ fn sample_row(
         (None, Some(_)) => RowFate::Written,
         (None, None) => RowFate::Filtered,
     };
-    let (file, after) = (plan.source.files[file].path.clone(), after.collect());
+    let (file, after) = (plan.source.files.at(file).path, after.collect());
     let reason = error.map(|error| error.message(plan));
     let failing_column = error.and_then(TransformError::column).map(str::to_owned);
     Ok(TrialRow { file, row: row + 1, before, after, fate, reason, failing_column })

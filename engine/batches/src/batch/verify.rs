@@ -80,7 +80,7 @@ fn read_source<'a>(work: &'a Work<'a>, tally: &mut Tally<'a>) -> Result<BatchEvi
     let plan = work.plan();
     let (partitioner, is_uniform) = (Partitioner::of(&plan.target)?, is_uniform(plan));
     let (evidence, _) = kept_rows(work, |kept| {
-        let source = Some(&plan.source.files[kept.file as usize].partition);
+        let source = Some(plan.source.files.partition_at(kept.file as usize));
         let Some(partitioner) = &partitioner else { return tally.add(source, "[]", kept.target) };
         let rows =
             unpack_batch(&if is_uniform { kept.target.slice(0, 1) } else { kept.target.clone() }).map_err(broken)?;

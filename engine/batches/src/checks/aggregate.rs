@@ -15,13 +15,13 @@ use skein_engine_rows::checksum::RowHasher;
 use skein_engine_rows::expression::Evaluator;
 use skein_engine_rows::extremes::Extremes;
 use skein_engine_rows::types::arrow_type;
-use skein_engine_storage::failure::{internal, of_temporary_file};
+use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
 use skein_model::expr::typed::{AggregateFunction, Aggregated};
 use skein_model::types::DataType;
 
 use super::CheckError;
-use super::distinct::DistinctCount;
+use super::distinct::{DistinctCount, spill_failure};
 
 /// One aggregate over the rows seen so far.
 pub(super) struct Aggregate {
@@ -94,6 +94,15 @@ impl Aggregate {
             }
         }
         Ok(())
+    }
+
+    /// Turns a `count(distinct …)` into a plain count that stands at `count`, and returns the hashes that it had seen.
+    pub(super) fn replace_distinct(&mut self, count: u64) -> DistinctCount {
+        self.values = count;
+        match std::mem::replace(&mut self.state, Accumulator::Count) {
+            Accumulator::Distinct(hashes) => hashes,
+            _ => unreachable!("its caller knows which aggregates count distinct values"),
+        }
     }
 
     /// Its state as `values:result`. Indexes store this form, so it must not change.
@@ -208,7 +217,7 @@ fn hashes(values: ArrayRef) -> Result<Vec<u128>, CheckError> {
 }
 
 fn spill_failed(error: io::Error) -> CheckError {
-    CheckError::Failed(of_temporary_file("counting distinct values in a temporary file", &error))
+    CheckError::Failed(spill_failure(error))
 }
 
 fn broken(error: impl ToString) -> CheckError {

@@ -3,12 +3,16 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::convert::identity;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
-const HASH_BYTES: usize = size_of::<u128>();
+use skein_engine_storage::failure::of_temporary_file;
+use skein_model::data_plane::Failure;
+
+pub(super) const HASH_BYTES: usize = size_of::<u128>();
 /// Hashes held in memory however low the limit is: shorter runs would make the merge slow.
 const MIN_CAPACITY: usize = 1024;
 
@@ -66,27 +70,47 @@ impl DistinctCount {
         writer.flush()
     }
 
-    pub(super) fn finish(mut self) -> io::Result<u64> {
+    pub(super) fn finish(self) -> io::Result<u64> {
+        let mut count = 0;
+        let counted = self.drain(identity, |_| {
+            count += 1;
+            Ok(())
+        });
+        counted.map(|()| count)
+    }
+
+    /// Gives each distinct hash to `take`, in ascending order. `failed` converts an error of the temporary file.
+    pub(super) fn drain<E>(
+        mut self,
+        failed: fn(io::Error) -> E,
+        mut take: impl FnMut(u128) -> Result<(), E>,
+    ) -> Result<(), E> {
         self.compact();
         if self.spill.is_some() {
-            self.write_run()?;
+            self.write_run().map_err(failed)?;
         }
-        let Some(file) = self.spill else { return Ok(self.hashes.len() as u64) };
+        let Some(file) = self.spill else { return self.hashes.into_iter().try_for_each(take) };
         drop(self.hashes);
         let chunk = ((self.capacity / self.runs.len()).max(1) * HASH_BYTES) as u64;
         let reader = |unread| RunReader { file: &file, unread, chunk, buffer: Vec::new(), at: 0 };
         let mut readers: Vec<RunReader<'_>> = self.runs.into_iter().map(reader).collect();
         let mut heads = BinaryHeap::new();
         for (run, reader) in readers.iter_mut().enumerate() {
-            heads.extend(reader.read()?.map(|hash| Reverse((hash, run))));
+            heads.extend(reader.read().map_err(failed)?.map(|hash| Reverse((hash, run))));
         }
-        let (mut count, mut last) = (0, None);
+        let mut last = None;
         while let Some(Reverse((hash, run))) = heads.pop() {
-            count += u64::from(last.replace(hash) != Some(hash));
-            heads.extend(readers[run].read()?.map(|hash| Reverse((hash, run))));
+            if last.replace(hash) != Some(hash) {
+                take(hash)?;
+            }
+            heads.extend(readers[run].read().map_err(failed)?.map(|hash| Reverse((hash, run))));
         }
-        Ok(count)
+        Ok(())
     }
+}
+
+pub(super) fn spill_failure(error: io::Error) -> Failure {
+    of_temporary_file("counting distinct values in a temporary file", &error)
 }
 
 /// Reads one run, `chunk` bytes at a time.

@@ -1,7 +1,9 @@
 //! The policy's SQL checks: expressions over all rows of a table that must be true. One pass answers all of them.
 
 mod aggregate;
+mod batch;
 mod distinct;
+mod hash_file;
 mod parts;
 #[cfg(test)]
 mod tests;
@@ -10,7 +12,7 @@ use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::Schema;
 use skein_engine_rows::expression::Evaluator;
 use skein_engine_rows::types::data_type;
-use skein_model::data_plane::{Aggregates, Failure};
+use skein_model::data_plane::{Aggregates, Failure, PartialChecks};
 use skein_model::evidence::RuleCheck;
 use skein_model::expr::typed::{AggregateFunction, Objection, Parts};
 use skein_model::expr::{Expression, Kind};
@@ -18,6 +20,8 @@ use skein_model::plan::SqlCheck;
 use skein_model::types::DataType;
 
 use aggregate::Aggregate;
+pub use batch::run_check;
+use distinct::DistinctCount;
 pub use parts::check_table;
 
 /// Why a check has no value.
@@ -64,7 +68,8 @@ pub fn evaluate(
 /// Checks over the rows seen so far.
 struct Checks {
     running: Vec<Result<RunningCheck, CheckError>>,
-    counts_distinct: bool,
+    /// Each `count(distinct …)`, by the position of its check and its position within that.
+    distinct: Vec<(usize, usize)>,
 }
 
 impl Checks {
@@ -78,11 +83,15 @@ impl Checks {
             Err(errors) => Err(CheckError::Expression(errors.to_string())),
         };
         let parts: Vec<Result<Parts, CheckError>> = checks.iter().map(parse).collect();
-        let aggregates = parts.iter().flatten().flat_map(|parts| &parts.aggregates);
-        let distinct = aggregates.filter(|part| part.function == AggregateFunction::CountDistinct).count();
-        let share = memory_bytes / distinct.max(1);
+        let mut distinct = Vec::new();
+        for (check, parts) in parts.iter().enumerate() {
+            let aggregates = parts.iter().flat_map(|parts| &parts.aggregates).enumerate();
+            let counting = aggregates.filter(|(_, part)| part.function == AggregateFunction::CountDistinct);
+            distinct.extend(counting.map(|(aggregate, _)| (check, aggregate)));
+        }
+        let share = memory_bytes / distinct.len().max(1);
         let running = parts.into_iter().map(|parts| RunningCheck::new(&parts?, &columns, share)).collect();
-        Self { running, counts_distinct: distinct > 0 }
+        Self { running, distinct }
     }
 
     fn add(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
@@ -96,23 +105,45 @@ impl Checks {
         Ok(())
     }
 
-    /// Adds the same checks over other rows. Returns their aggregates, unless a check has failed on these or on earlier rows.
-    fn add_part(&mut self, part: Self) -> Result<Option<Aggregates>, Failure> {
-        let mut all = Vec::new();
-        for (whole, part) in self.running.iter_mut().zip(part.running) {
+    /// Turns each `count(distinct …)` into a plain count that stands at its value in `counts`, so that it can be saved and added to.
+    /// Returns the hashes that each had seen.
+    fn replace_distinct(&mut self, counts: impl IntoIterator<Item = u64>) -> Vec<DistinctCount> {
+        let positions = std::mem::take(&mut self.distinct).into_iter();
+        let replaced = positions.zip(counts).map(|((check, aggregate), count)| match &mut self.running[check] {
+            Ok(check) => check.aggregates[aggregate].replace_distinct(count),
+            Err(_) => DistinctCount::new(0),
+        });
+        replaced.collect()
+    }
+
+    fn into_partial(self) -> Result<PartialChecks, Failure> {
+        let partial = self.running.into_iter().map(|check| match check {
+            Ok(check) => Ok(Ok(check.aggregates.iter().map(Aggregate::save).collect())),
+            Err(CheckError::Expression(why)) => Ok(Err(why)),
+            Err(CheckError::Failed(failure)) => Err(failure),
+        });
+        partial.collect()
+    }
+
+    /// Adds the same checks over other rows.
+    fn add_partial(&mut self, partial: &PartialChecks) -> Result<(), Failure> {
+        for (whole, part) in self.running.iter_mut().zip(partial) {
             match (whole.as_mut(), part) {
                 (Err(_), _) => {}
-                (Ok(_), Err(error)) => *whole = Err(error),
+                (Ok(_), Err(why)) => *whole = Err(CheckError::Expression(why.clone())),
                 (Ok(whole), Ok(part)) => {
-                    for (whole, part) in whole.aggregates.iter_mut().zip(&part.aggregates) {
-                        let saved = part.save();
-                        whole.add_saved(&saved)?;
-                        all.push(saved);
-                    }
+                    whole.aggregates.iter_mut().zip(part).try_for_each(|(whole, saved)| whole.add_saved(saved))?;
                 }
             }
         }
-        Ok(self.running.iter().all(Result::is_ok).then_some(all))
+        Ok(())
+    }
+
+    /// Adds the checks over one part. Returns its aggregates, unless a check has failed on these or on earlier rows.
+    fn add_part(&mut self, part: Self) -> Result<Option<Aggregates>, Failure> {
+        let partial = part.into_partial()?;
+        self.add_partial(&partial)?;
+        Ok(self.running.iter().all(Result::is_ok).then(|| partial.into_iter().flatten().flatten().collect()))
     }
 
     /// Adds the aggregates that [`Self::add_part`] has returned. After a check has failed, the positions no longer fit.

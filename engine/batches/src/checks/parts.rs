@@ -1,12 +1,13 @@
 //! Runs checks over a table's data files, and reads only the parts whose aggregates are not known.
 
-use arrow::datatypes::Schema;
-use skein_engine_catalogs::iceberg::lifecycle::{metadata_at, spelt, updated};
+use arrow::array::RecordBatch;
+use arrow::datatypes::SchemaRef;
+use skein_engine_catalogs::iceberg::lifecycle::{metadata_of, spelt};
 use skein_engine_catalogs::iceberg::read::Scan;
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{Aggregates, CheckAnswer, CheckPart, CheckRequest, Failure};
-use skein_model::plan::SqlCheck;
+use skein_model::data_plane::{Aggregates, CheckAnswer, CheckFile, CheckRequest, Failure, TableView};
+use skein_model::plan::Plan;
 
 use super::{Checks, columns_of, evaluate};
 
@@ -18,47 +19,60 @@ const MOST_KEPT_BYTES: usize = 2_048;
 /// # Errors
 /// When a file cannot be read.
 pub fn check_table(files: &Files, request: &CheckRequest, cancel: &Cancel) -> Result<CheckAnswer, Failure> {
-    let plan = &request.plan;
-    let mut metadata = metadata_at(files, &request.metadata_location)?;
-    if !request.updates.is_empty() {
-        metadata = updated(&metadata, &request.metadata_location, &request.updates)?.metadata;
-    }
-    let all: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).collect();
-    let columns = columns_of(&plan.checks.sql, &all);
-    let schema = Scan::of_files(files, &metadata, Vec::new(), Some(&columns))?.schema();
-    let read = |locations: &[String]| {
-        let locations = locations.iter().map(|location| spelt(files, location)).collect();
-        Ok(Scan::of_files(files, &metadata, locations, Some(&columns))?.map(|batch| cancel.check().and(batch)))
-    };
-    let memory_bytes = usize::try_from(request.memory_bytes).unwrap_or(usize::MAX);
-    by_parts(&plan.checks.sql, &schema, &request.parts, read, memory_bytes)
-        .map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })
+    by_parts(request, CheckedRows::new(files, &request.plan, &request.table, cancel)?)
+        .map_err(|failure| Failure { problem: failure.problem.of(&request.plan.source.dataset), ..failure })
 }
 
-pub(super) fn by_parts<B>(
-    checks: &[SqlCheck],
-    schema: &Schema,
-    parts: &[CheckPart],
-    read: impl Fn(&[String]) -> Result<B, Failure>,
-    memory_bytes: usize,
-) -> Result<CheckAnswer, Failure>
-where
-    B: Iterator<Item = Result<arrow::array::RecordBatch, Failure>>,
-{
-    let mut whole = Checks::new(checks, schema, memory_bytes);
-    if whole.counts_distinct {
-        let files: Vec<String> = parts.iter().flat_map(|part| part.files.iter().cloned()).collect();
-        let checks = evaluate(checks, schema, read(&files)?, memory_bytes)?;
+/// Reads the columns that a plan's checks name.
+pub(super) struct CheckedRows<'a> {
+    files: &'a Files,
+    cancel: &'a Cancel,
+    scan: Scan,
+}
+
+impl<'a> CheckedRows<'a> {
+    pub(super) fn new(files: &'a Files, plan: &Plan, table: &TableView, cancel: &'a Cancel) -> Result<Self, Failure> {
+        let all: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).collect();
+        let columns = columns_of(&plan.checks.sql, &all);
+        let scan = Scan::of_files(files, &metadata_of(files, table)?, Vec::new(), Some(&columns))?;
+        Ok(Self { files, cancel, scan })
+    }
+
+    pub(super) fn schema(&self) -> SchemaRef {
+        self.scan.schema()
+    }
+
+    pub(super) fn read(&mut self, files: &[CheckFile]) -> impl Iterator<Item = Result<RecordBatch, Failure>> {
+        let cancel = self.cancel;
+        let locations = files.iter().map(|file| spelt(self.files, &file.location)).collect();
+        self.scan.over(locations).map(move |batch| cancel.check().and(batch))
+    }
+}
+
+fn by_parts(request: &CheckRequest, mut rows: CheckedRows<'_>) -> Result<CheckAnswer, Failure> {
+    let checks = &request.plan.checks.sql;
+    let schema = rows.schema();
+    let memory_bytes = usize::try_from(request.memory_bytes).unwrap_or(usize::MAX);
+    let mut whole = Checks::new(checks, &schema, memory_bytes);
+    if let Some(counts) = &request.distinct {
+        whole.replace_distinct(counts.iter().copied());
+        request.parts.iter().flat_map(|part| &part.partial).try_for_each(|partial| whole.add_partial(partial))?;
+        return Ok(CheckAnswer { checks: whole.finish(checks)?, aggregates: Vec::new() });
+    }
+    if !whole.distinct.is_empty() {
+        let files: Vec<CheckFile> = request.parts.iter().flat_map(|part| part.files.iter().cloned()).collect();
+        let checks = evaluate(checks, &schema, rows.read(&files), memory_bytes)?;
         return Ok(CheckAnswer { checks, aggregates: Vec::new() });
     }
     let mut aggregates: Vec<(usize, Aggregates)> = Vec::new();
-    for (position, part) in parts.iter().enumerate() {
+    for (position, part) in request.parts.iter().enumerate() {
         if let Some(known) = &part.known {
             whole.add_saved(known)?;
             continue;
         }
-        let mut own = Checks::new(checks, schema, memory_bytes);
-        read(&part.files)?.try_for_each(|batch| own.add(&batch?))?;
+        let mut own = Checks::new(checks, &schema, memory_bytes);
+        part.partial.iter().try_for_each(|partial| own.add_partial(partial))?;
+        rows.read(&part.files).try_for_each(|batch| own.add(&batch?))?;
         let saved = whole.add_part(own)?;
         let is_short = |saved: &Aggregates| saved.iter().map(String::len).sum::<usize>() <= MOST_KEPT_BYTES;
         aggregates.extend(saved.filter(is_short).map(|saved| (position, saved)));

@@ -74,6 +74,7 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
         let rows = rows(&watched, &header)?;
         let (own, schema) = shapes.shared(header.schema)?;
         Ok(Tail {
+            files: 1,
             rows,
             row_groups: Vec::new(),
             schema,

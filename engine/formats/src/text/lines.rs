@@ -28,12 +28,28 @@ pub struct Lines<R> {
     /// The last line ended with `\r`: a `\n` right after it belongs to that end.
     after_return: bool,
     number: u64,
+    /// Whether a byte order mark may follow.
+    at_file_start: bool,
 }
 
 impl<R: Read> Lines<R> {
     /// Lines of `stream`.
     pub fn new(stream: R) -> Self {
-        Self { stream, buffer: vec![0; READ_BYTES], start: 0, filled: 0, at_end: false, after_return: false, number: 0 }
+        Self {
+            stream,
+            buffer: vec![0; READ_BYTES],
+            start: 0,
+            filled: 0,
+            at_end: false,
+            after_return: false,
+            number: 0,
+            at_file_start: true,
+        }
+    }
+
+    /// Lines of a `stream` that begins in the middle of its file, where a byte order mark is data.
+    pub(super) fn continued(stream: R) -> Self {
+        Self { at_file_start: false, ..Self::new(stream) }
     }
 
     /// Number of lines read so far.
@@ -43,7 +59,8 @@ impl<R: Read> Lines<R> {
 
     /// The next line; `None` at the end.
     pub fn next_line(&mut self) -> Result<Option<&[u8]>, TextError> {
-        if self.number == 0 && self.start == 0 {
+        if self.at_file_start {
+            self.at_file_start = false;
             self.skip_mark()?;
         }
         let mut searched = self.start;

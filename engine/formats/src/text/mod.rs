@@ -14,6 +14,7 @@ pub(super) mod keys;
 mod lines;
 mod opencsv;
 mod packed;
+mod pieces;
 pub mod plain;
 mod rows;
 mod serdes;
@@ -23,7 +24,9 @@ use std::io::{self, ErrorKind, Read};
 use arrow::array::RecordBatch;
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
-use skein_model::source::{JsonLinesFormat, LinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat};
+use skein_model::source::{
+    JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat,
+};
 
 use crate::schema::charsets::Charset;
 use crate::schema::decoding::DecodeFailure;
@@ -37,6 +40,7 @@ pub use lines::Lines;
 pub use opencsv::CsvFields;
 pub use packed::open;
 pub(super) use packed::unpacking;
+pub use pieces::{TextPiece, is_seekable};
 use rows::Rows;
 pub use serdes::LinePattern;
 use serdes::SerdeParser;
@@ -131,10 +135,25 @@ impl TextReader {
     pub fn new(text: Box<dyn Read + Send>, columns: &[SourceColumn], record: Record) -> Result<Self, TextError> {
         let (header, footer, _) = record.lines();
         Ok(Self {
-            rows: Rows::new(text, header, footer),
+            rows: Rows::new(Lines::new(text), header, footer),
             parser: LineParser::new(columns, record)?,
             batch: BatchBuilder::new(columns),
         })
+    }
+
+    /// A reader of some lines of a file. The file's header must be within its first piece, and its footer within the last.
+    pub fn of_piece(piece: &TextPiece, columns: &[SourceColumn], mut record: Record) -> Result<Self, TextError> {
+        let (header, footer, _) = record.lines();
+        let footer = if piece.is_last { footer } else { 0 };
+        if let Record::Lines(LinesFormat { reader: LineReader::SparkCsv(options), .. }) = &mut record {
+            options.header &= piece.is_first;
+        }
+        let rows = if piece.is_first {
+            Rows::new(Lines::new(piece.stream()), header, footer)
+        } else {
+            Rows::new(Lines::continued(piece.stream()), 0, footer)
+        };
+        Ok(Self { rows, parser: LineParser::new(columns, record)?, batch: BatchBuilder::new(columns) })
     }
 
     /// How the values were read so far, column by column.

@@ -21,9 +21,8 @@ pub(super) struct Rows<R> {
 type Row<'a> = (u64, &'a [u8]);
 
 impl<R: Read> Rows<R> {
-    /// Rows of `stream`, whose first `header` and last `footer` lines are none.
-    pub(super) fn new(stream: R, header: u32, footer: u32) -> Self {
-        let lines = Lines::new(stream);
+    /// Rows of `lines`, whose first `header` and last `footer` lines are none.
+    pub(super) fn new(lines: Lines<R>, header: u32, footer: u32) -> Self {
         let footer = usize::try_from(footer).expect("32 bits fit");
         Self { lines, header, footer, held: VecDeque::new(), row: Vec::new() }
     }
@@ -58,7 +57,7 @@ mod tests {
     use super::*;
 
     fn rows(text: &[u8], header: u32, footer: u32) -> Vec<(u64, String)> {
-        let mut rows = Rows::new(text, header, footer);
+        let mut rows = Rows::new(Lines::new(text), header, footer);
         let mut all = Vec::new();
         while let Some((number, row)) = rows.next_row().unwrap() {
             all.push((number, String::from_utf8(row.to_vec()).unwrap()));

@@ -25,8 +25,8 @@ pub(crate) fn plan(source: &HiveSource, dataset: &TableName) -> Result<Plan> {
 pub(crate) fn read(files: &Files, plan: &Plan) -> Result<usize> {
     let mut rows = 0;
     let inputs = plan.stages[0].batches.iter().flat_map(|batch| &batch.inputs);
-    let files =
-        files.reading(inputs.clone().map(|input| location_of(&plan.source, &plan.source.files[input.file as usize])));
+    let files = files
+        .reading(inputs.clone().map(|input| location_of(&plan.source, &plan.source.files.at(input.file as usize))));
     for input in inputs {
         for batch in read_input(&files, plan, input, BATCH_ROWS)? {
             rows += batch?.num_rows();

@@ -4,10 +4,13 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use skein_engine_batches::batch::{self, Counters, Work};
+use skein_engine_batches::checks;
 use skein_engine_batches::hiveserver2::LegacyServer;
 use skein_engine_batches::spark::{self, StagingFolder};
 use skein_engine_storage::blocking::blocking;
-use skein_model::data_plane::{BatchRequest, BatchResult, BatchRunner, Failure, Service, SparkRequest, StagingScope};
+use skein_model::data_plane::{
+    BatchRequest, BatchResult, BatchRunner, CheckResult, CheckTask, Failure, Service, SparkRequest, StagingScope,
+};
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
 use skein_model::plan::Plan;
 use skein_model::plan::trial::{Trial, TrialResult};
@@ -103,6 +106,21 @@ impl BatchRunner for Engine {
         self.count(counted.metrics());
         counted.metrics().trace();
         result
+    }
+
+    async fn run_check(&self, mut request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
+        if let Some(workers) = &self.workers {
+            let has_tables = !self.files.in_use(&request.plan.target.connection).is_empty();
+            return workers.run_check(&request, task, self.credentials(&request.plan).await?, has_tables).await;
+        }
+        self.locate_data(&mut request.plan).await?;
+        let target = self.target(&request.plan.target.connection)?;
+        let files = self.files.clone();
+        blocking("running a check batch", move |cancel| {
+            request.plan.written_tables().try_for_each(|table| target.catalog.prepare(&table.name))?;
+            checks::run_check(&files, &request, &task, cancel)
+        })
+        .await
     }
 
     async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {

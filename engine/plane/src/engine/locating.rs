@@ -6,7 +6,7 @@ use skein_engine_catalogs::iceberg::lifecycle::spelt;
 use skein_engine_catalogs::iceberg::placed::{self, FolderKind};
 use skein_engine_storage::blocking::blocking;
 use skein_model::connection::Connection;
-use skein_model::data_plane::{Failure, StageRequest, is_placed};
+use skein_model::data_plane::{Failure, StagedFile, is_placed};
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::plan::{Plan, PlanKind, PlanTarget};
 
@@ -71,14 +71,13 @@ impl Engine {
     }
 
     /// Refuses files in the folder of a table that was dropped during the copy: its catalog may delete them later.
-    pub(super) async fn check_placed_files(&self, request: &StageRequest) -> Result<(), Failure> {
-        let table = &request.plan.target;
+    pub(super) async fn check_placed_files(&self, table: &PlanTarget, files: &[StagedFile]) -> Result<(), Failure> {
         if !is_placed(&table.location) {
             return Ok(());
         }
         let folder = self.placed_folder(&table.connection, &table.name, FolderKind::Data).await?;
         let folder = spelt(&self.files, &folder.ok_or_else(|| placed::lost(&table.name, "it is gone"))?) + "/";
-        match request.files.iter().find(|file| !spelt(&self.files, &file.location).starts_with(&folder)) {
+        match files.iter().find(|file| !spelt(&self.files, &file.location).starts_with(&folder)) {
             Some(file) => Err(placed::lost(&table.name, format!("{} is outside its folder {folder}", file.location))),
             None => Ok(()),
         }

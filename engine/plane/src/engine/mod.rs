@@ -47,7 +47,7 @@ use skein_model::lifecycle::{
 };
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceFile;
+use skein_model::source::SourceFiles;
 use skein_model::witness::Answer;
 
 use crate::settings::EngineSettings;
@@ -390,7 +390,7 @@ impl SourceReader for Engine {
         in_source("reading views", move |_| source.views()).await
     }
 
-    async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+    async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {
         let source = self.source(&plan.source.connection)?;
         in_source("listing a source", move |_| source.list_files(&plan)).await
     }
@@ -449,7 +449,7 @@ impl TargetStore for Engine {
     }
 
     async fn stage(&self, mut request: StageRequest) -> Result<StagedTable, Failure> {
-        self.check_placed_files(&request).await?;
+        self.check_placed_files(&request.plan.target, &request.files).await?;
         // A catalog that places its tables writes and numbers their metadata files itself.
         request.is_draft &= !is_placed(&request.plan.target.location);
         self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
@@ -458,6 +458,10 @@ impl TargetStore for Engine {
     }
 
     async fn read_staged(&self, mut request: ReadRequest) -> Result<TableReading, Failure> {
+        // After check batches, the staging may be hours ago.
+        if !request.checked.readings.is_empty() {
+            self.check_placed_files(&request.plan.target, &request.files).await?;
+        }
         self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
         let from = self.validating.clone();
         blocking("reading a staged table", move |_| read::read_staged(&from, &request)).await

@@ -14,6 +14,7 @@ use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::data_plane::{BatchRequest, BatchRunner, Failure, StagedFile};
 use skein_model::plan::Plan;
+use skein_model::problem::{Code, Problem};
 use skein_terminal::{Stream, tell};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
@@ -89,6 +90,26 @@ impl Reports {
         let frame = frame::encode(report)?;
         self.0.lock().unwrap_or_else(PoisonError::into_inner).write_all(&frame)
     }
+
+    /// An inspection is streamed, because its frame is larger than the inspection itself.
+    fn say_done(&self, done: Done) -> io::Result<()> {
+        let Done { moved, held_bytes, .. } = done;
+        let is_inspection = matches!(done.outcome, Ok(Answer::Inspection(_)));
+        let report = Report::Done(Box::new(done));
+        if !is_inspection {
+            return self.say(&report);
+        }
+        let written = frame::write_streamed(&report, &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
+        match written {
+            Err(error) if error.kind() == io::ErrorKind::FileTooLarge => {
+                let why = format!("its list of files would be {error}");
+                let next = "Merge small files, or migrate the table in parts";
+                let problem = Problem::new(Code::LayoutUnsupported, "The table is too large for a plan", why, next);
+                self.say_done(Done { outcome: Err(Failure::permanent(problem)), moved, held_bytes })
+            }
+            written => written,
+        }
+    }
 }
 
 /// What the worker has been told.
@@ -125,6 +146,7 @@ impl Worker {
             },
             Order::Inspect { limit_bytes, .. }
             | Order::RunBatch { order: BatchOrder { limit_bytes, .. }, .. }
+            | Order::Check { order: BatchOrder { limit_bytes, .. }, .. }
             | Order::Try(BatchOrder { limit_bytes, .. }, _) => {
                 let before = self.engine.as_ref().map(Engine::metrics).unwrap_or_default();
                 let outcome = match limits::set_memory(limit_bytes) {
@@ -133,7 +155,7 @@ impl Worker {
                 };
                 let after = self.engine.as_ref().map(Engine::metrics).unwrap_or_default();
                 let done = Done { outcome, moved: after.since(before), held_bytes: limits::held_bytes() };
-                self.reports.say(&Report::Done(Box::new(done)))
+                self.reports.say_done(done)
             }
         }
     }
@@ -141,24 +163,22 @@ impl Worker {
     async fn answer(&self, order: Order<'static>) -> Result<Answer, Failure> {
         let untold = |what: &str| internal("working for another process", format!("{what} was never told"));
         let engine = self.engine.as_ref().ok_or_else(|| untold("what connections there are"))?;
+        let request = |order: BatchOrder, has_tables: bool| -> Result<BatchRequest, Failure> {
+            let plan = self.plan.clone().ok_or_else(|| untold("the batch's plan"))?;
+            engine.note_tables(&plan.target.connection, has_tables);
+            let BatchOrder { run, epoch, batch, attempt, memory_bytes, .. } = order;
+            Ok(BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::clone(&self.prior), memory_bytes })
+        };
         match order {
             Order::Inspect { connection, dataset, target, part, .. } => {
                 let inspection = engine.inspect_source(&connection, dataset, target, part).await?;
                 Ok(Answer::Inspection(Box::new(inspection)))
             }
             Order::RunBatch { order, has_tables } => {
-                let plan = self.plan.as_ref().ok_or_else(|| untold("the batch's plan"))?;
-                engine.note_tables(&plan.target.connection, has_tables);
-                let request = BatchRequest {
-                    plan: Arc::clone(plan),
-                    run: order.run,
-                    epoch: order.epoch,
-                    batch: order.batch,
-                    attempt: order.attempt,
-                    prior: Arc::clone(&self.prior),
-                    memory_bytes: order.memory_bytes,
-                };
-                engine.run_batch(request).await.map(|result| Answer::Batch(Box::new(result)))
+                engine.run_batch(request(order, has_tables)?).await.map(|result| Answer::Batch(Box::new(result)))
+            }
+            Order::Check { order, task, has_tables } => {
+                engine.run_check(request(order, has_tables)?, task).await.map(|result| Answer::Check(Box::new(result)))
             }
             Order::Try(order, trial) => {
                 let plan = self.plan.clone().ok_or_else(|| untold("the plan to try"))?;

@@ -5,7 +5,7 @@
 //! JSON, because plans and results are stored as JSON anyway, and hold values that only formats describe which name their
 //! fields. Neither side trusts a length: memory grows with what has arrived.
 
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, BufWriter, ErrorKind, Read, Write};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -13,20 +13,54 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 
 /// Bytes of the length, which is little-endian.
 const LENGTH_BYTES: usize = 4;
-/// Longest message. A plan is 240 MiB at most (`MAX_BLOB_BYTES`); an inspection of a million files takes some 400 MB.
+/// Longest message. An inspection takes 50 to 200 bytes for each file.
 const MAX_MESSAGE_BYTES: usize = 1 << 30;
 
 /// A message as a frame.
 pub(crate) fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
     let mut frame = vec![0; LENGTH_BYTES];
     serde_json::to_writer(&mut frame, message)?;
-    let bytes = frame.len() - LENGTH_BYTES;
-    let length = u32::try_from(bytes).ok().filter(|_| bytes <= MAX_MESSAGE_BYTES);
-    let length = length.ok_or_else(|| {
-        io::Error::new(ErrorKind::InvalidInput, format!("a message of {bytes} bytes; {MAX_MESSAGE_BYTES} are allowed"))
-    })?;
-    frame[..LENGTH_BYTES].copy_from_slice(&length.to_le_bytes());
+    let length = encode_length(frame.len() - LENGTH_BYTES)?;
+    frame[..LENGTH_BYTES].copy_from_slice(&length);
     Ok(frame)
+}
+
+fn encode_length(bytes: usize) -> io::Result<[u8; LENGTH_BYTES]> {
+    match u32::try_from(bytes) {
+        Ok(length) if bytes <= MAX_MESSAGE_BYTES => Ok(length.to_le_bytes()),
+        _ => {
+            let why = format!("a message of {bytes} bytes; {MAX_MESSAGE_BYTES} are allowed");
+            Err(io::Error::new(ErrorKind::FileTooLarge, why))
+        }
+    }
+}
+
+/// Writes a message without holding its frame, at the price of encoding it twice. One that is too long fails with
+/// `FileTooLarge`, before anything is written.
+pub(crate) fn write_streamed<T: Serialize>(message: &T, stream: &mut dyn Write) -> io::Result<()> {
+    let mut counter = ByteCounter(0);
+    write_json(&[], message, &mut counter)?;
+    write_json(&encode_length(counter.0)?, message, stream)
+}
+
+fn write_json<T: Serialize>(header: &[u8], message: &T, stream: &mut dyn Write) -> io::Result<()> {
+    let mut stream = BufWriter::new(stream);
+    stream.write_all(header)?;
+    serde_json::to_writer(&mut stream, message)?;
+    stream.flush()
+}
+
+struct ByteCounter(usize);
+
+impl Write for ByteCounter {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 += bytes.len();
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// The message in the bytes of a frame without its length.

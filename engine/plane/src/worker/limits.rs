@@ -13,7 +13,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 const BESIDE_BATCHES_BYTES: u64 = 1 << 30;
 /// A batch keeps to its working memory by estimates, which are wrong by less than this factor.
 const ESTIMATES_ARE_WITHIN: u64 = 2;
-/// Memory of an inspection: a million files with their footers' row groups are less.
+/// Memory of an inspection: it is enough for a million files of an Iceberg or Delta table, which need the most.
 pub(super) const LIMIT_OF_INSPECTION: u64 = 4 << 30;
 /// How much sooner than the node a worker is chosen when the machine has no memory left (0 to 1000).
 const OOM_SCORE: &str = "500";

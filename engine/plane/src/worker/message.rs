@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_storage::files::Vended;
 use skein_model::connection::Connections;
-use skein_model::data_plane::{BatchResult, Failure, StagedFile};
+use skein_model::data_plane::{BatchResult, CheckResult, CheckTask, Failure, StagedFile};
 use skein_model::ids::{Attempt, BatchId, ConnectionName, Epoch, Run, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::Plan;
@@ -42,6 +42,8 @@ pub(crate) enum Order<'a> {
         /// Whether its lake has published tables, so that the lake's folders must not be created again.
         has_tables: bool,
     },
+    /// Run a batch of a validation. Answered.
+    Check { order: BatchOrder, task: CheckTask, has_tables: bool },
     /// Try the rules of the plan that was told before. Answered.
     Try(BatchOrder, skein_model::plan::trial::Trial),
 }
@@ -83,5 +85,6 @@ pub(crate) struct Done {
 pub(crate) enum Answer {
     Inspection(Box<Inspection>),
     Batch(Box<BatchResult>),
+    Check(Box<CheckResult>),
     Trial(Box<skein_model::plan::trial::TrialResult>),
 }

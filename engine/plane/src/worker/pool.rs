@@ -14,7 +14,7 @@ use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::files::Vended;
 use skein_model::connection::Connections;
-use skein_model::data_plane::{BatchRequest, BatchResult, Failure};
+use skein_model::data_plane::{BatchRequest, BatchResult, CheckResult, CheckTask, Failure};
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::Plan;
@@ -92,6 +92,24 @@ impl Workers {
             _ => Err(internal("running a batch", "the worker answered another question")),
         });
         (result, moved)
+    }
+
+    /// Runs a batch of a validation in a worker.
+    pub(crate) async fn run_check(
+        self: &Arc<Self>,
+        request: &BatchRequest,
+        task: CheckTask,
+        vended: Vec<(String, Vended)>,
+        has_tables: bool,
+    ) -> Result<CheckResult, Failure> {
+        let BatchRequest { run, epoch, batch, attempt, memory_bytes, .. } = *request;
+        let limit_bytes = limit_of_batch(memory_bytes);
+        let order = BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes };
+        let order = Order::Check { order, task, has_tables };
+        match self.work(&request.plan.source.dataset, &order, Some((request, vended)), limit_bytes).await.0? {
+            Answer::Check(result) => Ok(*result),
+            _ => Err(internal("running a check batch", "the worker answered another question")),
+        }
     }
 
     /// Lets a worker try a plan's rules.

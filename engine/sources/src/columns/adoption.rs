@@ -8,15 +8,15 @@ use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
 use skein_engine_formats::schema::file_schema::FileSchema;
 use skein_engine_formats::tail::Tail;
 use skein_model::lifecycle::Partition;
-use skein_model::source::{ParquetFormat, SourceFile, SourceFormat};
+use skein_model::source::{ParquetFormat, SourceFiles, SourceFormat};
 use skein_model::types::DataType;
 
 /// The partitions that Iceberg's readers would misread, by the reason. Values are compared too, when a file is adopted.
-pub(crate) fn misread(
+pub(crate) fn misread<'a>(
     format: Option<&SourceFormat>,
     (columns, keys): (&[(String, DataType)], &[String]),
-    files: &[SourceFile],
-    tails: Vec<Option<&Tail>>,
+    files: &SourceFiles,
+    tails: impl Iterator<Item = Option<&'a Tail>>,
 ) -> BTreeMap<String, Vec<Partition>> {
     let (Some(SourceFormat::Parquet(format)), mut found) = (format, BTreeMap::<String, Vec<Partition>>::new()) else {
         return BTreeMap::new();
@@ -24,7 +24,7 @@ pub(crate) fn misread(
     // Most files share their schema with the one before them.
     let mut last: (*const FileSchema, Option<String>) = (std::ptr::null(), None);
     for (file, tail) in
-        files.iter().zip(tails).filter_map(|(file, tail)| Some((file, tail?))).filter(|(_, tail)| tail.rows > 0)
+        tails.enumerate().filter_map(|(file, tail)| Some((file, tail?))).filter(|(_, tail)| tail.rows > 0)
     {
         if last.0 != Arc::as_ptr(&tail.schema) {
             last = (Arc::as_ptr(&tail.schema), difference(&tail.schema, columns, keys));
@@ -32,7 +32,8 @@ pub(crate) fn misread(
         let by_position = format.by_position.then_some("Hive finds their columns by position");
         if let Some(why) = by_position.or(last.1.as_deref()).or(tail.unadoptable).or_else(|| shifted(format, tail)) {
             let partitions = found.entry(why.to_owned()).or_default();
-            partitions.extend((partitions.last() != Some(&file.partition)).then(|| file.partition.clone()));
+            let partition = files.partition_at(file);
+            partitions.extend((partitions.last() != Some(partition)).then(|| partition.clone()));
         }
     }
     found

@@ -90,8 +90,10 @@ pub(crate) fn report_ambiguous(columns: &[SourceColumn], findings: &mut Findings
 /// Files that say the same of their columns and their writer.
 pub(crate) struct Alike<'a> {
     pub(crate) tail: &'a Tail,
-    /// Positions among the files.
-    pub(crate) files: Vec<usize>,
+    /// Positions among the tails.
+    pub(crate) kinds: Vec<usize>,
+    /// The number of files.
+    pub(crate) files: usize,
 }
 
 impl Alike<'_> {
@@ -108,8 +110,11 @@ fn alike(tails: &[Tail]) -> Vec<Alike<'_>> {
                 && group.tail.calendar == tail.calendar
         };
         match groups.iter_mut().rev().find(same) {
-            Some(group) => group.files.push(index),
-            None => groups.push(Alike { tail, files: vec![index] }),
+            Some(group) => {
+                group.kinds.push(index);
+                group.files += tail.files;
+            }
+            None => groups.push(Alike { tail, kinds: vec![index], files: tail.files }),
         }
     }
     groups
@@ -118,7 +123,8 @@ fn alike(tails: &[Tail]) -> Vec<Alike<'_>> {
 /// A column that Hive fails at in these files, unless they have only nulls in it.
 pub(crate) struct Unreadable {
     pub(crate) column: usize,
-    pub(crate) files: Vec<usize>,
+    /// Positions among the tails.
+    pub(crate) kinds: Vec<usize>,
     pub(crate) why: String,
 }
 
@@ -136,22 +142,22 @@ pub(crate) fn check(
     let mut time_units: BTreeMap<String, BTreeMap<&str, String>> = BTreeMap::new();
     let mut differences = Differences::default();
     for group in &groups {
-        let first = paths[group.files[0]];
+        let first = paths[group.kinds[0]];
         let mut known = BTreeSet::new();
         for (number, (name, data_type)) in columns.iter().enumerate() {
             let positions = group.schema().positions(name);
             known.extend(positions.iter().copied());
             match positions.as_slice() {
-                [] => differences.missing.entry(name.clone()).or_default().add(first, group.files.len()),
+                [] => differences.missing.entry(name.clone()).or_default().add(first, group.files),
                 [position] => {
                     let column = (name.as_str(), data_type, *position);
                     let why = check_column(column, group, first, reading.within(), &mut differences, findings);
-                    unreadable.extend(why.map(|why| Unreadable { column: number, files: group.files.clone(), why }));
+                    unreadable.extend(why.map(|why| Unreadable { column: number, kinds: group.kinds.clone(), why }));
                 }
                 _ => findings.add(Problem::ambiguous_column(first, name)),
             }
         }
-        let with_rows = group.files.iter().find(|file| tails[**file].rows > 0);
+        let with_rows = group.kinds.iter().find(|file| tails[**file].rows > 0);
         for (path, unit) in differences.times.drain(..) {
             if let Some(file) = with_rows {
                 time_units.entry(path).or_default().entry(unit).or_insert_with(|| paths[*file].to_owned());
@@ -160,11 +166,11 @@ pub(crate) fn check(
         for (position, field) in group.schema().fields.iter().enumerate() {
             let name = plain_name(field.name());
             if !known.contains(&position) && !partition_keys.iter().any(|key| key.eq_ignore_ascii_case(name)) {
-                differences.extra.entry(name.to_owned()).or_default().add(first, group.files.len());
+                differences.extra.entry(name.to_owned()).or_default().add(first, group.files);
             }
         }
     }
-    differences.note(format, tails.len(), findings);
+    differences.note(format, tails.iter().map(|tail| tail.files).sum(), findings);
     writers::note(format, &groups, columns, reading, findings);
     omit_declared(&[], tails, findings);
     parquet_types::omit_durations(&[], tails, findings);
@@ -176,9 +182,10 @@ pub(crate) fn check(
 
 /// Lists the columns and types that files with rows declare and the target lacks, except those within `unread` columns.
 fn omit_declared(unread: &[String], tails: &[Tail], findings: &mut Findings) {
-    let declared = tails.iter().filter(|tail| tail.rows > 0).flat_map(|tail| &tail.omissions);
-    for omission in declared.filter(|omission| !unread.iter().any(|name| is_within(omission, name))) {
-        findings.omit(omission.clone());
+    for tail in tails.iter().filter(|tail| tail.rows > 0) {
+        for omission in tail.omissions.iter().filter(|omission| !unread.iter().any(|name| is_within(omission, name))) {
+            findings.omit(Omission { count: omission.count.saturating_mul(tail.files as u64), ..omission.clone() });
+        }
     }
 }
 
@@ -200,14 +207,14 @@ fn check_column(
     let field = &group.schema().fields[position];
     let context = RowsContext::of_column(name, group.schema().has_int96[position], &group.tail.calendar, reading);
     let adapter = Adapter::plan(field.data_type(), data_type, &context);
-    let adapter = adapter.map_err(|why| findings.add(conflict(name, first, group.files.len(), &why))).ok()?;
+    let adapter = adapter.map_err(|why| findings.add(conflict(name, first, group.files, &why))).ok()?;
     let place = if context.partition.is_some() {
         FilesLike::PartitionOfFile { file: first.to_owned() }
     } else {
         FilesLike::File { file: first.to_owned() }
     };
     adapter.note(name, &place).into_iter().for_each(|note| findings.note(note));
-    differences.inside(name, field.data_type(), data_type, reading, &(first, group.files.len()));
+    differences.inside(name, field.data_type(), data_type, reading, &(first, group.files));
     for (path, from, to) in differences.other_scales.drain(..) {
         if group.schema().integer_decimals.contains(&from) {
             findings.add(moved_point(&path, &from, &to, first));
@@ -259,7 +266,7 @@ pub(crate) fn from_tails(
     let groups = alike(tails);
     let mut columns: Vec<(String, DataType, &str)> = Vec::new();
     for group in &groups {
-        let first = paths[group.files[0]];
+        let first = paths[group.kinds[0]];
         for (position, field) in group.schema().fields.iter().enumerate() {
             if unread.iter().any(|name| skein_engine_rows::types::is_same_name(name, field.name())) {
                 continue;
@@ -287,10 +294,10 @@ pub(crate) fn from_tails(
     let mut differences = Differences::default();
     for group in &groups {
         for (name, _) in columns.iter().filter(|(name, _)| group.schema().positions(name).is_empty()) {
-            differences.missing.entry(name.clone()).or_default().add(paths[group.files[0]], group.files.len());
+            differences.missing.entry(name.clone()).or_default().add(paths[group.kinds[0]], group.files);
         }
     }
-    differences.note(format, tails.len(), findings);
+    differences.note(format, tails.iter().map(|tail| tail.files).sum(), findings);
     parquet_types::check_durations(unread, tails, paths, findings);
     parquet_types::omit_durations(unread, tails, findings);
     omit_declared(unread, tails, findings);

@@ -12,7 +12,7 @@ use skein_engine_rows::types::{arrow_type, is_same_name};
 use skein_model::note::{ColumnNote, FILE_TYPES};
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::Code;
-use skein_model::source::{SourceColumn, SourceFile};
+use skein_model::source::{SourceColumn, SourceFiles};
 use skein_model::types::{DataType, StructField};
 
 use super::{Alike, alike};
@@ -156,7 +156,7 @@ fn of_field(field: &Field, typing: Typing) -> Result<DataType, String> {
 pub(crate) fn of_partitions(
     keys: &[String],
     tails: &[Tail],
-    files: &[SourceFile],
+    files: &SourceFiles,
     typing: Typing,
     findings: &mut Findings,
 ) -> Vec<(String, DataType)> {
@@ -166,7 +166,7 @@ pub(crate) fn of_partitions(
     }
     let groups = alike(tails);
     for (level, (key, data_type)) in columns.iter_mut().enumerate() {
-        let values = files.iter().filter_map(|file| file.partition.get(level)?.as_deref());
+        let values = files.partitions().into_iter().filter_map(|partition| partition.get(level)?.as_deref());
         match (partition_type(&fields_called(key, &groups), values), typing) {
             (Ok(stored), Typing::FileTypes) => *data_type = stored,
             (Err(why), Typing::FileTypes) => {

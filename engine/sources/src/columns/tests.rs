@@ -198,7 +198,7 @@ fn instants_uuids_and_partitions_keep_their_types_on_request_and_the_notes_name_
         let mut findings = Findings::new(&TableName::new("d", "t"));
         let reading = Reading { typing, ..Reading::default() };
         let mut columns = from_tails(SelfDescribing::Parquet, &keys, &tails, &["f"], reading, &mut findings);
-        columns.extend(parquet_types::of_partitions(&keys, &tails, &[], typing, &mut findings));
+        columns.extend(parquet_types::of_partitions(&keys, &tails, &Default::default(), typing, &mut findings));
         assert_eq!(columns, described(expected));
         let notes = findings.finish().1.sentences().join(" ");
         assert_eq!(notes.matches("--file-types").count(), hints, "{notes}");

@@ -17,7 +17,7 @@ use super::LOG_FOLDER;
 use super::actions::{self, LogAction, LogDetail, MetadataAction, ProtocolAction};
 use super::segment::Segment;
 use super::vector::{VectorDescriptor, VectorPlace};
-use crate::listing::MAX_FILES;
+use crate::listing::MAX_DETAILED_FILES;
 use crate::location::{Roots, forbidden, unreadable};
 
 /// No file system has a longer path, even with every byte percent-encoded.
@@ -153,7 +153,7 @@ impl<'a> DeltaLog<'a> {
         };
         read.map_err(|failure| match failure {
             DecodeFailure::Io(error) if error.kind() != ErrorKind::UnexpectedEof => unreadable(path, &error),
-            other if replay.files.len() > MAX_FILES => {
+            other if replay.files.len() > MAX_DETAILED_FILES => {
                 let next = "Merge small files (OPTIMIZE), and let the table write a checkpoint";
                 Problem::new(Code::LayoutUnsupported, "The table is too large for a plan", other.to_string(), next)
             }
@@ -188,8 +188,8 @@ impl<'a> DeltaLog<'a> {
             let key = (path.clone(), add.deletion_vector.as_ref().map(|vector| vector.id()));
             replay.files.insert(key, LiveFile { path, bytes: add.size, rows, values, vector: add.deletion_vector });
         }
-        if replay.files.len() > MAX_FILES {
-            return Err(format!("it has more than {MAX_FILES} data files"));
+        if replay.files.len() > MAX_DETAILED_FILES {
+            return Err(format!("it has more than {MAX_DETAILED_FILES} data files"));
         }
         Ok(())
     }

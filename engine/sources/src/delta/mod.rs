@@ -20,24 +20,25 @@ use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
+use skein_model::inspection::FilePositions;
 use skein_model::lifecycle::{PartitionScope, SourceListing};
 use skein_model::note::DeltaNote;
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
-    DeletedRows, DeltaFormat, DescribedBy, HIVE_NULL_PARTITION, SourceColumn, SourceFile, SourceFormat,
+    DeletedRows, DeltaFormat, DescribedBy, HIVE_NULL_PARTITION, SourceColumn, SourceFiles, SourceFormat,
 };
 
 use super::description::TableDescription;
 use super::findings::{Findings, changed};
 use super::hive::HiveSource;
-use super::listing::{Found, Listing, MAX_FILES};
+use super::listing::{Found, FoundFiles, Listing, MAX_DETAILED_FILES};
 use super::location::names::LOG_FOLDER;
 use super::location::{self, Roots, unreadable};
 use super::read::deleted::subtract_deleted;
 use super::read::transactional::TableFiles;
 use super::seen::Seen;
-use super::seen_files::{Tails, source_file};
+use super::seen_files::Tails;
 use super::unlisted;
 use actions::LogDetail;
 use definition::DeltaDefinition;
@@ -112,32 +113,39 @@ impl<'a> DeltaTable<'a> {
         seen.described_by = DescribedBy::Delta { version, said: definition.hash() };
 
         let places = self.roots.places();
-        let tails = Tails::read(places, SelfDescribing::Parquet, &files.listing, findings);
-        files.compare_rows(&tails, findings);
+        let tails = Tails::read(places, SelfDescribing::Parquet, &mut files.listing, findings);
+        files.compare_rows(findings);
         if *scope != PartitionScope::NoFiles {
             self.omit_unlogged(&files.listing, findings)?;
         }
         seen.absent_columns = absent_columns(&definition, &files.listing, &tails, findings)?;
         for (name, lacking) in &seen.absent_columns {
             let all = files.listing.files.len();
-            findings.note(DeltaNote::MissingInFiles { column: name.clone(), files: lacking.len(), all_files: all });
+            findings.note(DeltaNote::MissingInFiles {
+                column: name.clone(),
+                files: lacking.iter().count(),
+                all_files: all,
+            });
         }
-        seen.files = files.with_vectors(tails.files(&files.listing));
+        seen.files = files.with_vectors();
         seen.columns = definition.columns;
         let format = DeltaFormat { partition_values: files.partition_values, ..definition.format };
         seen.format = Some(SourceFormat::Delta(format));
-        if findings.prevented() {
+        if findings.prevented() || !seen.files.has_deletes() {
             return Ok(());
         }
         let table =
             TableFiles { places, dataset: self.dataset, location: &seen.location, progress: findings.progress() };
-        subtract_deleted(&table, &mut seen.files).map_err(|failure| failure.problem)
+        let mut live = seen.files.to_vec();
+        subtract_deleted(&table, &mut live).map_err(|failure| failure.problem)?;
+        seen.files = live.into();
+        Ok(())
     }
 
     /// Enters the files that no version in the log names in the list of omissions.
     fn omit_unlogged(&self, current: &Listing, findings: &mut Findings) -> Result<(), Problem> {
         let is_current = |path: &str| {
-            current.files.binary_search_by(|file| file.relative.as_str().cmp(path)).is_ok()
+            current.files.list.position_of(path).is_some()
                 || path.rsplit('/').next().is_some_and(vector::is_vector_file)
         };
         let others = unlisted::below(self.roots, &self.location, &OWN_FOLDERS, is_current, findings);
@@ -158,21 +166,20 @@ impl<'a> DeltaTable<'a> {
         let is_known = known == Some(&stamp);
         let (definition, mut files) =
             self.read(&log, if is_known { LogDetail::Definition } else { LogDetail::Files })?;
-        let listed = files.listing.files.iter().map(|found| source_file(found, None)).collect();
         Ok(SourceListing {
             definition: definition.hash(),
             identity: format!("{}/{}", self.created_at, definition.id),
             version: Some(stamp),
             is_atomic: true,
             has_labels: true,
-            files: files.with_vectors(listed),
+            files: files.with_vectors(),
             skipped: if is_known { vec![Vec::new()] } else { Vec::new() },
             ..SourceListing::default()
         })
     }
 
     /// Lists the files of a planned table again. A commit that changes neither files nor columns leaves the plan valid.
-    pub(super) fn list_planned(&self, planned: &PlanSource) -> Result<Vec<SourceFile>, Failure> {
+    pub(super) fn list_planned(&self, planned: &PlanSource) -> Result<SourceFiles, Failure> {
         if self.location != Path::new(&planned.location) {
             return Err(changed(self.dataset, &format!("it is stored in {} now", self.location.display())));
         }
@@ -204,9 +211,12 @@ impl DeltaFiles {
         let places = log.roots.places();
         let mut in_store = HashMap::new();
         if live.len() > 1 {
-            in_store.extend(places.objects_below(log.table, MAX_FILES).map_err(|error| unreadable(log.table, &error))?);
+            in_store.extend(
+                places.objects_below(log.table, MAX_DETAILED_FILES).map_err(|error| unreadable(log.table, &error))?,
+            );
         }
         let mut files = Self::default();
+        let mut found = Vec::new();
         for file in live {
             let path = allowed(log.roots, &log.absolute(&file.path))?;
             let relative = log.relative(&path);
@@ -233,35 +243,35 @@ impl DeltaFiles {
             if let Some(rows) = file.rows {
                 files.stated_rows.insert(relative.clone(), rows);
             }
-            files.listing.files.push(Found { relative, path, identity, partition, own: None });
+            found.push(Found { relative, path, identity, partition });
         }
-        files.listing.files.sort_unstable_by(|one, other| one.relative.cmp(&other.relative));
-        if let Some(pair) = files.listing.files.windows(2).find(|pair| pair[0].relative == pair[1].relative) {
+        found.sort_unstable_by(|one, other| one.relative.cmp(&other.relative));
+        if let Some(pair) = found.windows(2).find(|pair| pair[0].relative == pair[1].relative) {
             return Err(damaged(&log.folder(), format!("{:?} is in the table twice", pair[0].relative)));
         }
+        files.listing.files = FoundFiles::of(log.table, found);
         Ok(files)
     }
 
     /// Compares the rows that the log states with those in the footers, which each batch compares with the rows that it reads.
-    fn compare_rows(&self, tails: &Tails, findings: &mut Findings) {
-        for (found, tail) in self.listing.files.iter().zip(tails.by_file(&self.listing)) {
-            if let (Some(stated), Some(tail)) = (self.stated_rows.get(&found.relative), tail)
-                && *stated != tail.rows
+    fn compare_rows(&self, findings: &mut Findings) {
+        for file in &self.listing.files.list {
+            if let (Some(stated), Some(rows)) = (self.stated_rows.get(&file.path), file.rows)
+                && *stated != rows
             {
                 findings.problem(
                     Code::FileDamaged,
-                    format!("{:?} is not the file that the Delta log lists", found.relative),
-                    format!("it has {} rows, the log says {stated} (numRecords)", tail.rows),
+                    format!("{:?} is not the file that the Delta log lists", file.path),
+                    format!("it has {rows} rows, the log says {stated} (numRecords)"),
                     "Check the table with its engine; restore the file from its origin",
                 );
             }
         }
     }
 
-    fn with_vectors(&mut self, mut files: Vec<SourceFile>) -> Vec<SourceFile> {
-        for file in &mut files {
-            file.deleted = self.deleted.remove(&file.path);
-        }
+    fn with_vectors(&mut self) -> SourceFiles {
+        let mut files = self.listing.files.planned();
+        files.update(|file| file.deleted = self.deleted.remove(&file.path));
         files
     }
 }
@@ -273,14 +283,14 @@ fn absent_columns(
     listing: &Listing,
     tails: &Tails,
     findings: &mut Findings,
-) -> Result<BTreeMap<String, Vec<u32>>, Problem> {
+) -> Result<BTreeMap<String, FilePositions>, Problem> {
     let DeltaDefinition { columns, format, .. } = definition;
-    let mut absent = BTreeMap::<String, Vec<u32>>::new();
+    let mut absent = BTreeMap::<String, FilePositions>::new();
     let mut by_schema = HashMap::new();
     let partitions =
         format.fields.iter().zip(columns).filter(|(_, column)| format.partition_columns.contains(&column.name));
     let partitions: Vec<_> = partitions.map(|(field, _)| field).collect();
-    for (position, (found, tail)) in (0..).zip(listing.files.iter().zip(tails.by_file(listing))) {
+    for (position, (found, tail)) in (0..).zip(listing.files.iter().zip(tails.by_file())) {
         // A file without a tail is a problem already.
         let Some(tail) = tail else { continue };
         let differences = by_schema.entry(Arc::as_ptr(&tail.schema)).or_insert_with(|| {

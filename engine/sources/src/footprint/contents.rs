@@ -2,10 +2,13 @@
 //! is set aside is listed where it is now, and its files keep their ids.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::{OsStr, OsString};
+use std::io;
+use std::ops::ControlFlow;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
+use skein_engine_storage::files::BelowFolder;
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::{self, Places};
 use skein_model::data_plane::Failure;
@@ -19,13 +22,12 @@ use super::hive::{DeclaredFolder, METADATA_LOCATION, TableLocator};
 use super::{ConnectionStorage, links, outermost};
 use crate::HiveSource;
 use crate::delta::footprint::LoggedFiles;
-use crate::listing::MAX_FILES;
+use crate::listing::MAX_OBJECTS;
 use crate::location::names::LOG_FOLDER;
+use crate::location::tree::Tree;
 use crate::location::{self, Roots, forbidden, unreadable};
 use crate::opaque::OpaqueTable;
 
-/// Each data file may have a checksum file and a marker beside it.
-const MAX_ENTRIES: usize = 3 * MAX_FILES;
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
 struct WalkedFile {
@@ -80,6 +82,7 @@ fn list(
         folders.insert(real(Path::new(folder))?);
     }
 
+    let has_any_manifests = has_manifests.values().any(|has| *has);
     let places = locator.roots.places();
     let mut contents = SourceContents::default();
     for folder in outermost(folders) {
@@ -93,20 +96,15 @@ fn list(
         let stored_at =
             if exists { Some(folder.clone()) } else { moved_to(&locator.roots, &folder).map_err(failed)? };
         let is_file = stored_at.as_deref().is_some_and(|place| places.single_file(place).is_some());
-        let mut found = Vec::new();
-        for place in outermost(stored_at.iter().chain(&hidden).cloned().collect()) {
-            if is_file && stored_at.as_ref() == Some(&place) {
-                found.push(WalkedFile::at(place.clone(), places.identity(&place).map_err(failed)?));
-            } else {
-                found.extend(files_below(places, &place).map_err(failed)?);
-            }
-        }
+        let walked = outermost(stored_at.iter().chain(&hidden).cloned().collect());
+        let has_log = match &stored_at {
+            Some(place) if !request.is_opaque && !is_file => has_log(places, place).map_err(failed)?,
+            _ => false,
+        };
         let stored_at = stored_at.unwrap_or_else(|| folder.clone());
-        let log_folder = stored_at.join(LOG_FOLDER);
-        let has_log = !request.is_opaque && found.iter().any(|file| file.path.starts_with(&log_folder));
         let logged = if has_log { LoggedFiles::read(&locator.roots, &stored_at)? } else { None };
         let mut single_file = None;
-        for file in found {
+        let mut add = |file: WalkedFile| {
             // `original` is where the table has the file, and `path` is how a message names it.
             let (original, path) = match file.path.strip_prefix(&stored_at) {
                 Ok(_) if is_file => (folder.clone(), folder.as_path()),
@@ -120,7 +118,8 @@ fn list(
             } else {
                 [&current, &planned].into_iter().find_map(|root| original.strip_prefix(root).ok())
             };
-            let may_be_manifest = original.ancestors().find_map(|above| has_manifests.get(above)) == Some(&true);
+            let may_be_manifest =
+                has_any_manifests && original.ancestors().find_map(|above| has_manifests.get(above)) == Some(&true);
             let deleted = logged.as_ref().and_then(|logged| logged.deleted_rows(&path));
             let is_auxiliary = logged.as_ref().is_some_and(|logged| logged.is_auxiliary(&path));
             contents.files.push(StoredFile {
@@ -131,6 +130,13 @@ fn list(
                 changed_at: file.changed_at,
                 is_manifest: is_auxiliary || may_be_manifest && is_manifest(locator, &file.path),
             });
+        };
+        for place in walked {
+            if is_file && place == stored_at {
+                add(WalkedFile::at(place.clone(), places.identity(&place).map_err(failed)?));
+            } else {
+                visit_files(places, &place, &mut add).map_err(failed)?;
+            }
         }
         contents.folders.push(SourceFolder {
             location: folder.to_string_lossy().into_owned(),
@@ -140,7 +146,7 @@ fn list(
             single_file,
         });
     }
-    contents.files.sort_by(|one, other| one.key.cmp(&other.key));
+    contents.files.sort();
     Ok(contents)
 }
 
@@ -198,35 +204,49 @@ impl WalkedFile {
     }
 
     fn as_listed(&self, path: &Path) -> SourceFile {
-        SourceFile {
-            path: path.to_string_lossy().into_owned(),
-            bytes: self.identity.bytes,
-            modified_nanos: self.identity.modified_nanos,
-            version: self.identity.version.clone(),
-            partition: Vec::new(),
-            rows: None,
-            row_groups: Vec::new(),
-            deleted: None,
-        }
+        self.identity.clone().into_file(path.to_string_lossy().into_owned(), Vec::new())
     }
 }
 
-fn files_below(places: &Places, folder: &Path) -> io::Result<Vec<WalkedFile>> {
-    if places::object(folder).is_none() {
-        return places::complete(files_on_disk(folder)?, MAX_ENTRIES);
+/// Whether the files below `table` include those of a Delta log.
+fn has_log(places: &Places, table: &Path) -> io::Result<bool> {
+    let log = table.join(LOG_FOLDER);
+    let exists = places.has_subfolder(table, LOG_FOLDER)?;
+    if !exists || places::object(table).is_some() {
+        return Ok(exists);
     }
-    let objects = places.all_objects_below(folder, MAX_ENTRIES)?;
-    Ok(objects.into_iter().map(|(path, identity)| WalkedFile::at(path, identity)).collect())
+    Ok(!log.is_symlink() && visit_disk(&log, &mut |_| ControlFlow::Break(()))?.is_break())
 }
 
-fn files_on_disk(folder: &Path) -> io::Result<Vec<WalkedFile>> {
-    let mut files = Vec::new();
+fn visit_files(places: &Places, folder: &Path, add: &mut dyn FnMut(WalkedFile)) -> io::Result<()> {
+    let mut count = 0;
+    let mut visitor = |file| {
+        add(file);
+        count += 1;
+        if count > MAX_OBJECTS { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    };
+    match places::object(folder) {
+        None => _ = visit_disk(folder, &mut visitor)?,
+        Some(location) => places.visit_below(location, None, &mut |entry| match entry {
+            BelowFolder::Object(path, stat) => visitor(WalkedFile::at(folder.join(path), stat.into())),
+            BelowFolder::UnlistedFolder(_) => unreachable!("a listing without a filter reads every folder"),
+        })?,
+    }
+    if count > MAX_OBJECTS { Err(places::too_many_files(MAX_OBJECTS)) } else { Ok(()) }
+}
+
+/// Whether `name` is Hadoop's checksum of one of the sorted `names`. Such files would double the list, and no decision needs them.
+fn is_checksum_of_any(name: &OsStr, names: &[OsString]) -> bool {
+    let checked = name.to_str().and_then(|name| name.strip_prefix('.')?.strip_suffix(".crc"));
+    checked.is_some_and(|checked| names.binary_search(&checked.into()).is_ok())
+}
+
+fn visit_disk(folder: &Path, visitor: &mut dyn FnMut(WalkedFile) -> ControlFlow<()>) -> io::Result<ControlFlow<()>> {
     let mut open = vec![(folder.to_owned(), 0)];
-    while files.len() < MAX_ENTRIES
-        && let Some((folder, moved_at)) = open.pop()
-    {
-        for entry in fs::read_dir(folder)? {
-            let path = entry?.path();
+    while let Some((folder, moved_at)) = open.pop() {
+        let names = Tree::Disk.names(&folder)?;
+        for name in &names {
+            let path = folder.join(name);
             let found = path.symlink_metadata()?;
             let status_millis = found.ctime() * 1_000 + found.ctime_nsec() / 1_000_000;
             let changed_at = u64::try_from(status_millis).unwrap_or(0).max(moved_at);
@@ -234,10 +254,13 @@ fn files_on_disk(folder: &Path) -> io::Result<Vec<WalkedFile>> {
                 // Moving a folder changes its status time alone, and no time of its files.
                 let was_moved = (found.ctime(), found.ctime_nsec()) != (found.mtime(), found.mtime_nsec());
                 open.push((path, if was_moved { changed_at } else { moved_at }));
-            } else if found.is_file() {
-                files.push(WalkedFile { path, identity: Identity::of(&found), changed_at });
+            } else if found.is_file()
+                && !is_checksum_of_any(name, &names)
+                && visitor(WalkedFile { path, identity: Identity::of(&found), changed_at }).is_break()
+            {
+                return Ok(ControlFlow::Break(()));
             }
         }
     }
-    Ok(files)
+    Ok(ControlFlow::Continue(()))
 }

@@ -116,10 +116,9 @@ impl<'a> TableLocator<'a> {
 
     fn folder_in_warehouse(&self, config: &HiveFiles, name: &TableName) -> Result<Option<PathBuf>, Problem> {
         let warehouse = Path::new(&config.warehouse);
-        let found = self
-            .source
-            .layout(config)
-            .and_then(|layout| layout.folder_of(self.roots.places(), warehouse, &config.table_paths, name));
+        let found = self.source.layout(config).and_then(|layout| {
+            layout.folder_of(self.roots.places(), warehouse, &config.table_paths, name, &self.source.databases)
+        });
         // A database whose name has a dot is listed as one table.
         let dotted = || {
             Some(warehouse.join(&name.table))

@@ -14,7 +14,7 @@ use skein_model::problem::Problem;
 
 use super::{ConnectionStorage, UsedPaths};
 use crate::delta::footprint::used_files;
-use crate::listing::MAX_FILES;
+use crate::listing::MAX_DETAILED_FILES;
 use crate::location::names::LOG_FOLDER;
 use crate::location::{Roots, unreadable};
 
@@ -96,7 +96,7 @@ fn newest_iceberg_metadata<'a>(
             }
         }
     } else {
-        let objects = places.objects_below(folder, MAX_FILES).map_err(|error| unreadable(folder, &error))?;
+        let objects = places.objects_below(folder, MAX_DETAILED_FILES).map_err(|error| unreadable(folder, &error))?;
         for (path, identity) in objects {
             written.extend(files.get(path.as_path()).map(|file| (identity.modified_nanos, version(file), *file)));
         }

@@ -123,11 +123,11 @@ fn a_folder_that_is_set_aside_is_no_table_and_its_files_keep_their_ids() {
     assert!(warehouse.footprints().is_empty());
     let after = warehouse.contents("t", "db.db/t");
     assert!(after.is_set_aside() && !before.is_set_aside());
-    assert_eq!((ids(&after), after.files.len()), (ids(&before), 2));
+    assert_eq!((ids(&after), after.files.iter().len()), (ids(&before), 2));
     assert_eq!(ids(&warehouse.contents("inner", "db.db/t/inner")), ids(&inner_before));
 
     warehouse.write("db.db/.t.skein-retired/of-somebody-else", "rows");
-    assert_eq!(warehouse.contents("t", "db.db/t").files.len(), 3);
+    assert_eq!(warehouse.contents("t", "db.db/t").files.iter().len(), 3);
 }
 
 #[test]
@@ -136,10 +136,10 @@ fn a_single_file_is_listed_in_its_place_and_where_it_is_set_aside() {
     warehouse.write("db.db/one.csv", "id\n1\n");
     let contents = || warehouse.contents("one", "db.db/one.csv");
     let before = contents();
-    assert!(before.has_table && before.files.len() == 1 && before.folders[0].single_file.is_some());
+    assert!(before.has_table && before.files.iter().len() == 1 && before.folders[0].single_file.is_some());
     warehouse.set_aside("db.db/one.csv");
     assert_eq!(warehouse.footprints().len(), 1);
-    assert_eq!((contents().files.len(), contents().folders[0].single_file), (1, before.folders[0].single_file));
+    assert_eq!((contents().files.iter().len(), contents().folders[0].single_file), (1, before.folders[0].single_file));
     warehouse.write("db.db/.one.csv.skein-retired/one.csv", "id\n1\n2\n");
     assert_ne!(contents().folders[0].single_file, before.folders[0].single_file);
 }

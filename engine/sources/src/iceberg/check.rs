@@ -13,12 +13,12 @@ use skein_engine_formats::schema::adapted::Adapted;
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::schema::file_schema::FileSchema;
 use skein_engine_formats::schema::reading::Reading;
-use skein_engine_formats::tail::Tail;
 use skein_model::ids::TableName;
+use skein_model::inspection::FilePositions;
 use skein_model::note::{AbsentValue, IcebergNote};
 use skein_model::omission::Omission;
 use skein_model::problem::Code;
-use skein_model::source::{IcebergField, IcebergFormat, SourceFile};
+use skein_model::source::{IcebergField, IcebergFormat, SourceFiles};
 
 use super::data_files::{DataFiles, Promised};
 use super::table::Table;
@@ -49,25 +49,27 @@ struct Differences {
 /// Reads the footers of `files` and compares; `format` gets the values of partitions for columns that files lack.
 pub(super) fn files(
     table: &Table,
-    files: &DataFiles,
+    files: &mut DataFiles,
     roots: &Roots,
     dataset: &TableName,
     format: &mut IcebergFormat,
     findings: &mut Findings,
-) -> (Vec<SourceFile>, std::collections::BTreeMap<String, Vec<u32>>) {
+) -> (SourceFiles, std::collections::BTreeMap<String, FilePositions>) {
+    let tails = Tails::read(roots.places(), SelfDescribing::Parquet, &mut files.listing, findings);
     let listing = &files.listing;
-    let tails = Tails::read(roots.places(), SelfDescribing::Parquet, listing, findings);
-    let doubtful = copies::doubtful(table, files, &tails.by_file(listing));
+    let doubtful = copies::doubtful(table, files, &tails);
     copies::replace_differing(table, &doubtful, roots.places(), dataset, format, findings);
     let mut met: HashMap<(*const FileSchema, Vec<String>), Differences> = HashMap::new();
     let mut absent = Absent::default();
-    let mut null_in = std::collections::BTreeMap::<String, Vec<u32>>::new();
+    let mut null_in = std::collections::BTreeMap::<String, FilePositions>::new();
     for (((found, promised), tail), position) in
-        listing.files.iter().zip(&files.promised).zip(tails.by_file(listing)).zip(0..)
+        listing.files.iter().zip(&files.promised).zip(tails.by_file()).zip(0_u32..)
     {
         // One that cannot be read is a problem already.
         let Some(tail) = tail else { continue };
-        compare_with_manifest(found, promised, tail, findings);
+        let found = &found;
+        let rows = listing.files.list.at(position as usize).rows.unwrap_or(0);
+        compare_with_manifest(found, promised, rows, findings);
         if by_id::is_imported(&tail.schema) {
             imported(table, found, promised, &tail.schema, format, &mut absent);
         }
@@ -107,12 +109,11 @@ pub(super) fn files(
             is_replaced,
         });
     }
-    (files.with_deletes(tails.files(listing)), null_in)
+    (files.listed(), null_in)
 }
 
-fn compare_with_manifest(found: &Found, promised: &Promised, tail: &Tail, findings: &mut Findings) {
-    for (what, promised, seen) in [("bytes", promised.bytes, found.identity.bytes), ("rows", promised.rows, tail.rows)]
-    {
+fn compare_with_manifest(found: &Found, promised: &Promised, rows: u64, findings: &mut Findings) {
+    for (what, promised, seen) in [("bytes", promised.bytes, found.identity.bytes), ("rows", promised.rows, rows)] {
         if promised != seen {
             findings.problem(
                 Code::FileDamaged,

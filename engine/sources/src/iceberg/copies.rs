@@ -4,7 +4,7 @@
 //! imported, with or without field ids.
 
 use std::collections::HashMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use arrow::array::Scalar;
 use arrow::compute::kernels::cmp::distinct;
@@ -13,7 +13,6 @@ use skein_engine_catalogs::iceberg::value::to_bytes;
 use skein_engine_formats::parquet::by_id;
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::schema::partitions::constant;
-use skein_engine_formats::tail::Tail;
 use skein_engine_formats::tails::beside_each_other_numbered;
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_storage::files::Opened;
@@ -28,14 +27,14 @@ use super::table::Table;
 use crate::findings::Findings;
 use crate::read::failures::decode_failure;
 use crate::read::{DEFAULT_BATCH_ROWS, decoder};
-use crate::seen_files::source_file;
+use crate::seen_files::Tails;
 
 /// By default, writers truncate the bounds of strings to this many characters.
 const TRUNCATED_BOUND_LENGTH: usize = 16;
 
 /// A partition column that one file stores, and whose values may differ from the partition's.
-pub(super) struct StoredCopy<'a> {
-    path: &'a Path,
+pub(super) struct StoredCopy {
+    path: PathBuf,
     file: SourceFile,
     /// The position of the column in the table.
     column: usize,
@@ -66,10 +65,10 @@ pub(super) fn statistics_disagree(
 }
 
 /// The copies that are worth reading: all in files without field ids, and otherwise those whose statistics disagree.
-pub(super) fn doubtful<'a>(table: &Table, files: &'a DataFiles, tails: &[Option<&Tail>]) -> Vec<StoredCopy<'a>> {
+pub(super) fn doubtful(table: &Table, files: &DataFiles, tails: &Tails) -> Vec<StoredCopy> {
     let mut copies = Vec::new();
-    for ((found, promised), tail) in files.listing.files.iter().zip(&files.promised).zip(tails) {
-        let Some(tail) = *tail else { continue };
+    for ((file, promised), tail) in files.listing.files.list.iter().zip(&files.promised).zip(tails.by_file()) {
+        let Some(tail) = tail else { continue };
         for (id, value) in &promised.identity {
             let Some(column) = table.fields.iter().position(|field| field.id == *id) else { continue };
             let may_differ = if by_id::is_imported(&tail.schema) {
@@ -78,8 +77,12 @@ pub(super) fn doubtful<'a>(table: &Table, files: &'a DataFiles, tails: &[Option<
                 promised.disagreeing.contains(id)
             };
             if may_differ && let Ok(partition_value) = partition_text(table, column, value.as_ref()) {
-                let file = source_file(found, Some(tail));
-                copies.push(StoredCopy { path: found.path.as_path(), file, column, partition_value });
+                copies.push(StoredCopy {
+                    path: files.listing.files.place(&file),
+                    file: file.clone(),
+                    column,
+                    partition_value,
+                });
             }
         }
     }
@@ -89,7 +92,7 @@ pub(super) fn doubtful<'a>(table: &Table, files: &'a DataFiles, tails: &[Option<
 /// Reads the `copies`. Where one differs, `format` gets the partition's value, and the replaced values are counted.
 pub(super) fn replace_differing(
     table: &Table,
-    copies: &[StoredCopy<'_>],
+    copies: &[StoredCopy],
     places: &Places,
     dataset: &TableName,
     format: &mut IcebergFormat,
@@ -98,7 +101,7 @@ pub(super) fn replace_differing(
     if copies.is_empty() || findings.prevented() {
         return;
     }
-    let paths: Vec<&Path> = copies.iter().map(|copy| copy.path).collect();
+    let paths: Vec<&Path> = copies.iter().map(|copy| copy.path.as_path()).collect();
     let counts = beside_each_other_numbered(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
         differing(table, &copies[index], opened)
     });
@@ -106,7 +109,7 @@ pub(super) fn replace_differing(
         let count = match count {
             Ok(count) => count,
             Err(failure @ DecodeFailure::Io(_)) => {
-                findings.add(decode_failure(failure, places, copy.path, &copy.file, dataset).problem);
+                findings.add(decode_failure(failure, places, &copy.path, &copy.file, dataset).problem);
                 continue;
             }
             // No batch needs the copy. It may have another type than the column, and then none of its values is kept.
@@ -122,7 +125,7 @@ pub(super) fn replace_differing(
 }
 
 /// The number of stored values that differ from the partition's.
-fn differing(table: &Table, copy: &StoredCopy<'_>, opened: Opened) -> Result<u64, DecodeFailure> {
+fn differing(table: &Table, copy: &StoredCopy, opened: Opened) -> Result<u64, DecodeFailure> {
     let column = &table.columns[copy.column];
     let expected = constant(copy.partition_value.as_deref(), &column.data_type, 1)
         .ok_or_else(|| DecodeFailure::Conflict("the partition's value does not have the column's type".to_owned()))?;

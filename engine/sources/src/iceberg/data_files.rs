@@ -17,15 +17,14 @@ use skein_engine_storage::places::object;
 use skein_model::lifecycle::{Partition, PartitionScope};
 use skein_model::note::IcebergNote;
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{DeletedRows, SourceFile};
+use skein_model::source::{DeletedRows, SourceFile, SourceFiles};
 
 use super::deletes::{COMPACT, DeleteIndex, EntryFacts};
 use super::table::{Table, damaged, locate, read_file};
 use super::{copies, counts};
 use crate::findings::Findings;
-use crate::listing::{Found, Listing, MAX_FILES};
+use crate::listing::{Found, FoundFiles, Listing, MAX_DETAILED_FILES};
 use crate::location::{Roots, unreadable};
-use crate::seen_files::source_file;
 
 /// Data files and what manifests say of them, position by position.
 #[derive(Debug)]
@@ -67,17 +66,10 @@ impl DataFiles {
         Self::found(table, roots, &PartitionScope::All, findings, false)
     }
 
-    /// The files as a listing has them: without rows.
-    pub(super) fn listed(&self) -> Vec<SourceFile> {
-        self.with_deletes(self.listing.files.iter().map(|found| source_file(found, None)).collect())
-    }
-
-    /// `files`, which are these in the same order, with the deletes that apply to them.
-    pub(super) fn with_deletes(&self, mut files: Vec<SourceFile>) -> Vec<SourceFile> {
-        for (file, promised) in files.iter_mut().zip(&self.promised) {
-            file.deleted.clone_from(&promised.deleted);
-        }
-        files
+    /// The files with the deletes that apply to them.
+    pub(super) fn listed(&self) -> SourceFiles {
+        let files = self.listing.files.list.iter().zip(&self.promised);
+        files.map(|(file, promised)| SourceFile { deleted: promised.deleted.clone(), ..file }).collect()
     }
 
     fn found(table: &Table, roots: &Roots, scope: &PartitionScope, findings: &mut Findings, all: bool) -> Option<Self> {
@@ -133,7 +125,7 @@ impl DataFiles {
             match identity {
                 Ok(identity) => {
                     let relative = relative(&table.location, &path);
-                    files.push((Found { relative, path, identity, partition: labels, own: None }, promised));
+                    files.push((Found { relative, path, identity, partition: labels }, promised));
                 }
                 Err(error) if error.kind() == ErrorKind::NotFound && !all => {}
                 Err(error) => findings.add(unreadable(&path, &error)),
@@ -155,7 +147,11 @@ impl DataFiles {
         if other > 0 {
             findings.note(IcebergNote::EarlierPartitionSpec { files: other, all_files: promised.len() });
         }
-        Some(Self { listing: Listing { files: found, ..Listing::default() }, promised, deletes })
+        Some(Self {
+            listing: Listing { files: FoundFiles::of(&table.location, found), ..Listing::default() },
+            promised,
+            deletes,
+        })
     }
 }
 
@@ -167,7 +163,7 @@ pub(super) fn relative(table: &Path, file: &Path) -> String {
 /// What a table's folder in a store holds: a list tells of a thousand objects at once. Nothing of folders on disks.
 fn in_store(table: &Table, roots: &Roots, wanted: usize) -> Result<HashMap<PathBuf, Identity>, Problem> {
     let Some(location) = object(&table.location).filter(|_| wanted > 1) else { return Ok(HashMap::new()) };
-    let found = roots.places().objects_below(&table.location, MAX_FILES);
+    let found = roots.places().objects_below(&table.location, MAX_DETAILED_FILES);
     let found = found.map_err(|error| unreadable(Path::new(location), &error))?;
     Ok(found.into_iter().collect())
 }
@@ -206,9 +202,9 @@ fn named(
         let other_spec = listed.partition_spec_id != metadata.default_partition_spec_id();
         for entry in alive {
             let file = entry.data_file();
-            if named.len() == MAX_FILES {
+            if named.len() == MAX_DETAILED_FILES {
                 let next = "Let the engine merge small files (rewrite_data_files)";
-                let what = format!("The table has more than {MAX_FILES} data files");
+                let what = format!("The table has more than {MAX_DETAILED_FILES} data files");
                 return Err(Problem::new(Code::LayoutUnsupported, what, "a plan would not fit into memory", next));
             }
             if let Some(problem) = refused(file) {

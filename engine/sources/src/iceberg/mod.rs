@@ -34,7 +34,7 @@ use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::note::IcebergNote;
 use skein_model::plan::{Plan, source_changes};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{DescribedBy, IcebergFormat, SourceFile, SourceFormat};
+use skein_model::source::{DescribedBy, IcebergFormat, SourceFile, SourceFiles, SourceFormat};
 
 use super::findings::{Findings, changed, whole};
 use super::location::{self, Roots};
@@ -165,7 +165,7 @@ impl IcebergSource {
             described_by: DescribedBy::Iceberg { snapshot: None, said: Hash256::of(metadata.as_bytes()) },
             format: None,
             columns: Vec::new(),
-            files: Vec::new(),
+            files: SourceFiles::new(),
             other_formats: Vec::new(),
             partitioning: Vec::new(),
             partitioned_columns: Default::default(),
@@ -173,6 +173,7 @@ impl IcebergSource {
             view: None,
             adoption: Default::default(),
             absent_columns: Default::default(),
+            deferred: None,
             problems: Vec::new(),
             notes: Default::default(),
             omissions: Default::default(),
@@ -182,13 +183,13 @@ impl IcebergSource {
         if let Some(table) = table {
             columns::report_ambiguous(&table.columns, &mut findings);
             let files = if findings.prevented() { None } else { DataFiles::of(&table, &roots, scope, &mut findings) };
-            if let Some(files) = files {
+            if let Some(mut files) = files {
                 let mut format = IcebergFormat { metadata, fields: table.fields.clone(), ..IcebergFormat::default() };
                 format.reused_fields = specs::reused_fields(&table.metadata);
                 let spec_ids = files.promised.iter().filter_map(|promised| promised.facts.spec_id()).collect();
                 inspection.partitioned_columns = specs::partitioned_columns(&table.metadata, &spec_ids);
                 (inspection.files, inspection.absent_columns) =
-                    check::files(&table, &files, &roots, dataset, &mut format, &mut findings);
+                    check::files(&table, &mut files, &roots, dataset, &mut format, &mut findings);
                 if !findings.prevented() && !files.deletes.is_empty() {
                     let location = &table.location.display().to_string();
                     let reader = TableFiles { places: roots.places(), dataset, location, progress: &self.progress };
@@ -199,10 +200,12 @@ impl IcebergSource {
                         format: &format,
                         memory_bytes: self.memory_bytes,
                     };
-                    match matcher.apply(&files, &mut inspection.files) {
-                        Ok(()) => findings.note(deletes_note(&files, &inspection.files)),
+                    let mut live = inspection.files.to_vec();
+                    match matcher.apply(&files, &mut live) {
+                        Ok(()) => findings.note(deletes_note(&files, &live)),
                         Err(problem) => findings.add(problem),
                     }
+                    inspection.files = live.into();
                 }
                 if !matches!(scope, PartitionScope::Files(_) | PartitionScope::NoFiles) {
                     omit_unlisted(&table, &files, &roots, &mut findings);
@@ -226,7 +229,7 @@ impl IcebergSource {
     ///
     /// # Errors
     /// `SOURCE_CHANGED` if the table is gone, has another snapshot or other columns; what its metadata's reading finds.
-    pub fn list_files(&self, plan: &Plan) -> Result<Vec<SourceFile>, Failure> {
+    pub fn list_files(&self, plan: &Plan) -> Result<SourceFiles, Failure> {
         let dataset = &plan.source.dataset;
         let metadata = self.metadata_of(dataset).map_err(|failure| match failure.code() {
             Code::NotFound => changed(dataset, "the catalog has no such table"),
@@ -308,7 +311,7 @@ fn deletes_note(listed: &DataFiles, files: &[SourceFile]) -> IcebergNote {
 fn omit_unlisted(table: &Table, files: &DataFiles, roots: &Roots, findings: &mut Findings) {
     let deletes = files.deletes.file_names();
     let is_current = |path: &str| {
-        files.listing.files.binary_search_by(|file| file.relative.as_str().cmp(path)).is_ok()
+        files.listing.files.list.position_of(path).is_some()
             || path.rsplit('/').next().is_some_and(|name| deletes.contains(name))
     };
     for path in unlisted::below(roots, &table.location, &["metadata"], is_current, findings) {

@@ -415,7 +415,7 @@ fn files_must_be_those_that_the_manifests_list() {
     let site = Site::new();
     simple(&site);
     let plan = site.plan();
-    let file = PathBuf::from(&plan.source.location).join(&plan.source.files[0].path);
+    let file = PathBuf::from(&plan.source.location).join(&plan.source.files.at(0).path);
     let mut bytes = std::fs::read(&file).unwrap();
     bytes.insert(4, 0);
     std::fs::write(&file, bytes).unwrap();

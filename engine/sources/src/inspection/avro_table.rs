@@ -96,15 +96,9 @@ pub(crate) fn shown(data_type: &DataType) -> DataType {
 }
 
 /// Holds the files' schemas against the table's. All files get the columns that are made of them.
-pub(crate) fn fit(
-    schema: &TableSchema,
-    columns: &[(String, DataType)],
-    tails: &mut Tails,
-    paths: &[&str],
-    findings: &mut Findings,
-) {
+pub(crate) fn fit(schema: &TableSchema, columns: &[(String, DataType)], tails: &mut Tails, findings: &mut Findings) {
     let mut met: Vec<(Arc<Type>, Option<Arc<FileSchema>>)> = Vec::new();
-    for (tail, path) in tails.known.iter_mut().zip(paths) {
+    for (tail, path) in tails.with_paths_mut() {
         let Some(own) = &tail.avro else { continue };
         let known = met.iter().find(|(known, _)| Arc::ptr_eq(known, own) || known == own);
         let made = match known {

@@ -1,6 +1,7 @@
 //! Compares a partition column that the files hold too with the names of their folders, whose values the table gets.
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use arrow::array::Scalar;
 use arrow::compute::kernels::cmp::distinct;
@@ -19,6 +20,7 @@ use crate::findings::Findings;
 use crate::listing::Listing;
 use crate::read::failures::decode_failure;
 use crate::read::{DEFAULT_BATCH_ROWS, decoder};
+use crate::seen_files::FILES_AT_ONCE;
 
 impl Inspector<'_> {
     /// Counts the values that differ. `stored` gives the column that the file at a position has for a partition key.
@@ -30,39 +32,44 @@ impl Inspector<'_> {
         findings: &mut Findings,
     ) {
         let Some(format) = &seen.format else { return };
-        if findings.prevented() {
+        if findings.prevented() || self.reading.sampled_files.is_some() {
             return;
         }
-        let mut formats = vec![format; seen.files.len()];
+        let mut formats = BTreeMap::new();
         for other in &seen.other_formats {
-            other.files.iter().for_each(|file| formats[*file as usize] = &other.format);
+            formats.extend(other.files.iter().map(|file| (*file as usize, &other.format)));
         }
         let places = self.roots.places();
         for (level, key) in listing.keys.iter().enumerate() {
-            let holders: Vec<_> = (0..seen.files.len()).filter_map(|file| Some((file, stored(file, key)?))).collect();
-            let paths: Vec<&Path> = holders.iter().map(|(file, _)| listing.files[*file].path.as_path()).collect();
-            let counts =
-                beside_each_other_numbered(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
-                    let (file, column) = &holders[index];
-                    differing(opened, formats[*file], &seen.files[*file], column, level)
-                });
+            let mut all_holders = (0..seen.files.len()).filter_map(|file| Some((file, stored(file, key)?))).peekable();
             let mut total = 0;
             let mut first = None;
-            for (index, count) in counts.into_iter().enumerate() {
-                let file = &seen.files[holders[index].0];
-                match count {
-                    Ok(Some(0)) => {}
-                    Ok(Some(count)) => {
-                        total += count;
-                        first.get_or_insert(&file.path);
-                    }
-                    Ok(None) => findings.note(ColumnNote::NotComparedWithFolders { column: key.clone() }),
-                    Err(failure) => {
-                        findings.add(decode_failure(failure, places, paths[index], file, self.dataset).problem)
+            while all_holders.peek().is_some() {
+                let holders: Vec<_> = all_holders.by_ref().take(FILES_AT_ONCE).collect();
+                let files: Vec<SourceFile> = holders.iter().map(|(position, _)| seen.files.at(*position)).collect();
+                let paths: Vec<PathBuf> = files.iter().map(|file| listing.files.place(file)).collect();
+                let paths: Vec<&Path> = paths.iter().map(PathBuf::as_path).collect();
+                let counts =
+                    beside_each_other_numbered(places, &paths, findings.progress(), |index, opened, (): &mut ()| {
+                        let (position, column) = &holders[index];
+                        differing(opened, formats.get(position).unwrap_or(&format), &files[index], column, level)
+                    });
+                for (index, count) in counts.into_iter().enumerate() {
+                    let file = &files[index];
+                    match count {
+                        Ok(Some(0)) => {}
+                        Ok(Some(count)) => {
+                            total += count;
+                            first.get_or_insert_with(|| file.path.clone());
+                        }
+                        Ok(None) => findings.note(ColumnNote::NotComparedWithFolders { column: key.clone() }),
+                        Err(failure) => {
+                            findings.add(decode_failure(failure, places, paths[index], file, self.dataset).problem)
+                        }
                     }
                 }
             }
-            if let Some(first) = first {
+            if let Some(first) = &first {
                 let omission = Omission::of_column(OmissionKind::OverriddenValues, key).in_file(first);
                 findings.omit(Omission { count: total, ..omission });
             }

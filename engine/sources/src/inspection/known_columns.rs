@@ -4,7 +4,7 @@ use skein_engine_formats::schema::partitions::is_valid;
 use skein_engine_formats::tail::Tail;
 use skein_engine_rows::types::is_same_name;
 use skein_model::note::ColumnNote;
-use skein_model::source::{InspectionPurpose, KnownColumns, SourceColumn, SourceFile};
+use skein_model::source::{InspectionPurpose, KnownColumns, SourceColumn, SourceFiles};
 use skein_model::types::DataType;
 
 use super::text_table::Columns;
@@ -61,12 +61,12 @@ pub(super) fn complete(
 }
 
 /// Gives partition columns their published types, as long as the name of every folder fits.
-pub(super) fn keep_partition_types(keys: &mut [(String, DataType)], known: &KnownColumns, files: &[SourceFile]) {
+pub(super) fn keep_partition_types(keys: &mut [(String, DataType)], known: &KnownColumns, files: &SourceFiles) {
     for (level, (key, data_type)) in keys.iter_mut().enumerate() {
         let Some(column) = known.columns.iter().find(|column| column.partition && column.name == *key) else {
             continue;
         };
-        let mut values = files.iter().filter_map(|file| file.partition.get(level)?.as_deref());
+        let mut values = files.partitions().into_iter().filter_map(|partition| partition.get(level)?.as_deref());
         if values.all(|value| is_valid(Some(value), &column.data_type)) {
             data_type.clone_from(&column.data_type);
         }

@@ -11,7 +11,7 @@ use skein_engine_storage::places::place_of;
 use skein_model::evidence::ColumnReading;
 use skein_model::note::ColumnNote;
 use skein_model::shown;
-use skein_model::source::{OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::source::{OtherFormat, SourceColumn, SourceFile, SourceFiles, SourceFormat};
 use skein_model::types::DataType;
 
 use super::{Inspector, Seen};
@@ -44,9 +44,9 @@ impl Inspector<'_> {
         for (number, file) in chosen(&seen.files) {
             let path = place_of(&seen.location, &file.path);
             findings.progress().reading(0, &file.path);
-            if let Err(failure) = self.sample(format_of(number), &columns, file, &path, &mut readings) {
+            if let Err(failure) = self.sample(format_of(number), &columns, &file, &path, &mut readings) {
                 // The batch that reads this file would fail as well.
-                let failure = decode_failure(failure, self.roots.places(), &path, file, self.dataset);
+                let failure = decode_failure(failure, self.roots.places(), &path, &file, self.dataset);
                 return findings.add(failure.problem);
             }
         }
@@ -60,7 +60,7 @@ impl Inspector<'_> {
         format: &SourceFormat,
         columns: &[(String, DataType)],
         listing: &Listing,
-        files: &[SourceFile],
+        files: &[u32],
         findings: &mut Findings,
     ) {
         let (name, data_type) = columns[unreadable.column].clone();
@@ -72,8 +72,9 @@ impl Inspector<'_> {
             partition: false,
         };
         let read: Vec<SourceColumn> = columns[first..=unreadable.column].iter().map(column).collect();
-        for number in &unreadable.files {
-            let (path, file) = (&listing.files[*number].path, &files[*number]);
+        for number in files {
+            let file = &listing.files.list.at(*number as usize);
+            let path = &listing.files.place(file);
             findings.progress().reading(0, &file.path);
             let all = guarded(|| {
                 let mut decoder = decoder(
@@ -91,7 +92,7 @@ impl Inspector<'_> {
             match all {
                 Ok(()) => {}
                 Err(DecodeFailure::Value(_)) => {
-                    return findings.add(conflict(&name, &file.path, unreadable.files.len(), &unreadable.why));
+                    return findings.add(conflict(&name, &file.path, files.len(), &unreadable.why));
                 }
                 Err(failure) => {
                     return findings
@@ -99,11 +100,10 @@ impl Inspector<'_> {
                 }
             }
         }
-        let first = &files[unreadable.files[0]].path;
         findings.note(ColumnNote::OnlyNullsInOtherType {
             column: name.to_string(),
             data_type: data_type.clone(),
-            first_file: first.clone(),
+            first_file: listing.files.list.at(files[0] as usize).path,
         });
     }
 
@@ -142,10 +142,10 @@ fn may_misfit(format: &SourceFormat, columns: &[SourceColumn]) -> bool {
 }
 
 /// A few files, spread over all of them.
-fn chosen(files: &[SourceFile]) -> impl Iterator<Item = (usize, &SourceFile)> {
+fn chosen(files: &SourceFiles) -> impl Iterator<Item = (usize, SourceFile)> {
     let last = files.len().saturating_sub(1);
     let number = files.len().min(MAX_FILES);
-    (0..number).map(move |index| index * last / (number - 1).max(1)).map(|index| (index, &files[index]))
+    (0..number).map(move |index| index * last / (number - 1).max(1)).map(|index| (index, files.at(index)))
 }
 
 fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Findings) {

@@ -7,6 +7,7 @@ pub(crate) mod avro_table;
 mod column_order;
 mod folder_values;
 mod known_columns;
+pub(crate) mod large_text;
 mod misfits;
 mod other_formats;
 mod plain_names;
@@ -87,8 +88,9 @@ impl Inspector<'_> {
         if let Some(table) = described.filter(|table| !table.attachments.is_empty()) {
             findings.note(SourceNote::AttachmentsLeftBehind { attachments: table.attachments.clone() });
         }
-        if !findings.prevented() {
+        if !findings.prevented() && seen.deferred.is_none() {
             self.note_misfits(&seen, findings);
+            self.split_hive_text(&mut seen, findings);
         }
         seen
     }
@@ -157,6 +159,10 @@ impl Inspector<'_> {
             acid,
             findings,
         );
+        // A metastore's statistics and transactions are checked against all files.
+        if self.described_by == DescribedBy::Description {
+            listing.files.thin_out(self.reading.sampled_files);
+        }
         if projection::is_enabled(table) {
             findings.add_reason(Code::LocationForbidden, "the table's partition projection puts a partition there");
         }
@@ -188,12 +194,14 @@ impl Inspector<'_> {
         let keys: Vec<String> = partition_columns.iter().map(|(name, _)| name.clone()).collect();
         let file_columns = match format {
             Format::SelfDescribing(SelfDescribing::Avro) => {
-                self.avro(avro, table, file_columns, &keys, &listing, seen, findings)
+                self.avro(avro, table, file_columns, &keys, &mut listing, seen, findings)
             }
-            format => self.at_files(format, table, file_columns, &keys, &listing, seen, findings),
+            format => self.at_files(format, table, file_columns, &keys, &mut listing, seen, findings),
         };
         if let Some(file_columns) = file_columns {
             if !others.is_empty() && !findings.prevented() {
+                // The files are sorted again, which frees only the pages that no other list shares.
+                listing.files.list.clear();
                 self.at_own_formats(others, table, &file_columns, &keys, seen, findings);
                 // The files have other positions now.
                 seen.absent_columns.clear();
@@ -213,7 +221,7 @@ impl Inspector<'_> {
         table: &TableDescription,
         columns: Vec<(String, DataType)>,
         keys: &[String],
-        listing: &Listing,
+        listing: &mut Listing,
         seen: &mut Seen,
         findings: &mut Findings,
     ) -> Option<Vec<(String, DataType)>> {
@@ -250,11 +258,14 @@ impl Inspector<'_> {
     /// Adds the snapshot of a transactional table to what was `seen` of its files.
     fn at_snapshot(&self, state: &AcidState, listing: &Listing, seen: &mut Seen, findings: &mut Findings) {
         let DescribedBy::Metastore { said } = seen.described_by else { unreachable!("only a metastore has write ids") };
-        let (places, files) = (self.roots.places(), &mut seen.files);
-        match transactional::snapshot(places, self.dataset, &seen.location, state, &listing.acid, files, findings) {
+        let places = self.roots.places();
+        let mut files = seen.files.to_vec();
+        match transactional::snapshot(places, self.dataset, &seen.location, state, &listing.acid, &mut files, findings)
+        {
             Ok(snapshot) => seen.described_by = DescribedBy::TransactionalMetastore { said, snapshot: snapshot.into() },
             Err(problem) => findings.add(problem),
         }
+        seen.files = files.into();
     }
 
     /// Fills in what Parquet and ORC files tell.
@@ -265,7 +276,7 @@ impl Inspector<'_> {
         table: &TableDescription,
         columns: Vec<(String, DataType)>,
         keys: &[String],
-        listing: &Listing,
+        listing: &mut Listing,
         seen: &mut Seen,
         findings: &mut Findings,
     ) -> Option<Vec<(String, DataType)>> {
@@ -321,15 +332,14 @@ impl Inspector<'_> {
         }
         let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
         tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
-        let unreadable = columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
-        seen.files = tails.files(listing);
+        let unreadable = columns::check(format, &columns, keys, &tails.known, &tails.paths(), reading, findings);
+        seen.files = listing.files.planned();
         seen.absent_columns = tails.absent(names.iter().copied());
         // Without a problem, each file has its tail.
-        for column in unreadable.into_iter().filter(|_| tails.known.len() == listing.files.len()) {
-            self.expect_only_nulls(&column, &planned, &columns, listing, &seen.files, findings);
+        for column in unreadable.into_iter().filter(|_| tails.is_complete()) {
+            self.expect_only_nulls(&column, &planned, &columns, listing, &tails.files_of(&column.kinds), findings);
         }
-        seen.misread =
-            columns::adoption::misread(Some(&planned), (&columns, keys), &seen.files, tails.by_file(listing));
+        seen.misread = columns::adoption::misread(Some(&planned), (&columns, keys), &seen.files, tails.by_file());
         seen.format = Some(planned);
         metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
         Some(columns)
@@ -343,7 +353,7 @@ impl Inspector<'_> {
         table: &TableDescription,
         columns: Vec<(String, DataType)>,
         keys: &[String],
-        listing: &Listing,
+        listing: &mut Listing,
         seen: &mut Seen,
         findings: &mut Findings,
     ) -> Option<Vec<(String, DataType)>> {
@@ -362,14 +372,14 @@ impl Inspector<'_> {
                 TableSchema::of_columns(described, format.case_sensitive)
             }
         };
-        let paths = tails.paths(listing);
-        avro_table::fit(&schema, &columns, &mut tails, &paths, findings);
+        avro_table::fit(&schema, &columns, &mut tails, findings);
+        let paths = tails.paths();
         if !findings.prevented() {
             let reading = Reading { keeps_instants: self.reading.instants, ..Reading::of_avro(&format) };
             columns::check(SelfDescribing::Avro, &columns, keys, &tails.known, &paths, reading, findings);
         }
         seen.format = Some(SourceFormat::Avro(format));
-        seen.files = tails.files(listing);
+        seen.files = listing.files.planned();
         metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
         Some(columns)
     }
@@ -420,7 +430,7 @@ impl Inspector<'_> {
             Err(problem) => return findings.add(problem),
         };
         seen.location = located.path.display().to_string();
-        let listing = listing::list(
+        let mut listing = listing::list(
             &located,
             &self.roots,
             (&Partitions::FromFolders, self.coverage),
@@ -428,10 +438,12 @@ impl Inspector<'_> {
             None,
             findings,
         );
+        listing.files.thin_out(self.reading.sampled_files);
         if listing.keys.is_empty()
             && self.source.free_layout().is_some_and(|config| config.layout != Some(FolderKind::Table))
         {
-            let files: Vec<_> = listing.files.iter().map(|file| file.path.as_path()).collect();
+            let files: Vec<_> = listing.files.places(1).collect();
+            let files: Vec<_> = files.iter().map(|path| path.as_path()).collect();
             let compares_files = self.source.free_layout().is_some_and(|config| config.layout.is_some());
             if compares_files
                 && self.source.csv_header() != Some(false)
@@ -465,7 +477,7 @@ impl Inspector<'_> {
                 );
             }
         };
-        let mut tails = Tails::read(self.roots.places(), format, &listing, findings);
+        let mut tails = Tails::read(self.roots.places(), format, &mut listing, findings);
         columns::parquet_types::read_long_times_as_durations(&mut tails.known);
         let by_position = format == SelfDescribing::Parquet && tails.rename(&self.reading.names, &listing.keys);
         let typing = match format {
@@ -479,7 +491,7 @@ impl Inspector<'_> {
             keeps_instants: self.reading.instants,
             ..Reading::default()
         };
-        let paths = tails.paths(&listing);
+        let paths = tails.paths();
         let mut unread = listing.keys.clone();
         if format == SelfDescribing::Parquet && !by_position {
             unread.extend(columns::parquet_types::unreadable(&self.reading.dropped, &tails.known, findings));
@@ -503,12 +515,11 @@ impl Inspector<'_> {
                 SourceFormat::Avro(AvroFormat { writer_time_zone, keeps_instants, ..Default::default() })
             }
         });
-        seen.files = tails.files(&listing);
-        let by_file = tails.by_file(&listing);
+        seen.files = listing.files.planned();
         self.compare_with_folders(
             &listing,
             seen,
-            |file, key| columns::parquet_types::in_file(by_file[file]?, key),
+            |file, key| columns::parquet_types::in_file(tails.of_file(file)?, key),
             findings,
         );
         let mut keys =
@@ -518,7 +529,7 @@ impl Inspector<'_> {
         }
         seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
         seen.misread =
-            columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, by_file);
+            columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, tails.by_file());
         seen.columns = with_partitions(columns, keys);
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use skein_engine_formats::kind::{Format, SelfDescribing};
 use skein_model::note::{FilesLike, SourceNote};
 use skein_model::problem::Code;
-use skein_model::source::{ExtendedFormat, OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::source::{ExtendedFormat, OtherFormat, SourceColumn, SourceFormat};
 use skein_model::types::DataType;
 
 use super::text_table::Columns;
@@ -18,22 +18,26 @@ use crate::columns::typed;
 use crate::description::own_format::OwnFormat;
 use crate::description::{TableDescription, declared_format};
 use crate::findings::Findings;
-use crate::listing::{Found, Listing};
+use crate::listing::{FoundFiles, Listing};
 use crate::read::converted::partition_adapters;
 
 /// Takes the files of partitions with formats of their own out of `listing`.
 pub(crate) fn split_off(listing: &mut Listing) -> BTreeMap<Arc<OwnFormat>, Listing> {
     let mut others: BTreeMap<Arc<OwnFormat>, Listing> = BTreeMap::new();
-    if listing.files.iter().all(|found| found.own.is_none()) {
+    let own_formats = std::mem::take(&mut listing.files.own_formats);
+    if own_formats.is_empty() {
         return others;
     }
-    let (own, tables): (Vec<Found>, Vec<Found>) =
-        std::mem::take(&mut listing.files).into_iter().partition(|found| found.own.is_some());
-    listing.files = tables;
-    for found in own {
-        let Some(format) = found.own.clone() else { continue };
-        let of_format = || Listing { keys: listing.keys.clone(), ..Listing::default() };
-        others.entry(format).or_insert_with(of_format).files.push(found);
+    for file in std::mem::take(&mut listing.files.list) {
+        let of_format = || Listing {
+            keys: listing.keys.clone(),
+            files: FoundFiles::of(&listing.files.root, []),
+            ..Listing::default()
+        };
+        match own_formats.get(&file.partition) {
+            Some(format) => others.entry(Arc::clone(format)).or_insert_with(of_format).files.list.push(file),
+            None => listing.files.list.push(file),
+        }
     }
     others
 }
@@ -50,37 +54,34 @@ impl Inspector<'_> {
         seen: &mut Seen,
         findings: &mut Findings,
     ) {
-        let mut formats: Vec<(SourceFormat, Vec<SourceFile>)> = Vec::new();
-        for (own, listing) in others {
-            let partition = listing.files[0].partition.iter().map(|value| value.as_deref().unwrap_or("null"));
+        let mut formats: Vec<OtherFormat> = Vec::new();
+        let mut format_of_partition = BTreeMap::new();
+        for (own, mut listing) in others {
+            let partition = listing.files.list.partition_at(0).iter().map(|value| value.as_deref().unwrap_or("null"));
             let partition = partition.collect::<Vec<_>>().join("/");
             let mut of_partition = Seen::nothing(self.described_by.clone());
             let described = table.with_format(&own);
             let known = findings.count();
-            let shown = self.at_partition(&described, columns, keys, &listing, &mut of_partition, findings);
+            let shown = self.at_partition(&described, columns, keys, &mut listing, &mut of_partition, findings);
             if let Some(shown) = shown.filter(|shown| shown != columns) {
                 of_partition.format =
                     of_partition.format.map(|base| self.converted(base, shown, columns, &partition, findings));
             }
             findings.name_place(known, &format!("partition {partition:?}"));
             if let Some(format) = of_partition.format {
-                formats.push((format.guarded(), of_partition.files));
+                let partitions = of_partition.files.partitions().into_iter();
+                format_of_partition.extend(partitions.map(|partition| (partition.clone(), formats.len())));
+                formats.push(OtherFormat { format: format.guarded(), files: Vec::new() });
+                seen.files.append(&of_partition.files);
             }
         }
-        let mut all: Vec<(SourceFile, Option<usize>)> = seen.files.drain(..).map(|file| (file, None)).collect();
-        for (number, (_, files)) in formats.iter_mut().enumerate() {
-            all.extend(files.drain(..).map(|file| (file, Some(number))));
-        }
-        all.sort_by(|(one, _), (other, _)| one.path.cmp(&other.path));
-        let mut positions: Vec<Vec<u32>> = vec![Vec::new(); formats.len()];
-        for (position, (_, format)) in (0_u32..).zip(&all) {
-            if let Some(number) = format {
-                positions[*number].push(position);
+        seen.files.sort_by_path();
+        for position in (0_u32..).take(seen.files.len()) {
+            if let Some(number) = format_of_partition.get(seen.files.partition_at(position as usize)) {
+                formats[*number].files.push(position);
             }
         }
-        seen.files = all.into_iter().map(|(file, _)| file).collect();
-        let others = formats.into_iter().zip(positions);
-        seen.other_formats = others.map(|((format, _), files)| OtherFormat { format, files }).collect();
+        seen.other_formats = formats;
         findings.note(SourceNote::OwnFormats { files: seen.other_formats.iter().map(|other| other.files.len()).sum() });
     }
 
@@ -122,7 +123,7 @@ impl Inspector<'_> {
         table: &TableDescription,
         columns: &[(String, DataType)],
         keys: &[String],
-        listing: &Listing,
+        listing: &mut Listing,
         seen: &mut Seen,
         findings: &mut Findings,
     ) -> Option<Columns> {

@@ -3,17 +3,21 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::tails::beside_each_other_numbered;
-use skein_engine_formats::text::TextError;
-use skein_engine_formats::text::plain::{self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError};
+use skein_engine_formats::text::plain::{
+    self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError, TextFile,
+};
 use skein_model::note::{NameList, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
-    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFormat,
+    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFiles, SourceFormat,
+    even_borders,
 };
 use skein_model::types::StructField;
 
+use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unless_unreadable};
 use super::plain_names::{ColumnNames, DESCRIBE, EarlierFiles, MAX_NOTED, SPLIT, check_described};
 use super::text_table::Columns;
 use super::{Inspector, Seen, known_columns};
@@ -34,9 +38,11 @@ struct TableSurvey {
     fields: SeenFields,
     /// The formats, each with the positions of its files. The first is the table's.
     formats: Vec<(PlainFormat, Vec<u32>)>,
-    files: Vec<SourceFile>,
+    files: SourceFiles,
+    /// The first file that shows a format.
+    first_path: String,
     /// Remarks, each with the first file that it is true of.
-    remarks: BTreeMap<&'static str, String>,
+    remarks: BTreeMap<String, String>,
     has_evident_header: bool,
     /// For each file, the partition keys that it has as columns too.
     stored_keys: Vec<Vec<SourceColumn>>,
@@ -56,8 +62,17 @@ impl Inspector<'_> {
         let header = settings.header.or(self.source.csv_header());
         let settings = PlainSettings { encoding, header, ..settings.clone() };
         // An assessment counts the files of a refused table, too.
-        seen.files = listing.files.iter().map(|found| source_file(found, None)).collect();
-        let survey = self.survey(&settings, &described, listing, findings);
+        seen.files = listing.files.planned();
+        let surveying = SurveySettings {
+            plain: settings.clone(),
+            is_json: settings.is_json,
+            partition_keys: listing.keys.clone(),
+            piece_bytes: self.reading.scan.as_ref().map_or(u64::MAX, |scan| scan.piece_bytes),
+        };
+        if !findings.prevented() && self.defer(&surveying, &described, seen) {
+            return None;
+        }
+        let survey = self.survey(&surveying, &seen.files, &described, listing, findings);
         let survey = survey.map_err(|problem| findings.add(problem)).ok()?;
         for (format, files) in &survey.formats {
             findings.note(format_note(format, files.len()));
@@ -86,7 +101,7 @@ impl Inspector<'_> {
             described
         };
         for (remark, file) in &survey.remarks {
-            findings.note(TextNote::Remark { file: file.clone(), remark: remark.to_string() });
+            findings.note(TextNote::Remark { file: file.clone(), remark: remark.clone() });
         }
         let mut formats = survey
             .formats
@@ -109,47 +124,86 @@ impl Inspector<'_> {
         ColumnNames::of(self.reading.known.iter().flat_map(|known| &known.columns).map(|column| &column.name))
     }
 
+    fn most_rows(&self, settings: &PlainSettings, described: &Columns) -> u64 {
+        // Any row of JSON can have a key that the description lacks.
+        let is_described = !described.is_empty() && settings.encoding.is_some() && settings.is_json == Some(false);
+        if is_described || self.reading.sampled_files.is_some() { SAMPLED_ROWS } else { u64::MAX }
+    }
+
+    /// Leaves the rows of a large table to batches, if the caller can run them. Returns whether it has.
+    fn defer(&self, settings: &SurveySettings, described: &Columns, seen: &mut Seen) -> bool {
+        let Some(limit) = self.reading.scan.as_ref().and_then(|scan| scan.defers_above_bytes) else { return false };
+        if seen.files.bytes() <= limit || self.most_rows(&settings.plain, described) < u64::MAX {
+            return false;
+        }
+        // The survey reports settings that are not usable.
+        let Ok(format) = format_without_rows(&settings.plain) else { return false };
+        seen.format = Some(format);
+        seen.files.update(|file| file.borders = even_borders(file.bytes, settings.piece_bytes));
+        seen.deferred = Some(settings.encoded());
+        true
+    }
+
+    /// Surveys those of the `files` that the batches have not finished.
+    fn read_unknown(
+        &self,
+        files: &[Found],
+        known: &[KnownSurvey],
+        settings: &SurveySettings,
+        most_rows: u64,
+        findings: &Findings,
+    ) -> Vec<Result<Result<FileSurvey, SurveyError>, DecodeFailure>> {
+        let unknown = files.iter().zip(known).filter(|(_, known)| !matches!(known, KnownSurvey::Outline(..)));
+        let (paths, known): (Vec<&Path>, Vec<_>) = unknown.map(|(found, known)| (found.path.as_path(), known)).unzip();
+        beside_each_other_numbered(self.roots.places(), &paths, findings.progress(), |index, file, (): &mut ()| {
+            let name = &paths[index].to_string_lossy();
+            let text = TextFile { file: &file, name, settings: &settings.plain, piece_bytes: settings.piece_bytes };
+            let has_key = |sample: &FileSurvey| settings.partition_keys.iter().any(|key| sample.fields.has(key));
+            unless_unreadable(match known[index] {
+                KnownSurvey::Pieces(pieces) => text.conclude(pieces.clone()),
+                _ if most_rows == u64::MAX => text.survey(),
+                _ if self.reading.sampled_files.is_some() => text.survey_unsplit(most_rows),
+                _ => match text.survey_unsplit(most_rows) {
+                    // Such a column is compared with its folder, in a type that must hold every value.
+                    Ok(sample) if sample.rows == most_rows && has_key(&sample) => text.survey_unsplit(u64::MAX),
+                    outcome => outcome,
+                },
+            })
+        })
+    }
+
     fn survey(
         &self,
-        settings: &PlainSettings,
+        settings: &SurveySettings,
+        planned: &SourceFiles,
         described: &Columns,
         listing: &Listing,
         findings: &mut Findings,
     ) -> Result<TableSurvey, Problem> {
-        // Any row of JSON can have a key that the description lacks.
-        let is_sampled = !described.is_empty() && settings.encoding.is_some() && settings.is_json == Some(false);
-        let most_rows = if is_sampled { SAMPLED_ROWS } else { u64::MAX };
+        let most_rows = self.most_rows(&settings.plain, described);
         let described_names: Vec<String> = described.iter().map(|(name, _)| name.clone()).collect();
         let described_fields = as_fields(described);
         let known_names = self.known_names();
         let keys = ColumnNames::of(&listing.keys);
         let places = self.roots.places();
         let mut table = TableSurvey::default();
+        let contents = self.reading.scan.as_ref().map_or(&[][..], |scan| &scan.surveys);
+        let mut known = KnownSurveys::new(settings, planned, contents);
         for files in listing.files.chunks(FILES_AT_ONCE) {
-            let paths: Vec<&Path> = files.iter().map(|found| found.path.as_path()).collect();
-            let surveys =
-                beside_each_other_numbered(places, &paths, findings.progress(), |index, file, (): &mut ()| {
-                    let name = paths[index].to_string_lossy();
-                    let read = |rows| plain::survey(&|| plain::open(&file, &name), &name, settings, rows);
-                    let outcome = match read(most_rows) {
-                        // Such a column is compared with its folder, in a type that must hold every value.
-                        Ok(sample)
-                            if sample.rows == most_rows && listing.keys.iter().any(|key| sample.fields.has(key)) =>
-                        {
-                            read(u64::MAX)
-                        }
-                        outcome => outcome,
-                    };
-                    match outcome {
-                        Err(SurveyError::Text(error @ TextError::Io(_))) => Err(error.into()),
-                        outcome => Ok(outcome),
-                    }
-                });
-            for (found, outcome) in files.iter().zip(surveys) {
-                let file = source_file(found, None);
-                let survey = outcome
-                    .map_err(|failure| decode_failure(failure, places, &found.path, &file, self.dataset).problem)?
-                    .map_err(|error| refusal(found, &error))?;
+            let known: Vec<KnownSurvey> = files.iter().map(|_| known.next_file()).collect();
+            let mut read = self.read_unknown(&files, &known, settings, most_rows, findings).into_iter();
+            for (found, known) in files.iter().zip(known) {
+                let file = source_file(found);
+                let (survey, values) = if let KnownSurvey::Outline(survey, values) = known {
+                    (survey, values)
+                } else {
+                    let survey = read
+                        .next()
+                        .expect("each file without an outline was read")
+                        .map_err(|failure| decode_failure(failure, places, &found.path, &file, self.dataset).problem)?
+                        .map_err(|error| refusal(found, &error))?;
+                    (survey, SeenFields::default())
+                };
                 if described.is_empty() {
                     if let Some(earlier) = table.earlier_files(settings.is_json.is_some()) {
                         earlier.check_related(&file.path, &survey, &known_names, &keys)?;
@@ -164,6 +218,7 @@ impl Inspector<'_> {
                 }
                 table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
                 table.add(SourceFile { rows: (survey.rows < most_rows).then_some(survey.rows), ..file }, survey);
+                table.fields.merge(values);
             }
         }
         Ok(table)
@@ -177,19 +232,27 @@ impl TableSurvey {
 
     /// `None` until a file has shown a format.
     fn earlier_files(&self, are_described: bool) -> Option<EarlierFiles<'_>> {
-        let (format, positions) = self.formats.first()?;
-        let first_path = &self.files[*positions.first()? as usize].path;
+        let (format, _) = self.formats.first()?;
+        let first_path = &self.first_path;
         Some(EarlierFiles { first_path, format: format.name(), names: self.fields.names(), are_described })
     }
 
-    fn add(&mut self, file: SourceFile, mut survey: FileSurvey) {
+    fn add(&mut self, mut file: SourceFile, mut survey: FileSurvey) {
+        if self.formats.is_empty() {
+            self.first_path.clone_from(&file.path);
+        }
+        (file.borders, file.row_groups) = survey.pieces.iter().copied().unzip();
+        // The last piece ends with the file.
+        file.borders.pop();
         let position = u32::try_from(self.files.len()).expect("a listing has fewer files");
         let own = survey.fields.names().len();
         let before = self.fields.names().len();
         self.has_evident_header |= survey.has_evident_header();
         self.fields.merge(survey.fields);
         if (1..self.fields.names().len()).contains(&own.min(before)) {
-            survey.remarks.push("has other columns than those before it; a column is null where a file lacks it");
+            survey
+                .remarks
+                .push("has other columns than those before it; a column is null where a file lacks it".to_owned());
         }
         for remark in survey.remarks {
             self.remarks.entry(remark).or_insert_with(|| file.path.clone());

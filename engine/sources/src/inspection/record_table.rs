@@ -21,7 +21,7 @@ use crate::findings::Findings;
 use crate::listing::Listing;
 use crate::location::unreadable;
 use crate::read::failures::decode_failure;
-use crate::seen_files::source_file;
+use crate::seen_files::{FILES_AT_ONCE, source_file};
 
 const COPY: &str = "Copy the table to Parquet in Hive first";
 
@@ -61,7 +61,7 @@ impl Inspector<'_> {
         };
         let format = format.map_err(|problem| findings.add(problem)).ok()?;
         self.check_headers(container, &format, listing, findings);
-        seen.files = listing.files.iter().map(|found| source_file(found, None)).collect();
+        seen.files = listing.files.planned();
         seen.format = Some(match container {
             Container::SequenceFile => SourceFormat::SequenceFile(format),
             Container::RcFile => SourceFormat::RcFile(format),
@@ -129,17 +129,19 @@ impl Inspector<'_> {
     /// Each file names its own codec and classes, so each can be the one that is not supported.
     fn check_headers(&self, container: Container, format: &RecordFormat, listing: &Listing, findings: &mut Findings) {
         let places = self.roots.places();
-        let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
-        let opened = beside_each_other(places, &paths, findings.progress(), |file, (): &mut ()| {
-            RecordReader::open(&file, container, &[], format).map(drop)
-        });
-        for (found, opened) in listing.files.iter().zip(opened) {
-            match opened {
-                Ok(()) => {}
-                Err(DecodeFailure::Io(error)) => findings.add(unreadable(&found.path, &error)),
-                Err(failure) => {
-                    let file = source_file(found, None);
-                    findings.add(decode_failure(failure, places, &found.path, &file, self.dataset).problem);
+        for files in listing.files.chunks(FILES_AT_ONCE) {
+            let paths: Vec<&Path> = files.iter().map(|found| found.path.as_path()).collect();
+            let opened = beside_each_other(places, &paths, findings.progress(), |file, (): &mut ()| {
+                RecordReader::open(&file, container, &[], format).map(drop)
+            });
+            for (found, opened) in files.iter().zip(opened) {
+                match opened {
+                    Ok(()) => {}
+                    Err(DecodeFailure::Io(error)) => findings.add(unreadable(&found.path, &error)),
+                    Err(failure) => {
+                        let file = source_file(found);
+                        findings.add(decode_failure(failure, places, &found.path, &file, self.dataset).problem);
+                    }
                 }
             }
         }

@@ -44,7 +44,7 @@ impl HiveSource {
             description: description.as_deref(),
             described_by,
             roots: self.roots(),
-            coverage: Coverage { scope, finds_signs: false },
+            coverage: Coverage { scope, ..Coverage::ALL },
             reading,
         };
         let seen = look.at_table(&mut findings);
@@ -80,6 +80,7 @@ impl HiveSource {
             partitioned_columns: Default::default(),
             documentation: seen.documentation,
             absent_columns: seen.absent_columns,
+            deferred: seen.deferred,
             adoption: skein_model::inspection::Adoptability {
                 owns_files: described.is_some_and(|table| table.owns_files()),
                 misread: seen.misread,

@@ -2,8 +2,6 @@
 //!
 //! In: a described table, its listed files. Out: its format and its columns in the order of the text's fields.
 
-use std::path::Path;
-
 use skein_engine_formats::kind::LineSerde;
 use skein_engine_formats::magic;
 use skein_engine_formats::text::{LinePattern, unclear_type};
@@ -22,7 +20,6 @@ use crate::description::{TableDescription, properties};
 use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::location::unreadable;
-use crate::seen_files::source_file;
 
 /// Columns by their names.
 pub(super) type Columns = Vec<(String, DataType)>;
@@ -63,8 +60,8 @@ impl Inspector<'_> {
                 return None;
             }
         };
-        for found in &listing.files {
-            check_packing(self.roots.places(), found, findings);
+        for found in listing.files.iter() {
+            check_packing(self.roots.places(), &found, findings);
         }
         if findings.prevented() {
             return None;
@@ -98,7 +95,7 @@ impl Inspector<'_> {
             self.note_open_quotes(format, listing, findings);
         }
         self.note_hazards(&settings, &columns, listing, findings);
-        seen.files = listing.files.iter().map(|found| source_file(found, None)).collect();
+        seen.files = listing.files.planned();
         seen.format = Some(settings);
         Some(columns)
     }
@@ -177,17 +174,15 @@ impl Inspector<'_> {
             SourceFormat::OpenCsv(format) => Cut::OpenCsv(format),
             _ => return,
         };
-        let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
         // A file that cannot be read is reported by its reader, which tells damage from other causes.
-        for hazard in column_order::hazards(self.roots.places(), &paths, columns, &cut).unwrap_or_default() {
+        for hazard in column_order::hazards(self.roots.places(), &listing.files, columns, &cut).unwrap_or_default() {
             findings.note(TextNote::CsvUnderHiveRules { hazard: hazard.to_owned() });
         }
     }
 
     /// Tells of rows that end within quotes, as far as the files' beginnings show them.
     fn note_open_quotes(&self, format: &OpenCsvFormat, listing: &Listing, findings: &mut Findings) {
-        let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
-        match column_order::open_quotes(self.roots.places(), &paths, format) {
+        match column_order::open_quotes(self.roots.places(), &listing.files, format) {
             Ok(0) => {}
             Ok(lines) => findings.note(TextNote::OpenQuotes { lines }),
             Err(problem) => findings.add(problem),
@@ -208,10 +203,9 @@ impl Inspector<'_> {
     }
 
     fn order(&self, columns: &Columns, cut: &Cut<'_>, listing: &Listing) -> Result<column_order::Found, Problem> {
-        let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
         let folder = self.source.description_folder();
         let chosen = |columns: &Columns| {
-            let sample = Sample::take(self.roots.places(), &paths, columns, cut)?;
+            let sample = Sample::take(self.roots.places(), &listing.files, columns, cut)?;
             let hints = self.description.map(|description| {
                 column_order::hints(self.dataset, columns, &sample, description, &folder, &self.roots)
             });

@@ -42,7 +42,7 @@ pub(crate) fn snapshot(
     let table = TableFiles { places, dataset, location, progress: &progress };
     let mut snapshot = AcidSnapshot {
         state: AcidState { transactions: state.transactions.limited_to(&listed.transactions), ..state.clone() },
-        delete_files: listed.deletes.values().map(|found| source_file(found, None)).collect(),
+        delete_files: listed.deletes.values().map(source_file).collect(),
         deletions: BTreeMap::new(),
     };
     let stored = rows(files);

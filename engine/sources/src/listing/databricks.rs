@@ -48,10 +48,11 @@ impl Walk<'_> {
     /// The `names` of a folder without the data files that Databricks does not show. Those are entered in the list of omissions.
     pub(super) fn committed(&mut self, folder: &Path, mut names: Vec<OsString>, relative: &str) -> Vec<OsString> {
         let below = |name: &str| if relative.is_empty() { name.to_owned() } else { format!("{relative}/{name}") };
-        let texts: BTreeSet<&str> = names.iter().filter_map(|name| name.to_str()).collect();
-        if !texts.iter().any(|name| name.starts_with(STARTED) || name.starts_with(COMMITTED)) {
+        let texts = names.iter().filter_map(|name| name.to_str());
+        if !texts.clone().any(|name| name.starts_with(STARTED) || name.starts_with(COMMITTED)) {
             return names;
         }
+        let texts: BTreeSet<&str> = texts.collect();
         let mut by_write: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         for name in texts.iter().copied().filter(|name| !name.starts_with(['.', '_'])) {
             if let Some(id) = write_of(name) {

@@ -19,12 +19,12 @@ use crate::findings::Findings;
 use crate::location::Located;
 
 /// What is known of the partitions of a table in `folder`: its projection's, a metastore's, or those of a description file.
-pub(crate) fn of(
-    described: Option<&TableDescription>,
+pub(crate) fn of<'a>(
+    described: Option<&'a TableDescription>,
     folder: &Path,
     columns: Vec<(String, DataType)>,
     findings: &mut Findings,
-) -> Partitions {
+) -> Partitions<'a> {
     let Some(table) = described else { return Partitions::Described { columns, known: None, lists: false } };
     if projection::is_enabled(table) {
         let keys: Vec<String> = columns.iter().map(|(name, _)| name.clone()).collect();
@@ -33,11 +33,11 @@ pub(crate) fn of(
         findings.note(ListingNote::ProjectedPartitions);
         return Partitions::Placed {
             columns,
-            placed: placed.map_err(|problem| findings.add(problem)).unwrap_or_default(),
+            placed: placed.map_err(|problem| findings.add(problem)).unwrap_or_default().into(),
         };
     }
     if let Some(placed) = &table.placed {
-        return Partitions::Placed { columns, placed: placed.clone() };
+        return Partitions::Placed { columns, placed: placed.into() };
     }
     let lists = classes::is_of_lists(table.input_format.as_deref());
     let Some(texts) = table.partitions.as_ref().filter(|_| !columns.is_empty()) else {

@@ -12,7 +12,7 @@ use skein_engine_storage::places;
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
 
-use super::{MAX_FILES, Walk};
+use super::{MAX_DETAILED_FILES, Walk};
 use crate::description::metastore;
 use crate::location::{self, Roots, unreadable};
 
@@ -92,9 +92,9 @@ impl Walk<'_> {
         let lists = &mut self.lists;
         let folder = path.parent().unwrap_or(path);
         if !lists.listed.contains_key(folder) {
-            let objects = self.roots.places().objects_below(folder, MAX_FILES + 1);
+            let objects = self.roots.places().objects_below(folder, MAX_DETAILED_FILES + 1);
             let objects = objects
-                .and_then(|found| places::complete(found, MAX_FILES + 1))
+                .and_then(|found| places::complete(found, MAX_DETAILED_FILES + 1))
                 .map_err(|error| unreadable(folder, &error))?;
             lists.listed.insert(folder.to_owned(), objects.into_iter().collect());
         }

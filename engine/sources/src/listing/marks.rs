@@ -17,7 +17,7 @@ const MARKS: [&str; 4] = ["_delta_log", ".hoodie", "metadata", "snapshot"];
 impl Walk<'_> {
     /// Whether another format knows which files of `folder` count; then the table is refused.
     pub(super) fn is_kept(&mut self, folder: &Path, names: &[OsString]) -> bool {
-        if self.kept {
+        if self.is_refused {
             return true;
         }
         let within = |name: &str| texts(self.tree.names(&folder.join(name)).unwrap_or_default());
@@ -31,7 +31,7 @@ impl Walk<'_> {
 
     /// Refuses the table, once.
     pub(super) fn keep(&mut self, keeper: &ManagedFormat, told: &str) {
-        if !std::mem::replace(&mut self.kept, true) {
+        if !std::mem::replace(&mut self.is_refused, true) {
             keeper.refuse(told, self.findings);
         }
     }
@@ -39,7 +39,7 @@ impl Walk<'_> {
     /// Looks at the table around `folder`, if that is one of its partitions or holds its data files.
     pub(super) fn look_around(&mut self, folder: &Path) {
         for around in around(folder) {
-            if self.kept || !self.roots.hold(&around) || !self.looked_at.insert(around.clone()) {
+            if self.is_refused || !self.roots.hold(&around) || !self.looked_at.insert(around.clone()) {
                 continue;
             }
             if let Some((keeper, name)) = mark(self.roots.places(), &around) {

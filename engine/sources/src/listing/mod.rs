@@ -8,6 +8,7 @@
 pub(crate) mod beside;
 mod databricks;
 pub(crate) mod described_partitions;
+mod found;
 mod free_layout;
 mod lists;
 mod marks;
@@ -18,6 +19,7 @@ mod unions;
 mod unread;
 mod writers;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -25,6 +27,7 @@ use std::sync::Arc;
 
 use skein_engine_formats::schema::partitions::{self, KeyValue};
 use skein_engine_storage::fingerprint::Identity;
+use skein_engine_storage::places::object;
 use skein_model::lifecycle::{Partition, PartitionScope, Writer};
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -32,19 +35,25 @@ use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
 
 use super::description::known::keepers::ManagedFormat;
-use super::description::metastore::PlacedPartition;
+use super::description::metastore::{self, PlacedPartition};
 use super::description::own_format::OwnFormat;
 use super::findings::Findings;
 use super::location::tree::{Kind, Tree};
 use super::location::{Located, Roots, unreadable};
+pub(crate) use found::{Found, FoundFiles};
 use lists::Lists;
 pub(super) use lists::manifest_text;
 pub(super) use streaming::SINK_LOG;
 use transactional::AcidFiles;
 pub(super) use unread::kind_of_hidden_file;
 
-/// Most files of one table: a plan lists each of them, and more than this is a sign of a wrong location.
-pub(super) const MAX_FILES: usize = 1_000_000;
+/// Most data files of a Hive table. Its owner holds their encoded list.
+pub(super) const MAX_FILES: usize = 4_000_000;
+/// Most data files of a table whose reader holds more than that list for each: an Iceberg, Delta, transactional or opaque table,
+/// or one with symlink manifests.
+pub(super) const MAX_DETAILED_FILES: usize = 1_000_000;
+/// Most entries below a table's folder. Each data file may have a checksum file and a marker beside it.
+pub(super) const MAX_OBJECTS: usize = 3 * MAX_FILES;
 /// Most partition columns of a table without a description; folders deeper than this are no partitions.
 const MAX_PARTITION_COLUMNS: usize = 32;
 
@@ -53,7 +62,7 @@ const MAX_SUBFOLDERS: usize = 32;
 
 /// What is known of a table's partitions before its folder is walked.
 #[derive(Debug)]
-pub(super) enum Partitions {
+pub(super) enum Partitions<'a> {
     /// Nothing: keys are taken from the folders, values are strings.
     FromFolders,
     /// What a description tells.
@@ -70,7 +79,7 @@ pub(super) enum Partitions {
         /// Partition columns in their order.
         columns: Vec<(String, DataType)>,
         /// All partitions.
-        placed: Vec<PlacedPartition>,
+        placed: Cow<'a, [PlacedPartition]>,
     },
 }
 
@@ -91,11 +100,14 @@ pub(crate) struct Coverage<'a> {
     pub(crate) scope: &'a PartitionScope,
     /// Whether it searches for the signs of running jobs.
     pub(crate) finds_signs: bool,
+    /// The walk ends with a refusal when it finds more data files.
+    pub(crate) most_files: usize,
 }
 
 impl Coverage<'_> {
     /// Every partition, and no signs.
-    pub(crate) const ALL: Coverage<'static> = Coverage { scope: &PartitionScope::All, finds_signs: false };
+    pub(crate) const ALL: Coverage<'static> =
+        Coverage { scope: &PartitionScope::All, finds_signs: false, most_files: MAX_FILES };
 }
 
 /// Up to so many partitions of a store are listed one by one, instead of the whole table at once.
@@ -104,26 +116,11 @@ const LISTED_SINGLY: usize = 200;
 /// The folder of a skewed table's other rows, in upper case.
 const OF_OTHER_VALUES: &str = "HIVE_DEFAULT_LIST_BUCKETING_DIR_NAME";
 
-/// One data file.
-#[derive(Debug)]
-pub(crate) struct Found {
-    /// Path relative to the table's folder, as on disk.
-    pub(super) relative: String,
-    /// Where it is.
-    pub(super) path: PathBuf,
-    /// What identifies it.
-    pub(super) identity: Identity,
-    /// Decoded partition values.
-    pub(super) partition: Vec<Option<String>>,
-    /// Its partition's format, where that is not the table's.
-    pub(super) own: Option<Arc<OwnFormat>>,
-}
-
 /// The data files of a table.
 #[derive(Debug, Default)]
 pub(crate) struct Listing {
     /// Sorted by relative path.
-    pub(super) files: Vec<Found>,
+    pub(super) files: FoundFiles,
     /// Names of the partition columns, in the order of the folders.
     pub(super) keys: Vec<String>,
     /// What else a transactional table has.
@@ -141,7 +138,7 @@ pub(crate) struct Listing {
 pub(super) fn list(
     table: &Located,
     roots: &Roots,
-    (partitions, coverage): (&Partitions, Coverage<'_>),
+    (partitions, coverage): (&Partitions<'_>, Coverage<'_>),
     subfolders: &Subfolders,
     acid: Option<&AcidState>,
     findings: &mut Findings,
@@ -155,14 +152,7 @@ pub(super) fn list(
     if *coverage.scope == PartitionScope::NoFiles {
         return Listing { keys, ..Listing::default() };
     }
-    let is_few = matches!(partitions, Partitions::Placed { placed, .. } if placed.len() <= LISTED_SINGLY);
-    let tree = if is_few && *coverage.scope != PartitionScope::All {
-        Tree::list_shallow(roots.places(), &table.path)
-    } else {
-        // One more than may be there, so that too many are noticed.
-        Tree::list(roots.places(), &table.path, MAX_FILES + 1)
-    };
-    let tree = match tree {
+    let tree = match list_in_scope(&table.path, roots, partitions, coverage.scope) {
         Ok(tree) => tree,
         Err(error) => {
             findings.add(unreadable(&table.path, &error));
@@ -179,13 +169,16 @@ pub(super) fn list(
         met_subfolder: None,
         acid,
         findings,
-        listing: Listing { keys, ..Listing::default() },
+        listing: Listing { keys, files: FoundFiles::of(&table.path, []), ..Listing::default() },
+        unassigned: None,
+        files_found: 0,
+        most_files: coverage.most_files,
         met: HashSet::new(),
-        empty: Vec::new(),
+        empty: None,
         own: None,
         reads_lists: matches!(partitions, Partitions::Described { lists: true, .. }),
         lists: Lists::default(),
-        kept: false,
+        is_refused: false,
         looked_at: BTreeSet::new(),
         scope: coverage.scope,
         signs: coverage.finds_signs.then(writers::Signs::default),
@@ -199,10 +192,43 @@ pub(super) fn list(
         walk.folder(&table.path, "", &mut Vec::new());
     }
     let log = table.path.join(SINK_LOG);
-    if walk.tree.is_folder(&log) && !walk.kept {
+    if walk.tree.is_folder(&log) && !walk.is_refused {
         walk.note_sink(&log);
     }
     walk.finish()
+}
+
+/// Lists in advance what a walk will read. A wrong guess only costs requests, because the walk lists the folders that it lacks.
+fn list_in_scope(
+    table: &Path,
+    roots: &Roots,
+    partitions: &Partitions<'_>,
+    scope: &PartitionScope,
+) -> std::io::Result<Tree> {
+    let places = roots.places();
+    if *scope == PartitionScope::All || object(table).is_none() {
+        return Tree::list(places, table, MAX_OBJECTS, None);
+    }
+    let Partitions::Placed { placed, .. } = partitions else {
+        let is_wanted = |folder: &str| match partitions::specification(folder) {
+            Ok(levels) => !scope.skips(&levels.into_iter().map(|level| level.value).collect::<Partition>()),
+            Err(_) => true,
+        };
+        return Tree::list(places, table, MAX_OBJECTS, Some(&is_wanted));
+    };
+    let wanted = placed.iter().filter(|partition| !scope.skips(&partition.values));
+    if wanted.clone().count() <= LISTED_SINGLY {
+        return Tree::list_shallow(places, table, MAX_OBJECTS);
+    }
+    let folders: BTreeSet<PathBuf> =
+        wanted.filter_map(|partition| roots.path_of(&partition.location, metastore::root()).ok()).collect();
+    let is_wanted = |folder: &str| {
+        let path = table.join(folder);
+        !folder.contains('=')
+            || path.ancestors().any(|above| folders.contains(above))
+            || folders.range::<PathBuf, _>(&path..).next().is_some_and(|next| next.starts_with(&path))
+    };
+    Tree::list(places, table, MAX_OBJECTS, Some(&is_wanted))
 }
 
 const MOVE_IT_OUT: &str = "Move it out of the table's folder, or correct the table description";
@@ -216,7 +242,7 @@ struct Walk<'a> {
     /// What is below the folder that is walked.
     tree: Tree,
     roots: &'a Roots,
-    partitions: &'a Partitions,
+    partitions: &'a Partitions<'a>,
     subfolders: &'a Subfolders,
     /// How many folders that are no partitions are around the one that is walked, and the first that was met.
     within_subfolder: usize,
@@ -225,18 +251,22 @@ struct Walk<'a> {
     acid: Option<&'a AcidState>,
     findings: &'a mut Findings,
     listing: Listing,
+    /// Present within a base or a delta of a transactional table: its files, which may be data or deletes.
+    unassigned: Option<Vec<Found>>,
+    files_found: usize,
+    most_files: usize,
     /// Described partitions whose folder was met.
     met: HashSet<Vec<Option<String>>>,
-    /// Files without a byte.
-    empty: Vec<String>,
+    /// The first file without a byte, and the number of such files.
+    empty: Option<(String, usize)>,
     /// The format of the partition that is walked, where that is not the table's.
     own: Option<Arc<OwnFormat>>,
     /// Whether the files in the folders are lists of data files.
     reads_lists: bool,
     /// What was found through them.
     lists: Lists,
-    /// Whether another format knows which files count: then none is told.
-    kept: bool,
+    /// Whether the table is too large, or another format knows which files count. The walk then ends without files.
+    is_refused: bool,
     /// Folders around the table and its partitions that were looked at.
     looked_at: BTreeSet<PathBuf>,
     scope: &'a PartitionScope,
@@ -245,7 +275,7 @@ struct Walk<'a> {
 
 impl Walk<'_> {
     fn folder(&mut self, folder: &Path, relative: &str, values: &mut Vec<Option<String>>) {
-        let names = match self.tree.names(folder) {
+        let names = match self.tree.open(self.roots.places(), folder).and_then(|()| self.tree.names(folder)) {
             Ok(names) => names,
             Err(error) => return self.findings.add(unreadable(folder, &error)),
         };
@@ -260,7 +290,8 @@ impl Walk<'_> {
             self.listing.folders.entry(values.clone()).or_insert_with(|| relative.to_owned());
         }
         let Some(state) = self.acid.take_if(|_| is_partition) else {
-            return self.entries(folder, names, relative, values);
+            self.entries(folder, names, relative, values);
+            return self.tree.release(folder);
         };
         if let Err(problem) = self.transactional(state, folder, names, relative, values) {
             self.findings.add(problem);
@@ -270,22 +301,25 @@ impl Walk<'_> {
 
     fn entries(&mut self, folder: &Path, names: Vec<OsString>, relative: &str, values: &mut Vec<Option<String>>) {
         for name in self.committed(folder, names, relative) {
-            let path = folder.join(&name);
+            if self.is_refused {
+                return;
+            }
             let Some(name) = name.to_str() else {
                 self.findings.problem(
                     Code::SourceUnreadable,
-                    format!("{} has a name that is not UTF-8", path.display()),
+                    format!("{} has a name that is not UTF-8", folder.join(&name).display()),
                     "a plan can only hold UTF-8 names",
                     "Rename it",
                 );
                 continue;
             };
-            if self.skips(&path, name, values) {
+            if self.skips(folder, name, values) {
                 continue;
             }
+            let path = folder.join(name);
             self.note_sign(&path, name, values);
             // A partition's key may begin with `_`; nothing else that does is data.
-            let key = name.contains('=') && self.tree.is_folder(&path);
+            let key = name.starts_with('_') && name.contains('=') && self.tree.is_folder(&path);
             let below = if relative.is_empty() { name.to_owned() } else { format!("{relative}/{name}") };
             if name.starts_with('.') || (name.starts_with('_') && !key) {
                 self.omit_hidden(&path, name, &below);
@@ -303,19 +337,20 @@ impl Walk<'_> {
     }
 
     /// Whether `name` is the folder of a partition outside of the scope. `key=value` is judged by its name alone, which costs no call.
-    fn skips(&mut self, path: &Path, name: &str, values: &[Option<String>]) -> bool {
+    fn skips(&mut self, folder: &Path, name: &str, values: &[Option<String>]) -> bool {
         if *self.scope == PartitionScope::All || name.starts_with('.') || self.within_subfolder > 0 {
             return false;
         }
         let Some(Ok(level)) = self.level(name, values.len()) else { return false };
-        if !name.contains('=') && !self.tree.is_folder(path) {
+        if !name.contains('=') && !self.tree.is_folder(&folder.join(name)) {
             return false;
         }
         let partition: Partition = values.iter().cloned().chain([level.value]).collect();
         if !self.scope.skips(&partition) {
             return false;
         }
-        if self.belongs(&partition, &path.strip_prefix(self.root).unwrap_or(path).to_string_lossy()) {
+        let root = self.root;
+        if self.belongs(&partition, || folder.strip_prefix(root).unwrap_or(folder).join(name).display().to_string()) {
             self.listing.skipped.push(partition);
         }
         true
@@ -377,7 +412,7 @@ impl Walk<'_> {
             }
         }
         values.push(value);
-        if self.belongs(values, relative) {
+        if self.belongs(values, || relative.to_owned()) {
             self.folder(path, relative, values);
         }
         values.pop();
@@ -399,7 +434,7 @@ impl Walk<'_> {
     }
 
     /// Whether a partition's folder holds data by the description.
-    fn belongs(&mut self, values: &[Option<String>], relative: &str) -> bool {
+    fn belongs(&mut self, values: &[Option<String>], relative: impl FnOnce() -> String) -> bool {
         let Partitions::Described { columns, known: Some(known), .. } = self.partitions else { return true };
         if values.len() < columns.len() {
             return true;
@@ -409,7 +444,7 @@ impl Walk<'_> {
             return true;
         }
         let why = "partition folders that are not in the table description, so Hive does not show their rows";
-        self.omit_unread(&format!("{relative}/"), why);
+        self.omit_unread(&format!("{}/", relative()), why);
         false
     }
 
@@ -429,15 +464,28 @@ impl Walk<'_> {
             }
             return self.empty_file(relative);
         }
-        if self.listing.files.len() == MAX_FILES {
-            return self.findings.problem(
-                Code::LayoutUnsupported,
-                format!("The table has more than {MAX_FILES} data files"),
-                "a plan would not fit into memory",
-                "Merge small files, or migrate the table in parts",
-            );
+        let is_detailed = self.unassigned.is_some() || self.reads_lists;
+        let limit = if is_detailed { self.most_files.min(MAX_DETAILED_FILES) } else { self.most_files };
+        self.files_found += 1;
+        if self.files_found > limit {
+            if !std::mem::replace(&mut self.is_refused, true) {
+                self.findings.problem(
+                    Code::LayoutUnsupported,
+                    format!("The table has more than {limit} data files"),
+                    "a plan would not fit into memory",
+                    "Merge small files, or migrate the table in parts",
+                );
+            }
+            return;
         }
-        self.listing.files.push(Found { relative, path, identity, partition: values.to_vec(), own: self.own.clone() });
+        if let Some(own) = &self.own {
+            self.listing.files.own_formats.insert(values.to_vec(), Arc::clone(own));
+        }
+        let found = Found { relative, path, identity, partition: values.to_vec() };
+        match &mut self.unassigned {
+            Some(unassigned) => unassigned.push(found),
+            None => self.listing.files.push(found),
+        }
     }
 
     fn layout(&mut self, relative: &str, why: &str) {
@@ -445,33 +493,29 @@ impl Walk<'_> {
     }
 
     fn finish(mut self) -> Listing {
-        if self.kept {
+        if self.is_refused {
             return Listing { keys: self.listing.keys, ..Listing::default() };
         }
         if let Some(signs) = self.signs.take() {
             signs.tell(&mut self.listing);
         }
         let depth = self.listing.keys.len();
-        let misplaced: Vec<String> = self
-            .listing
-            .files
-            .iter()
-            .filter(|file| file.partition.len() != depth)
-            .map(|file| file.relative.clone())
-            .collect();
-        for relative in misplaced {
-            self.layout(&relative, &format!("other data files lie below {depth} partition folders"));
+        let files = &self.listing.files.list;
+        for position in (0..files.len()).filter(|position| files.partition_at(*position).len() != depth) {
+            let why = format!("other data files lie below {depth} partition folders");
+            self.findings.add(misplaced(&files.at(position).path, &why, MOVE_IT_OUT));
         }
         self.note_free_layout();
         if let Some(note) = self.lists.note() {
             self.findings.note(note);
         }
-        self.listing.files.sort_by(|a, b| a.relative.cmp(&b.relative));
+        drop(self.tree);
+        self.listing.files.list.sort_by_path();
         if let Some(first) = &self.met_subfolder {
             self.findings.note(ListingNote::SubfoldersRead { first_folder: first.clone() });
         }
-        if let Some(first) = self.empty.first() {
-            self.findings.note(ListingNote::EmptyFiles { files: self.empty.len(), first_file: first.clone() });
+        if let Some((first_file, files)) = self.empty {
+            self.findings.note(ListingNote::EmptyFiles { files, first_file });
         }
         if let Partitions::Described { known: Some(known), .. } = self.partitions {
             let missing = known.iter().filter(|partition| !self.met.contains(*partition)).count();

@@ -13,7 +13,7 @@ use skein_engine_storage::places;
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
 
-use super::{MAX_FILES, Partitions, Walk};
+use super::{MAX_OBJECTS, Partitions, Walk};
 use crate::description::metastore::{self, PlacedPartition};
 use crate::location::tree::{FOLDER_MARK, Tree};
 use crate::location::{Located, unreadable};
@@ -45,6 +45,9 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
     }
     let mut seen = Seen::default();
     for partition in placed {
+        if walk.is_refused {
+            return;
+        }
         if walk.scope.skips(&partition.values) {
             walk.listing.skipped.push(partition.values.clone());
             continue;
@@ -104,7 +107,7 @@ fn one(walk: &mut Walk<'_>, partition: &PlacedPartition, seen: &mut Seen) {
     let tree = if walk.tree.covers(&located.path) {
         None
     } else {
-        match Tree::list(walk.roots.places(), &located.path, MAX_FILES + 1) {
+        match Tree::list(walk.roots.places(), &located.path, MAX_OBJECTS, None) {
             Ok(tree) => Some(tree),
             Err(error) => return walk.findings.add(unreadable(&located.path, &error)),
         }

@@ -14,19 +14,23 @@ pub(crate) const SINK_LOG: &str = "_spark_metadata";
 impl Walk<'_> {
     /// Says whether Spark and Hive show the same rows.
     pub(super) fn note_sink(&mut self, log: &Path) {
-        let listed = match self.listed(log) {
+        // A poll shows no notes, and the log grows with the table.
+        if self.signs.is_some() {
+            return;
+        }
+        let listed = match self.tree.open(self.roots.places(), log).and_then(|()| self.listed(log)) {
             Ok(listed) => listed,
             Err(error) => {
                 return self.findings.first_note(ListingNote::SinkLogUnreadable { error: error.to_string() });
             }
         };
         let is_listed = |relative: &str| relative.rsplit('/').next().is_some_and(|name| listed.contains(name));
-        let mut others = self.listing.files.iter().map(|found| &found.relative).filter(|relative| !is_listed(relative));
+        let mut others = self.listing.files.list.iter().map(|file| file.path).filter(|relative| !is_listed(relative));
         match others.next() {
             None => self.findings.note(ListingNote::SinkLogComplete),
-            Some(first) => self
-                .findings
-                .first_note(ListingNote::NotInSinkLog { files: 1 + others.count(), first_file: first.clone() }),
+            Some(first) => {
+                self.findings.first_note(ListingNote::NotInSinkLog { files: 1 + others.count(), first_file: first })
+            }
         }
     }
 

@@ -20,7 +20,7 @@ fn table(files: &[&str]) -> TempDir {
     folder
 }
 
-fn described(columns: &[(&str, &str)], known: Option<&[&str]>) -> Partitions {
+fn described(columns: &[(&str, &str)], known: Option<&[&str]>) -> Partitions<'static> {
     let columns = columns.iter().map(|(name, text)| ((*name).to_owned(), text.parse().unwrap())).collect();
     let values = |text: &&str| partitions::specification(text).unwrap().into_iter().map(|level| level.value).collect();
     Partitions::Described { columns, known: known.map(|known| known.iter().map(values).collect()), lists: false }
@@ -42,8 +42,24 @@ fn walk(folder: &TempDir, partitions: &Partitions) -> (Listing, Vec<Problem>, Ve
     (listing, problems, notes.sentences())
 }
 
-fn names(listing: &Listing) -> Vec<&str> {
-    listing.files.iter().map(|file| file.relative.as_str()).collect()
+fn partitions_of(listing: &Listing) -> impl Iterator<Item = &Partition> {
+    (0..listing.files.len()).map(|position| listing.files.list.partition_at(position))
+}
+
+fn names(listing: &Listing) -> Vec<String> {
+    listing.files.iter().map(|file| file.relative).collect()
+}
+
+#[test]
+fn a_walk_ends_at_the_first_file_above_the_limit() {
+    let folder = table(&["n=1/a", "n=1/b", "n=2/a", "n=2/b", "other/a"]);
+    let roots = Roots::of(&HiveFiles::at(folder.path().to_str().unwrap()), &Places::local());
+    let mut findings = Findings::new(&TableName::new("d", "t"));
+    let reach = (&Partitions::FromFolders, Coverage { most_files: 2, ..Coverage::ALL });
+    let listing = list(&roots.resolve(folder.path()).unwrap(), &roots, reach, &Default::default(), None, &mut findings);
+    let problems: Vec<String> = findings.finish().0.into_iter().map(|problem| problem.what).collect();
+    assert_eq!(problems, ["The table has more than 2 data files"]);
+    assert_eq!(listing.files.len(), 0);
 }
 
 #[test]
@@ -66,7 +82,7 @@ fn partition_values_are_decoded_in_the_order_of_the_columns() {
     let (listing, problems, _) = walk(&folder, &described(&[("country", "string"), ("n", "int")], None));
     assert!(problems.is_empty(), "{problems:?}");
     let values: Vec<Vec<Option<&str>>> =
-        listing.files.iter().map(|file| file.partition.iter().map(Option::as_deref).collect()).collect();
+        partitions_of(&listing).map(|partition| partition.iter().map(Option::as_deref).collect()).collect();
     assert_eq!(values, [vec![Some("01"), Some("0")], vec![Some("S/1"), Some("1")], vec![None, None]]);
 }
 
@@ -158,7 +174,7 @@ fn files_in_the_folders_of_a_union_count_as_those_beside_them() {
     for partitions in [described(&[("dt", "string")], None), Partitions::FromFolders] {
         let (listing, problems, _) = walk(&folder, &partitions);
         assert!(problems.is_empty(), "{problems:?}");
-        let values: Vec<Option<&str>> = listing.files.iter().map(|file| file.partition[0].as_deref()).collect();
+        let values: Vec<Option<&str>> = partitions_of(&listing).map(|partition| partition[0].as_deref()).collect();
         assert_eq!(values, [Some("1"), Some("1"), Some("2"), Some("2")]);
     }
     for bad in ["HIVE_UNION_SUBDIR_1/f", "dt=1/2024/data.csv", "dt=1/HIVE_UNION_SUBDIR_x/f"] {
@@ -199,7 +215,7 @@ fn lists_of_files_are_followed_into_the_allowed_roots() {
     let root = folder.path().canonicalize().unwrap();
     let path = |file: &str| root.join(file).to_str().unwrap().to_owned();
     assert_eq!(names(&listing), [path("elsewhere/a"), path("elsewhere/more/b")]);
-    let values: Vec<Option<&str>> = listing.files.iter().map(|file| file.partition[0].as_deref()).collect();
+    let values: Vec<Option<&str>> = partitions_of(&listing).map(|partition| partition[0].as_deref()).collect();
     assert_eq!(values, [Some("1"), Some("2")]);
     for (list, code) in [
         ("@/elsewhere/gone", Code::SourceUnreadable),

@@ -88,20 +88,20 @@ impl Walk<'_> {
             ));
         }
         if choice.base.is_none() {
-            let known = self.listing.files.len();
-            self.entries(path, originals, relative, values);
-            if let Some(found) = self.listing.files.get(known).filter(|_| state.insert_only) {
+            let files = self.unassigned_files(path, originals, relative, values);
+            if let Some(found) = files.first().filter(|_| state.insert_only) {
                 let why = "the table is insert-only, and the file lies outside of its bases and deltas; Hive shows its rows only \
                            with hive.mm.allow.originals, which the metastore does not tell";
                 let next = "If Hive does not show its rows, move it out of the table's folder; if it does, INSERT the table's rows \
                             INTO an external table in Hive, and migrate that one";
                 return Err(refusal(&found.relative, why, next));
             }
-            self.assign_roles(state, None, known)?;
+            self.assign_roles(state, None, files)?;
         }
         for folder in choice.base.into_iter().chain(choice.deltas) {
             let (path, relative) = (path.join(&folder.name), below(relative, &folder.name));
-            let names = self.tree.names(&path).map_err(|error| unreadable(&path, &error))?;
+            let names = self.tree.open(self.roots.places(), &path).and_then(|()| self.tree.names(&path));
+            let names = names.map_err(|error| unreadable(&path, &error))?;
             if names.iter().any(|name| name.to_string_lossy().ends_with(SIDE_FILE)) {
                 let why =
                     format!("it has a side file (…{SIDE_FILE}), so a streaming writer has not closed its data files");
@@ -111,9 +111,8 @@ impl Walk<'_> {
             if state.insert_only && folder.kind == FolderKind::DeleteDelta {
                 return Err(refusal(&relative, "it holds deletes, and the table is insert-only", COPY_TO_PLAIN));
             }
-            let known = self.listing.files.len();
-            self.entries(&path, names, &relative, values);
-            self.assign_roles(state, Some(folder), known)?;
+            let files = self.unassigned_files(&path, names, &relative, values);
+            self.assign_roles(state, Some(folder), files)?;
         }
         Ok(())
     }
@@ -121,7 +120,7 @@ impl Walk<'_> {
     /// The bases and deltas in `path`.
     fn acid_folders(&self, state: &AcidState, path: &Path, names: &[OsString]) -> Result<Vec<Folder>, Problem> {
         let mut names: BTreeSet<OsString> = names.iter().cloned().collect();
-        if matches!(self.tree, Tree::Store { .. }) && !path.to_str().is_some_and(is_hdfs) {
+        if matches!(self.tree, Tree::Store(_)) && !path.to_str().is_some_and(is_hdfs) {
             // An object store's list of files does not show an empty base, which hides all earlier rows.
             let entries = self.roots.places().entries(path).map_err(|error| unreadable(path, &error))?;
             names.extend(entries.into_iter().map(|entry| entry.name));
@@ -160,14 +159,28 @@ impl Walk<'_> {
         }
     }
 
-    /// Notes what the files after the first `known` ones are, which lie in `folder`, and takes delete files out of the data files.
-    fn assign_roles(&mut self, state: &AcidState, folder: Option<&Folder>, known: usize) -> Result<(), Problem> {
+    /// Walks the entries `names` of a folder, and returns the files instead of listing them.
+    fn unassigned_files(
+        &mut self,
+        path: &Path,
+        names: Vec<OsString>,
+        relative: &str,
+        values: &mut Vec<Option<String>>,
+    ) -> Vec<Found> {
+        self.unassigned = Some(Vec::new());
+        self.entries(path, names, relative, values);
+        self.unassigned.take().unwrap_or_default()
+    }
+
+    /// Lists the `files` of `folder` as data files or delete files, and notes what they are.
+    fn assign_roles(&mut self, state: &AcidState, folder: Option<&Folder>, files: Vec<Found>) -> Result<(), Problem> {
         if state.insert_only {
+            files.into_iter().for_each(|found| self.listing.files.push(found));
             return Ok(());
         }
         let mut buckets = BTreeSet::new();
         let mut holds_events = None;
-        for found in self.listing.files.split_off(known) {
+        for found in files {
             let refused = |why: &str| refusal(&found.relative, why, COPY_TO_PLAIN);
             let file = bucket_file(&found.relative, folder).map_err(refused)?;
             if *holds_events.get_or_insert(file.events) != file.events {

@@ -57,7 +57,7 @@ impl Walk<'_> {
             || name.starts_with("bucket_")
             || data_stem(name).is_some();
         if is_output || name.ends_with(FOLDER_MARK) {
-            self.empty.push(relative);
+            self.empty.get_or_insert((relative, 0)).1 += 1;
         } else {
             self.findings
                 .omit(Omission::file(OmissionKind::UnknownMarkers, &relative).with_detail("files without a byte"));

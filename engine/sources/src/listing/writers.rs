@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use skein_engine_formats::schema::partitions;
-use skein_engine_storage::fingerprint::Identity;
 use skein_model::lifecycle::{Partition, Writer};
 
 use super::{Listing, MAX_FILES, Walk};
@@ -38,7 +37,7 @@ impl Signs {
     /// Adds the signs to a listing, whose partition columns are known by now.
     pub(super) fn tell(self, listing: &mut Listing) {
         let depth = listing.keys.len();
-        let filled: BTreeSet<&Partition> = listing.files.iter().map(|file| &file.partition).collect();
+        let filled = listing.files.list.partitions();
         let is_emptied = |one: &Partition| one.len() == depth && !filled.contains(one) && !self.finished.contains(one);
         listing.emptied = self.folders.into_iter().filter(is_emptied).collect();
         let writer = |sign: Writer| Writer { partition: sign.partition.filter(|all| all.len() == depth), ..sign };
@@ -58,19 +57,18 @@ impl Walk<'_> {
         }
         // A job may end at any moment of this search, so what cannot be read any more is no error.
         let places = self.roots.places();
-        let own = self.tree.is_folder(path).then(|| Tree::list(places, path, MAX_FILES).ok()).flatten();
+        let own = self.tree.is_folder(path).then(|| Tree::list(places, path, MAX_FILES, None).ok()).flatten();
         let tree = own.as_ref().unwrap_or(&self.tree);
         let (mut open, mut staged) = (vec![(path.to_owned(), values.to_vec())], BTreeSet::from([values.to_vec()]));
         let mut newest = 0;
         for _ in 0..MAX_ENTRIES {
             let Some((place, values)) = open.pop() else { break };
-            let identity = match tree.look(&place, self.roots) {
-                Ok(Kind::File(identity)) => Some(identity),
-                Ok(Kind::Folder) if matches!(tree, Tree::Disk) => Identity::at(&place).ok(),
-                Ok(Kind::Folder) => tree.mark_of(&place),
-                Ok(Kind::Other) | Err(_) => None,
+            let modified_nanos = match tree.look(&place, self.roots) {
+                Ok(Kind::File(identity)) => identity.modified_nanos,
+                Ok(Kind::Folder) => tree.modified_nanos(&place),
+                Ok(Kind::Other) | Err(_) => 0,
             };
-            newest = newest.max(identity.map_or(0, |identity| identity.modified_nanos / 1_000_000));
+            newest = newest.max(modified_nanos / 1_000_000);
             for name in tree.names(&place).unwrap_or_default() {
                 let level = name.to_str().and_then(partitions::key_value).and_then(Result::ok);
                 let below: Partition = values.iter().cloned().chain(level.map(|level| level.value)).collect();

@@ -9,6 +9,7 @@ use skein_model::connection::FolderKind;
 use skein_model::ids::TableName;
 
 use super::names::{data_stem, is_document, is_value, plain};
+use super::recent::RecentDatabases;
 use super::tables::{self, DATABASE_ENDING, DEFAULT_DATABASE};
 use super::unrelated;
 
@@ -113,10 +114,11 @@ impl FolderLayout {
         root: &Path,
         kept: &TablePaths,
         table: &TableName,
+        recent: &RecentDatabases,
     ) -> io::Result<Option<PathBuf>> {
         // The usual spellings are tried before thousands of names are listed.
         let databases = match self {
-            Self::Hive => return tables::folder_of(places, root, table),
+            Self::Hive => return tables::folder_of(places, root, table, recent),
             Self::Warehouse => {
                 vec![root.join(format!("{}{DATABASE_ENDING}", table.database)), root.join(&table.database)]
             }
@@ -128,10 +130,18 @@ impl FolderLayout {
             None => kept.values().all(|path| Path::new(path) != usual.as_path()),
         };
         let mut usual = databases.iter().map(|database| database.join(&table.table));
-        match usual.find(|usual| has_this_name(usual) && places.is_folder(usual)) {
-            Some(usual) => Ok(Some(usual)),
-            None => Ok(self.paths(places, root, kept, Some(table))?.remove(table)),
+        if let Some(usual) = usual.find(|usual| has_this_name(usual) && places.is_folder(usual)) {
+            return Ok(Some(usual));
         }
+        let list = || {
+            let found = self.paths(places, root, kept, Some(table))?.into_iter();
+            // The loose folders of a warehouse are named only as far as they may be the wanted table.
+            let is_partial = *self == Self::Warehouse && table.database == DEFAULT_DATABASE;
+            let named =
+                found.filter(|(name, _)| if is_partial { name == table } else { name.database == table.database });
+            Ok(named.map(|(name, path)| (name.table, path)).collect())
+        };
+        recent.find(table, |path| places.is_folder(path) || places.single_file(path).is_some(), list)
     }
 
     /// The path of each table. Those that cannot be the `wanted` one may be missing.
@@ -309,7 +319,10 @@ mod tests {
             .collect();
         let paths = layout.paths(&places, &root, &kept, None).unwrap();
         for (table, path) in paths.iter().filter(|_| layout != FolderLayout::Hive) {
-            assert_eq!(layout.folder_of(&places, &root, &kept, table).unwrap().as_ref(), Some(path));
+            assert_eq!(
+                layout.folder_of(&places, &root, &kept, table, &Default::default()).unwrap().as_ref(),
+                Some(path)
+            );
         }
         let file_name = |path: &PathBuf| path.file_name().unwrap().to_string_lossy().into_owned();
         let with_path = |table: &TableName| (table.to_string(), paths.get(table).map(file_name).unwrap_or_default());

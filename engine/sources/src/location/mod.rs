@@ -4,6 +4,8 @@
 
 pub(crate) mod layout;
 pub(crate) mod names;
+pub(crate) mod recent;
+mod store_tree;
 pub(crate) mod tables;
 pub(crate) mod tree;
 pub(crate) mod unrelated;

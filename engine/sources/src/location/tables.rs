@@ -5,7 +5,7 @@
 //! Databases are folders `NAME.db/` or `NAME/`; tables are folders within. Folders right under the warehouse that
 //! hold data themselves are tables of the database `default`. Names are lower case, as Hive has them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -13,6 +13,7 @@ use skein_engine_storage::places::Places;
 use skein_model::ids::TableName;
 
 use super::names::LOG_FOLDER;
+use super::recent::RecentDatabases;
 
 pub(super) const DEFAULT_DATABASE: &str = "default";
 pub(super) const DATABASE_ENDING: &str = ".db";
@@ -41,29 +42,45 @@ pub(super) fn found(places: &Places, warehouse: &Path) -> io::Result<BTreeSet<Ta
 }
 
 /// The folder of `table`, if there is one.
-pub(super) fn folder_of(places: &Places, warehouse: &Path, table: &TableName) -> io::Result<Option<PathBuf>> {
+pub(super) fn folder_of(
+    places: &Places,
+    warehouse: &Path,
+    table: &TableName,
+    recent: &RecentDatabases,
+) -> io::Result<Option<PathBuf>> {
     // The spelling that Hive itself uses, before looking through thousands of names.
     let usual = warehouse.join(format!("{}{DATABASE_ENDING}", table.database)).join(&table.table);
     if places.is_folder(&usual) {
         return Ok(Some(usual));
     }
+    let list = || candidates(places, warehouse, table);
+    let is_table = |path: &Path| {
+        if path.parent() == Some(warehouse) { holds_data(places, path) } else { places.is_folder(path) }
+    };
+    recent.find(table, is_table, list)
+}
+
+/// The folders that may be tables of the database of `wanted`, by name. The one of that name is certain.
+fn candidates(places: &Places, warehouse: &Path, wanted: &TableName) -> io::Result<BTreeMap<String, PathBuf>> {
     let top = folders(places, warehouse)?;
-    let with_ending = format!("{}{DATABASE_ENDING}", table.database);
-    for wanted in [with_ending.as_str(), table.database.as_str()] {
-        for database in top.iter().filter(|folder| folder.name.to_lowercase() == wanted) {
+    let mut tables = BTreeMap::new();
+    for name in [&format!("{}{DATABASE_ENDING}", wanted.database), &wanted.database] {
+        for database in top.iter().filter(|folder| folder.name.to_lowercase() == *name) {
             // An unreadable database has no table that can be found.
-            let inside = folders(places, &database.path).unwrap_or_default();
-            if let Some(found) = inside.into_iter().find(|folder| folder.name.to_lowercase() == table.table) {
-                return Ok(Some(found.path));
+            for folder in folders(places, &database.path).unwrap_or_default() {
+                tables.entry(folder.name.to_lowercase()).or_insert(folder.path);
             }
         }
     }
-    let own = |folder: &Folder| {
-        table.database == DEFAULT_DATABASE
-            && folder.name.to_lowercase() == table.table
-            && holds_data(places, &folder.path)
-    };
-    Ok(top.into_iter().find(own).map(|folder| folder.path))
+    if wanted.database == DEFAULT_DATABASE {
+        for folder in top {
+            let name = folder.name.to_lowercase();
+            if name != wanted.table || holds_data(places, &folder.path) {
+                tables.entry(name).or_insert(folder.path);
+            }
+        }
+    }
+    Ok(tables)
 }
 
 fn add_all(places: &Places, database: &str, folder: &Path, tables: &mut BTreeSet<TableName>) {
@@ -139,7 +156,8 @@ mod tests {
         let names: Vec<String> =
             found(&Places::local(), root.path()).unwrap().iter().map(ToString::to_string).collect();
         assert_eq!(names, ["default.a.b.db", "default.alone", "music.plays", "sales.orders"]);
-        let folder = |name: &str| folder_of(&Places::local(), root.path(), &name.parse().unwrap()).unwrap();
+        let folder =
+            |name: &str| folder_of(&Places::local(), root.path(), &name.parse().unwrap(), &Default::default()).unwrap();
         assert_eq!(folder("music.plays"), Some(root.path().join("Music.db/Plays")));
         assert_eq!(folder("sales.orders"), Some(root.path().join("sales/orders")));
         assert_eq!(folder("default.alone"), Some(root.path().join("alone")));

@@ -19,7 +19,9 @@ use crate::delta::footprint::LoggedFiles;
 use crate::description::known::keepers::ManagedFormat;
 use crate::description::{TableDescription, own_format};
 use crate::findings::Findings;
-use crate::listing::{self, Coverage, Found, Listing, MAX_FILES, SINK_LOG, Subfolders, described_partitions};
+use crate::listing::{
+    self, Coverage, Found, FoundFiles, Listing, MAX_DETAILED_FILES, SINK_LOG, Subfolders, described_partitions,
+};
 use crate::location::tree::{Kind, Tree};
 use crate::location::{self, missing_folder, unreadable};
 use crate::seen_files::source_file;
@@ -48,7 +50,11 @@ impl OpaqueTable<'_> {
     ) -> Result<PseudoFiles, Failure> {
         if cause::logged(self.table).is_some() {
             let files = self.everything().map_err(|problem| findings.add(problem)).unwrap_or_default();
-            return Ok(self.unite(self.table, Listing { files, ..Listing::default() }, &PartitionScope::All));
+            return Ok(self.unite(
+                self.table,
+                Listing { files: FoundFiles::of(&self.located.path, files), ..Listing::default() },
+                &PartitionScope::All,
+            ));
         }
         match self.roots.places().has_subfolder(&self.located.path, SINK_LOG) {
             Ok(false) => {}
@@ -60,7 +66,8 @@ impl OpaqueTable<'_> {
             PartitionScope::Only(set) => PartitionScope::Only(set.iter().map(|one| self.canonical(one)).collect()),
             other => other.clone(),
         };
-        let stored = self.partitions(self.table, Coverage { scope, finds_signs }, findings);
+        let stored =
+            self.partitions(self.table, Coverage { scope, finds_signs, most_files: MAX_DETAILED_FILES }, findings);
         // A scope has `1` for the partition that the metastore knows as `01`.
         let mut missed = stored.skipped.iter().filter(|one| !wanted.skips(&self.canonical(one))).peekable();
         if missed.peek().is_none() {
@@ -72,7 +79,8 @@ impl OpaqueTable<'_> {
         };
         let description = self.source.told(self.dataset, false, &wider)?.0.unwrap_or_default();
         let table = description.tables.get(self.dataset).unwrap_or(self.table);
-        let stored = self.partitions(table, Coverage { scope: &wider, finds_signs }, findings);
+        let stored =
+            self.partitions(table, Coverage { scope: &wider, finds_signs, most_files: MAX_DETAILED_FILES }, findings);
         Ok(self.unite(table, stored, &wanted))
     }
 
@@ -97,10 +105,11 @@ impl OpaqueTable<'_> {
         if !self.located.exists {
             return Err(missing_folder(root));
         }
-        let tree = Tree::list(self.roots.places(), root, MAX_FILES + 1).map_err(|error| unreadable(root, &error))?;
+        let tree = Tree::list(self.roots.places(), root, MAX_DETAILED_FILES, None)
+            .map_err(|error| unreadable(root, &error))?;
         let mut files = Vec::new();
         let mut open = vec![root.clone()];
-        while files.len() <= MAX_FILES
+        while files.len() <= MAX_DETAILED_FILES
             && let Some(folder) = open.pop()
         {
             for name in tree.names(&folder).map_err(|error| unreadable(&folder, &error))? {
@@ -109,7 +118,7 @@ impl OpaqueTable<'_> {
                     Kind::Folder => open.push(path),
                     Kind::File(identity) => {
                         let relative = path.strip_prefix(root).unwrap_or(&path).to_string_lossy().into_owned();
-                        files.push(Found { relative, path, identity, partition: Vec::new(), own: None });
+                        files.push(Found { relative, path, identity, partition: Vec::new() });
                     }
                     Kind::Other => {
                         return Err(not_for_spark(&format!("{} is neither a file nor a folder", path.display())));
@@ -117,7 +126,7 @@ impl OpaqueTable<'_> {
                 }
             }
         }
-        places::complete(files, MAX_FILES + 1).map_err(|error| unreadable(root, &error))
+        places::complete(files, MAX_DETAILED_FILES + 1).map_err(|error| unreadable(root, &error))
     }
 
     /// The values of the pseudo file that a stored partition belongs to. The walk refuses those that do not fit their types.
@@ -134,8 +143,9 @@ impl OpaqueTable<'_> {
     }
 
     fn unite(&self, table: &TableDescription, stored: Listing, scope: &PartitionScope) -> PseudoFiles {
+        let found: Vec<Found> = stored.files.iter().collect();
         let mut groups: BTreeMap<Partition, Vec<&Found>> = BTreeMap::new();
-        for run in stored.files.chunk_by(|one, next| one.partition == next.partition) {
+        for run in found.chunk_by(|one, next| one.partition == next.partition) {
             groups.entry(self.canonical(&run[0].partition)).or_default().extend(run);
         }
         let emptied = stored.emptied.iter().map(|one| self.canonical(one));
@@ -169,11 +179,18 @@ impl OpaqueTable<'_> {
                 rows: None,
                 row_groups: Vec::new(),
                 deleted: None,
+                borders: Vec::new(),
             });
         }
         files.sort_unstable_by(|one, other| one.path.cmp(&other.path));
         let skipped = skipped.into_iter().collect();
-        let listing = SourceListing { files, skipped, emptied, writers: writers.collect(), ..SourceListing::default() };
+        let listing = SourceListing {
+            files: files.into(),
+            skipped,
+            emptied,
+            writers: writers.collect(),
+            ..SourceListing::default()
+        };
         PseudoFiles { listing, stored }
     }
 
@@ -183,7 +200,7 @@ impl OpaqueTable<'_> {
         let format = cause::logged(self.table);
         let delta = LoggedFiles::of_any_protocol(&self.roots, &self.located.path);
         let delta = delta.map_err(|problem| location::failure(problem.of(self.dataset)))?;
-        let is_member = |file: &&Found| match format {
+        let is_member = |file: &Found| match format {
             None => true,
             Some(ManagedFormat::Hudi) => is_of_hudi(&file.relative),
             Some(ManagedFormat::Paimon) => is_of_paimon(&file.relative),
@@ -191,7 +208,7 @@ impl OpaqueTable<'_> {
         };
         let mut members: BTreeMap<Partition, Vec<FileId>> = BTreeMap::new();
         for file in stored.files.iter().filter(is_member) {
-            members.entry(self.canonical(&file.partition)).or_default().push(source_file(file, None).id());
+            members.entry(self.canonical(&file.partition)).or_default().push(source_file(&file).id());
         }
         Ok(listing.files.iter().map(|file| (file.id(), members.remove(&file.partition).unwrap_or_default())).collect())
     }
@@ -215,7 +232,7 @@ impl<'a> ReaderHashes<'a> {
     fn version(&self, members: &[&Found]) -> String {
         let mut hasher = Sha256::new_with_prefix(self.table.0);
         for file in members {
-            hasher.update(source_file(file, None).id().to_le_bytes());
+            hasher.update(source_file(file).id().to_le_bytes());
             hasher.update(self.partitions.get(&file.partition).unwrap_or(&0).to_le_bytes());
             for value in &file.partition {
                 hasher.update(value.as_ref().map(|text| Hash256::of(text.as_bytes())).unwrap_or_default().0);

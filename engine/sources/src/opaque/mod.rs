@@ -18,7 +18,7 @@ use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
-    DescribedBy, OpaqueFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat, SparkReading,
+    DescribedBy, OpaqueFormat, ReadOptions, SourceColumn, SourceFiles, SourceFormat, SparkReading,
 };
 use skein_model::types::DataType;
 
@@ -199,7 +199,7 @@ impl<'a> OpaqueTable<'a> {
     }
 
     /// Lists a planned table again.
-    pub(super) fn list_planned(&self, planned: &PlanSource, now: &DescribedBy) -> Result<Vec<SourceFile>, Failure> {
+    pub(super) fn list_planned(&self, planned: &PlanSource, now: &DescribedBy) -> Result<SourceFiles, Failure> {
         if self.located.path != Path::new(&planned.location) {
             return Err(changed(self.dataset, &format!("it is stored in {} now", self.located.path.display())));
         }

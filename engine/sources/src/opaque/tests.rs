@@ -46,22 +46,23 @@ fn members(warehouse: &Warehouse) -> usize {
 fn partitions_with_equal_values_are_one_pseudo_file_in_every_scope() {
     let warehouse = warehouse("int", &json!({}), &["p=01/a", "p=1/a", "p=1/_SUCCESS", "p=2/a", "p=2/b"]);
     let Inspection { files, problems, .. } = inspect(&warehouse);
+    let files = files.to_vec();
     assert_eq!(problems, []);
     assert_eq!(
         files.iter().map(|file| (file.path.as_str(), file.bytes)).collect::<Vec<_>>(),
         [("p=01", 4), ("p=2", 4)]
     );
     let one = || vec![Some("1".to_owned())];
-    assert_eq!(list(&warehouse, PartitionScope::All).files, files);
-    assert_eq!(list(&warehouse, PartitionScope::Only([one()].into())).files, files[..1]);
+    assert_eq!(list(&warehouse, PartitionScope::All).files.to_vec(), files);
+    assert_eq!(list(&warehouse, PartitionScope::Only([one()].into())).files.to_vec(), files[..1]);
     let others = list(&warehouse, PartitionScope::Except([one()].into()));
-    assert_eq!((&others.files[..], others.skipped), (&files[1..], vec![one()]));
+    assert_eq!((&others.files.to_vec()[..], others.skipped), (&files[1..], vec![one()]));
     assert_eq!(members(&warehouse), 4);
 
     warehouse.text("t/p=2/c", "z");
     warehouse.text("t/p=01/_temporary/0", "z");
     let now = list(&warehouse, PartitionScope::All);
-    assert!(now.files[0] == files[0] && now.files[1].version != files[1].version);
+    assert!(now.files.at(0) == files[0] && now.files.at(1).version != files[1].version);
     assert_eq!(now.writers[0].partition, Some(one()));
 }
 
@@ -69,7 +70,7 @@ fn partitions_with_equal_values_are_one_pseudo_file_in_every_scope() {
 fn a_table_whose_partitions_no_literal_selects_is_one_pseudo_file() {
     let warehouse = warehouse("double", &json!({}), &["p=1.5/a", "p=2/a", "_temporary/0"]);
     let found = inspect(&warehouse);
-    assert_eq!((found.files.len(), found.files[0].bytes, found.partitioning[0].column.as_str()), (1, 4, "p"));
+    assert_eq!((found.files.len(), found.files.at(0).bytes, found.partitioning[0].column.as_str()), (1, 4, "p"));
     assert!(found.columns.iter().all(|column| !column.partition));
     assert_eq!(list(&warehouse, PartitionScope::All).writers[0].partition, Some(Vec::new()));
 }
@@ -84,7 +85,7 @@ fn a_commit_changes_a_table_with_a_log_and_a_foreign_file_is_no_member() {
         assert_eq!((found.files.len(), found.partitioning.len(), members(&warehouse)), (1, 1, 2));
         assert!(found.documentation.properties.is_empty());
         warehouse.text(&format!("t/{}0", files[0]), "");
-        assert_ne!(list(&warehouse, PartitionScope::All).files[0].version, found.files[0].version);
+        assert_ne!(list(&warehouse, PartitionScope::All).files.at(0).version, found.files.at(0).version);
     }
 }
 

@@ -8,6 +8,7 @@
 pub(crate) mod converted;
 pub(crate) mod deleted;
 pub(crate) mod failures;
+mod pieces;
 pub(crate) mod transactional;
 
 use std::path::PathBuf;
@@ -40,6 +41,7 @@ use skein_model::source::{SourceColumn, SourceFile, SourceFormat};
 
 use converted::ConvertedPartition;
 use failures::{bad_partition, decode_failure, open, verify};
+use pieces::{PieceDecoder, PieceRows};
 use transactional::TableFiles;
 
 /// Rows of a batch when the caller has no wish of its own: large enough to be cheap, small enough for a CPU's cache.
@@ -161,6 +163,11 @@ pub(super) fn decoder(
     texts: TextForm,
 ) -> Result<Box<dyn Decode>, DecodeFailure> {
     let text = |opened: Opened, record: Record| -> Result<Box<dyn Decode>, DecodeFailure> {
+        if let Some((first, count)) = row_groups {
+            return PieceDecoder::open(opened, file, first, count, |piece| {
+                Ok(PieceRows::Hive(Box::new(TextReader::of_piece(piece, columns, record)?)))
+            });
+        }
         let text = text::open(&opened, &file.path).map_err(TextError::Io)?;
         Ok(Box::new(TextReader::new(text, columns, record)?))
     };
@@ -180,6 +187,11 @@ pub(super) fn decoder(
         SourceFormat::OpenCsv(format) => text(opened, Record::OpenCsv(format.clone()))?,
         SourceFormat::JsonLines(format) => text(opened, Record::JsonLines(format.clone()))?,
         SourceFormat::Plain(format) => {
+            if let Some((first, count)) = row_groups {
+                return PieceDecoder::open(opened, file, first, count, |piece| {
+                    Ok(PieceRows::Plain(Box::new(PlainReader::of_piece(piece, columns, format)?)))
+                });
+            }
             let stream = plain::open(&opened, &file.path).map_err(TextError::Io)?;
             Box::new(PlainReader::new(stream, columns, format)?)
         }
@@ -245,7 +257,7 @@ pub fn read_input_as(
     texts: TextForm,
 ) -> Result<InputReader, Failure> {
     let dataset = &source.dataset;
-    let file = source.files.get(input.file as usize).ok_or_else(|| {
+    let file = &source.files.get(input.file as usize).ok_or_else(|| {
         let why = format!("the plan has {} files, the batch reads number {}", source.files.len(), input.file);
         Failure::permanent(
             Problem::new(Code::Internal, "A batch names no file of its plan", why, "Report this").of(dataset),

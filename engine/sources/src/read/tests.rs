@@ -43,6 +43,7 @@ fn plan(folder: &TempDir, columns: &[(&str, &str)], format: SourceFormat, names:
             rows: None,
             row_groups: Vec::new(),
             deleted: None,
+            borders: Vec::new(),
         }
     };
     plan_of(PlanSource {

@@ -193,7 +193,7 @@ fn next(state: &mut u64) -> usize {
 fn changed_bytes_fail_with_a_code_or_are_read_and_never_panic() {
     for table in ["airings_orc", "airings_avro", "airings"] {
         let plan = plan(inspect(&fixture(), table));
-        let path = Path::new(&plan.source.location).join(&plan.source.files[0].path);
+        let path = Path::new(&plan.source.location).join(&plan.source.files.at(0).path);
         let whole = std::fs::read(path).unwrap();
         let (mut state, mut refused) = (7, 0);
         for _ in 0..MUTATIONS {
@@ -212,10 +212,11 @@ fn changed_bytes_fail_with_a_code_or_are_read_and_never_panic() {
             std::fs::write(folder.path().join("f"), &bytes).unwrap();
             plan.source.location = folder.path().display().to_string();
             let identity = skein_engine_storage::fingerprint::Identity::at(&folder.path().join("f")).unwrap();
-            let file = &mut plan.source.files[0];
-            file.path = "f".to_owned();
-            (file.bytes, file.modified_nanos, file.version) =
-                (identity.bytes, identity.modified_nanos, identity.version);
+            plan.source.files.update_at(0, |file| {
+                file.path = "f".to_owned();
+                (file.bytes, file.modified_nanos, file.version) =
+                    (identity.bytes, identity.modified_nanos, identity.version);
+            });
             let read = std::panic::catch_unwind(AssertUnwindSafe(|| {
                 let reader = read_input(&disk(), &plan, &BatchInput { file: 0, row_groups: None }, 1_000)?;
                 reader.collect::<Result<Vec<_>, _>>()

@@ -1,6 +1,7 @@
 //! Tests of whole tables: a small warehouse is written, selected, inspected and listed.
 
 mod aged;
+mod large;
 mod legacy;
 mod metastore;
 mod omissions;
@@ -17,7 +18,7 @@ use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::PlanSource;
 use skein_model::problem::Code;
-use skein_model::source::{DescribedBy, SourceFile, SourceFormat};
+use skein_model::source::{DescribedBy, SourceFiles, SourceFormat};
 use tempfile::TempDir;
 
 use crate::read::tests::disk;
@@ -128,9 +129,10 @@ fn a_described_parquet_table_is_inspected() {
     assert_eq!(columns(&inspection), ["i int", "s string", "dt date partition"]);
     assert_eq!(inspection.format, Some(SourceFormat::Parquet(Default::default())));
     assert_eq!(inspection.described_by, DescribedBy::Description);
-    let files: Vec<(&str, Option<u64>)> = inspection.files.iter().map(|file| (file.path.as_str(), file.rows)).collect();
+    let files = inspection.files.to_vec();
+    let files: Vec<(&str, Option<u64>)> = files.iter().map(|file| (file.path.as_str(), file.rows)).collect();
     assert_eq!(files, [("dt=2024-01-01/part-0", Some(5)), ("dt=2024-01-02/part-0", Some(3))]);
-    assert_eq!(inspection.files[0].partition, [Some("2024-01-01".to_owned())]);
+    assert_eq!(inspection.files.at(0).partition, [Some("2024-01-01".to_owned())]);
     assert!(inspection.notes.sentences().iter().any(|note| note.contains("dt=2024-01-03")), "{:?}", inspection.notes);
     assert!(inspection.notes.sentences().iter().any(|note| note.contains("bucket")));
 }
@@ -234,7 +236,7 @@ fn text_tables_find_the_order_of_their_columns_or_are_refused() {
     assert_eq!(codes(&inspection), []);
     assert_eq!(columns(&inspection), ["i int", "b bigint", "s string"]);
     assert!(inspection.notes.sentences()[0].contains("music.plays"), "{:?}", inspection.notes);
-    assert_eq!(inspection.files[0].rows, None);
+    assert_eq!(inspection.files.at(0).rows, None);
     assert_eq!(columns(&warehouse.inspect("listed")), ["s string", "i int"]);
     assert_eq!(codes(&warehouse.inspect("alone")), [Code::DescriptionInvalid]);
     assert_eq!(codes(&warehouse.inspect("packed")), [Code::FormatUnsupported]);
@@ -276,7 +278,7 @@ fn listing_again_gives_the_fingerprint_and_shows_every_change() {
         reading: Default::default(),
     });
     let source = warehouse.source();
-    let fingerprint = |files: &[SourceFile]| -> Vec<_> {
+    let fingerprint = |files: &SourceFiles| -> Vec<_> {
         files
             .iter()
             .map(|file| {

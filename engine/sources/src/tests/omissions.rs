@@ -12,9 +12,9 @@ use super::Warehouse;
 use crate::HiveSource;
 use crate::read::tests::disk;
 
-fn read(inspection: &Inspection) -> Vec<&str> {
+fn read(inspection: &Inspection) -> Vec<String> {
     assert_eq!(inspection.problems, []);
-    inspection.files.iter().map(|file| file.path.as_str()).collect()
+    inspection.files.iter().map(|file| file.path).collect()
 }
 
 fn omitted(inspection: &Inspection, kind: OmissionKind) -> Vec<&str> {
@@ -90,7 +90,7 @@ fn a_file_of_databricks_is_read_or_listed_whatever_its_marker_has_become() {
         warehouse.text("t/_committed_7", &changed);
         let found = warehouse.inspect("t");
         let is_listed = omitted(&found, OmissionKind::UncommittedFiles) == [file];
-        assert_ne!(read(&found).contains(&file), is_listed, "{changed}");
+        assert_ne!(read(&found).contains(&file.to_owned()), is_listed, "{changed}");
     }
 }
 

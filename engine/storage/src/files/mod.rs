@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -31,6 +32,7 @@ mod hdfs;
 mod memory;
 mod objects;
 mod opened;
+mod prefixes;
 mod stat;
 #[cfg(test)]
 mod tests;
@@ -47,7 +49,7 @@ pub use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;
 pub use objects::{Archived, google_tokens};
 pub use opened::{Cursor, Opened};
-pub use stat::Stat;
+pub use stat::{BelowFolder, FolderFilter, FolderVisitor, Stat};
 pub use throttle::Throttle;
 pub use unsynced::Unsynced;
 pub use vended::{BESIDE, Vended, Vendor, table_bucket};
@@ -55,6 +57,8 @@ pub use writer::StagedWriter;
 
 /// Bytes that are read at once when a file is hashed: large enough that system calls do not count.
 const HASH_BUFFER_BYTES: usize = 256 * 1024;
+/// A listing that ends after so many objects is not worth splitting.
+const LISTED_SERIALLY: usize = 10_000;
 
 /// Where durable files are made and read again: on disks of this machine and in object stores. Clones share the counter,
 /// what is known of folders, and the stores.
@@ -334,12 +338,37 @@ impl Files {
     /// # Errors
     /// As [`Files::list_objects`].
     pub fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
-        if is_hdfs(location) {
-            return self.hdfs.list_below(location, most);
+        if is_hdfs(location) || most > LISTED_SERIALLY {
+            let mut found = Vec::new();
+            self.visit_below(location, None, &mut |entry| {
+                if let BelowFolder::Object(path, stat) = entry {
+                    found.push((path, stat));
+                }
+                if found.len() < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            })?;
+            found.sort_unstable_by(|one, other| one.0.cmp(&other.0));
+            return Ok(found);
         }
         let folder = self.objects.object(location)?;
         let found = self.objects.list_below(&folder, most)?;
         Ok(found.into_iter().map(|(path, meta)| (path, Stat::of(&meta))).collect())
+    }
+
+    /// Shows `visitor` the objects below the folder `location` of a store, in any order and without holding them. A large
+    /// folder is listed in parallel. An empty object that has a folder's name may be shown twice.
+    ///
+    /// # Errors
+    /// As [`Files::list_objects`].
+    pub fn visit_below(
+        &self,
+        location: &str,
+        filter: Option<FolderFilter<'_>>,
+        visitor: FolderVisitor<'_>,
+    ) -> io::Result<()> {
+        if is_hdfs(location) {
+            return self.hdfs.visit_below(location, filter, visitor);
+        }
+        self.objects.wait(prefixes::visit(&self.objects.object(location)?, filter, visitor))
     }
 
     /// What the store says of the object at `location`.

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::stream::LocalBoxStream;
 use futures::{StreamExt, TryStreamExt};
 use object_store::aws::AwsCredentialProvider;
 use object_store::azure::MicrosoftAzureBuilder;
@@ -28,6 +29,8 @@ use skein_model::ids::TableName;
 use super::aws::s3_builder;
 use super::download;
 use super::environment::{Cloud, Purpose, StoreSettings};
+use super::prefixes::KeyLister;
+use super::stat::Stat;
 use super::vended::{Vended, VendedStores, Vendor, table_bucket};
 use crate::io_runtime::IoRuntime;
 
@@ -84,6 +87,40 @@ impl Object {
         let path = below.location.as_ref().strip_prefix(self.key.as_ref())?;
         let path = if self.key.as_ref().is_empty() { path } else { path.strip_prefix('/')? };
         Some(path.to_owned())
+    }
+
+    fn key_of(&self, path: &str) -> object_store::Result<Key> {
+        Ok(Key::parse(format!("{}/{path}", self.key))?)
+    }
+
+    fn listed(&self, below: &ObjectMeta) -> Option<(String, Stat)> {
+        Some((self.path_to(below)?, Stat::of(below)))
+    }
+}
+
+impl KeyLister for Object {
+    /// The directory buckets of S3 Express list their keys in no order.
+    fn has_ranges(&self) -> bool {
+        in_store(&self.location).is_some_and(|(root, _)| !root.ends_with("--x-s3") && !root.ends_with("--xa-s3"))
+    }
+
+    fn objects(
+        &self,
+        folder: &str,
+        after: Option<&str>,
+    ) -> object_store::Result<LocalBoxStream<'_, object_store::Result<(String, Stat)>>> {
+        let prefix = self.key_of(folder)?;
+        let found = match after {
+            Some(after) => self.store.list_with_offset(Some(&prefix), &self.key_of(after)?),
+            None => self.store.list(Some(&prefix)),
+        };
+        Ok(found.try_filter_map(|meta| std::future::ready(Ok(self.listed(&meta)))).boxed_local())
+    }
+
+    async fn children(&self, folder: &str) -> object_store::Result<(Vec<(String, Stat)>, Vec<String>)> {
+        let found = self.store.list_with_delimiter(Some(&self.key_of(folder)?)).await?;
+        let names = found.common_prefixes.iter().filter_map(|key| key.filename().map(str::to_owned));
+        Ok((found.objects.iter().filter_map(|meta| self.listed(meta)).collect(), names.collect()))
     }
 }
 
@@ -171,7 +208,7 @@ impl ObjectStores {
     }
 
     /// Runs `work` to its end on the runtime for input and output.
-    fn wait<T>(&self, work: impl Future<Output = object_store::Result<T>>) -> io::Result<T> {
+    pub(super) fn wait<T>(&self, work: impl Future<Output = object_store::Result<T>>) -> io::Result<T> {
         self.runtime.wait(work)?.map_err(|error| self.without_credentials(of_store(error)))
     }
 

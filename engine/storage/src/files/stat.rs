@@ -2,7 +2,24 @@
 //!
 //! In: a store's answers. Out: [`Stat`]. Not here: files of this machine.
 
+use std::ops::ControlFlow;
+
 use object_store::ObjectMeta;
+
+/// An entry of a recursive listing, by its path from the listed folder.
+#[derive(Debug)]
+pub enum BelowFolder {
+    /// An object. HDFS also has empty folders, whose paths end with `/`.
+    Object(String, Stat),
+    /// A folder that exists, and that the [`FolderFilter`] does not want.
+    UnlistedFolder(String),
+}
+
+/// Whether the caller needs the contents of the folder with this path. It may get them anyway, where that saves requests.
+pub type FolderFilter<'a> = &'a dyn Fn(&str) -> bool;
+
+/// Takes the entries of a listing, and may end it.
+pub type FolderVisitor<'a> = &'a mut dyn FnMut(BelowFolder) -> ControlFlow<()>;
 
 /// Length, time and version of an object.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -67,7 +67,8 @@ pub(super) fn of(edits: &[PolicyEdit], sample: &Sample) -> Vec<String> {
         doubts.push("Rows that do not fit the new cast go to the rejects, and do not stop the table.".to_owned());
     }
     if edits.contains(&PolicyEdit::Subfolders {}) {
-        let folders: Vec<&str> = subfolders(sample).into_iter().map(|folder| sample.shown_path(folder)).collect();
+        let subfolders = subfolders(sample);
+        let folders: Vec<&str> = subfolders.iter().map(|folder| sample.shown_path(folder)).collect();
         doubts.extend((!folders.is_empty()).then(|| format!("These folders are read: {}.", some_of(&folders))));
     }
     if sample.plan.change.is_some() {
@@ -83,14 +84,14 @@ fn below_partition(folder: &str) -> impl Iterator<Item = &str> {
     folder.rsplit('/').take(depth).take_while(|name| !name.is_empty() && !name.contains('='))
 }
 
-fn subfolders(sample: &Sample) -> BTreeSet<&str> {
-    let folders = sample.plan.source.files.iter().map(|file| folder_of(&file.path));
-    folders.filter(|folder| below_partition(folder).next().is_some()).collect()
+fn subfolders(sample: &Sample) -> BTreeSet<String> {
+    sample.plan.source.files.folders_with(|file| below_partition(folder_of(&file.path)).next().is_some())
 }
 
 /// The sign that a subfolder holds a copy: its rows, the size of a file, or its name.
 pub(super) fn copy_in_subfolder(sample: &Sample) -> Option<String> {
     let subfolders = subfolders(sample);
+    let subfolders: BTreeSet<&str> = subfolders.iter().map(String::as_str).collect();
     let told = |folder: &str, sign: &str| format!("reading {} may double rows: {sign}", sample.shown_path(folder));
     let mut folders_of_rows: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
     for row in &sample.result.rows {
@@ -106,11 +107,13 @@ pub(super) fn copy_in_subfolder(sample: &Sample) -> Option<String> {
         }
     }
     let mut filled = sample.plan.source.files.iter().filter(|file| file.bytes > 0 && file.rows != Some(0));
-    let sizes: BTreeSet<_> =
-        filled.clone().map(|file| (Path::new(&file.path).parent(), file.bytes, file.rows)).collect();
+    let sizes: BTreeSet<_> = filled
+        .clone()
+        .map(|file| (Path::new(&file.path).parent().map(Path::to_owned), file.bytes, file.rows))
+        .collect();
     let twin = filled.find(|file| {
         let mut above = Path::new(&file.path).ancestors().skip(2);
-        above.any(|folder| sizes.contains(&(Some(folder), file.bytes, file.rows)))
+        above.any(|folder| sizes.contains(&(Some(folder.to_owned()), file.bytes, file.rows)))
     });
     if let Some(file) = twin {
         return Some(told(folder_of(&file.path), "a file in it has the size of one above it"));

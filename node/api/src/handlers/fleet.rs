@@ -56,19 +56,12 @@ pub fn detail(api: &Api, rights: &Rights, name: &str) -> Result<NodeDetail, ApiE
     let row = find(api, name)?;
     let node = row.node;
     let (phases, running) = api.core.ledger.read(|state| {
-        let mut phases: BTreeMap<Phase, u32> = BTreeMap::new();
-        let mut running = Vec::new();
-        for migration in state.migrations().values() {
-            if migration.owner != node || migration.phase.is_end() {
-                continue;
-            }
-            *phases.entry(migration.phase).or_default() += 1;
-            let under_way = matches!(migration.phase, Phase::Execution | Phase::Validation | Phase::Commit);
-            if under_way && running.len() < SHOWN_RUNNING && sees(state, rights, migration) {
-                running.push(migration_row(state, migration));
-            }
-        }
-        (phases, running)
+        let open = Phase::ALL.into_iter().filter(|phase| !phase.is_end());
+        let counts = open.map(|phase| (phase, state.count_owned(node, phase)));
+        let phases: BTreeMap<Phase, u32> = counts.filter(|(_, count)| *count > 0).collect();
+        let under_way = [Phase::Execution, Phase::Validation, Phase::Commit].map(|phase| state.in_phase(phase));
+        let shown = under_way.into_iter().flatten().filter(|one| one.owner == node && sees(state, rights, one));
+        (phases, shown.take(SHOWN_RUNNING).map(|migration| migration_row(state, migration)).collect())
     });
     Ok(NodeDetail { row, phases, running })
 }
@@ -159,7 +152,8 @@ pub(crate) async fn revoke_token(
 }
 
 pub(crate) async fn digest(State(api): State<Arc<Api>>) -> Result<Json<Digest>, ApiError> {
-    let (index, digest) = source::digest(&api.core)?;
+    let core = api.core.clone();
+    let (index, digest) = api.core.compute(move || source::digest(&core)).await??;
     Ok(Json(Digest { index, digest }))
 }
 

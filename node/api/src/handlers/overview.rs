@@ -239,14 +239,17 @@ pub(crate) async fn metrics(State(api): State<Arc<Api>>, Extension(caller): Exte
     };
     core.ledger.read_at(|index, state| {
         scrape.applied_index = index;
-        for migration in state.followed().filter(|migration| sees(state, &caller.rights, migration)) {
-            let lag = migration.following.as_ref().map(|following| following.lag.clone()).unwrap_or_default();
-            let polled = core.poll_times.of(migration.id).map(|time| time.as_of);
-            let as_of = lag.as_of.max(polled.or(migration.committed_at).unwrap_or(0));
-            let [seconds, behind, overdue] = scrape.lags.entry(migration.policy.clone()).or_default();
-            *seconds = (core.now().saturating_sub(as_of) / 1_000).max(*seconds);
-            *behind += u64::from(lag.behind);
-            *overdue += u64::from(lag.overdue_since.is_some());
+        for (policy, as_of) in core.poll_times.oldest_by_policy(state) {
+            let Some(record) = state.policies().get(&policy).filter(|one| sees_policy(&caller.rights, one)) else {
+                continue;
+            };
+            let [seconds, behind, overdue] = scrape.lags.entry(policy).or_default();
+            *seconds = core.now().saturating_sub(as_of) / 1_000;
+            let followed = state.flagged(record).into_iter().filter(|migration| state.follows(migration));
+            for following in followed.filter_map(|migration| migration.following.as_ref()) {
+                *behind += u64::from(following.lag.behind);
+                *overdue += u64::from(following.lag.overdue_since.is_some());
+            }
         }
         scrape.policies = state.policies().len() as u64;
         scrape.messages_waiting = state.outbox().waiting().len() as u64;

@@ -72,7 +72,7 @@ pub async fn of_policy(
         .into());
     };
     let id = MigrationId::derive(&applied.name, Generation::default(), dataset);
-    let subject = Subject { id, dataset: dataset.clone(), merged, target: target.clone() };
+    let subject = Subject { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None };
     of_subject(core, subject, policy, query).await
 }
 
@@ -122,11 +122,14 @@ pub async fn of_migration(
             let selecting = core.parsed_policy(record).filter(|policy| policy.spec.source.selects(&subject.dataset));
             newer = selecting.map(|policy| (subject, policy));
         }
-        Ok::<_, ApiError>((migration.plan.as_ref().map(|plan| plan.hash), newer))
+        Ok::<_, ApiError>((migration.table_plan().map(|plan| plan.hash), newer))
     })?;
     match newer {
         Some((subject, policy)) => of_subject(core, subject, policy, query).await,
-        None => sample(core, drift::plan_in_force(core, hash.ok_or_else(|| unplanned(name))?).await?, query).await,
+        None => {
+            let root = drift::plan_in_force(core, hash.ok_or_else(|| unplanned(name))?).await?;
+            sample(core, core.whole_plan(root).await?, query).await
+        }
     }
 }
 

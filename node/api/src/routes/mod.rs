@@ -20,10 +20,10 @@ use skein_protocol::api::{
     ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter, ApprovalRow, AuditFilter, AuditHeadQuery,
     AuditPage, CauseRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter, EventPage, Facets,
     Filter, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken, LintAnswer, LogQuery, MessageTest,
-    MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PlanLine, PlanQuery,
-    PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewQuery, PreviewRequest, QuarantineFilter,
-    QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken, RoundRow,
-    RoundsQuery, RowsPreview, Status, Summary, SyncRequest, TokenRequest, TokenRow, ViewRequest, ViewRow,
+    MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PlanFiles, PlanFilesQuery,
+    PlanLine, PlanQuery, PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewQuery, PreviewRequest,
+    QuarantineFilter, QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken,
+    RoundRow, RoundsQuery, RowsPreview, Status, Summary, SyncRequest, TokenRequest, TokenRow, ViewRequest, ViewRow,
 };
 
 use super::Api;
@@ -209,6 +209,13 @@ fn of_migrations() -> Vec<Route> {
             get(preview::get),
         )
         .query(of::<PreviewQuery>),
+        Route::get(
+            "/v1/migrations/{id}/files",
+            "The source files of a migration's plan",
+            json::<PlanFiles>(),
+            get(migrations::files),
+        )
+        .query(of::<PlanFilesQuery>),
         Route::get("/v1/migrations/{id}/script", "A migration's SQL script", text, get(migrations::script)),
         Route::get(
             "/v1/migrations/{id}/report",

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use skein_model::data_plane::*;
+use skein_model::data_plane::{CheckResult, CheckTask};
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::lifecycle::*;
@@ -12,7 +13,7 @@ use skein_model::plan::change::{ExistingRequest, ExistingTable};
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::plan::{Plan, PlanTarget};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{Documentation, SourceFile};
+use skein_model::source::{Documentation, SourceFiles};
 use skein_model::witness::Answer;
 
 /// Refuses every call.
@@ -54,7 +55,7 @@ impl SourceReader for NoDataPlane {
         refused()
     }
 
-    async fn list_source(&self, _: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+    async fn list_source(&self, _: Arc<Plan>) -> Result<SourceFiles, Failure> {
         refused()
     }
 
@@ -102,6 +103,10 @@ impl BatchRunner for NoDataPlane {
     }
 
     async fn run_batch(&self, _: BatchRequest) -> Result<BatchResult, Failure> {
+        refused()
+    }
+
+    async fn run_check(&self, _: BatchRequest, _: CheckTask) -> Result<CheckResult, Failure> {
         refused()
     }
 

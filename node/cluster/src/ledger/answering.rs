@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use skein_ledger::fold::Fold;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
-use skein_wire::{Format, Kind, WireError};
+use skein_wire::{Format, Kind, RawBytes, WireError};
 
 use super::proposals::funnel::Missed;
 use super::raft::{Batch, SnapshotAnswer, Types};
@@ -80,7 +80,8 @@ impl<F: Fold> Ledger<F> {
     }
 
     async fn put_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-        let blobs: Vec<Vec<u8>> = decode(Kind::BlobPut, frame)?;
+        let blobs: Vec<RawBytes> = decode(Kind::BlobPut, frame)?;
+        let blobs = blobs.into_iter().map(|blob| blob.0).collect();
         let hashes = self.0.blobs.put_here(blobs).await.map_err(|error| error.problem())?;
         encode(frame, &hashes)
     }
@@ -92,14 +93,14 @@ impl<F: Fold> Ledger<F> {
 
     async fn get_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let hash: Hash256 = decode(Kind::BlobGet, frame)?;
-        let found = match self.0.blobs.get_here(hash).await {
+        let found = match self.0.blobs.blob_to_send(hash).await {
             Err(error @ LedgerError::BlobDamaged { .. }) => {
                 tracing::error!(%error, "another node asked for a document that is damaged here");
                 None
             }
             outcome => outcome.map_err(|error| error.problem())?,
         };
-        encode(frame, &found)
+        encode(frame, &found.map(RawBytes))
     }
 }
 

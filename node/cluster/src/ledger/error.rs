@@ -3,7 +3,7 @@
 use skein_model::data_plane::Outcome;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
-use skein_wire::WireError;
+use skein_wire::{Kind, WireError};
 
 use crate::host::BlockingError;
 
@@ -121,6 +121,13 @@ impl LedgerError {
             }
             Self::NotStorable { source: WireError::NotInFormat { .. } } => {
                 "upgrade or remove the nodes of earlier versions, which `skein fleet show` names, then try again"
+            }
+            Self::NotStorable { source: WireError::TooLarge { kind: Kind::Proposal, .. } } => {
+                "divide the tables among several policies or requests, or upgrade the nodes of earlier versions, which \
+                 `skein fleet show` names"
+            }
+            Self::NotStorable { source: WireError::TooLarge { kind: Kind::LargeProposal, .. } } => {
+                "divide the tables among several policies or requests"
             }
             Self::NotStorable { .. } | Self::BlobTooLarge { .. } => "make it smaller, or report a defect",
             Self::Stopping => "ask another node, or wait until this one has started again",

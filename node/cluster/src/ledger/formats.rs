@@ -13,7 +13,7 @@ use skein_ledger::consumers::{ConsumerState, ProofLevel, PullState};
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_ledger::entry::{Request, TransferReason, Work};
 use skein_ledger::exports::{ExportStep, MilestoneKind};
-use skein_ledger::fold::{Folded, Folding, Proposal};
+use skein_ledger::fold::{Fold, Folded, Folding, Proposal};
 use skein_ledger::migration::WithdrawReason;
 use skein_ledger::migration::history::{ApprovalNeed, HistoryEvent, RequestOutcome, TaskName};
 use skein_ledger::outage::{BlockedJob, OutageChange, Resource};
@@ -70,7 +70,9 @@ fn traced() -> String {
         "SnapshotMeta" => SnapshotMeta<u64, BasicNode>,
         "LedgerIdentity" => Identity,
         "Proposal" => Proposal<Entry>,
+        "LargeProposal" => Proposal<Entry>,
         "Snapshot" => Folded<State>,
+        "SnapshotPart" => <State as Fold>::Part,
         "RaftAppend" => AppendEntriesRequest<Types<State>>,
         "RaftAppend answer" => AppendEntriesResponse<u64>,
         "RaftVote" => VoteRequest<u64>,

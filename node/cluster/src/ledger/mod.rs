@@ -30,12 +30,14 @@ use std::sync::Arc;
 
 use openraft::Raft;
 use skein_ledger::fold::Fold;
+use skein_model::pages::Granularity;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 
 use crate::env::Env;
 pub use answering::{encode as encode_answer, malformed};
 pub use blobs::HOLDERS;
-pub use blobs::{Blobs, MAX_BLOB_BYTES};
+pub use blobs::{Blobs, is_part};
 pub use boot::{BOOT_FILE, Boot};
 pub use error::LedgerError;
 pub use format::FormatInUse;
@@ -66,15 +68,22 @@ pub const KEPT_AFTER_SNAPSHOT: u64 = 256;
 pub struct LedgerConfig {
     /// Its name on the ledger disk.
     pub name: String,
-    /// Log entries between two snapshots.
+    /// The fewest log entries between two snapshots. A large state waits for more.
     pub snapshot_every: u64,
     /// Log entries that stay when a snapshot covers them.
     pub kept_after_snapshot: u64,
+    /// The sizes of the pieces of documents, proposals and snapshots.
+    pub granularity: Granularity,
 }
 
 impl Default for LedgerConfig {
     fn default() -> Self {
-        Self { name: LEDGER_NAME.to_owned(), snapshot_every: SNAPSHOT_EVERY, kept_after_snapshot: KEPT_AFTER_SNAPSHOT }
+        Self {
+            name: LEDGER_NAME.to_owned(),
+            snapshot_every: SNAPSHOT_EVERY,
+            kept_after_snapshot: KEPT_AFTER_SNAPSHOT,
+            granularity: Granularity::NORMAL,
+        }
     }
 }
 
@@ -91,6 +100,8 @@ struct Inner<F: Fold> {
     store: Store,
     blobs: Blobs,
     metrics: Arc<LedgerMetrics>,
+    /// Dropping it ends the task.
+    _snapshot_requests: JoinSet<()>,
 }
 
 impl<F: Fold> Ledger<F> {

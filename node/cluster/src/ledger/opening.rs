@@ -13,13 +13,14 @@ use serde::{Deserialize, Serialize};
 use skein_ledger::fold::Fold;
 use skein_model::ids::NodeId;
 use skein_wire::Kind;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use super::blobs::{HOLDERS, Holders};
 use super::proposals::funnel::LogAppender;
 use super::proposals::gate::DocumentGate;
 use super::proposals::proposer::{Proposer, Way};
-use super::raft::{LogStore, Machine, Network, Types, View};
+use super::raft::{LogStore, Machine, Network, Snapshots, Types, View};
 use super::store::{Store, Stored, Write};
 use super::{Blobs, Boot, FormatInUse, Inner, LedgerConfig, LedgerError, LedgerMetrics, Peers, Witness};
 use crate::env::Env;
@@ -73,13 +74,11 @@ async fn start<F: Fold>(
     format.raise(F::default().format());
     let log = LogStore::<F>::new(store.clone(), stored, format.clone())?;
     let mut boot = identify(env, &store, stored, log.is_pristine(), &format).await?;
-    let snapshot = store.snapshot().await?;
-    let view = {
-        let load = move || View::<F>::new(snapshot.as_ref(), witnesses, format);
-        Arc::new(env.blocking.call(load).await??)
-    };
-    let machine =
-        Machine { view: view.clone(), store: store.clone(), blocking: env.blocking.clone(), metrics: metrics.clone() };
+    let sizes = config.granularity;
+    let snapshots = Snapshots::new(store.clone(), env.blocking.clone(), sizes.tables_per_snapshot_part);
+    let snapshot = snapshots.restore::<F>().await?;
+    let view = Arc::new(env.blocking.call(move || View::new(snapshot, witnesses, format)).await?);
+    let machine = Machine::new(view.clone(), snapshots, env.blocking.clone(), metrics.clone());
     let replayed_to = log.last_index();
     let network = Network(peers.clone());
     let raft = Raft::new(boot.node.0, raft_config(config)?, network, log, machine).await;
@@ -107,12 +106,21 @@ async fn start<F: Fold>(
         let voter_sets = sets.map(|set| set.iter().copied().map(NodeId).collect()).collect();
         Holders { voters, voter_sets, helpers }
     };
-    let blobs = Blobs::new(store.clone(), env.blocking.clone(), (node, peers.clone()), Arc::new(holders));
+    let blobs = Blobs::new(
+        store.clone(),
+        env.blocking.clone(),
+        (node, peers.clone()),
+        Arc::new(holders),
+        sizes.document_piece_bytes,
+    );
     let funnel = Arc::new(LogAppender::start(raft.clone(), DocumentGate::new(blobs.clone(), raft.metrics())));
     let way =
         Way { node: boot.node.0, raft: raft.clone(), funnel: funnel.clone(), peers: peers.clone(), view: view.clone() };
+    let mut snapshot_requests = JoinSet::new();
+    snapshot_requests.spawn(view.clone().request_snapshots(raft.clone(), config.snapshot_every));
     Ok(Inner {
-        proposer: Proposer::start(boot.session(), env, way, metrics.clone()),
+        _snapshot_requests: snapshot_requests,
+        proposer: Proposer::start(boot.session(), env, way, metrics.clone(), sizes.proposal_piece_bytes),
         blobs,
         funnel,
         peers,
@@ -166,7 +174,9 @@ fn raft_config(config: &LedgerConfig) -> Result<Arc<Config>, LedgerError> {
         heartbeat_interval: millis(HEARTBEAT),
         election_timeout_min: millis(ELECTION_FROM),
         election_timeout_max: millis(ELECTION_TO),
-        snapshot_policy: SnapshotPolicy::LogsSinceLast(config.snapshot_every),
+        // openraft cannot weigh the size of the state, so `View::request_snapshots` decides.
+        snapshot_policy: SnapshotPolicy::Never,
+        snapshot_max_chunk_size: config.granularity.document_piece_bytes as u64,
         max_in_snapshot_log_to_keep: config.kept_after_snapshot,
         install_snapshot_timeout: millis(SNAPSHOT_PIECE_DEADLINE),
         max_payload_entries: ENTRIES_PER_APPEND,

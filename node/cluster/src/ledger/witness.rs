@@ -15,6 +15,11 @@ pub trait Witness<F: Fold>: Send + Sync {
     /// A proposal was applied; `state` has it, and nothing later.
     fn applied(&mut self, index: u64, proposal: &Proposal<F::Entry>, answer: &F::Answer, state: &F);
 
+    /// Whether it may see a very large proposal before the readers of the state do, so that they need not wait for it.
+    fn may_run_ahead(&self) -> bool {
+        false
+    }
+
     /// The state came as a whole: from a snapshot, of this node or of another.
     fn replaced(&mut self, index: u64, state: &F);
 }

@@ -3,10 +3,13 @@
 //! In: a migration as the ledger has it. Out: files. Documents go in as they were stored, byte for byte, so their SHA-256 is the
 //! name under which people approved them.
 
+use std::collections::BTreeSet;
+
 use skein_ledger::{Migration, Phase};
 use skein_model::evidence::TableEvidence;
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, BatchNo, StageNo};
+use skein_model::pages::{self, PageRef};
 use skein_model::plan::Plan;
 use skein_node_api::handlers::reports;
 use skein_node_api::report::report;
@@ -51,6 +54,7 @@ pub(super) async fn of(
     migration: &Migration,
     latest: u64,
     proofs: &mut Adding,
+    pages: &mut Pages,
 ) -> Result<Vec<File>, String> {
     let folder = folder(migration);
     let mut gathered =
@@ -96,7 +100,33 @@ pub(super) async fn of(
         Err(DocumentError::Bad(problem)) => gathered.miss("report.json", &problem.to_string()),
         Err(error) => return Err(error.to_string()),
     }
+    // The pages of a masked plan would show what it hides.
+    let is_document = |file: &&File| file.path.ends_with(".json") && !file.path.ends_with("/plan-masked.json");
+    gathered.files.iter().filter(is_document).for_each(|file| pages.add_those_of(&file.bytes));
     Ok(gathered.end())
+}
+
+/// The pages that the packed documents name. A plan's pages can be gigabytes, so they are read and packed one by one.
+#[derive(Default)]
+pub(super) struct Pages {
+    waiting: Vec<PageRef>,
+    seen: BTreeSet<PageRef>,
+}
+
+impl Pages {
+    fn add_those_of(&mut self, document: &[u8]) {
+        self.waiting.extend(pages::named_by(document).into_iter().filter(|page| self.seen.insert(*page)));
+    }
+
+    /// The next page as it is stored, or a note that it is missing.
+    pub(super) async fn next(&mut self, core: &Core) -> Result<Option<File>, String> {
+        let Some(hash) = self.waiting.pop().map(PageRef::hash) else { return Ok(None) };
+        let Some(bytes) = core.ledger.blobs().get(hash).await.map_err(|error| error.to_string())? else {
+            return Ok(Some(File::new(format!("pages/{hash}.missing.txt"), "no node has this page\n")));
+        };
+        self.add_those_of(&bytes);
+        Ok(Some(File::new(format!("pages/{hash}.json"), bytes)))
+    }
 }
 
 /// A migration's folder: its dataset's name as far as every system can write it, and the beginning of its id.
@@ -108,7 +138,7 @@ fn folder(migration: &Migration) -> String {
 }
 
 fn batches(migration: &Migration) -> impl Iterator<Item = (BatchId, Hash256)> {
-    let stages = (0_u32..).map(StageNo).zip(&migration.stages);
+    let stages = (0_u32..).map(StageNo).zip(migration.planned_stages());
     let all = stages.flat_map(|(stage, batches)| {
         (0_u32..).map(BatchNo).zip(batches).map(move |(batch, state)| (BatchId { stage, batch }, state))
     });

@@ -119,6 +119,7 @@ struct Work {
     migrations: VecDeque<Migration>,
     /// What the evidence of those that are packed says.
     proofs: Adding,
+    pages: files::Pages,
     summary: Option<Summary>,
     archive: Archive,
 }
@@ -129,8 +130,11 @@ impl Work {
         if let Some(document) = self.document.take() {
             return Ok(Some(files::opening(document)));
         }
+        if let Some(page) = self.pages.next(&self.core).await? {
+            return Ok(Some(vec![page]));
+        }
         if let Some(migration) = self.migrations.pop_front() {
-            return files::of(&self.core, &migration, self.latest, &mut self.proofs).await.map(Some);
+            return files::of(&self.core, &migration, self.latest, &mut self.proofs, &mut self.pages).await.map(Some);
         }
         let Some(mut summary) = self.summary.take() else { return Ok(None) };
         let proofs = std::mem::take(&mut self.proofs);
@@ -145,7 +149,7 @@ fn answer(core: &Arc<Core>, contents: Contents) -> Response {
         [(CONTENT_TYPE, ARCHIVE.to_owned()), (CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.tar.gz\""))];
     let archive = Archive::new(name, latest / 1000);
     let (core, document, proofs) = (core.clone(), Some(document), Adding::default());
-    let work = Work { core, latest, document, migrations, proofs, summary, archive };
+    let work = Work { core, latest, document, migrations, proofs, pages: files::Pages::default(), summary, archive };
     let chunks = stream::try_unfold(Some(work), |work| async move {
         let Some(work) = work else { return Ok(None) };
         // Whoever downloads it sees that it broke off; the log says why.

@@ -75,7 +75,7 @@ pub(super) fn visitor(api: &Api, headers: &HeaderMap) -> Option<Visitor> {
     let seen = api.core.ledger.read_at(|index, _| index);
     let now = api.core.env.clock.wall_millis();
     let caller = caller(api, headers)?;
-    // Counting the inbox visits every table. Live updates are frequent and discard the navigation, so they skip it.
+    // Counting the inbox visits every table that waits. Live updates are frequent and discard the navigation, so they skip it.
     let waiting = if headers.contains_key("hx-request") { Waiting::default() } else { count_waiting(api, &caller) };
     Some(Visitor { caller, csrf: csrf(secret), seen, now, waiting })
 }

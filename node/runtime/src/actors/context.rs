@@ -1,15 +1,19 @@
 //! What a piece of work needs to know of its migration: a small copy, taken when it begins.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 
+use skein_decisions::checking::CheckPlan;
 use skein_decisions::machine::{self, Precondition};
+use skein_decisions::packing::MergedFiles;
 use skein_ledger::entry::Fence;
+use skein_ledger::migration::checking::Checking;
 use skein_ledger::migration::{Intent, RunKind, Tombstone};
 use skein_ledger::{Migration, State};
-use skein_model::data_plane::StagedFile;
+use skein_model::data_plane::{HashFile, StagedFile};
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, ConnectionName, MigrationId, StageNo, TableName};
-use skein_model::plan::Plan;
+use skein_model::plan::{Plan, Reads};
 use tokio::sync::OnceCell;
 
 use super::job::Job;
@@ -18,8 +22,42 @@ use super::job::Job;
 pub(super) type PlanCell = Arc<OnceCell<Arc<Plan>>>;
 /// Set once the catalog has created a run's tables. Its batches share it, so only one of them asks.
 pub(super) type ReservedCell = Arc<OnceCell<()>>;
-/// What a stage wrote, read once for all batches of the next.
-pub(super) type PriorCell = Arc<OnceCell<Arc<Vec<StagedFile>>>>;
+/// Shared by the batches of one stage.
+pub(super) type PriorCell = Arc<PriorCache>;
+type FilesCell = Arc<OnceCell<Arc<Vec<StagedFile>>>>;
+
+/// The results of earlier stages that several batches need.
+#[derive(Debug, Default)]
+pub(super) struct PriorCache {
+    /// Batches that read the same results follow each other, so only the latest are kept.
+    files: Mutex<(Vec<Hash256>, FilesCell)>,
+    /// By the stage and the first batch that wrote them.
+    merged: Mutex<BTreeMap<(u32, u32), MergedCell>>,
+}
+
+type MergedCell = Arc<OnceCell<MergedFiles>>;
+
+impl PriorCache {
+    pub(super) fn files(&self, results: &[Hash256]) -> FilesCell {
+        let mut latest = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+        if latest.0 != results {
+            *latest = (results.to_vec(), FilesCell::default());
+        }
+        latest.1.clone()
+    }
+
+    pub(super) fn merged_files(&self, reads: Reads) -> MergedCell {
+        let mut merged = self.merged.lock().unwrap_or_else(PoisonError::into_inner);
+        merged.entry((reads.stage, reads.first)).or_default().clone()
+    }
+}
+
+/// The documents that all check batches of one validation share.
+#[derive(Default)]
+pub(super) struct CheckCells {
+    pub(super) plan: OnceCell<Box<CheckPlan>>,
+    pub(super) hashes: OnceCell<Vec<HashFile>>,
+}
 
 /// A small copy of a migration.
 #[derive(Debug, Clone)]
@@ -52,6 +90,8 @@ pub(super) struct JobContext {
     pub(super) is_plain: bool,
     /// Whether a changed source gets a new plan instead of a pause.
     pub(super) tolerates_change: bool,
+    /// Present if its validation has batches. Any batch that is not done is then one of those.
+    pub(super) checking: Option<Checking>,
     pub(super) intent: Option<Intent>,
     pub(super) tombstone: Option<Tombstone>,
     /// What must stay true; for a batch it is known once its start is recorded.
@@ -62,7 +102,7 @@ impl JobContext {
     /// The brief for `job`; `None` when it is not what comes next.
     pub(super) fn of(state: &State, migration: &Migration, job: Job, now: u64) -> Option<Self> {
         let step = machine::next(migration, now);
-        if !job.fits(&step) {
+        if !job.is_next(migration, now) {
             return None;
         }
         let failures = match job {
@@ -95,6 +135,7 @@ impl JobContext {
                     .earlier
                     .as_ref()
                     .is_none_or(|run| run.fruitless < skein_decisions::lifecycle::MAX_FRUITLESS_RUNS),
+            checking: migration.checking.as_deref().cloned(),
             intent: migration.intent.as_deref().cloned(),
             tombstone: migration.tombstone.as_deref().cloned(),
             precondition: Precondition::work(migration, &step),

@@ -1,7 +1,8 @@
 //! A piece of work as actors speak of it: a step of one migration, or one of its batches.
 
-use skein_decisions::machine::Step;
+use skein_decisions::machine::{self, FreeBatches, Step};
 use skein_decisions::schedule::Running;
+use skein_ledger::Migration;
 use skein_model::ids::{BatchId, MigrationId, NodeId};
 use skein_model::problem::Problem;
 use skein_node_cluster::ledger::LedgerError;
@@ -50,15 +51,15 @@ impl Job {
             Step::Withdraw => Self::Withdraw,
             Step::ReleaseTombstone => Self::ReleaseTombstone,
             Step::Collect => Self::Collect,
-            Step::Wait | Step::WaitUntil(_) | Step::StartPreparation | Step::Batches(_) => return None,
+            Step::Wait | Step::WaitUntil(_) | Step::StartPreparation | Step::Batches => return None,
         })
     }
 
-    /// Whether this is what `step` asks for.
-    pub(super) fn fits(self, step: &Step) -> bool {
-        match (self, step) {
-            (Self::Batch(batch), Step::Batches(free)) => free.contains(&batch),
-            _ => Self::of(step) == Some(self),
+    /// Whether this is what the migration's next step asks for.
+    pub(super) fn is_next(self, migration: &Migration, now: u64) -> bool {
+        match self {
+            Self::Batch(batch) => FreeBatches::of(migration, now).is_some_and(|free| free.contains(batch)),
+            _ => Self::of(&machine::next(migration, now)) == Some(self),
         }
     }
 

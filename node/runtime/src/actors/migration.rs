@@ -17,7 +17,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, MigrationId, NodeId, Run, StageNo};
 use skein_model::problem::{Code, Problem};
 
-use super::context::{JobContext, PlanCell, PriorCell, ReservedCell};
+use super::context::{CheckCells, JobContext, PlanCell, PriorCell, ReservedCell};
 use super::job::{End, Job, JobError};
 use super::supervisor::SupervisorMessage;
 use super::work::Worker;
@@ -46,6 +46,7 @@ pub(super) struct MigrationState {
     plan: Option<(Hash256, PlanCell)>,
     prior: Option<((Run, StageNo), PriorCell)>,
     reserved: Option<(Run, ReservedCell)>,
+    checks: (Option<Hash256>, Arc<CheckCells>),
     jobs: BTreeMap<Job, Open>,
     /// Number of the last task: tells a late end from that of the present task.
     tasks: u64,
@@ -77,6 +78,7 @@ impl Actor for MigrationActor {
             plan: None,
             prior: None,
             reserved: None,
+            checks: Default::default(),
             jobs: BTreeMap::new(),
             tasks: 0,
         })
@@ -188,7 +190,22 @@ impl MigrationState {
             Some((run, cell)) if *run == context.fence.run => cell.clone(),
             _ => self.reserved.insert((context.fence.run, ReservedCell::default())).1.clone(),
         };
-        Worker { core: self.core.clone(), context, attempt, runner, plan, prior, reserved, closing: Arc::default() }
+        let document = context.checking.as_ref().map(|checking| checking.document);
+        if self.checks.0 != document {
+            self.checks = (document, Arc::default());
+        }
+        let checks = self.checks.1.clone();
+        Worker {
+            core: self.core.clone(),
+            context,
+            attempt,
+            runner,
+            plan,
+            prior,
+            reserved,
+            checks,
+            closing: Arc::default(),
+        }
     }
 
     async fn over(&mut self, job: Job, number: u64, outcome: Result<End, JobError>) -> Result<(), ActorProcessingErr> {

@@ -33,7 +33,7 @@ impl PolicyTables {
     pub fn of(core: &Arc<Core>, policy: &AppliedPolicy) -> Self {
         let subjects = policy.migrations(|_| true).into_iter().map(|(dataset, target, merged)| {
             let id = MigrationId::derive(&policy.name, Generation::default(), dataset);
-            (dataset.clone(), Subject { id, dataset: dataset.clone(), merged, target: target.clone() })
+            (dataset.clone(), Subject { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None })
         });
         Self { core: core.clone(), subjects: subjects.collect() }
     }

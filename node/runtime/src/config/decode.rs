@@ -196,6 +196,7 @@ fn decode(
             .map_or(if node.slots.is_some() { 0 } else { SMALL_TABLES_PER_SLOT * slots }, usize::from),
         outage_patience_millis: None,
         packs_files: true,
+        granularity: skein_model::pages::Granularity::NORMAL,
         poll_cache_bytes: super::POLL_CACHE_BYTES,
         batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),

@@ -31,6 +31,7 @@ use skein_ledger::access::tables::ConnectionRules;
 use skein_model::connection::Connections;
 use skein_model::hash::Hash256;
 use skein_model::ids::ConnectionName;
+use skein_model::pages::Granularity;
 use skein_node_cluster::ledger::LedgerConfig;
 use skein_wire::Format;
 
@@ -88,6 +89,8 @@ pub struct Config {
     pub batch_memory_bytes: u64,
     /// Whether the data plane can run a stage that packs files. Only test doubles cannot.
     pub packs_files: bool,
+    /// The sizes of pages and batches. Only tests change them; no file says it.
+    pub granularity: Granularity,
     /// Memory for the partitions of followed tables between their polls.
     pub poll_cache_bytes: usize,
     /// How long a tombstone stands.
@@ -190,6 +193,7 @@ impl Config {
             outage_patience_millis: None,
             batch_memory_bytes: DEFAULT_BATCH_MEMORY_BYTES,
             packs_files: false,
+            granularity: Granularity::TINY,
             poll_cache_bytes: POLL_CACHE_BYTES,
             tombstone_millis: TOMBSTONE_MILLIS,
             connections: Connections::new(),

@@ -67,6 +67,7 @@ fn what_is_not_written_has_its_default() {
             small_tables: 40,
             outage_patience_millis: None,
             packs_files: true,
+            granularity: skein_model::pages::Granularity::NORMAL,
             poll_cache_bytes: 32 << 20,
             ..Config::for_tests()
         }

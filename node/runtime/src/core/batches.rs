@@ -7,23 +7,36 @@ use skein_decisions::lifecycle::SourceTables;
 use skein_ledger::Migration;
 use skein_ledger::entry::Fence;
 use skein_model::connection::Connection;
-use skein_model::data_plane::{BatchRequest, BatchResult, Failure, SparkRequest, StagingScope};
+use skein_model::data_plane::{BatchRequest, BatchResult, CheckResult, CheckTask, Failure, SparkRequest, StagingScope};
 use skein_model::defects::{self, Defect};
 use skein_planner::spark;
 use tokio::time::sleep;
 
-use super::Core;
+use super::{Core, DocumentError};
 use crate::task::Task;
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
 
 impl Core {
     /// Runs a batch of this node or of another.
-    pub(crate) async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
+    pub(crate) async fn run_batch(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
+        request.plan = self.plan_for_batch(request.plan, request.batch).await.map_err(|error| match error {
+            DocumentError::Bad(problem) => Failure::transient(problem),
+            DocumentError::Ledger(error) => Failure::transient(error.problem()),
+        })?;
         let lake = request.plan.target.connection.clone();
         self.require_lake(&lake).await?;
         let result = self.run_steps(request).await;
         // A verification would report the files of a lake that has just gone as missing.
+        self.require_lake(&lake).await?;
+        result
+    }
+
+    /// Runs a check batch of this node or of another.
+    pub(crate) async fn run_check(&self, request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
+        let lake = request.plan.target.connection.clone();
+        self.require_lake(&lake).await?;
+        let result = self.act(|plane| plane.run_check(request, task)).await;
         self.require_lake(&lake).await?;
         result
     }

@@ -8,6 +8,9 @@ pub(crate) mod drifts;
 pub mod inventory_cache;
 pub mod membership;
 pub(crate) mod outages;
+mod outline_cache;
+mod pages;
+mod plans;
 mod poll_times;
 mod readiness_cache;
 pub(crate) mod supervisor;
@@ -30,7 +33,6 @@ use skein_model::connection::Connection;
 use skein_model::data_plane::{DataPlane, Failure};
 use skein_model::hash::{Hash256, canonical_json};
 use skein_model::ids::{NodeId, PolicyName};
-use skein_model::plan::{Plan, Planned};
 use skein_model::problem::{Code, Problem};
 use skein_model::secret::Secrets;
 use skein_node_cluster::env::Env;
@@ -76,10 +78,10 @@ pub struct Core {
     pub fleet: Fleet,
     /// The last polls of followed tables.
     pub poll_times: poll_times::PollTimes,
-    /// The last plan of very many files that was made here, until its run begins.
-    large_plan: Mutex<Option<(Hash256, Box<Plan>)>>,
+    published_targets: surroundings::PublishedTargets,
     /// How tables compare with their policies.
     pub(crate) drifts: drifts::DriftCache,
+    pub(crate) outlines: outline_cache::OutlineCache,
     pub(crate) readiness: readiness_cache::ReadinessCache,
     pub(crate) inventory: inventory_cache::InventoryCache,
     /// Work that takes no slot at the moment.
@@ -173,8 +175,9 @@ impl Core {
             fleet,
             waiting: Waiting::default(),
             poll_times: Default::default(),
-            large_plan: Mutex::default(),
+            published_targets: Default::default(),
             drifts: Default::default(),
+            outlines: Default::default(),
             readiness: Default::default(),
             inventory: Default::default(),
             identity,
@@ -342,13 +345,15 @@ impl Core {
     ) -> Result<(Hash256, T), DocumentError> {
         let work = move || canonical_json(&document).map(|json| (json, document));
         let (json, document) = self.compute(work).await?.map_err(|error| bad("a document", &error))?;
+        let has_pages = !skein_model::pages::named_by(json.as_bytes()).is_empty();
         match self.ledger.blobs().put(json.into_bytes()).await {
+            Ok(hash) if has_pages => self.ensure_pages(hash).await.map(|()| (hash, document)),
             Ok(hash) => Ok((hash, document)),
             Err(LedgerError::BlobTooLarge { bytes, limit }) => Err(DocumentError::Bad(Problem::new(
                 Code::LayoutUnsupported,
                 "a document of the migration",
                 format!("it would have {bytes} bytes, and at most {limit} can be kept; a plan names every file"),
-                "Merge small files, or migrate the table in parts",
+                "Upgrade the nodes of earlier versions, which `skein fleet show` names; or merge small files, or migrate the table in parts",
             ))),
             Err(error @ LedgerError::NotStorable { .. }) => Err(DocumentError::Bad(error.problem())),
             Err(error) => Err(error.into()),
@@ -361,40 +366,6 @@ impl Core {
         T: DeserializeOwned + Send + 'static,
     {
         self.parsed(what, hash, move |bytes| serde_json::from_slice(bytes).map_err(|error| bad(what, &error))).await
-    }
-
-    /// Reads a plan to work by it. Unlike [`Self::document`], it refuses what this build does not know.
-    pub(crate) async fn executable_plan(&self, hash: Hash256) -> Result<Plan, DocumentError> {
-        let kept = self.large_plan.lock().unwrap_or_else(PoisonError::into_inner).take_if(|(own, _)| *own == hash);
-        match kept {
-            Some((_, plan)) => Ok(*plan),
-            None => {
-                self.parsed("the plan", hash, |bytes| skein_planner::format::read(bytes).map_err(DocumentError::Bad))
-                    .await
-            }
-        }
-    }
-
-    /// Keeps a large plan for its run. The allocator would hold on to its memory anyway, and parse it again into more.
-    pub(crate) fn keep_if_large(&self, hash: Hash256, plan: Box<Plan>) {
-        const LARGE_PLAN_FILES: usize = 50_000;
-        if plan.source.files.len() >= LARGE_PLAN_FILES {
-            *self.large_plan.lock().unwrap_or_else(PoisonError::into_inner) = Some((hash, plan));
-        }
-    }
-
-    /// Refuses a plan that some node of the fleet would not understand, or whose commit the guard would refuse for its locations.
-    pub(crate) fn admit_plan(&self, mut planned: Planned) -> Planned {
-        if let Planned::Ready(plan) = &planned {
-            let surroundings = self.surroundings(plan);
-            planned = skein_decisions::guard::admit(planned, &surroundings);
-        }
-        match &mut planned {
-            Planned::Ready(plan) if self.may_pack() => skein_planner::layout::arrange(plan),
-            Planned::Ready(_) => {}
-            Planned::Refused(refusal) => refusal.problems.iter_mut().for_each(Problem::shorten),
-        }
-        skein_planner::format::admit(planned, self.ledger.read(skein_ledger::fold::Fold::format))
     }
 
     /// Whether every node of the fleet can run a stage that packs files.
@@ -422,19 +393,23 @@ impl Core {
         problem
     }
 
+    async fn stored_bytes(&self, what: &str, hash: Hash256) -> Result<Vec<u8>, DocumentError> {
+        match self.ledger.blobs().get(hash).await {
+            Ok(Some(bytes)) => Ok(bytes),
+            Ok(None) | Err(LedgerError::BlobDamaged { .. }) => {
+                Err(DocumentError::Bad(self.missing_document(what, hash)))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
     async fn parsed<T: Send + 'static>(
         &self,
         what: &'static str,
         hash: Hash256,
         parse: impl FnOnce(&[u8]) -> Result<T, DocumentError> + Send + 'static,
     ) -> Result<T, DocumentError> {
-        let bytes = match self.ledger.blobs().get(hash).await {
-            Ok(Some(bytes)) => bytes,
-            Ok(None) | Err(LedgerError::BlobDamaged { .. }) => {
-                return Err(DocumentError::Bad(self.missing_document(what, hash)));
-            }
-            Err(error) => return Err(error.into()),
-        };
+        let bytes = self.stored_bytes(what, hash).await?;
         if bytes.len() <= PARSED_IN_PLACE_BYTES {
             return parse(&bytes);
         }
@@ -485,7 +460,7 @@ impl Core {
     }
 }
 
-fn bad(what: &str, why: &dyn std::fmt::Display) -> DocumentError {
+pub(crate) fn bad(what: &str, why: &dyn std::fmt::Display) -> DocumentError {
     DocumentError::Bad(Problem::new(
         Code::Internal,
         what,

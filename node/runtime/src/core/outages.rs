@@ -1,7 +1,5 @@
 //! Gathers the facts that tell an outage from a fault of the table. `skein_decisions::machine::outage` judges them.
 
-use std::collections::BTreeSet;
-
 use skein_decisions::machine::outage;
 use skein_ledger::Entry;
 use skein_ledger::entry::Fence;
@@ -141,10 +139,8 @@ impl Core {
 
 /// The folder of a plan's source, and those of its files that are stored elsewhere.
 fn source_folders(plan: &Plan) -> Vec<String> {
-    let paths = plan.source.files.iter().map(|file| file.path.as_str());
-    let elsewhere = paths.filter(|path| path.starts_with('/') || is_object(path));
-    let folders: BTreeSet<&str> = elsewhere.filter_map(|path| Some(path.rsplit_once('/')?.0)).collect();
-    folders.into_iter().chain([plan.source.location.as_str()]).map(str::to_owned).collect()
+    let elsewhere = plan.source.files.folders_with(|file| file.path.starts_with('/') || is_object(&file.path));
+    elsewhere.into_iter().chain([plan.source.location.clone()]).collect()
 }
 
 /// Logs that a migration waits.

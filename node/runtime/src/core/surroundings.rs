@@ -1,7 +1,9 @@
 //! Gathers the facts about locations that the guard needs beside a plan.
 
-use skein_decisions::guard::{OtherTarget, Surroundings};
-use skein_ledger::State;
+use std::sync::{Mutex, PoisonError};
+
+use skein_decisions::guard::{OtherTarget, Surroundings, TargetLookup};
+use skein_ledger::{ChangeCursor, Migration, State};
 use skein_model::connection::{Connection, HdfsPlace};
 use skein_model::ids::ConnectionName;
 use skein_model::plan::Plan;
@@ -31,7 +33,7 @@ impl Core {
             }
         }
         if is_first && plan.sources().iter().any(|source| matches!(source.format, SourceFormat::Iceberg(_))) {
-            surroundings.other_targets = self.ledger.read(|state| other_targets(state, plan));
+            surroundings.other_targets = self.ledger.read(|state| self.published_targets.others(state, plan));
         }
         surroundings
     }
@@ -48,16 +50,33 @@ impl Core {
     }
 }
 
-fn other_targets(state: &State, plan: &Plan) -> Vec<OtherTarget> {
-    let ids = state.policies().get(&plan.policy).into_iter().flat_map(|record| &record.migrations);
-    let others = ids.filter(|id| **id != plan.migration).filter_map(|id| state.migration(*id));
-    let targets = others.filter(|other| other.is_published()).filter_map(|other| {
-        let intent = other.first_publication().map(|first| &first.intent).or(other.intent.as_deref())?;
-        Some(OtherTarget {
-            name: other.target.clone(),
-            uuid: intent.table.uuid,
-            metadata_location: intent.table.metadata_location.clone(),
-        })
-    });
-    targets.collect()
+/// The published tables. They are indexed only once a plan has an Iceberg source.
+#[derive(Debug, Default)]
+pub(super) struct PublishedTargets(Mutex<(TargetLookup, ChangeCursor)>);
+
+impl PublishedTargets {
+    /// The tables of the policy's other migrations that a source of the plan may be.
+    fn others(&self, state: &State, plan: &Plan) -> Vec<OtherTarget> {
+        let (lookup, cursor) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        for migration in state.migrations().changed_since(cursor) {
+            if let Some(target) = published_target(migration) {
+                lookup.insert(migration.id, &target);
+            }
+        }
+        let candidates = lookup.candidates(plan).into_iter().filter_map(|id| state.migration(id));
+        let others = candidates.filter(|other| other.policy == plan.policy && other.id != plan.migration);
+        others.filter_map(published_target).collect()
+    }
+}
+
+fn published_target(migration: &Migration) -> Option<OtherTarget> {
+    if !migration.is_published() {
+        return None;
+    }
+    let intent = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref())?;
+    Some(OtherTarget {
+        name: migration.target.clone(),
+        uuid: intent.table.uuid,
+        metadata_location: intent.table.metadata_location.clone(),
+    })
 }

@@ -47,6 +47,8 @@ impl Core {
             .map_err(Failure::permanent)?;
         let mut reading = request.reading.clone();
         reading.known = None;
+        reading.scan = None;
+        reading.sampled_files = None;
         let mut inspection = self.act(|plane| plane.inspect(request)).await?;
         let unread = |name: &str| NoteKind::Omission(Omission::of_column(OmissionKind::UnreadColumn, name));
         reading.dropped.retain(|name| inspection.notes.has(&unread(name)));

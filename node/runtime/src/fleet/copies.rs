@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use skein_ledger::State;
 use skein_ledger::fold::Fold;
+use skein_ledger::{ChangeCursor, State};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
-use skein_model::ids::NodeId;
+use skein_model::ids::{MigrationId, NodeId};
 use skein_model::problem::Code;
 use skein_node_cluster::ledger::{HOLDERS, LedgerError};
 use skein_wire::Format;
@@ -41,7 +41,10 @@ pub(super) async fn keep(core: Arc<Core>) {
 async fn scrub(core: &Core) {
     sleep(FIRST_SCRUB).await;
     loop {
-        for hash in BTreeSet::from_iter(core.ledger.read(State::documents)) {
+        let documents = core.ledger.blobs().with_parts(core.ledger.read(State::documents)).await;
+        let documents =
+            documents.inspect_err(|error| tracing::error!(%error, "this node's documents cannot be listed"));
+        for hash in BTreeSet::from_iter(documents.unwrap_or_default()) {
             if let Err(error) = core.ledger.blobs().get_here(hash).await {
                 tracing::error!(%hash, %error, "this node's copy of a document cannot be read");
             }
@@ -68,8 +71,10 @@ async fn keep_complete(core: &Core) {
             }
         }
         if damaged.has_changed().is_ok_and(|has_changed| has_changed) {
-            let damaged = damaged.borrow_and_update();
-            holdings.here.retain(|hash| !damaged.contains(hash));
+            damaged.mark_unchanged();
+            // The damaged blob may be a page of any document.
+            holdings.here.clear();
+            holdings.cursor = ChangeCursor::default();
             seen = None;
         }
         let raft = core.ledger.raft_view();
@@ -103,16 +108,22 @@ fn has_earlier_leader(core: &Core) -> bool {
 /// The result of the last check.
 #[derive(Default)]
 struct Holdings {
-    /// The documents of the state that are on this node, so that they are not looked up again.
+    /// The documents of the last check that are on this node, so that those of a busy table are not looked up again.
     here: BTreeSet<Hash256>,
     /// The number of documents that no reachable node has.
     absent: usize,
+    /// The migrations to check: those that have changed since they were last found complete.
+    unchecked: BTreeSet<MigrationId>,
+    cursor: ChangeCursor,
 }
 
 impl Holdings {
     /// Fetches the state's documents that this node lacks. The leader also records which ones are missing.
     async fn complete(&mut self, core: &Core) -> Result<(), LedgerError> {
-        let named = core.ledger.read(State::documents);
+        let named = core.ledger.read(|state| {
+            self.unchecked.extend(state.migrations().changed_since(&mut self.cursor).iter().map(|one| one.id));
+            state.documents_with(self.unchecked.iter().filter_map(|id| state.migration(*id)))
+        });
         let unknown = named.iter().filter(|hash| !self.here.contains(hash)).copied().collect();
         let gathered = core.ledger.blobs().gather(unknown).await?;
         if gathered.fetched > 0 {
@@ -125,6 +136,10 @@ impl Holdings {
         }
         self.absent = count;
         self.here = named.into_iter().filter(|hash| !gathered.absent.contains(hash)).collect();
+        core.ledger.read(|state| {
+            let is_absent = |hash| gathered.absent.contains(&hash);
+            self.unchecked.retain(|id| state.migration(*id).is_some_and(|one| one.documents().any(is_absent)));
+        });
         let may_record = core.ledger.is_leader() && core.ledger.read(Fold::format) >= Format::MISSING_DOCUMENTS;
         if may_record && let Some(entry) = core.ledger.read(|state| state.document_check(&gathered.absent)) {
             core.record(entry).await?;

@@ -71,8 +71,8 @@ pub async fn finish_borrowed(core: &Core) {
     let runs_one = |state: &State| {
         let of_others = state.due(Phase::Execution).filter(|migration| migration.owner != core.node);
         of_others
-            .flat_map(|migration| migration.stages.iter().flatten())
-            .any(|batch| batch.running.and(batch.runner) == Some(core.node))
+            .flat_map(|migration| migration.batches_where(|counts| counts.running > 0))
+            .any(|(_, batch)| batch.runner == Some(core.node))
     };
     while core.may_act() && core.ledger.read(runs_one) {
         sleep(LOOK).await;
@@ -98,11 +98,12 @@ fn takers(core: &Core, state: &State) -> Vec<SeatLoad> {
 /// What `owner` has and does not work on.
 fn leftover(state: &State, owner: NodeId, idle: bool) -> Vec<(MigrationId, u64)> {
     // What has come to its end is nobody's work; a goodbye gives it to others as it is.
-    let mine = state
-        .migrations()
-        .values()
-        .filter(|migration| migration.owner == owner && (!migration.step().is_end() || state.follows(migration)));
-    let free = mine.filter(|migration| migration.running() == 0 && (idle || rests(migration)));
+    let active = Phase::ALL.into_iter().filter(|phase| phase.is_active()).flat_map(|phase| state.due_of(owner, phase));
+    let stopped = [Phase::Approval, Phase::Paused].into_iter().filter(|phase| state.count_owned(owner, *phase) > 0);
+    let stopped = stopped.flat_map(|phase| state.in_phase(phase)).filter(|migration| migration.owner == owner);
+    let mine: BTreeMap<MigrationId, &Migration> =
+        active.chain(stopped).chain(state.followed_by(owner)).map(|migration| (migration.id, migration)).collect();
+    let free = mine.into_values().filter(|migration| migration.running() == 0 && (idle || rests(migration)));
     free.map(|migration| (migration.id, migration.plan.as_ref().map_or(1, |plan| plan.seconds))).collect()
 }
 

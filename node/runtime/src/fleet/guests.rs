@@ -99,7 +99,7 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
     let answer = match run(core, call).instrument(span.clone()).await {
         Ok(result) => {
             span.record("end", "done");
-            BatchAnswer::Done(json(&result)?)
+            BatchAnswer::Done(result)
         }
         // The owner may reach the catalog, or hold the keys of the table's folder, where this node does not. An owner of
         // another release can execute its own plan.
@@ -123,7 +123,8 @@ fn json<T: Serialize>(document: &T) -> Result<Vec<u8>, Problem> {
         .map_err(|error| Problem::new(Code::Internal, "the result of a batch", error.to_string(), "report this bug"))
 }
 
-async fn run(core: &Core, call: BatchCall) -> Result<BatchResult, Failure> {
+/// Returns the result as JSON.
+async fn run(core: &Core, call: BatchCall) -> Result<Vec<u8>, Failure> {
     let plan = plan(core, &call).await?;
     if let Some(problem) = plan.outdated() {
         return Err(Failure::transient(problem));
@@ -143,7 +144,11 @@ async fn run(core: &Core, call: BatchCall) -> Result<BatchResult, Failure> {
         prior: Arc::new(prior),
         memory_bytes: call.memory_bytes.min(core.config.batch_memory_bytes),
     };
-    core.run_batch(request).await
+    let Some(order) = &call.check else { return json(&core.run_batch(request).await?).map_err(Failure::permanent) };
+    let (rules, task) = serde_json::from_slice(order).map_err(|error| {
+        Failure::transient(Problem::new(Code::PlanChanged, "a check batch", error.to_string(), "run it on its owner"))
+    })?;
+    json(&core.run_check(BatchRequest { plan: Arc::new(rules), ..request }, task).await?).map_err(Failure::permanent)
 }
 
 async fn plan(core: &Core, call: &BatchCall) -> Result<Arc<Plan>, Failure> {
@@ -152,7 +157,8 @@ async fn plan(core: &Core, call: &BatchCall) -> Result<Arc<Plan>, Failure> {
         return Ok(plan.clone());
     }
     fetch(core, call.plan, call.owner).await;
-    let plan = Arc::new(core.executable_plan(call.plan).await.map_err(unread)?);
+    let root = core.executable_root(call.plan).await.map_err(unread)?;
+    let plan = Arc::new(if root.has_excerpts() { root } else { core.whole_plan(root).await.map_err(unread)? });
     let mut plans = plans();
     if plans.len() >= PLANS_KEPT {
         plans.pop_first();

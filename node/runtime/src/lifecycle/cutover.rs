@@ -17,6 +17,8 @@ use crate::core::Core;
 
 /// Writers wait for each step, so the leader decides often.
 const TICK: Duration = Duration::from_millis(100);
+/// A decision reads every table of its cut-over, so the pause grows by one tick for this many tables.
+const TABLES_PER_TICK: usize = 2_000;
 /// The pause after a command has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// A command that takes longer is killed, and run again.
@@ -30,7 +32,7 @@ pub(super) async fn drive(core: Arc<Core>) {
         if running.is_empty() {
             super::until(&core, |state| state.cutovers().values().any(|cutover| !cutover.step.is_end())).await;
         }
-        let mut tick = std::pin::pin!(sleep(TICK));
+        let mut tick = std::pin::pin!(sleep(core.ledger.read(pause)));
         loop {
             tokio::select! {
                 biased;
@@ -65,6 +67,12 @@ pub(super) async fn drive(core: Arc<Core>) {
             running.push(carry_out(&core, cutover, next));
         }
     }
+}
+
+fn pause(state: &skein_ledger::State) -> Duration {
+    let open = state.cutovers().values().filter(|cutover| !cutover.step.is_end());
+    let tables: usize = open.map(|cutover| cutover.tables.len()).sum();
+    TICK * u32::try_from(1 + tables / TABLES_PER_TICK).unwrap_or(u32::MAX)
 }
 
 async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {

@@ -32,16 +32,20 @@ pub(crate) async fn rules_in_force(
 /// The same for a caller that has the result of [`index_after_rounds`].
 pub async fn rules_of(core: &Core, first: Plan, index: Option<TableIndex>) -> Result<RulesInForce, DocumentError> {
     match index {
-        Some(index) => core.compute(move || RulesInForce::of(first, Some(index))).await,
+        Some(index) => {
+            // The script of a plan for Spark names the partitions of its ranges.
+            let first = if index.rules.strategy.spark.is_some() { core.whole_plan(first).await? } else { first };
+            core.compute(move || RulesInForce::of(first, Some(index))).await
+        }
         None => Ok(RulesInForce::of(first, None)),
     }
 }
 
-/// A table's index, if the table has had rounds.
+/// A table's index, if the table has had rounds. Its groups may not be loaded.
 pub async fn index_after_rounds(core: &Core, migration: &Migration) -> Result<Option<TableIndex>, DocumentError> {
     let had_rounds = migration.following.as_ref().is_some_and(|following| following.rounds > 0);
     match Published::of(migration) {
-        Some(published) if had_rounds => published.index(core).await.map(Some),
+        Some(published) if had_rounds => published.index_root(core).await.map(Some),
         _ => Ok(None),
     }
 }

@@ -48,7 +48,7 @@ async fn plan_knowing(
 ) -> Result<FirstPlan, FollowError> {
     if policy.spec.strategy == Strategy::Compare {
         let planned = Box::pin(comparison(core, policy, subject, generation)).await?;
-        return Ok(FirstPlan::Made(core.admit_plan(planned), None, 0));
+        return Ok(FirstPlan::Made(core.admit_plan(planned).await?, None, 0));
     }
     let (team, id, target) = (policy.metadata.owner.clone(), subject.id, subject.target.clone());
     let listed = match policy.spec.follow {
@@ -66,7 +66,7 @@ async fn plan_knowing(
         },
     };
     let Some(Ok((follow, (sources, listing)))) = listed else {
-        let mut inspection = subject.inspect(core, &policy, false).await?;
+        let inspection = subject.inspect(core, &policy, false).await?;
         let found = inspection.opaque_tables();
         if listed.is_some() && found.len() > opaque.len() {
             return Box::pin(plan_knowing(core, policy, (subject, generation), since, &found)).await;
@@ -74,7 +74,7 @@ async fn plan_knowing(
         let of = policy.clone();
         let deletes = deletes_of(&inspection);
         let plan = move || {
-            let planned = skein_planner::plan_taking_files(&of, id, generation, &target, &mut inspection);
+            let planned = skein_planner::plan(&of, id, generation, &target, &inspection);
             let adoptable = if let Planned::Ready(plan) = &planned {
                 skein_planner::adoption::saving(plan, &inspection)
             } else {
@@ -86,7 +86,7 @@ async fn plan_knowing(
         // An inspection names every problem of a table that cannot be listed. If it finds none, a writer was in the way.
         return match (planned, listed) {
             (Planned::Ready(_), Some(Err(failure))) => Err(Failure::transient(failure.problem).into()),
-            (planned, _) => Ok(match tried(core, policy, core.admit_plan(planned), deletes).await? {
+            (planned, _) => Ok(match tried(core, policy, core.admit_plan(planned).await?, deletes).await? {
                 Planned::Ready(plan) => {
                     let approval = guest::approval(&plan);
                     FirstPlan::Made(Planned::Ready(plan), approval, adoptable)
@@ -119,7 +119,7 @@ async fn plan_knowing(
     let plan = move || first::plan(&of, (id, generation, &target), (&listing, busy), inspection);
     Ok(match core.compute(plan).await?.filter(|_| !has_moved) {
         Some((planned, approval)) => {
-            FirstPlan::Made(tried(core, policy, core.admit_plan(planned), deletes).await?, approval, 0)
+            FirstPlan::Made(tried(core, policy, core.admit_plan(planned).await?, deletes).await?, approval, 0)
         }
         None => {
             FirstPlan::Wait(core.now() + follow.settle.millis(), "the source changed while it was inspected".to_owned())
@@ -156,7 +156,7 @@ async fn comparison(
     Ok(core.compute(move || skein_planner::comparison::plan(copy, &source, table, scratch)).await?)
 }
 
-/// The plan of the copy whose rows a comparison expects, and its inspection without the files.
+/// The plan of the copy whose rows a comparison expects, and its inspection.
 async fn copy_to_compare(
     core: &Core,
     policy: &Arc<Policy>,
@@ -165,11 +165,11 @@ async fn copy_to_compare(
     start: Known<'_>,
 ) -> Result<(Planned, Inspection), FollowError> {
     let source = subject.inspect_sources(core, policy, Reach::Scope(PartitionScope::All), start).await?;
-    let mut source = subject.with_targets(core, policy, source, false).await?;
+    let source = subject.with_targets(core, policy, source, false).await?;
     let Subject { id, target, .. } = subject.clone();
     let policy = policy.clone();
     let plan = move || {
-        let copy = skein_planner::plan_taking_files(&policy, id, generation, &target, &mut source);
+        let copy = skein_planner::plan(&policy, id, generation, &target, &source);
         (copy, source)
     };
     Ok(core.compute(plan).await?)

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_decisions::lifecycle::staging;
 use skein_ledger::{Migration, State};
-use skein_model::data_plane::{Class, Failure, InspectRequest};
+use skein_model::data_plane::{BatchResult, Class, Failure, InspectRequest};
+use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::lifecycle::{ListRequest, PartitionScope, TargetFile, original_name};
@@ -16,9 +17,9 @@ use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::trial::Trial;
 use skein_model::plan::{Plan, PlanSource, Planned};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::source::{InspectionPurpose, KnownColumns};
+use skein_model::source::{BatchSurvey, InspectionPurpose, KnownColumns, TextScan};
 use skein_planner::layout::prediction;
-use skein_planner::{abilities, merge, trial};
+use skein_planner::{abilities, inference, merge, trial};
 use skein_policy::{Policy, Strategy};
 
 use super::{FollowError, MERGED_AT_ONCE};
@@ -26,6 +27,8 @@ use crate::core::Core;
 
 /// How often an upsert's target is read before its writers are given time to pause.
 const TARGET_READS: usize = 3;
+/// The files that [`Reach::FewFiles`] reads of each table.
+const FEW_FILES: usize = 32;
 
 /// The partitions that an inspection reads of each table.
 #[derive(Debug, Clone)]
@@ -33,6 +36,8 @@ pub(crate) enum Reach {
     Scope(PartitionScope),
     /// A few, which tell its columns.
     Sample,
+    /// A few files from all over the table, and only the first rows of text.
+    FewFiles,
 }
 
 /// Knowledge about the tables that an inspection starts from.
@@ -66,13 +71,45 @@ pub struct Subject {
     pub merged: Vec<TableName>,
     /// The name of the Iceberg table.
     pub target: TableName,
+    /// Present if batches may infer the types of a large text table: the results of those that have run for this plan.
+    pub inferred: Option<Vec<Hash256>>,
 }
 
 impl Subject {
     /// The tables of a migration that is in the ledger.
     pub fn of(migration: &Migration) -> Self {
         let Migration { id, dataset, merged, target, .. } = migration;
-        Self { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone() }
+        Self { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone(), inferred: None }
+    }
+
+    /// How the inspection of one of its tables divides the work on text files.
+    fn text_scan(
+        &self,
+        core: &Core,
+        policy: &Policy,
+        dataset: &TableName,
+        surveys: &[BatchSurvey],
+    ) -> Option<TextScan> {
+        let sizes = core.granularity()?;
+        let name = original_name(dataset);
+        let own = surveys.iter().filter(|survey| survey.dataset == *dataset);
+        let surveys: Vec<String> = own.map(|survey| survey.content.clone()).collect();
+        // Only once for each plan, or a table that keeps changing would never get one.
+        let may_defer = self.inferred.is_some() && surveys.is_empty() && inference::is_allowed(policy, &name);
+        // Spark divides the files itself.
+        policy.spec.spark_for(&name).is_none().then(|| TextScan {
+            piece_bytes: sizes.text_piece_bytes,
+            // A table of rejects has the number of each row.
+            splits_uncounted: policy.spec.rejects.is_none(),
+            defers_above_bytes: may_defer.then_some(sizes.inference_bytes),
+            surveys,
+        })
+    }
+
+    /// Inspects a few files of its tables. The types may differ from those of the whole tables.
+    pub async fn inspect_few_files(&self, core: &Core, policy: &Arc<Policy>) -> Result<Inspection, FollowError> {
+        let inspection = self.inspect_sources(core, policy, Reach::FewFiles, Known::Opaque(&[])).await?;
+        self.with_targets(core, policy, inspection, false).await
     }
 
     /// Whether a first plan tells the partitions of an Iceberg source apart.
@@ -102,9 +139,17 @@ impl Subject {
         start: Known<'_>,
     ) -> Result<Inspection, FollowError> {
         let reach = &reach;
+        let blobs = self.inferred.clone().unwrap_or_default();
+        let mut surveys = Vec::new();
+        for blob in blobs {
+            let result: BatchResult = core.document("a batch's result", blob).await?;
+            surveys.extend(result.inference.map(|survey| *survey));
+        }
+        let surveys = &surveys;
         let inspect = |dataset: TableName| async move {
             let scope = match reach {
                 Reach::Scope(scope) => scope.clone(),
+                Reach::FewFiles => PartitionScope::All,
                 Reach::Sample => few_partitions(core, policy, &dataset).await,
             };
             let name = original_name(&dataset);
@@ -120,6 +165,11 @@ impl Subject {
                 (Known::Compared(columns), _) => Some(Box::new(columns.clone())),
                 _ => None,
             };
+            match reach {
+                Reach::Scope(_) => reading.scan = self.text_scan(core, policy, &dataset, surveys).map(Box::new),
+                Reach::FewFiles => reading.sampled_files = Some(FEW_FILES),
+                Reach::Sample => {}
+            }
             let request = InspectRequest {
                 connection: policy.spec.source.connection.clone(),
                 reading,
@@ -129,6 +179,9 @@ impl Subject {
                 scope,
             };
             let mut found = core.inspect_for(&policy.metadata.owner, request).await?;
+            if found.deferred.is_some() && found.problems.is_empty() {
+                return Err(FollowError::Deferred(Box::new(found)));
+            }
             if !self.merged.is_empty() {
                 found.remove_labels();
             }
@@ -141,7 +194,7 @@ impl Subject {
                 }
             }
             let is_blank = !self.merged.is_empty() && found.files.is_empty() && found.columns.is_empty();
-            Ok::<_, Failure>(match known {
+            Ok(match known {
                 Some(table) if is_blank && !table.format.is_opaque() => {
                     Inspection { inputs: found.inputs, ..Inspection::of_source(table, found.target) }
                 }
@@ -244,6 +297,11 @@ async fn few_partitions(core: &Core, policy: &Policy, dataset: &TableName) -> Pa
     }
 }
 
+/// The defect that an inspection was deferred although its caller cannot run batches.
+pub(crate) fn unexpected_deferral() -> Problem {
+    Problem::new(Code::Internal, "the inspection", "it was deferred outside of a preparation", "report this bug")
+}
+
 /// The failure to read a target that others keep changing.
 pub(crate) fn moving_target(name: &TableName) -> Failure {
     let next = "nothing: it is retried; pause its writers if it persists";
@@ -303,11 +361,11 @@ fn earlier_append(state: &State, plan: &Plan) -> Option<PolicyName> {
     }
     let is_same = |other: &&Migration| {
         let source = state.policies().get(&other.policy).map(|record| &record.policy.source_connection);
-        (&other.target_connection, &other.target) == (&plan.target.connection, &plan.target.name)
-            && source == Some(&plan.source.connection)
+        source == Some(&plan.source.connection)
             && other.datasets().any(|dataset| plan.sources().iter().any(|table| table.dataset == *dataset))
     };
-    let mut others = state.migrations().values().filter(|other| other.id != plan.migration && other.is_published());
+    let same_target = state.with_target(&plan.target.connection, &plan.target.name);
+    let mut others = same_target.filter(|other| other.id != plan.migration && other.is_published());
     others.find(is_same).map(|other| other.policy.clone())
 }
 
@@ -362,7 +420,7 @@ async fn with_prediction(core: &Core, policy: &Policy, plan: Box<Plan>) -> Resul
         }
     };
     let notes = match partitions {
-        Ok(partitions) => prediction::notes(&plan, partitions),
+        Ok(partitions) => prediction::notes(&plan, partitions, core.granularity().is_some()),
         Err(failure) if failure.class != Class::Permanent => return Err(failure),
         // The batch that meets it reports it in full.
         Err(failure) => [WorkNote::FilesNotPredicted { code: failure.code().to_string() }].into_iter().collect(),

@@ -65,6 +65,9 @@ pub enum FollowError {
     /// A stored document could not be read or written.
     #[error(transparent)]
     Document(#[from] DocumentError),
+    /// Batches must infer the types of this table first. Only a preparation, which can run them, gets this.
+    #[error("the column types must be inferred first")]
+    Deferred(Box<skein_model::inspection::Inspection>),
 }
 
 impl FollowError {
@@ -72,7 +75,7 @@ impl FollowError {
     pub(crate) fn failure(&self) -> Option<&Failure> {
         match self {
             Self::Failed(failure) => Some(failure),
-            Self::Document(_) => None,
+            Self::Document(_) | Self::Deferred(_) => None,
         }
     }
 
@@ -81,6 +84,7 @@ impl FollowError {
         match self {
             Self::Failed(Failure { problem, .. }) | Self::Document(DocumentError::Bad(problem)) => problem,
             Self::Document(DocumentError::Ledger(error)) => error.problem(),
+            Self::Deferred(_) => inputs::unexpected_deferral(),
         }
     }
 }

@@ -8,11 +8,11 @@ use std::time::Duration;
 use futures::stream::{self, StreamExt};
 use skein_decisions::lifecycle::missing_rows;
 use skein_decisions::lifecycle::retire::{self, HandoverFacts};
-use skein_ledger::cutover::CutoverStep;
+use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::fold::Fold;
 use skein_ledger::following::Lag;
 use skein_ledger::late_files::LateFiles;
-use skein_ledger::{Entry, Migration, Phase, State};
+use skein_ledger::{ChangeCursor, Entry, Migration, Phase, State};
 use skein_model::data_plane::Failure;
 use skein_model::defects::{self, Defect};
 use skein_model::ids::{MigrationId, Run};
@@ -25,6 +25,7 @@ use super::FollowError;
 use super::published::Published;
 use super::retirement::{self, inventory};
 use crate::core::{Core, DocumentError};
+use crate::timetable::Timetable;
 
 const PAUSE: Duration = Duration::from_secs(1);
 const LISTED_AT_ONCE: usize = 4;
@@ -37,55 +38,76 @@ struct LastListing {
     format: Format,
 }
 
-/// The tables that are handed over, and are not retired or still lack rows. Each comes with the quiet time of its cut-over.
-fn on_probation(state: &State) -> impl Iterator<Item = (&Migration, u64)> {
-    let cutovers =
-        state.cutovers().values().filter(|cutover| (CutoverStep::HandOver..=CutoverStep::Done).contains(&cutover.step));
-    cutovers.flat_map(move |cutover| {
-        let tables = cutover
-            .migrations(state)
-            .filter(|table| table.handover().is_some_and(|handover| handover.retired.is_none()) || table.lacks_rows());
-        tables
-            .filter(|table| state.cutover_of(table).is_some_and(|last| last.number == cutover.number))
-            .map(|table| (table, cutover.settings.quiet_millis))
-    })
+/// When this node next lists each of its tables on probation.
+#[derive(Default)]
+struct Listings {
+    last: BTreeMap<MigrationId, LastListing>,
+    next: Timetable,
+    cursor: ChangeCursor,
+    checked_at: u64,
+}
+
+impl Listings {
+    /// The tables to list now.
+    fn take_due(&mut self, core: &Core, state: &State) -> Vec<Migration> {
+        let now = core.now();
+        if now < self.checked_at {
+            // The clock has jumped back, which must not delay a listing.
+            *self = Self::default();
+        }
+        self.checked_at = now;
+        for table in state.migrations().changed_since(&mut self.cursor) {
+            self.schedule(core, state, table);
+        }
+        let due: Vec<&Migration> = self.next.due(now).filter_map(|id| state.migration(id)).collect();
+        for table in &due {
+            self.last.insert(table.id, LastListing { at_millis: now, run: table.run, format: state.format() });
+            self.schedule(core, state, table);
+        }
+        due.into_iter().filter(|table| is_watched(core, state, table)).cloned().collect()
+    }
+
+    fn schedule(&mut self, core: &Core, state: &State, table: &Migration) {
+        if !is_watched(core, state, table) {
+            self.last.remove(&table.id);
+            self.next.set(table.id, None);
+            return;
+        }
+        let last = self.last.get(&table.id).filter(|last| last.run == table.run && last.format == state.format());
+        let next_at = last.map_or(0, |last| {
+            let follow = core.policy_of(table, state).and_then(|policy| policy.spec.follow).unwrap_or_default();
+            let quiet = state.cutover_of(table).map_or(0, |cutover| cutover.settings.quiet_millis);
+            let age = last.at_millis.saturating_sub(table.handover().map_or(0, |handover| handover.at_millis));
+            last.at_millis + follow.every.millis().min(age.max(quiet))
+        });
+        self.next.set(table.id, Some(next_at));
+    }
+}
+
+fn has_handed_over(cutover: &Cutover) -> bool {
+    (CutoverStep::HandOver..=CutoverStep::Done).contains(&cutover.step)
+}
+
+/// Whether this node lists the table: it is handed over, and is not retired or still lacks rows.
+fn is_watched(core: &Core, state: &State, table: &Migration) -> bool {
+    let is_on_probation = table.handover().is_some_and(|handover| handover.retired.is_none()) || table.lacks_rows();
+    let is_idle = table.round().is_none() && table.task().is_none();
+    table.owner == core.node
+        && is_on_probation
+        && state.cutover_of(table).is_some_and(has_handed_over)
+        && (may_be_alerted(table) || state.format() >= Format::WHOLE_SOURCE && is_idle)
 }
 
 /// Watches for as long as the node runs. A writer that was missed shows early, so listings begin at once and then get rarer.
 pub(super) async fn watch(core: Arc<Core>) {
-    let mut listed_at: BTreeMap<MigrationId, LastListing> = BTreeMap::new();
+    let mut listings = Listings::default();
     loop {
-        super::until(&core, |state| on_probation(state).next().is_some()).await;
+        super::until(&core, |state| state.cutovers().values().any(has_handed_over)).await;
         sleep(PAUSE).await;
         if !core.may_act() || defects::is(Defect::LateWriteIgnored) {
             continue;
         }
-        let (now, before) = (core.now(), std::mem::take(&mut listed_at));
-        let due: Vec<Migration> = core.ledger.read(|state| {
-            let format = state.format();
-            let is_listed = |table: &Migration| {
-                may_be_alerted(table)
-                    || format >= Format::WHOLE_SOURCE && table.round().is_none() && table.task().is_none()
-            };
-            let own = on_probation(state).filter(|(table, _)| table.owner == core.node && is_listed(table));
-            let due = own.filter(|(table, quiet)| {
-                let every = core
-                    .policy_of(table, state)
-                    .and_then(|policy| policy.spec.follow)
-                    .unwrap_or_default()
-                    .every
-                    .millis();
-                let age = now.saturating_sub(table.handover().map_or(0, |handover| handover.at_millis));
-                let last = before
-                    .get(&table.id)
-                    .copied()
-                    .filter(|last| last.run == table.run && last.format == format)
-                    .filter(|last| now.abs_diff(last.at_millis) < every.min((age / 2).max(*quiet)));
-                listed_at.insert(table.id, last.unwrap_or(LastListing { at_millis: now, run: table.run, format }));
-                last.is_none()
-            });
-            due.map(|(table, _)| table.clone()).collect()
-        });
+        let due = core.ledger.read(|state| listings.take_due(&core, state));
         let check = async |table: Migration| {
             if let Err(error) = check(&core, &table).await {
                 tracing::warn!(migration = %table.id, %error, "a table on probation cannot be checked now");
@@ -163,7 +185,7 @@ async fn findings(core: &Core, table: &Migration, tables: &[HandoverFacts]) -> F
 }
 
 /// The new files in a source's folders that belong neither to its partitions nor to another table.
-async fn strays<'a>(core: &Core, table: &Migration, facts: &'a HandoverFacts) -> Vec<&'a StoredFile> {
+async fn strays(core: &Core, table: &Migration, facts: &HandoverFacts) -> Vec<StoredFile> {
     let Some(handover) = table.handover() else { return Vec::new() };
     let stopped_at = core.ledger.read(|state| state.cutover_of(table)?.began.get(&CutoverStep::LastRound).copied());
     let mut strays = retire::new_strays(facts, stopped_at.unwrap_or(handover.at_millis));

@@ -1,4 +1,5 @@
-//! Removes this node's copies of the documents of old rounds. Every other document is kept for ever.
+//! Removes this node's copies of the documents of old rounds, and the pages that no document names. Every other document is kept
+//! for ever.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use skein_decisions::lifecycle::is_transient_document;
 use skein_ledger::Migration;
 use skein_model::hash::Hash256;
-use skein_node_cluster::ledger::{Blobs, LedgerError};
+use skein_node_cluster::ledger::{Blobs, LedgerError, is_part};
 use tokio::time::sleep;
 
 use crate::core::{Core, DocumentError};
@@ -25,10 +26,7 @@ pub(super) async fn keep(core: Arc<Core>) {
     let mut permanent = BTreeSet::new();
     loop {
         sleep(SWEEP_EVERY).await;
-        let has_rounds = |migration: &Migration| migration.following.is_some() || migration.earlier.is_some();
-        if core.ledger.read(|state| state.migrations().values().any(has_rounds))
-            && let Err(error) = sweep(&core, &mut permanent).await
-        {
+        if let Err(error) = sweep(&core, &mut permanent).await {
             tracing::warn!(%error, "documents of old rounds cannot be removed now");
         }
     }
@@ -37,8 +35,14 @@ pub(super) async fn keep(core: Arc<Core>) {
 /// `permanent` are unnamed documents that are known not to be of rounds.
 async fn sweep(core: &Core, permanent: &mut BTreeSet<Hash256>) -> Result<(), DocumentError> {
     let blobs = core.ledger.blobs();
+    let has_rounds = |migration: &Migration| migration.following.is_some() || migration.earlier.is_some();
+    if !core.ledger.read(|state| state.migrations().values().any(has_rounds)) && !blobs.has_parts().await? {
+        return Ok(());
+    }
     // A replica that lags does not know the newest names.
     let mut named = core.ledger.read_current(|_, state| state.documents()).await?;
+    // Even a doomed document keeps its pages, because an entry may still come for it. They go two sweeps after it.
+    named.extend(blobs.named_parts().await?);
     named.sort_unstable();
     let is_named = |hash: &Hash256| named.binary_search(hash).is_ok();
     blobs.spare(is_named);
@@ -66,7 +70,7 @@ async fn doom_if_transient(core: &Core, hash: Hash256, permanent: &mut BTreeSet<
         return Ok(());
     }
     let Some(bytes) = intact(blobs, hash).await? else { return Ok(()) };
-    if core.compute(move || is_transient_document(&bytes)).await? {
+    if core.compute(move || is_part(&bytes) || is_transient_document(&bytes)).await? {
         blobs.doom(hash);
     } else {
         permanent.insert(hash);

@@ -12,12 +12,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CollectRequest, Collected, CommitRequest,
-    DataPlane, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable, ProbeRequest,
-    ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced,
-    ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound,
-    StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
-    WitnessRequest,
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CollectRequest,
+    Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest,
+    LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered,
+    ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
+    StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
+    TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -28,7 +28,7 @@ use skein_model::lifecycle::{
 use skein_model::plan::change::{ExistingRequest, ExistingTable};
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::plan::{Plan, PlanTarget};
-use skein_model::source::{Documentation, SourceFile};
+use skein_model::source::{Documentation, SourceFiles};
 use skein_model::witness::Answer;
 use tokio::time::{Instant, sleep};
 
@@ -237,7 +237,7 @@ impl<P: DataPlane> SourceReader for Faulty<P> {
         Ok(self.call(Call::Inspect, None, self.inner.views(connection)).await?.0)
     }
 
-    async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+    async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {
         let dataset = plan.source.dataset.clone();
         Ok(self.call(Call::ListSource, Some(&dataset), self.inner.list_source(plan)).await?.0)
     }
@@ -297,6 +297,11 @@ impl<P: DataPlane> BatchRunner for Faulty<P> {
             result.evidence.found.rows = fewer;
         }
         Ok(result)
+    }
+
+    async fn run_check(&self, request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
+        let dataset = request.plan.source.dataset.clone();
+        Ok(self.call(Call::RunCheck, Some(&dataset), self.inner.run_check(request, task)).await?.0)
     }
 
     async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {

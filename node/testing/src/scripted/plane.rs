@@ -10,11 +10,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CollectRequest, Collected, CommitRequest,
-    Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest,
-    ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
-    SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound, StagedTable, StagingScope,
-    Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CollectRequest,
+    Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable,
+    ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest,
+    Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound,
+    StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
+    WitnessRequest,
 };
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -26,7 +27,7 @@ use skein_model::plan::change::{ExistingRequest, ExistingTable};
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::plan::{Plan, PlanTarget, SparkRole};
 use skein_model::problem::Code;
-use skein_model::source::{Documentation, SourceFile};
+use skein_model::source::{Documentation, SourceFiles};
 use skein_model::witness::Answer;
 use tokio::time::sleep;
 
@@ -34,7 +35,7 @@ use super::data::rows::refuse;
 use super::faults::Strike;
 use super::faults::fault::{Call, Effect};
 use super::inner::{Inner, NameChange};
-use super::lifecycle::{entries, existing, footprints, rounds};
+use super::lifecycle::{checks, entries, existing, footprints, rounds};
 use super::source::{Change, Source};
 use super::spark::{self, AwaitedStatement};
 use super::world::World;
@@ -213,7 +214,7 @@ fn shown(table: Option<&TableName>) -> String {
 }
 
 /// The files of a dataset; none while it is gone.
-pub(super) fn list(inner: &Inner, dataset: &TableName) -> Vec<SourceFile> {
+pub(super) fn list(inner: &Inner, dataset: &TableName) -> SourceFiles {
     let files = inner.source(dataset).and_then(Source::files).unwrap_or_default();
     files.iter().map(|table| table.file.clone()).collect()
 }
@@ -249,7 +250,7 @@ impl SourceReader for ScriptedPlane {
         Ok(SourceViews::new())
     }
 
-    async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+    async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {
         let dataset = &plan.source.dataset;
         self.call(Call::ListSource, Some(dataset), |inner, _| tables::list_source(inner, &plan)).await
     }
@@ -345,6 +346,11 @@ impl BatchRunner for ScriptedPlane {
         outcome
     }
 
+    async fn run_check(&self, request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
+        let dataset = &request.plan.source.dataset;
+        self.call(Call::RunCheck, Some(dataset), |inner, _| Ok(checks::run(inner, self.machine, &request, task))).await
+    }
+
     async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, _: u64) -> Result<TrialResult, Failure> {
         let answer = |inner: &mut Inner, _: Option<&Strike>| match trial {
             Trial::Touched if plan.strategy.spark_role() == Some(SparkRole::Reads) => Ok(TrialResult::default()),
@@ -420,7 +426,7 @@ impl TargetStore for ScriptedPlane {
 
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
         let dataset = request.plan.source.dataset.clone();
-        self.call(Call::ReadStaged, Some(&dataset), |inner, _| Ok(tables::check(inner, request))).await
+        self.call(Call::ReadStaged, Some(&dataset), |inner, _| Ok(checks::check(inner, request))).await
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::problem::Code;
-use skein_model::source::{OpaqueFormat, SourceFile, SourceFormat, SparkReading};
+use skein_model::source::{OpaqueFormat, SourceFile, SourceFiles, SourceFormat, SparkReading};
 
 use super::data::cells::{self, Cell};
 use super::data::rows::{Row, refuse};
@@ -101,6 +101,7 @@ impl SourceTable {
             rows: Some(rows),
             row_groups: vec![rows],
             deleted: None,
+            borders: Vec::new(),
         };
         Self { file, values: values.to_vec(), part }
     }
@@ -120,6 +121,8 @@ pub(super) struct Source {
     partitions: u32,
     /// Whether only Spark reads it. Each partition is then one file.
     is_opaque: bool,
+    /// Whether its types must be inferred from its rows.
+    pub(super) needs_inference: bool,
     /// Number of the next file that is written: what tells files apart.
     serial: u64,
 }
@@ -192,13 +195,13 @@ impl Source {
     }
 
     /// The newest version whose files are these; row counts do not matter.
-    pub(super) fn version_of(&self, files: &[SourceFile]) -> Option<usize> {
+    pub(super) fn version_of(&self, files: &SourceFiles) -> Option<usize> {
         let same = |one: &SourceFile, other: &SourceFile| {
             (&one.path, one.bytes, one.modified_nanos, &one.version)
                 == (&other.path, other.bytes, other.modified_nanos, &other.version)
         };
         self.versions.iter().rposition(|version| {
-            version.len() == files.len() && version.iter().zip(files).all(|(one, other)| same(&one.file, other))
+            version.len() == files.len() && version.iter().zip(files).all(|(one, other)| same(&one.file, &other))
         })
     }
 

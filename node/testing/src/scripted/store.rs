@@ -25,8 +25,21 @@ pub(super) enum Object {
     Data(Vec<Vec<Cell>>),
     /// Rows of a source that a later stage reads.
     Scratch(Vec<Row>),
+    /// Rows of a source in a shuffle, with so many receivers in each section.
+    Sections { width: u32, records: Vec<Sent> },
+    /// Rows of a target with their partitions, in the order of these.
+    Run(Vec<(Vec<serde_json::Value>, Vec<Cell>)>),
     /// A table.
     Metadata(Box<Metadata>),
+}
+
+/// A record of a shuffle.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Sent {
+    pub(super) receiver: u32,
+    /// The batch that writes the row.
+    pub(super) writer: u32,
+    pub(super) row: Row,
 }
 
 /// A table.
@@ -124,6 +137,8 @@ impl Object {
                 }
             }
             Self::Scratch(rows) => rows.iter().for_each(|row| row.encode(&mut bytes)),
+            Self::Sections { records, .. } => records.iter().for_each(|sent| sent.row.encode(&mut bytes)),
+            Self::Run(rows) => rows.iter().for_each(|(_, row)| cells::encode(row.iter(), &mut bytes)),
             Self::Metadata(metadata) => bytes.extend_from_slice(&metadata.hash.0),
         }
         let hash = Hash256::of(&bytes);
@@ -136,6 +151,8 @@ impl Object {
         match self {
             Self::Data(rows) => rows.len() as u64,
             Self::Scratch(rows) => rows.len() as u64,
+            Self::Sections { records, .. } => records.len() as u64,
+            Self::Run(rows) => rows.len() as u64,
             Self::Metadata(_) => 0,
         }
     }

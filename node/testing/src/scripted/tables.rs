@@ -3,7 +3,7 @@
 //! In: requests. Out: answers, each in one step. Holds: nothing. Not here: when they happen and what goes wrong (`plane`).
 
 use skein_model::data_plane::{
-    CheckAnswer, CheckRequest, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, Placement, ReadRequest,
+    CollectRequest, Collected, Failure, FileReading, InspectRequest, LoadedTable, Placement, ReadRequest,
     RegisterRequest, ReserveRequest, StageRequest, StageRoundRequest, StagedFile, StagedTable, TableReading,
     TombstoneRequest, placed_location,
 };
@@ -12,9 +12,9 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, Epoch, TableName, TableUuid};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::rejects::PlannedRejects;
-use skein_model::plan::{Plan, PlanKind, SqlCheck, source_changes};
+use skein_model::plan::{Plan, PlanKind, source_changes};
 use skein_model::problem::Code;
-use skein_model::source::{DescribedBy, Documentation, SourceFile, SourceFormat};
+use skein_model::source::{DescribedBy, Documentation, SourceFiles, SourceFormat};
 use skein_model::sums::Sum128;
 
 use super::data::cells;
@@ -52,6 +52,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         columns: cells::columns(source.is_some_and(Source::is_partitioned)),
         files: list(inner, &dataset).into_iter().filter(|file| !scope.skips(&file.partition)).collect(),
         absent_columns: Default::default(),
+        deferred: None,
         other_formats: Vec::new(),
         partitioning: Vec::new(),
         partitioned_columns: Default::default(),
@@ -69,6 +70,12 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         (Some(table), _) => Ok(existing::inspect(table, &scope, inspection)),
         (None, Some(source)) => {
             let mut inspection = Inspection { format: Some(source.format(reading.spark)?), ..inspection };
+            let limit = reading.scan.and_then(|scan| scan.defers_above_bytes);
+            if source.needs_inference && limit.is_some_and(|limit| inspection.files.bytes() > limit) {
+                inspection.columns.clear();
+                inspection.files.update(|file| file.rows = None);
+                inspection.deferred = Some(String::new());
+            }
             if let Some(amend) = inner.amendments.get(&inspection.dataset) {
                 amend(&mut inspection);
             }
@@ -78,7 +85,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
     }
 }
 
-pub(super) fn list_source(inner: &mut Inner, plan: &Plan) -> Result<Vec<SourceFile>, Failure> {
+pub(super) fn list_source(inner: &mut Inner, plan: &Plan) -> Result<SourceFiles, Failure> {
     let dataset = &plan.source.dataset;
     let Some(source) = inner.source(dataset) else {
         return Err(refuse(Code::SourceChanged, "the table is not where it was planned", "its folder is gone"));
@@ -170,6 +177,10 @@ pub(super) fn read_staged(
         TableReading { metadata_hash: table.hash, files: table.files.len() as u64, ..TableReading::default() };
     for file in request.files.iter() {
         reading.files_compared += 1;
+        if let Some(FileReading::Damaged(why)) = request.checked.readings.get(&file.location) {
+            reading.file_differences.push(format!("{}: {why}", file.location));
+            continue;
+        }
         match inner.store.get(&file.location) {
             Some(object) if object.content() == file.content || !is_hashed(file) => {
                 reading.manifest_rows += object.rows()
@@ -208,30 +219,6 @@ fn partition_read(inner: &Inner, request: &ReadRequest) -> Option<RuleCheck> {
         holds: by_cells == by_files,
         found: format!("{by_cells} rows by their cells, {by_files} by their files"),
     })
-}
-
-/// Every check holds. The aggregates of a part are the names of its files, so the record learns which rows a result is about.
-pub(super) fn check(inner: &mut Inner, request: CheckRequest) -> CheckAnswer {
-    let holds = |check: &SqlCheck| RuleCheck {
-        rule: check.name.clone(),
-        checked: check.sql.clone(),
-        holds: true,
-        found: String::new(),
-    };
-    let mut answer =
-        CheckAnswer { checks: request.plan.checks.sql.iter().map(holds).collect(), aggregates: Vec::new() };
-    let mut checked = Vec::new();
-    for (position, part) in request.parts.into_iter().enumerate() {
-        match part.known {
-            Some(known) => checked.extend(known),
-            None => {
-                checked.extend_from_slice(&part.files);
-                answer.aggregates.push((position, part.files));
-            }
-        }
-    }
-    inner.record.was_checked(checked);
-    answer
 }
 
 pub(super) fn load(inner: &Inner, name: &Name) -> Result<Option<LoadedTable>, Failure> {

@@ -80,7 +80,13 @@ impl Hand {
 
     async fn read(&self, table: &StagedTable, files: &[StagedFile]) {
         let files = Arc::new(files.to_vec());
-        let request = ReadRequest { plan: self.plan.clone(), table: table.clone(), files, memory_bytes: MEMORY };
+        let request = ReadRequest {
+            plan: self.plan.clone(),
+            table: table.clone(),
+            files,
+            checked: Arc::default(),
+            memory_bytes: MEMORY,
+        };
         assert_eq!(self.plane.read_staged(request).await.unwrap().file_differences, Vec::<String>::new());
     }
 
@@ -296,6 +302,7 @@ fn files_are_written_once_and_stay_while_a_name_leads_to_them() {
             run: Run(1),
             up_to: Epoch(1),
             keep,
+            scratch: Vec::new(),
             name: "a.b".parse().unwrap(),
         };
         assert_eq!(hand.plane.collect(collect(keep.clone())).await.unwrap().files, spare.len() as u64);

@@ -91,6 +91,11 @@ impl World {
         self.lock().rows_per_file = rows.max(1);
     }
 
+    /// Makes a source one whose types must be inferred from its rows, in batches if it is large.
+    pub fn make_undescribed(&self, table: &TableName) {
+        self.lock().sources.get_mut(table).expect("the table was added").needs_inference = true;
+    }
+
     /// From now on `amend` changes every inspection of a source, for example to add what real files would show.
     pub fn amend_inspections(&self, table: &TableName, amend: fn(&mut Inspection)) {
         self.lock().amendments.insert(table.clone(), amend);

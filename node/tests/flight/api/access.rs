@@ -110,6 +110,7 @@ fn a_teams_token_sees_and_changes_what_is_the_teams_and_nothing_else() {
             "/v1/migrations/db.b".to_owned(),
             format!("/v1/migrations/{theirs}"),
             format!("/v1/migrations/{theirs}/plan"),
+            format!("/v1/migrations/{theirs}/files"),
             format!("/v1/migrations/{theirs}/script"),
             format!("/v1/migrations/{theirs}/report"),
         ] {

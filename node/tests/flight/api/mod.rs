@@ -276,6 +276,26 @@ fn lists_are_paged_filtered_and_searched() {
 }
 
 #[test]
+fn a_paged_plan_is_shown_as_its_root_and_its_files_can_be_listed() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 5, 4).await;
+        site.apply(&policy("")).await;
+        site.until_committed().await;
+        let plan = site.get("/v1/migrations/db.a/plan").await;
+        assert_eq!(plan["hash"], site.get("/v1/migrations/db.a").await["row"]["plan"]);
+        let source = &plan["planned"]["ready"]["source"];
+        assert_eq!((&source["files"], source["filePages"].as_array().unwrap().len()), (&json!([]), 3));
+        assert_eq!(site.get("/v1/migrations/db.a/report").await["table"]["found"]["rows"], 20);
+
+        let all = site.get("/v1/migrations/db.a/files").await;
+        assert_eq!((&all["plan"], &all["total"]), (&plan["hash"], &json!(5)));
+        let last = site.get("/v1/migrations/db.a/files?offset=3").await;
+        assert_eq!(last["files"], json!([all["files"][3], all["files"][4]]));
+        assert_eq!(site.get("/v1/migrations/db.a/files?offset=9").await["files"], json!([]));
+    });
+}
+
+#[test]
 fn a_migration_is_shown_with_its_plan_script_evidence_and_report() {
     simulate(async {
         let site = Site::with_tables(&["a"], 2, 4).await;
@@ -456,7 +476,7 @@ fn the_openapi_document_covers_every_route_and_every_reference_leads_somewhere()
         assert_eq!(document["openapi"], "3.1.0");
         let mut ids = std::collections::BTreeSet::new();
         let paths = document["paths"].as_object().unwrap();
-        assert_eq!(paths.len(), 95);
+        assert_eq!(paths.len(), 96);
         for (path, operations) in paths {
             for (method, operation) in operations.as_object().unwrap() {
                 assert!(ids.insert(operation["operationId"].as_str().unwrap().to_owned()), "{path}");

@@ -99,7 +99,7 @@ fn a_retry_after_a_changed_source_keeps_finished_batches_and_names_the_partition
         site.act("retry", "a").await;
         site.until_committed().await;
         site.assert_whole("a");
-        assert_eq!(site.world.calls(Call::RunBatch) - before, 2);
+        assert_eq!(site.world.calls(Call::RunBatch) - before, 1);
         assert_eq!(site.get("/v1/migrations/db.a/difference").await["partitions"]["changed"], json!(["part=p3"]));
     });
 }
@@ -114,6 +114,30 @@ fn a_day_of_idle_polls_records_nothing_and_moves_the_time_on() {
         assert_eq!((site.node.status().applied_index, site.world.objects()), before);
         assert!(status(&site).await["summary"].as_str().unwrap().starts_with("in sync as of 2026-01-02 00:0"));
         assert!(metric(&site, "skein_follow_lag_seconds").await <= 60);
+    });
+}
+
+#[test]
+fn the_first_poll_stores_a_large_index_in_pages_and_a_round_replaces_few_of_them() {
+    simulate(async {
+        let site = followed(ground(40)).await;
+        sleep(A_POLL).await;
+        let sections = async || {
+            let root = site.node.read(|state| state.migrations().values().next()?.following.as_ref()?.index);
+            site.get(&format!("/v1/blobs/{}", root.unwrap())).await["groups"]["sections"].as_array().unwrap().clone()
+        };
+        assert_eq!(status(&site).await["rounds"], 0);
+        for change in [Change::AddPartition(vec![1000]), Change::Replace, Change::DropPartition] {
+            let before = sections().await;
+            site.world.change(&table("a"), &change);
+            sleep(2 * A_POLL).await;
+            site.assert_whole("a");
+            let after = sections().await;
+            assert!(before.len() >= 20);
+            assert_ne!(before, after);
+            assert!(before.iter().filter(|section| !after.contains(section)).count() <= 1);
+        }
+        assert_eq!(status(&site).await["rounds"], 3);
     });
 }
 

@@ -71,8 +71,8 @@ pub(crate) use next_step::is_plain_name;
 pub use next_step::{NextKind, NextStep};
 pub use policies::diff::{DiffGroup, DiffKind, DiffLine, DiffOverview, DiffSign, PlanDiff};
 pub use policies::{
-    ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,
-    PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
+    ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanFiles, PlanFilesQuery, PlanLine, PlanTotals,
+    PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
 };
 pub use proposals::{
     AgentRequest, MAX_WISH_CHARS, ModelExchange, ProposalBody, ProposalDecision, ProposalDetail, ProposalFilter,

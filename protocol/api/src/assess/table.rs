@@ -175,8 +175,7 @@ impl AssessedTable {
         let writes: BTreeSet<u64> =
             files.iter().map(|file| file.modified_nanos / 1_000_000_000).filter(|at| *at > 0).collect();
         let (last, every) = (writes.last().copied(), interval(&writes));
-        let partitions: BTreeSet<_> =
-            files.iter().map(|file| &file.partition).filter(|values| !values.is_empty()).collect();
+        let partitions: BTreeSet<_> = files.partitions().into_iter().filter(|values| !values.is_empty()).collect();
         let outside = files.iter().filter(|file| file.path.starts_with('/') || file.path.contains("://"));
         let quiet_after = (2 * every.unwrap_or(0)).max(7 * DAY_SECONDS);
         Self {
@@ -191,11 +190,11 @@ impl AssessedTable {
             format: inspection.format.as_ref().map(|format| format.name().to_owned()),
             location: inspection.location.clone(),
             other_folders: outside.filter_map(|file| Some(file.path.rsplit_once('/')?.0.to_owned())).collect(),
-            bytes: files.iter().map(|file| file.bytes).sum(),
+            bytes: files.bytes(),
             files: files.len() as u64,
             small_files: files.iter().filter(|file| files.len() > 1 && file.bytes < SMALL_FILE_BYTES).count() as u64,
             partitions: partitions.len() as u64,
-            rows: inspection.format.as_ref().and_then(|_| files.iter().map(|file| file.rows).sum()),
+            rows: inspection.format.as_ref().and_then(|_| files.rows()),
             last_write_millis: last.map(|seconds| seconds * 1000),
             written_every_seconds: every,
             is_active: last.is_some_and(|last| last + quiet_after > now_millis / 1000),

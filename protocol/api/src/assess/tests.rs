@@ -103,7 +103,7 @@ fn samples_follow_the_bytes_and_their_costs_are_scaled_to_the_whole() {
 #[test]
 fn a_partition_in_the_folder_of_another_table_needs_a_decision() {
     let mut borrower = inspected("a.borrower", &[DAY], Value::Null);
-    borrower.files[0].path = "/w/a.owner/dt=3/0".to_owned();
+    borrower.files.update_at(0, |file| file.path = "/w/a.owner/dt=3/0".to_owned());
     let assessment = assessed(vec![AssessedTable::of(&borrower, NOW * 1000), table("a.owner", &[DAY], Value::Null)]);
     assert_eq!(assessment.totals.count(TableStatus::Decision), 2);
 }

@@ -189,6 +189,9 @@ impl<'a> Moment<'a> {
             Entry::BatchReturned { fence, batch, .. } => {
                 one(EventKind::BatchReturned, fence.migration, format!("batch {batch} came back unfinished"))
             }
+            Entry::BatchDone { fence, batch, .. } if self.state.migration(fence.migration)?.is_check_batch(*batch) => {
+                one(EventKind::BatchDone, fence.migration, format!("check batch {batch} is done"))
+            }
             Entry::BatchDone { fence, batch, totals, .. } => {
                 let mut detail = format!("batch {batch} is done: {}", rows(totals));
                 if let Some(line) = self.line(fence.migration) {

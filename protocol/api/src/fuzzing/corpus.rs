@@ -77,6 +77,7 @@ fn seeds() -> Vec<(&'static str, Vec<u8>)> {
     let problem = Problem::new(Code::Stale, "what", "why", "next").of(&"db.table");
     let batch = BatchId { stage: StageNo(1), batch: BatchNo(300) };
     let call = BatchCall {
+        check: None,
         owner: node,
         migration: MigrationId(uuid::Uuid::from_u128(5)),
         plan: hash,

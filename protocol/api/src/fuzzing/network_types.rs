@@ -61,6 +61,7 @@ fn batch_call() -> impl Strategy<Value = BatchCall> {
             epoch: Epoch(epoch),
             batch: BatchId { stage: StageNo(stage), batch: BatchNo(batch) },
             attempt: Attempt(attempt),
+            check: prior.first().map(|hash| hash.0.to_vec()),
             prior,
             memory_bytes,
         }

@@ -95,11 +95,17 @@ fn of_migrations(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
 }
 
 fn of_lags(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
-    state.followed().filter(|migration| migration.phase == Phase::Committed).filter_map(|migration| {
-        let (topic, since) = (Topic::Migration(migration.id), migration.following.as_ref()?.lag.overdue_since?);
-        let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.as_str());
-        Some((Cause::Lagging(migration.policy.clone()), Incident { topic, since, team, migration: Some(migration) }))
-    })
+    let flagged = state.policies().values().flat_map(|record| state.flagged(record));
+    flagged.filter(|migration| migration.phase == Phase::Committed && state.follows(migration)).filter_map(
+        |migration| {
+            let (topic, since) = (Topic::Migration(migration.id), migration.following.as_ref()?.lag.overdue_since?);
+            let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.as_str());
+            Some((
+                Cause::Lagging(migration.policy.clone()),
+                Incident { topic, since, team, migration: Some(migration) },
+            ))
+        },
+    )
 }
 
 fn of_cutovers(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident<'_>)> {
@@ -151,18 +157,13 @@ fn of_policies(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident
 
 /// A policy is done when it has published or compared a table and has nothing left to run or to decide.
 fn done_at(state: &State, record: &PolicyRecord) -> Option<u64> {
-    let (mut last, mut published) = (0, false);
-    for migration in current(state, record) {
-        match migration.phase {
-            Phase::Committed => (last, published) = (last.max(migration.committed_at?), true),
-            // Whoever cancels the last open migration ends the policy, too.
-            Phase::Cancelled => last = last.max(migration.changed_at),
-            Phase::Compared => (last, published) = (last.max(migration.changed_at), true),
-            Phase::RolledBack => {}
-            _ => return None,
-        }
+    let name = &record.policy.name;
+    let is_open = state.phases_of(name).any(|(phase, _)| !phase.is_end() || phase == Phase::Quarantined);
+    if is_open || !state.phases_of(name).any(|(phase, _)| phase.is_success()) {
+        return None;
     }
-    published.then_some(last)
+    // Cancelling the last open migration ends the policy, too.
+    state.latest_ends(name).find(|(_, migration)| !state.is_superseded(migration)).map(|(at, _)| at)
 }
 
 /// A policy's migrations without those that a later generation replaced.
@@ -178,6 +179,5 @@ pub(super) fn may_grow(state: &State, cause: &Cause, group: &Group<'_>) -> bool 
         Cause::Approval(_) => matches!(phase, Phase::Queued | Phase::Preparation),
         _ => phase.is_active(),
     };
-    let mut under_way = Phase::ALL.into_iter().filter(comes).flat_map(|phase| state.in_phase(phase));
-    !policies.is_empty() && under_way.any(|migration| policies.contains(&migration.policy))
+    policies.into_iter().flat_map(|policy| state.phases_of(policy)).any(|(phase, _)| comes(&phase))
 }

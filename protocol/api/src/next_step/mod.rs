@@ -81,6 +81,6 @@ fn most_urgent<'a>(
 }
 
 fn named(state: &State, mut step: NextStep) -> NextStep {
-    name_tables(state, vec![&mut step]);
+    name_tables(state, &mut step);
     step
 }

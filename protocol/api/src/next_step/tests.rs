@@ -36,6 +36,9 @@ fn published(tables: &[&str], document: &str) -> (Scenario, Vec<MigrationId>) {
 
 fn change(scenario: &mut Scenario, id: MigrationId, change: impl FnOnce(&mut Migration)) {
     change(scenario.state.doctor().migrations.get_mut(&id).unwrap());
+    // Only entries keep the state's indexes current, and reading a snapshot rebuilds them.
+    let snapshot = skein_wire::Format::NEWEST.encode(skein_wire::Kind::Snapshot, &scenario.state).unwrap();
+    scenario.state = skein_wire::decode(skein_wire::Kind::Snapshot, &snapshot).unwrap();
 }
 
 fn hand_over(scenario: &mut Scenario, id: MigrationId, probation_until: u64) {

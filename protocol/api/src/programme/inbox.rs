@@ -17,6 +17,7 @@ use super::tables_of;
 use crate::api::{Filter, MissingRows, NextStep};
 use crate::next_step::{self, OpenFixes};
 use crate::stage::PolicyScans;
+use crate::stage::is_counted;
 
 /// Characters of an example's reason. The table's page has all of it.
 const REASON_CHARS: usize = 200;
@@ -157,7 +158,7 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
     for record in policies {
         let scans = PolicyScans::of(state, &record.policy.name);
         let mut causes: BTreeMap<ItemKey<'_>, Vec<Wait<'_>>> = BTreeMap::new();
-        let all = tables_of(state, record).flat_map(|table| waits(state, table, &scans, now));
+        let all = candidates(state, record).into_iter().flat_map(|table| waits(state, table, &scans, now));
         for wait in all.filter(|wait| !wait.is_due_to_missing_documents(state)) {
             let resource = wait.outage.map(|outage| &outage.cause.resource);
             causes.entry((wait.kind, wait.code(), resource)).or_default().push(wait);
@@ -174,8 +175,20 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         let record = state.policies().get(&item.policy);
         item.next = record.and_then(|record| next_step::of_tables(&fixes, record, &item.migrations, now));
     }
-    next_step::name_tables(state, items.iter_mut().filter_map(|item| item.next.as_mut()).collect());
+    items.iter_mut().filter_map(|item| item.next.as_mut()).for_each(|step| next_step::name_tables(state, step));
     items
+}
+
+/// The tables for which [`waits`] can find something: the flagged ones, and those that a scan has found writers of.
+fn candidates<'a>(state: &'a State, record: &PolicyRecord) -> Vec<&'a Migration> {
+    let consumers = state.repositories(&record.policy.name).flat_map(|one| &one.scan.consumers);
+    let written = consumers.filter(|one| one.writes).flat_map(|one| state.named(&one.table));
+    let mut tables = state.flagged(record);
+    tables.extend(written.filter(|table| table.policy == record.policy.name));
+    tables.retain(|table| is_counted(state, table));
+    tables.sort_by_key(|table| (table.created_at, &table.dataset, table.id));
+    tables.dedup_by_key(|table| table.id);
+    tables
 }
 
 fn waits<'a>(state: &State, table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wait<'a>> {

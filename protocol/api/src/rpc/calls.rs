@@ -63,6 +63,9 @@ pub struct BatchCall {
     pub attempt: Attempt,
     /// Results of the stage before, by hash.
     pub prior: Vec<Hash256>,
+    /// Present for a batch of a validation: JSON of its rules and its task. The answer is then JSON of a
+    /// [`CheckResult`](skein_model::data_plane::CheckResult).
+    pub check: Option<Vec<u8>>,
     /// Most working memory, bytes.
     pub memory_bytes: u64,
 }

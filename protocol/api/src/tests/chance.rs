@@ -11,6 +11,7 @@ use skein_ledger::entry::{
 use skein_ledger::fold::{Fold, Proposal};
 use skein_ledger::following::{Lag, RecordedRound, TableState};
 use skein_ledger::members::Seat;
+use skein_ledger::migration::checking::PlannedChecks;
 use skein_ledger::migration::{Migration, Phase};
 use skein_ledger::scenario::compared;
 use skein_ledger::state::State;
@@ -147,6 +148,7 @@ fn plan(chance: &mut Random, migration: &Migration) -> PlanSummary {
             Box::new(RulesApproval { key, are_new: migration.round().is_none(), question })
         }),
         is_change: Default::default(),
+        is_inference: false,
         spark: None,
         without_rounds: Default::default(),
     }
@@ -230,6 +232,10 @@ fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
         }
         Phase::Validation if migration.compares && !chance.one_in(4) => {
             compared(fence, chance.one_in(2).then(|| problem(chance)))
+        }
+        Phase::Validation if !migration.compares && chance.one_in(4) => {
+            let batches = vec![1; if chance.one_in(2) { 1 } else { 2 }];
+            Entry::ChecksPlanned(fence, Box::new(PlannedChecks { document: Hash256::of(b"checks"), batches }))
         }
         Phase::Validation => intent(chance, migration),
         Phase::Commit if chance.one_in(3) => failed(chance, fence, Work::Publish),

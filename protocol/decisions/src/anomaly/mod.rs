@@ -36,7 +36,7 @@ const MAX_GAP_DAYS: i64 = 92;
 const WHOLE_SCORE: f64 = 2.0;
 
 fn partitions(plan: &Plan) -> BTreeSet<&Partition> {
-    plan.source.files.iter().map(|file| &file.partition).collect()
+    plan.source.files.partitions()
 }
 
 fn profiled_columns(plan: &Plan) -> impl Iterator<Item = &String> {

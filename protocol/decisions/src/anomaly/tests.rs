@@ -14,7 +14,7 @@ fn plan(profiles: &[PartitionProfile]) -> Plan {
     plan.source.columns = vec![key("dt"), key("shop")];
     plan.target.columns.truncate(1);
     plan.target.columns[0].name = "price".into();
-    let file = plan.source.files[0].clone();
+    let file = plan.source.files.at(0);
     let file = |profile: &PartitionProfile| skein_model::source::SourceFile {
         partition: profile.partition.clone(),
         ..file.clone()

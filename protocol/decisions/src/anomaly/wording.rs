@@ -43,7 +43,7 @@ pub fn summary(plan: Option<&Plan>, counts: Option<(u64, u64)>, open: u64) -> St
                 rest.unwrap_or_default()
             )
         }
-        _ => match plan.map(|plan| (plan.anomalies, plan.periods().count())) {
+        _ => match plan.map(|plan| (plan.anomalies, plan.dated_partitions.unwrap_or_else(|| plan.periods().count()))) {
             None | Some((Some(_), _)) if counts.is_none() => {
                 "Not scored yet: that is part of its validation.".to_owned()
             }

@@ -44,7 +44,7 @@ impl PeerLoad {
     }
 }
 
-/// What `node` has to do. Costs the number of policies and the batches of migrations in execution.
+/// What `node` has to do. Costs the number of policies and of migrations in execution.
 #[must_use]
 pub fn load(state: &State, node: NodeId, slots: u32, running: &Running, draining: bool) -> PeerLoad {
     let busy = u32::try_from(running.busy()).unwrap_or(u32::MAX);
@@ -66,7 +66,7 @@ pub fn load(state: &State, node: NodeId, slots: u32, running: &Running, draining
 
 /// Estimated seconds of one batch of a migration, at least one.
 pub(super) fn batch_seconds(migration: &Migration) -> u64 {
-    let batches = migration.stages.iter().map(Vec::len).sum::<usize>().max(1) as u64;
+    let batches = u64::from(migration.batch_counts().1.max(1));
     migration.plan.as_ref().map_or(UNPLANNED_SECONDS, |plan| plan.seconds / batches).max(1)
 }
 

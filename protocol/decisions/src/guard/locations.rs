@@ -4,7 +4,7 @@ use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::data_plane::StagedFile;
-use skein_model::ids::{TableName, TableUuid};
+use skein_model::ids::{MigrationId, TableName, TableUuid};
 use skein_model::lifecycle::{LocationKey, TargetHead};
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::{Plan, PlanKind, PlanSource};
@@ -16,7 +16,7 @@ use skein_model::source::{DescribedBy, SourceFormat};
 pub struct Surroundings {
     /// The warehouses of connections that take every folder for a table.
     pub source_folders: Vec<String>,
-    /// The tables that the policy's other migrations have published.
+    /// The tables that the policy's other migrations have published, or at least the [`TargetLookup::candidates`] among them.
     pub other_targets: Vec<OtherTarget>,
     /// Where locations lead when links and mount tables are followed.
     pub resolved: BTreeMap<String, String>,
@@ -31,6 +31,36 @@ pub struct OtherTarget {
     pub uuid: TableUuid,
     /// One of its metadata files.
     pub metadata_location: String,
+}
+
+/// Finds the published tables that a plan's sources may be, so that a plan is not compared with all of them.
+#[derive(Debug, Default)]
+pub struct TargetLookup {
+    by_uuid: BTreeMap<TableUuid, BTreeSet<MigrationId>>,
+    by_metadata_folder: BTreeMap<LocationKey, BTreeSet<MigrationId>>,
+}
+
+impl TargetLookup {
+    /// Adds a table that a migration has published. Its earlier tables stay, and only make it a needless candidate.
+    pub fn insert(&mut self, migration: MigrationId, target: &OtherTarget) {
+        let folder = Place::of(folder_of(&target.metadata_location));
+        self.by_metadata_folder.entry(folder.key).or_default().insert(migration);
+        self.by_uuid.entry(target.uuid).or_default().insert(migration);
+    }
+
+    /// The migrations whose tables have the uuid or the metadata folder of one of the plan's sources.
+    #[must_use]
+    pub fn candidates(&self, plan: &Plan) -> BTreeSet<MigrationId> {
+        let mut found = BTreeSet::new();
+        for source in plan.sources() {
+            found.extend(uuid_of(plan, source).and_then(|uuid| self.by_uuid.get(&uuid)).into_iter().flatten());
+            if let SourceFormat::Iceberg(format) = &source.format {
+                let folder = Place::of(folder_of(&format.metadata));
+                found.extend(self.by_metadata_folder.get(&folder.key).into_iter().flatten());
+            }
+        }
+        found
+    }
 }
 
 /// A folder or a file, in a form that does not depend on its spelling.
@@ -79,7 +109,7 @@ impl Surroundings {
 pub(super) fn check_plan(plan: &Plan, surroundings: &Surroundings) -> Result<(), Problem> {
     match plan.kind() {
         PlanKind::Comparison(comparison) => return check_comparison(plan, &comparison.table),
-        PlanKind::Verification { .. } => return Ok(()),
+        PlanKind::Inference { .. } | PlanKind::Verification { .. } => return Ok(()),
         // These read no source.
         PlanKind::Rollback { .. } | PlanKind::Compaction { .. } => {}
         PlanKind::FirstCopy | PlanKind::Update(_) => {
@@ -140,8 +170,8 @@ fn check_comparison(plan: &Plan, table: &PlanSource) -> Result<(), Problem> {
 fn output_read_by(plan: &Plan, source: &PlanSource, surroundings: &Surroundings) -> Option<String> {
     let reads_files_of = |location: &str| {
         let written = surroundings.place(location).join(&format!("data/{}", plan.migration));
-        let outside = source.files.iter().filter(|file| is_absolute(&file.path)).map(|file| folder_of(&file.path));
-        let folders: BTreeSet<&str> = outside.chain([source.location.as_str()]).collect();
+        let outside = source.files.folders_with(|file| is_absolute(&file.path));
+        let folders: BTreeSet<&str> = outside.iter().map(String::as_str).chain([source.location.as_str()]).collect();
         folders.into_iter().any(|folder| written.contains(&Place::of(folder)))
     };
     let metadata = match &source.format {
@@ -184,25 +214,25 @@ fn uuid_of(plan: &Plan, source: &PlanSource) -> Option<TableUuid> {
 }
 
 /// The folders that nothing may be written into, each with its spelling.
-fn read_folders<'a>(plan: &'a Plan, surroundings: &'a Surroundings) -> Vec<(&'a str, Place)> {
-    let mut folders: BTreeSet<&str> = surroundings.source_folders.iter().map(String::as_str).collect();
+fn read_folders(plan: &Plan, surroundings: &Surroundings) -> Vec<(String, Place)> {
+    let mut folders: BTreeSet<String> = surroundings.source_folders.iter().cloned().collect();
     for source in plan.sources() {
         // Earlier releases published tables in the folder of a renamed Iceberg table. That table reads only the files which it
         // lists, so their rounds can go on.
         if plan.kind().is_round() && matches!(source.format, SourceFormat::Iceberg(_)) {
             continue;
         }
-        folders.insert(&source.location);
+        folders.insert(source.location.clone());
         if source.described_by.is_table_format() {
             continue;
         }
         // A partition can be stored anywhere. The pseudo file of a table that Spark reads is the partition's folder itself.
         for file in source.files.iter().filter(|file| is_absolute(&file.path) && !file.partition.is_empty()) {
-            folders.insert(if source.format.is_opaque() { file.path.as_str() } else { folder_of(&file.path) });
+            folders.insert(if source.format.is_opaque() { file.path } else { folder_of(&file.path).to_owned() });
         }
     }
     let known = folders.into_iter().filter(|folder| !folder.is_empty());
-    known.map(|folder| (folder, surroundings.place(folder))).collect()
+    known.map(|folder| (folder.clone(), surroundings.place(&folder))).collect()
 }
 
 fn is_absolute(path: &str) -> bool {

@@ -17,7 +17,7 @@ use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::Problem;
 
 use crate::lifecycle::{RoundOutcome, TableIndex};
-pub use locations::{OtherTarget, Surroundings};
+pub use locations::{OtherTarget, Surroundings, TargetLookup};
 
 /// What a run was asked to do, by the ledger and not by its plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -122,7 +122,7 @@ impl RoundOutcome {
             plan,
             index: &self.index,
             removed: &self.removed_groups,
-            added: &self.change.added,
+            added: self.added_groups(),
             target: &self.target,
             rejects: &self.rejects,
         }

@@ -29,11 +29,22 @@ struct ChangedPartition {
 }
 
 pub(super) fn check(order: &CommitOrder, change: FinishedChange<'_>) -> Result<(), Problem> {
-    let why = beyond_scope(&order.scope, change)
+    let why = unseen_partition(change)
+        .or_else(|| beyond_scope(&order.scope, change))
         .or_else(|| after_cutover(order, change))
         .or_else(|| harm_to_other_writers(change));
     let next = "nothing was committed, and the table is unchanged. Report this defect with the output of `skein show`";
     why.map_or(Ok(()), |why| Err(Problem::new(Code::InvariantBroken, "the guard refuses the commit", why, next)))
+}
+
+/// Why the other rules cannot judge the change: they need every group of each partition that it touches.
+fn unseen_partition(change: FinishedChange<'_>) -> Option<String> {
+    let mut touched = change.removed.iter().chain(change.added).flat_map(|group| &group.sources);
+    let unseen = touched.find(|source| !change.index.groups.covers(&source.partition))?;
+    Some(format!(
+        "it touches the partition {}, whose part of the index was not read",
+        change.index.name(&unseen.partition)
+    ))
 }
 
 fn origins<'a>(
@@ -53,9 +64,9 @@ fn changed_partitions(change: FinishedChange<'_>) -> Vec<ChangedPartition> {
     let exchanged = change.removed.iter().chain(change.added).flat_map(|group| &group.sources);
     let touched: BTreeSet<&Partition> = exchanged.map(|source| &source.partition).collect();
     let added: BTreeSet<GroupId> = change.added.iter().map(|group| group.id).collect();
-    let kept = change.index.groups.iter().filter(|group| !added.contains(&group.id));
+    let kept = change.index.groups.loaded().iter().filter(|group| !added.contains(&group.id));
     let before = origins(kept.chain(change.removed), |partition| touched.contains(partition));
-    let after = origins(change.index.groups.iter(), |partition| touched.contains(partition));
+    let after = origins(change.index.groups.loaded().iter(), |partition| touched.contains(partition));
 
     let nothing = Origins::default();
     let mut changed = Vec::new();

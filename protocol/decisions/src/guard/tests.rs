@@ -78,7 +78,7 @@ impl Case {
     /// Why the guard refuses it; empty if it does not.
     fn refusal(&self, scope: OrderScope, is_cut_over: bool) -> String {
         let mut index = TableIndex::before(&self.plan, Run(1));
-        index.groups = vec![group(0, "2", &[20])];
+        index.groups = vec![group(0, "2", &[20])].into();
         index.groups.extend(self.added.iter().cloned());
         index.held.insert(vec![Some("2".to_owned())]);
         let target = FileDelta {
@@ -234,10 +234,10 @@ fn warehouses_links_and_partitions_elsewhere_belong_to_the_source() {
     assert_eq!(refused_in(&first_copy(), &link), Some(Code::LocationForbidden));
 
     let mut plan = first_copy();
-    plan.source.files[0].path = "/lake/music/part-0".to_owned();
+    plan.source.files.update_at(0, |file| file.path = "/lake/music/part-0".to_owned());
     assert_eq!(refused(&plan), Some(Code::LocationForbidden));
     // A table that is one file does not own the folder around it.
-    plan.source.files[0].partition.clear();
+    plan.source.files.update_at(0, |file| file.partition.clear());
     assert_eq!(refused(&plan), None);
 }
 
@@ -262,7 +262,10 @@ fn a_source_that_is_an_output_is_found_under_any_name() {
 
     let mut clone = round(from("/clone"), &uuid(2).to_string(), &[]);
     assert_eq!(refused(&clone), None);
-    clone.source.files[0].path = format!("/lake/music/plays/data/{}/1/0.parquet", clone.migration);
+    clone
+        .source
+        .files
+        .update_at(0, |file| file.path = format!("/lake/music/plays/data/{}/1/0.parquet", clone.migration));
     assert_eq!(refused(&clone), collision);
 
     let metadata_location = "file:///lake/music/b/metadata/0.json".to_owned();
@@ -270,6 +273,12 @@ fn a_source_that_is_an_output_is_found_under_any_name() {
     let surroundings = Surroundings { other_targets, ..Surroundings::default() };
     assert_eq!(refused_in(&from("/lake/music/b"), &surroundings), collision);
     assert_eq!(refused_in(&from("/lake/music/c"), &surroundings), None);
+
+    let mut lookup = TargetLookup::default();
+    lookup.insert(clone.migration, &surroundings.other_targets[0]);
+    for plan in [from("/lake/music/b"), from("/lake/music/c"), round(from("/moved"), &uuid(3).to_string(), &[])] {
+        assert_eq!(lookup.candidates(&plan).is_empty(), refused_in(&plan, &surroundings).is_none());
+    }
 }
 
 #[test]

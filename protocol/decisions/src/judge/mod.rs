@@ -284,9 +284,7 @@ fn shares(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
     for table in &plan.merged {
         let share = evidence.sources.iter().find(|share| share.dataset == table.dataset);
         let (own, own_kept) = share.map(|share| (share.read, share.kept)).unwrap_or_default();
-        if let Some(promised) =
-            table.files.iter().map(|file| file.rows).sum::<Option<u64>>().filter(|rows| *rows != own.rows)
-        {
+        if let Some(promised) = table.files.rows().filter(|rows| *rows != own.rows) {
             return Some(count(
                 &format!("rows of {} by its footers, against rows read", table.dataset),
                 promised,

@@ -2,6 +2,7 @@
 
 use skein_model::connection::LegacyEngine;
 use skein_model::evidence::TableEvidence;
+use skein_model::source::SourceFiles;
 use skein_model::witness::{Answer, Facts, Scope, Testimony, queries};
 use skein_planner::samples::ready;
 
@@ -27,7 +28,7 @@ fn the_first_difference_names_the_column_and_both_values() {
         let evidence =
             TableEvidence { witness: Some(Testimony::of(&scope, said.clone(), found)), ..TableEvidence::default() };
         let mut plan = plan.clone();
-        (plan.source.files, plan.checks.nulls) = (Vec::new(), false);
+        (plan.source.files, plan.checks.nulls) = (SourceFiles::new(), false);
         judge::whole(&plan, &evidence)
             .map(|difference| (difference.to_string(), judge::problem(&difference, &plan).next))
     };

@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::data_plane::{BatchResult, StagedFile};
 use skein_model::ids::Run;
 use skein_model::lifecycle::{
-    FileGroup, FileId, FileShare, GroupChange, GroupId, GroupKind, GroupSource, LocationKey, Partition, PartitionFiles,
-    TargetFile,
+    FileGroup, FileId, FileShare, GroupChange, GroupId, GroupKind, GroupSource, LocationKey, Partition, TargetFile,
 };
 use skein_model::plan::change::{ChangeMode, PlannedChange};
 use skein_model::plan::{Batch, Plan};
@@ -41,7 +40,10 @@ pub(super) fn change_by_batches(
     run: Run,
     results: &[BatchResult],
 ) -> GroupChange {
-    let contexts = plan.partitions();
+    let contexts: BTreeMap<Partition, u64> = match &plan.follow {
+        Some(follow) => follow.contexts.iter().cloned().collect(),
+        None => plan.partitions().into_iter().map(|(partition, files)| (partition, files.context)).collect(),
+    };
     let mut added = Vec::new();
     for (batch, result) in crate::packing::units(plan).zip(results) {
         if result.replaced.is_some() {
@@ -88,13 +90,14 @@ fn displace(
     }
 }
 
-fn sources_of(plan: &Plan, batch: &Batch, contexts: &BTreeMap<Partition, PartitionFiles>) -> Vec<GroupSource> {
+fn sources_of(plan: &Plan, batch: &Batch, contexts: &BTreeMap<Partition, u64>) -> Vec<GroupSource> {
     let mut read: BTreeMap<&Partition, BTreeSet<FileId>> = BTreeMap::new();
-    for file in batch.inputs.iter().filter_map(|input| plan.source.files.get(input.file as usize)) {
-        read.entry(&file.partition).or_default().insert(file.id());
+    let files = &plan.source.files;
+    for position in batch.inputs.iter().map(|input| input.file as usize).filter(|position| *position < files.len()) {
+        read.entry(files.partition_at(position)).or_default().insert(files.at(position).id());
     }
     let source = |(partition, files): (&Partition, BTreeSet<FileId>)| GroupSource {
-        context: contexts.get(partition).map_or(0, |files| files.context),
+        context: contexts.get(partition).copied().unwrap_or(0),
         partition: partition.clone(),
         files: files.into_iter().collect(),
         counts: None,

@@ -53,8 +53,7 @@ pub fn partitions(
     }
     let sources = index.groups.iter().flat_map(|group| &group.sources);
     let copied: BTreeSet<&FileId> = sources.clone().flat_map(|source| &source.files).collect();
-    let new = listing.files.iter().filter(|file| !copied.contains(&file.id()));
-    let written: BTreeSet<&Partition> = new.map(|file| &file.partition).collect();
+    let written: BTreeSet<&Partition> = listing.files.partitions_with(|file| !copied.contains(&file.id()));
     let listed = listing.partitions();
     let mut shrunk: BTreeMap<String, Loss> = BTreeMap::new();
     for source in sources {

@@ -36,8 +36,7 @@ pub(super) fn late_partitions(facts: &HandoverFacts) -> BTreeSet<String> {
     let known = facts.index.groups.iter().flat_map(|group| &group.sources);
     let copied: BTreeSet<&FileId> = known.flat_map(|source| &source.files).collect();
     let changed = facts.index.changed(listing);
-    let late =
-        listing.files.iter().filter(|file| changed.contains_key(&file.partition) && !copied.contains(&file.id()));
-    let partitions: BTreeSet<&Partition> = late.map(|file| &file.partition).collect();
+    let partitions: BTreeSet<&Partition> =
+        listing.files.partitions_with(|file| changed.contains_key(&file.partition) && !copied.contains(&file.id()));
     partitions.into_iter().map(|partition| facts.index.shown_name(partition)).collect()
 }

@@ -26,7 +26,7 @@ mod record;
 pub mod restore;
 pub mod retire;
 mod round;
-mod rules;
+pub(crate) mod rules;
 mod rules_change;
 mod sets;
 pub mod source_columns;
@@ -38,8 +38,9 @@ pub mod verify;
 
 pub use index::TableIndex;
 pub use index::hidden_values::HiddenValues;
+pub use index::paged::{Groups, SectionOutline, WantedSections};
 pub use outcome::RoundOutcome;
-pub use poll::{CopiedPartitions, Observation, Packed, Settled, TableWatch, next_slot};
+pub use poll::{CopiedPartitions, Observation, Settled, TableWatch, next_slot};
 pub use record::{FirstRecord, RoundRecord};
 pub use round::{RoundPlanner, RoundPlanning, add_target_batches};
 pub use sources::SourceTables;
@@ -47,12 +48,15 @@ pub use sources::SourceTables;
 /// Runs in a row that may be planned again without finishing a batch. After that, a changed source pauses the migration.
 pub const MAX_FRUITLESS_RUNS: u32 = 10;
 
-/// Whether a blob is a document of a round. Only those are removed once no entry names them.
+/// Whether a blob is a document of a round or of a type inference. Only those are removed once no entry names them.
 #[must_use]
 pub fn is_transient_document(json: &[u8]) -> bool {
     #[derive(serde::Deserialize)]
     struct Marked {
         follow: Option<serde::de::IgnoredAny>,
+        inference: Option<serde::de::IgnoredAny>,
     }
-    json.starts_with(b"{") && serde_json::from_slice::<Marked>(json).is_ok_and(|marked| marked.follow.is_some())
+    json.starts_with(b"{")
+        && serde_json::from_slice::<Marked>(json)
+            .is_ok_and(|marked| marked.follow.is_some() || marked.inference.is_some())
 }

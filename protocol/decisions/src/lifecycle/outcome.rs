@@ -26,6 +26,9 @@ use super::{RoundRecord, TableIndex, rules};
 use crate::anomaly::{self, ScoredTable};
 use crate::{judge, packing};
 
+/// One loss in packing stops the run, so the evidence need not name thousands.
+const NAMED_LOSSES: usize = 20;
+
 /// The changes that a run is about to commit.
 #[derive(Debug)]
 pub struct RoundOutcome {
@@ -49,7 +52,9 @@ pub struct RoundOutcome {
     pub rejected_rows: u64,
     /// A published file that a compaction has found damaged.
     pub damage: Option<String>,
-    pub(crate) change: GroupChange,
+    /// Empty for a new table, which gains every group of `index`.
+    change: GroupChange,
+    is_new_table: bool,
     /// The groups that `change` removes.
     pub(crate) removed_groups: Vec<FileGroup>,
     undo: Option<Vec<GroupChange>>,
@@ -76,7 +81,10 @@ impl RoundOutcome {
         let first = PlannedRound::empty(0, TargetHead::of_table(TableUuid(uuid::Uuid::nil())));
         let round = plan.round().unwrap_or(&first);
         let changed_profiles = profiles::after_round(&index, round, anomaly::take_profiles(&mut results));
-        let taken = index.copied_files().map(|file| file.partition.clone()).collect();
+        let mut taken = BTreeSet::new();
+        if plan.change.is_some() {
+            taken.extend(index.copied_files().map(|file| file.partition.clone()));
+        }
         let ungrouped = index.change_undoably(&round.regrouped);
         let mut displaced = Vec::new();
         let mut change = match kind {
@@ -86,7 +94,11 @@ impl RoundOutcome {
                 lost_in_packing.extend(differences);
                 change
             }
-            PlanKind::FirstCopy | PlanKind::Update(_) | PlanKind::Verification { .. } | PlanKind::Comparison(_) => {
+            PlanKind::FirstCopy
+            | PlanKind::Inference { .. }
+            | PlanKind::Update(_)
+            | PlanKind::Verification { .. }
+            | PlanKind::Comparison(_) => {
                 let change = groups::change_by_batches(&index, &taken, plan, run, &results);
                 displaced.extend(index.groups_of(&change.removed).flat_map(|group| &group.files).cloned());
                 change
@@ -142,7 +154,18 @@ impl RoundOutcome {
             && rules.target.columns == approved.target.columns;
         let has_new_rules = rules != **approved;
         let last_written = std::mem::replace(&mut *index.rules, rules).target;
+        // The groups are about to be in memory twice.
+        for result in &mut results {
+            result.follow = None;
+            result.counts = Vec::new();
+            result.adopted_sums.clear();
+        }
         let totals = index.totals();
+        let is_new_table = !kind.is_round() && index.groups.is_empty();
+        if is_new_table {
+            // A second copy of these groups would be as large as the whole index.
+            index.groups = std::mem::take(&mut change.added).into();
+        }
         let undo = vec![index.change_undoably(&change), ungrouped];
         let removed_groups = undo[0].added.clone();
         let (rewrites, copies): (Vec<_>, Vec<_>) = results.into_iter().partition(|result| result.replaced.is_some());
@@ -160,6 +183,7 @@ impl RoundOutcome {
             rejected_rows,
             damage,
             change,
+            is_new_table,
             removed_groups,
             undo: has_same_rows.then_some(undo),
             lost_in_packing,
@@ -170,6 +194,11 @@ impl RoundOutcome {
             changed_profiles,
             aggregates: BTreeMap::new(),
         }
+    }
+
+    /// The groups that enter the index.
+    pub(crate) fn added_groups(&self) -> &[FileGroup] {
+        if self.is_new_table { &self.index.groups } else { &self.change.added }
     }
 
     /// The data files that have the source's rows afterwards.
@@ -193,6 +222,12 @@ impl RoundOutcome {
         Some(if plan.kind().is_round() { self.index.check_parts() } else { (Vec::new(), self.index.as_one_part()) })
     }
 
+    /// Frees the groups of a new table once it is staged. Its evidence does not need them, and it has no record.
+    pub fn free_groups(&mut self) {
+        self.index.groups = Default::default();
+        self.change = GroupChange::default();
+    }
+
     /// Keeps the aggregates that the checks have computed for later rounds.
     pub fn keep_aggregates(&mut self, keys: &[String], computed: Vec<(usize, Aggregates)>) {
         let keyed = computed.into_iter().filter_map(|(part, values)| Some((keys.get(part)?.clone(), values)));
@@ -205,7 +240,12 @@ impl RoundOutcome {
         let is_scored = plan.anomalies.is_some() && self.changes_table;
         is_scored.then(|| {
             // A first copy has profiled every partition with rows, while its groups also name the empty ones.
-            let present = if plan.kind().is_round() { profiles::present(&self.index) } else { Vec::new() };
+            let present = if plan.kind().is_round() {
+                profiles::present(&self.index, &self.changed_profiles)
+            } else {
+                Vec::new()
+            };
+            let present: Vec<&Partition> = present.iter().collect();
             let table = ScoredTable { new: &self.changed_profiles, history: &self.index.profiles, present: &present };
             anomaly::score(plan, table, expected, now, format)
         })
@@ -227,7 +267,7 @@ impl RoundOutcome {
         if !plan.source.files.is_empty() {
             evidence.spark_role = plan.strategy.spark_role();
         }
-        evidence.file_differences.extend_from_slice(&self.lost_in_packing);
+        evidence.file_differences.extend(self.lost_in_packing.iter().take(NAMED_LOSSES).cloned());
         if plan.change_mode() == Some(ChangeMode::Upsert) {
             let listed: u64 = self.displaced.removed.iter().map(|file| file.rows).sum();
             evidence.checks.push(RuleCheck {
@@ -269,10 +309,12 @@ impl RoundOutcome {
             // The index does not know the commits of others since the plan.
             Some(staged) => staged.version.unsurveyed(),
         };
+        let ungrouped: BTreeSet<_> = round.regrouped.removed.iter().collect();
         let is_compacted = |group: &FileGroup| {
-            group.kind.is_of_source() && group.id.1 >= FIRST_OF_OTHERS && !round.regrouped.removed.contains(&group.id)
+            group.kind.is_of_source() && group.id.1 >= FIRST_OF_OTHERS && !ungrouped.contains(&group.id)
         };
         let is_compaction = matches!(plan.kind(), PlanKind::Compaction { .. });
+        let (rows, bytes) = self.index.size();
         RoundRecord {
             number: round.number,
             opened_at: open.opened_at,
@@ -284,8 +326,8 @@ impl RoundOutcome {
             rows_removed: self.target.removed.iter().map(|file| file.rows).sum(),
             table: TableState {
                 version,
-                rows: self.index.files(Output::Target).map(|file| file.rows).sum(),
-                bytes: self.index.files(Output::Target).map(|file| file.bytes).sum(),
+                rows,
+                bytes,
                 at_millis: now,
                 held: u32::try_from(round.held.len()).unwrap_or(u32::MAX),
             },
@@ -304,6 +346,7 @@ impl RoundOutcome {
             notes: plan.notes.without(&RoundNote::ApprovalOfRules.into()),
             aggregates: self.aggregates,
             staged_rejects: None,
+            has_paged_index: self.index.groups.is_paged(),
         }
     }
 }

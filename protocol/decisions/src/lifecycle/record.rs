@@ -77,6 +77,9 @@ pub struct RoundRecord {
     /// The snapshot of the table of rejects. A table that the round creates is named in `evidence` alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staged_rejects: Option<StagedRound>,
+    /// Whether it changes an index in pages. That is cheap to write, so every round does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_paged_index: bool,
     /// The notes of its plan.
     #[serde(flatten, skip_serializing_if = "Notes::is_empty")]
     pub notes: Notes,
@@ -106,7 +109,9 @@ impl RoundRecord {
     /// Whether the index is written again with this record, when `unfolded` earlier ones are not in it.
     #[must_use]
     pub fn is_folded(&self, unfolded: u32) -> bool {
-        unfolded + 1 >= UNFOLDED_RECORDS || self.changes.iter().any(|change| change.added.len() > UNFOLDED_GROUPS)
+        self.has_paged_index
+            || unfolded + 1 >= UNFOLDED_RECORDS
+            || self.changes.iter().any(|change| change.added.len() > UNFOLDED_GROUPS)
     }
 }
 

@@ -13,7 +13,9 @@ use skein_model::note::RoundNote;
 use skein_model::plan::change::{PlannedChange, TableDefinition};
 use skein_model::plan::merge::united_path;
 use skein_model::plan::{Plan, PlanSource, PlanTarget, TargetColumn};
-use skein_model::source::{DescribedBy, IcebergFormat, OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::source::{
+    DescribedBy, IcebergFormat, OtherFormat, SourceColumn, SourceFile, SourceFiles, SourceFormat,
+};
 use skein_planner::coupling::Coupling;
 use skein_policy::{Policy, Revision};
 
@@ -39,7 +41,7 @@ fn bare(source: &PlanSource) -> PlanSource {
 }
 
 /// A plan without anything that follows from the files that its source and its target had.
-pub(super) fn of(plan: &Plan) -> Plan {
+pub(crate) fn of(plan: &Plan) -> Plan {
     let mut checks = plan.checks.clone();
     checks.witness.iter_mut().for_each(|witness| witness.sample = None);
     let change = plan.change.as_ref().map(|change| PlannedChange {
@@ -71,8 +73,11 @@ pub(super) fn of(plan: &Plan) -> Plan {
         rejects: plan.rejects.clone(),
         change: change.map(Box::new),
         comparison: None,
+        inference: None,
         anomalies: None,
         grants: Vec::new(),
+        dated_partitions: None,
+        only_batch: None,
         ..*plan
     }
 }
@@ -103,7 +108,7 @@ pub(super) fn mark(
     listing: &SourceListing,
     partitions: &BTreeMap<Partition, PartitionFiles>,
 ) {
-    let read: BTreeSet<&Partition> = plan.source.files.iter().map(|file| &file.partition).collect();
+    let read: BTreeSet<&Partition> = plan.source.files.partitions();
     let contexts =
         read.iter().filter_map(|partition| Some(((*partition).clone(), partitions.get(*partition)?.context)));
     plan.follow = Some(PlanFollow {
@@ -157,14 +162,16 @@ pub(super) fn restrict(inspection: &mut Inspection, keeps: impl Fn(&SourceFile) 
     if inspection.inputs.merged.is_empty() {
         return;
     }
-    let united: BTreeSet<&String> = inspection.files.iter().map(|file| &file.path).collect();
+    let united = &inspection.files;
     for PlanSource { dataset, files, other_formats, format, .. } in &mut inspection.inputs.merged {
-        restrict_table(files, other_formats, Some(format), |file| united.contains(&united_path(dataset, file)));
+        restrict_table(files, other_formats, Some(format), |file| {
+            united.position_of(&united_path(dataset, file)).is_some()
+        });
     }
 }
 
 fn restrict_table(
-    files: &mut Vec<SourceFile>,
+    files: &mut SourceFiles,
     other_formats: &mut Vec<OtherFormat>,
     format: Option<&mut SourceFormat>,
     keeps: impl Fn(&SourceFile) -> bool,
@@ -180,10 +187,12 @@ fn restrict_table(
     }
     other_formats.retain(|other| !other.files.is_empty());
     if let Some(SourceFormat::Delta(format)) = format {
-        let paths: BTreeSet<&String> = files.iter().map(|file| &file.path).collect();
+        let paths: BTreeSet<String> =
+            files.iter().map(|file| file.path).filter(|path| format.partition_values.contains_key(path)).collect();
         format.partition_values.retain(|path, _| paths.contains(path));
     } else if let Some(SourceFormat::Iceberg(format)) = format {
-        let paths: BTreeSet<&String> = files.iter().map(|file| &file.path).collect();
+        let paths: BTreeSet<String> =
+            files.iter().map(|file| file.path).filter(|path| format.partition_values.contains_key(path)).collect();
         format.partition_values.retain(|path, _| paths.contains(path));
     }
 }

@@ -159,7 +159,7 @@ impl SourceTables {
     #[must_use]
     pub fn unite(&self, mut listings: Vec<SourceListing>) -> SourceListing {
         for listing in listings.iter_mut().filter(|listing| listing.has_labels && !self.keeps_labels) {
-            listing.files.iter_mut().for_each(|file| file.partition.clear());
+            listing.files.update(|file| file.partition.clear());
         }
         if !self.is_merge {
             return listings.pop().unwrap_or_default();
@@ -173,7 +173,7 @@ impl SourceTables {
             union.is_atomic &= own.is_atomic;
             union.is_registered &= own.is_registered;
             add_contexts(&mut union.formats, positions, &own.partitions());
-            union.files.extend(own.files.iter().map(|file| united_file(dataset, positions, file)));
+            union.files.extend(own.files.iter().map(|file| united_file(dataset, positions, &file)));
             union.skipped.extend(own.skipped.iter().map(|partition| united(partition)));
             union.emptied.extend(own.emptied.iter().map(|partition| united(partition)));
             union.writers.extend(own.writers.iter().map(|writer| {

@@ -4,7 +4,7 @@ use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::Class;
 use skein_model::problem::Problem;
 
-use super::{Step, next};
+use super::FreeBatches;
 
 /// The entries that make the migration's present step fail for good. None if its run has ended, or waits for a person.
 #[must_use]
@@ -20,8 +20,8 @@ pub fn give_up(migration: &Migration, problem: Problem, now: u64) -> Vec<Entry> 
         return vec![failed(batch, attempt)];
     }
     // Only a batch that was handed out can fail.
-    let Step::Batches(free) = next(migration, u64::MAX) else { return Vec::new() };
-    let Some(&batch) = free.first() else { return Vec::new() };
+    let Some(free) = FreeBatches::of(migration, u64::MAX) else { return Vec::new() };
+    let Some(batch) = free.forwards().next() else { return Vec::new() };
     let attempt = migration.next_attempt;
     vec![Entry::BatchStarted { fence, batch, attempt, runner: migration.owner }, failed(batch, attempt)]
 }

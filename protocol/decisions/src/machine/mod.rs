@@ -13,7 +13,7 @@ pub mod reserving;
 #[cfg(test)]
 mod tests;
 
-use skein_ledger::migration::{Migration, Phase};
+use skein_ledger::migration::{Batches, Migration, Phase};
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 
 pub use giving_up::give_up;
@@ -30,8 +30,8 @@ pub enum Step {
     StartPreparation,
     /// Inspect the dataset and plan it.
     Prepare,
-    /// Hand out any of these batches.
-    Batches(Vec<BatchId>),
+    /// Hand out any of its [`FreeBatches`].
+    Batches,
     /// Write the staged table, read it, list the source again.
     Validate,
     /// Register the intended table, or find out whether it is registered.
@@ -65,25 +65,51 @@ pub fn next(migration: &Migration, now: u64) -> Step {
 }
 
 fn batches(migration: &Migration, now: u64) -> Step {
-    let Some(stage) = migration.open_stage() else { return Step::Wait };
-    let mut free = Vec::new();
-    let mut earliest: Option<u64> = None;
-    for (number, batch) in migration.stages[stage].iter().enumerate() {
-        if batch.running.is_some() || batch.done.is_some() {
-            continue;
-        }
-        if batch.not_before > now {
-            earliest = Some(earliest.map_or(batch.not_before, |time| time.min(batch.not_before)));
-            continue;
-        }
-        let stage = StageNo(u32::try_from(stage).expect("a plan has a handful of stages"));
-        let batch = BatchNo(u32::try_from(number).expect("batches are counted in 32 bits"));
-        free.push(BatchId { stage, batch });
+    match migration.open_stage().and_then(|stage| migration.stages[stage].counts().free_at) {
+        Some(time) if time <= now => Step::Batches,
+        Some(time) => Step::WaitUntil(time),
+        None => Step::Wait,
     }
-    match (free.is_empty(), earliest) {
-        (false, _) => Step::Batches(free),
-        (true, Some(time)) => Step::WaitUntil(time),
-        (true, None) => Step::Wait,
+}
+
+/// The queue of a migration's batches that can be handed out now. Reading it costs only as much as is taken from it.
+#[derive(Debug, Clone, Copy)]
+pub struct FreeBatches<'a> {
+    stage: StageNo,
+    batches: &'a Batches,
+    now: u64,
+}
+
+impl<'a> FreeBatches<'a> {
+    /// `None` unless the migration's next step is [`Step::Batches`].
+    #[must_use]
+    pub fn of(migration: &'a Migration, now: u64) -> Option<Self> {
+        if next(migration, now) != Step::Batches {
+            return None;
+        }
+        let stage = migration.open_stage()?;
+        Some(Self { stage: StageNo(stage as u32), batches: &migration.stages[stage], now })
+    }
+
+    /// From the first to the last.
+    pub fn forwards(self) -> impl Iterator<Item = BatchId> + 'a {
+        self.batches.select(move |counts| counts.has_free(self.now)).map(move |(number, _)| self.id(number))
+    }
+
+    /// From the last to the first.
+    pub fn backwards(self) -> impl Iterator<Item = BatchId> + 'a {
+        self.batches.select_backwards(move |counts| counts.has_free(self.now)).map(move |(number, _)| self.id(number))
+    }
+
+    /// Whether this batch is one of them.
+    #[must_use]
+    pub fn contains(self, id: BatchId) -> bool {
+        let Some(batch) = self.batches.get(id.batch.0 as usize) else { return false };
+        id.stage == self.stage && batch.running.is_none() && batch.done.is_none() && batch.not_before <= self.now
+    }
+
+    fn id(self, number: usize) -> BatchId {
+        BatchId { stage: self.stage, batch: BatchNo(number as u32) }
     }
 }
 

@@ -27,26 +27,21 @@ pub fn has_tables(state: &State, connection: &ConnectionName, warehouse: &str) -
         let location = first.map_or("", |intent| intent.table.metadata_location.trim_start_matches("file://"));
         is_object(warehouse) || location.starts_with(&folder)
     };
-    // Every job asks this, so the phases in which a whole programme can wait before its first publication are left out.
-    [Phase::Committed, Phase::RollingBack, Phase::Paused, Phase::Quarantined]
-        .into_iter()
-        .flat_map(|phase| state.in_phase(phase))
-        .any(|one| one.committed_at.is_some() && one.target_connection == *connection && is_there(one))
+    let phases = [Phase::Committed, Phase::RollingBack, Phase::Paused, Phase::Quarantined];
+    state.published_in(connection).any(|one| phases.contains(&one.phase) && is_there(one))
 }
 
 /// The tables that show whether a catalog refuses only `migration`'s. They are followed, so Skein must be allowed to commit to them.
 #[must_use]
 pub fn other_tables(state: &State, migration: &Migration, failure: &Failure) -> Vec<TableName> {
-    if failure.code() != Code::CatalogUnavailable {
+    if failure.code() != Code::CatalogUnavailable || state.followed().next().is_none() {
         return Vec::new();
     }
-    let others: Vec<&Migration> = state
-        .followed()
-        .filter(|other| other.phase == Phase::Committed && other.target_connection == migration.target_connection)
-        .filter(|other| other.target != migration.target)
-        .collect();
-    let step = others.len().div_ceil(MOST_OTHER_TABLES).max(1);
-    others.into_iter().step_by(step).map(|other| other.working_name().clone()).collect()
+    // Ids are hashes, so the first tables are a sample of all policies and databases.
+    let others = state
+        .published_in(&migration.target_connection)
+        .filter(|other| other.phase == Phase::Committed && state.follows(other) && other.target != migration.target);
+    others.take(MOST_OTHER_TABLES).map(|other| other.working_name().clone()).collect()
 }
 
 /// Whether a verification has waited long enough for `resource`, and goes on without its source. A cut-over cannot.

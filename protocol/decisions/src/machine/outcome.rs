@@ -8,7 +8,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId};
 use skein_model::plan::{BatchTotals, KeptBatch, Plan, PlanKind, Planned, source_changes};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceFile;
+use skein_model::source::SourceFiles;
 use skein_policy::IfUnavailable;
 
 use crate::judge;
@@ -47,6 +47,7 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
             .beyond_plain_rounds()
             .map(|part| format!("it has {part}, and the fleet has nodes that keep no such table in step").into()),
         is_change: plan.change.is_some(),
+        is_inference: plan.inference.is_some(),
         spark: plan.strategy.spark_role(),
     }
 }
@@ -208,7 +209,7 @@ pub fn validated(
     (plan, hash): (&Plan, Hash256),
     table: StagedTable,
     evidence: Hash256,
-    listed: &[SourceFile],
+    listed: &SourceFiles,
 ) -> Entry {
     match source_changes::changes(plan, listed).filter(|_| !defects::is(Defect::SourceNotListedAgain)) {
         Some(problem) => Entry::Differs { fence, batch: None, problem, evidence: Some(evidence) },
@@ -259,12 +260,12 @@ mod tests {
             rows: 1,
             bytes: 1,
         };
-        let entry = |listed: &[SourceFile]| {
+        let entry = |listed: &SourceFiles| {
             validated(fence, (&plan, Hash256::default()), table.clone(), Hash256::default(), listed)
         };
         let mut listed = plan.source.files.clone();
         assert!(matches!(entry(&listed), Entry::PublishIntent { .. }));
-        listed[0].bytes += 1;
+        listed.update_at(0, |file| file.bytes += 1);
         assert!(matches!(entry(&listed), Entry::Differs { .. }));
     }
 

@@ -42,7 +42,7 @@ impl Precondition {
                 What::Work(migration.step(), migration.work.attempt)
             }
             Step::ReleaseTombstone | Step::Collect => What::Rest(migration.step()),
-            Step::Wait | Step::WaitUntil(_) | Step::StartPreparation | Step::Batches(_) => return None,
+            Step::Wait | Step::WaitUntil(_) | Step::StartPreparation | Step::Batches => return None,
         };
         Some(Self { run: migration.run, epoch: migration.epoch, what })
     }

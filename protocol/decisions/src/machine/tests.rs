@@ -11,15 +11,19 @@ fn one() -> (Scenario, skein_model::ids::MigrationId) {
     (scenario, id)
 }
 
+fn free(migration: &Migration, now: u64) -> Vec<BatchId> {
+    FreeBatches::of(migration, now).unwrap().forwards().collect()
+}
+
 #[test]
 fn the_next_step_follows_from_the_record_alone() {
     let (mut scenario, id) = one();
     let step = |scenario: &Scenario| next(scenario.migration(id), u64::MAX);
     assert_eq!(step(&scenario), Step::StartPreparation);
     scenario.plan(id, 2, 1);
-    assert_eq!(step(&scenario), Step::Batches(vec![batch_id(0), batch_id(1)]));
+    assert_eq!(free(scenario.migration(id), 0), [batch_id(0), batch_id(1)]);
     let first = scenario.start(id, 0);
-    assert_eq!(step(&scenario), Step::Batches(vec![batch_id(1)]));
+    assert_eq!(free(scenario.migration(id), 0), [batch_id(1)]);
     let second = scenario.start(id, 1);
     assert_eq!(step(&scenario), Step::Wait);
     scenario.finish(id, first);
@@ -116,7 +120,7 @@ fn an_interrupted_hand_out_is_tried_again() {
     assert_eq!(migration.batch(batch).unwrap().running, None);
     assert_eq!(migration.next_attempt, Attempt(attempt.0 + 1));
     assert!(matches!(next(migration, 5_000), Step::WaitUntil(_)));
-    assert_eq!(next(migration, 5_000 + outcome::FIRST_BACKOFF_MILLIS), Step::Batches(vec![batch]));
+    assert_eq!(free(migration, 5_000 + outcome::FIRST_BACKOFF_MILLIS), [batch]);
 }
 
 #[test]

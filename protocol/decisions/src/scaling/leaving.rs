@@ -13,7 +13,7 @@ pub fn working_nodes(state: &State) -> BTreeMap<NodeId, u32> {
     let mut work: BTreeMap<NodeId, u32> = BTreeMap::new();
     let phases = [Phase::Preparation, Phase::Execution, Phase::Validation, Phase::Commit, Phase::RollingBack];
     for migration in phases.into_iter().flat_map(|phase| state.due(phase)) {
-        let runners = migration.stages.iter().flatten().filter_map(|batch| batch.running.and(batch.runner));
+        let runners = migration.batches_where(|counts| counts.running > 0).filter_map(|(_, batch)| batch.runner);
         runners.chain([migration.owner]).for_each(|node| *work.entry(node).or_default() += 1);
     }
     work

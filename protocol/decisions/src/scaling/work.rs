@@ -62,8 +62,8 @@ pub(super) fn measure(state: &State, now: u64) -> Work<'_> {
 }
 
 fn batch_seconds(migration: &Migration) -> f64 {
-    let batches: usize = migration.stages.iter().map(Vec::len).sum();
-    migration.plan.as_ref().map_or(0.0, |plan| plan.seconds as f64 / batches.max(1) as f64)
+    let (_, batches) = migration.batch_counts();
+    migration.plan.as_ref().map_or(0.0, |plan| plan.seconds as f64 / f64::from(batches.max(1)))
 }
 
 fn pieces(migration: &Migration, now: u64) -> u32 {
@@ -87,7 +87,8 @@ fn active_since(migration: &Migration) -> u64 {
 /// How long recent batches took, over their estimates.
 fn correction(state: &State, now: u64) -> f64 {
     let start = now.saturating_sub(WINDOW_MILLIS);
-    let committed = state.in_phase(Phase::Committed).filter(|migration| migration.changed_at >= start);
+    let recent = state.policies().keys().flat_map(|name| state.latest_ends(name).take_while(|(at, _)| *at >= start));
+    let committed = recent.map(|(_, migration)| migration).filter(|migration| migration.phase == Phase::Committed);
     let (mut batches, mut took, mut estimated) = (0, 0.0, 0.0);
     for migration in state.in_phase(Phase::Execution).chain(committed) {
         let estimate = batch_seconds(migration);

@@ -54,19 +54,12 @@ impl<'a> Waits<'a> {
     }
 }
 
-/// Whether all migrations of a policy are committed, apart from those whose place a newer generation took. While it is at work,
-/// one of the first that are looked at is not.
+/// Whether all migrations of a policy are committed, apart from those whose place a newer generation took.
 fn is_through(state: &State, policy: &PolicyName) -> bool {
     let Some(record) = state.policies().get(policy) else { return false };
-    // All of them: nothing more to look at, whatever their number.
-    if state.committed_of(policy) == record.migrations.len() as u64 {
-        return true;
-    }
-    let mut migrations = record.migrations.iter().filter_map(|id| state.migration(*id));
-    migrations.all(|migration| {
-        let replaced =
-            matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) && migration.stands_for < record.generation;
-        replaced || migration.phase.is_success()
+    state.phases_of(policy).all(|(phase, generation)| {
+        let replaced = matches!(phase, Phase::Cancelled | Phase::RolledBack) && generation < record.generation;
+        replaced || phase.is_success()
     })
 }
 

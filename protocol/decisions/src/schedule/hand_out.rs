@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::iter::Peekable;
 
 use skein_ledger::migration::{Migration, Phase};
 use skein_ledger::policies::PolicyRecord;
@@ -14,12 +15,12 @@ use skein_model::ids::{BatchId, ConnectionName, MigrationId};
 use super::backlog::{Group, groups, planned_seconds};
 use super::usage::Usage;
 use super::{Dispatch, Limits, Round, turns};
-use crate::machine::{self, Step};
+use crate::machine::{self, FreeBatches, Step};
 
 /// A migration and its batches that nobody runs.
 struct Head<'a> {
     migration: &'a Migration,
-    batches: std::vec::IntoIter<BatchId>,
+    batches: Peekable<Box<dyn Iterator<Item = BatchId> + 'a>>,
 }
 
 /// The migrations of one policy in one phase.
@@ -143,7 +144,7 @@ impl<'a> Round<'a> {
     fn peek(&mut self, line: &mut Line<'a>, taken: &Taken) -> Option<(&'a Migration, BatchId)> {
         loop {
             if let Some(head) = &mut line.head {
-                while let Some(batch) = head.batches.as_slice().first().copied() {
+                while let Some(batch) = head.batches.peek().copied() {
                     if self.may_begin(head.migration, batch, taken) {
                         return Some((head.migration, batch));
                     }
@@ -151,7 +152,7 @@ impl<'a> Round<'a> {
                 }
             }
             let migration = line.rest.next()?;
-            let batches = self.open_batches(migration).into_iter();
+            let batches = self.open_batches(migration).peekable();
             line.head = Some(Head { migration, batches });
         }
     }
@@ -162,23 +163,18 @@ impl<'a> Round<'a> {
         !rationed && !taken.batches.contains(&(migration.id, batch)) && !self.running.has(migration.id, batch)
     }
 
-    fn open_batches(&mut self, migration: &Migration) -> Vec<BatchId> {
-        match machine::next(migration, self.now) {
-            Step::Batches(batches) => batches,
-            Step::WaitUntil(time) => {
-                self.wait(time);
-                Vec::new()
-            }
-            _ => Vec::new(),
+    fn open_batches(&mut self, migration: &'a Migration) -> Box<dyn Iterator<Item = BatchId> + 'a> {
+        if let Step::WaitUntil(time) = machine::next(migration, self.now) {
+            self.wait(time);
         }
+        Box::new(FreeBatches::of(migration, self.now).into_iter().flat_map(FreeBatches::forwards))
     }
 
     /// A batch of who waits longest, if that is long: among those that have not begun, and those that have and of which
     /// nothing runs.
     fn patient_batch(&self, lines: &[Line<'a>], taken: &Taken) -> Option<(&'a Migration, BatchId)> {
-        let batch = |migration: &Migration| match machine::next(migration, self.now) {
-            Step::Batches(batches) => batches.into_iter().find(|batch| self.may_begin(migration, *batch, taken)),
-            _ => None,
+        let batch = |migration: &Migration| {
+            FreeBatches::of(migration, self.now)?.forwards().find(|batch| self.may_begin(migration, *batch, taken))
         };
         let rests = |migration: &&Migration| {
             let here = self.running.batches.iter().chain(&self.running.lent).any(|(id, _)| *id == migration.id);

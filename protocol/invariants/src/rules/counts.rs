@@ -12,6 +12,10 @@ use crate::{Verdict, ensure};
 /// Rows read are rows written and rows removed, batch by batch; together they are what the footers said, and what is published.
 pub(crate) fn rows_are_conserved(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
+    // Check batches move no rows.
+    if after.first_check_stage.is_some() {
+        return Ok(());
+    }
     let Some(last) = after.stages.last() else { return Ok(()) };
     let done = || last.iter().filter_map(|batch| batch.done).map(|(_, totals)| totals);
     if let Entry::BatchDone { batch, totals, .. } = step.entry

@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 
 use skein_ledger::entry::{Entry, Request};
 use skein_ledger::members::Standing;
-use skein_ledger::migration::Phase;
+use skein_ledger::migration::{BatchState, Phase};
 use skein_model::data_plane::Class;
 use skein_model::ids::NodeId;
 use skein_model::problem::Code;
 
 use super::transitions::short;
 use crate::step::AppliedChange;
-use crate::view::{BatchView, MigrationView};
+use crate::view::{BatchChange, MigrationView};
 use crate::{Verdict, ensure};
 
 /// Different nodes that end while they run a batch, before it is poison.
@@ -30,14 +30,12 @@ pub(crate) fn failures_count(step: &AppliedChange<'_>) -> Verdict {
         _ => None,
     };
     let failed = failed.map(|id| (id.stage.0 as usize, id.batch.0 as usize));
-    for (stage, (ones, others)) in after.stages.iter().zip(&before.stages).enumerate() {
-        for (number, (one, other)) in ones.iter().zip(others).enumerate() {
-            let more = u32::from(failed == Some((stage, number)));
-            ensure(one.failures == other.failures + more, || {
-                let (from, to) = (other.failures, one.failures);
-                format!("the failures of batch {stage}.{number} went from {from} to {to} by {}", short(step.entry))
-            })?;
-        }
+    for BatchChange { stage, number, before: other, after: one } in after.batch_changes(before, step.entry) {
+        let more = u32::from(failed == Some((stage, number)));
+        ensure(one.failures == other.failures + more, || {
+            let (from, to) = (other.failures, one.failures);
+            format!("the failures of batch {stage}.{number} went from {from} to {to} by {}", short(step.entry))
+        })?;
     }
     if before.phase == after.phase || matches!(after.phase, Phase::Paused | Phase::Quarantined) {
         let more = u32::from(step.is_fact() && matches!(step.entry, Entry::WorkFailed { .. }));
@@ -58,11 +56,11 @@ pub(crate) fn deaths_count(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let Some(before) = step.before.filter(|before| before.run == after.run) else { return Ok(()) };
     let finished = step.is_fact() && matches!(step.entry, Entry::BatchDone { .. });
-    for (one, other) in after.batches().zip(before.batches()) {
+    for BatchChange { before: other, after: one, .. } in after.batch_changes(before, step.entry) {
         let mut wanted = other.deaths.clone();
         if finished {
             wanted.clear();
-        } else if let Some(runner) = other.runner.filter(|runner| is_to_blame(step, *runner)) {
+        } else if let Some(runner) = other.running.and(other.runner).filter(|runner| is_to_blame(step, *runner)) {
             wanted.push(runner);
         }
         ensure(one.deaths == wanted, || {
@@ -130,7 +128,7 @@ fn deserves(step: &AppliedChange<'_>) -> Option<String> {
         }
     }
     let runs = matches!(before.phase, Phase::Ready | Phase::Execution);
-    let poison = runs && deaths_grew(before, after) && after.batches().any(is_poison);
+    let poison = runs && deaths_grew(before, after, step.entry) && after.batches().any(is_poison);
     poison.then(|| "a batch is poison".to_owned())
 }
 
@@ -141,11 +139,11 @@ fn enough(class: Class, failures: u32, attempts: u32) -> Option<String> {
     }
 }
 
-fn deaths_grew(before: &MigrationView, after: &MigrationView) -> bool {
-    after.batches().zip(before.batches()).any(|(one, other)| one.deaths.len() > other.deaths.len())
+fn deaths_grew(before: &MigrationView, after: &MigrationView, entry: &Entry) -> bool {
+    after.batch_changes(before, entry).iter().any(|batch| batch.after.deaths.len() > batch.before.deaths.len())
 }
 
-fn is_poison(batch: &BatchView) -> bool {
+fn is_poison(batch: &BatchState) -> bool {
     let nodes: BTreeSet<NodeId> = batch.deaths.iter().copied().collect();
     nodes.len() >= POISON_NODES || batch.deaths.len() >= POISON_DEATHS
 }
@@ -159,7 +157,7 @@ pub(crate) fn stops_are_explained(step: &AppliedChange<'_>) -> Verdict {
     // A task has ended before its result stops the table.
     let has_ended = matches!(step.entry, Entry::TaskEnded { .. } | Entry::WrittenLate { .. });
     let from =
-        Some(if has_ended { Phase::Committed } else { step.before.map_or(Phase::Queued, |before| before.phase) });
+        Some(if has_ended { Phase::Committed } else { step.before.map_or(Phase::Queued, MigrationView::stops_in) });
     ensure(after.from == from, || format!("it stopped in {from:?}, and says {:?}", after.from))?;
     ensure(after.problem.is_some(), || format!("it is {} and nothing says why", after.phase))?;
     ensure(!after.runs(), || format!("it is {} and batches of it are handed out", after.phase))?;

@@ -54,5 +54,10 @@ fn is_news(step: &AppliedChange<'_>) -> bool {
     let begins = (before.phase, after.phase) == (Phase::Queued, Phase::Preparation);
     // Who looks after what has ended is of no interest to anybody.
     let moved = before.owner != after.owner && after.phase.is_active();
-    before.phase != after.phase && !begins || before.run != after.run || before.approved != after.approved || moved
+    // Check batches are a part of the validation.
+    let checks = (before.shown, after.shown) == (Phase::Validation, Phase::Validation);
+    before.phase != after.phase && !begins && !checks
+        || before.run != after.run
+        || before.approved != after.approved
+        || moved
 }

@@ -9,6 +9,7 @@ use skein_model::ids::{Attempt, Epoch, Run};
 
 use super::transitions::short;
 use crate::step::{AppliedChange, is_about_nodes};
+use crate::view::BatchChange;
 use crate::{Verdict, ensure};
 
 /// Epochs and runs only grow; a new owner, or a new session of the old one, has a higher epoch, and what the old epoch had
@@ -89,7 +90,7 @@ pub(crate) fn attempts_are_fresh(step: &AppliedChange<'_>) -> Verdict {
         format!("the next attempt went back from {} to {}", before.next_attempt, after.next_attempt)
     })?;
     let fresh = |attempt: Attempt| (before.next_attempt..after.next_attempt).contains(&attempt);
-    for (one, other) in after.batches().zip(before.batches()) {
+    for BatchChange { before: other, after: one, .. } in after.batch_changes(before, step.entry) {
         if let Some(attempt) = one.running.filter(|attempt| other.running != Some(*attempt)) {
             ensure(fresh(attempt), || format!("attempt {attempt} was handed out again"))?;
         }

@@ -9,6 +9,7 @@ use skein_model::ids::TableUuid;
 
 use super::transitions::short;
 use crate::step::AppliedChange;
+use crate::view::BatchChange;
 use crate::{Verdict, ensure};
 
 /// A tombstone goes when its time is over; clocks of different nodes differ by less than this, milliseconds.
@@ -112,33 +113,50 @@ pub(crate) fn batches_count_once(step: &AppliedChange<'_>) -> Verdict {
             format!("{} brought batches that were done before they were handed out", short(step.entry))
         });
     };
-    ensure(shape(after) == shape(before), || format!("{} changed the number of its batches", short(step.entry)))?;
+    ensure(shape(after) == wanted_shape(step, before), || {
+        format!("{} changed the number of its batches", short(step.entry))
+    })?;
     let finished = match step.entry {
         Entry::BatchDone { batch, result, totals, .. } if step.is_fact() => {
             Some(((batch.stage.0 as usize, batch.batch.0 as usize), (*result, *totals)))
         }
         _ => None,
     };
-    for (stage, (ones, others)) in after.stages.iter().zip(&before.stages).enumerate() {
-        for (number, (one, other)) in ones.iter().zip(others).enumerate() {
-            let taken = finished.filter(|(place, _)| *place == (stage, number)).map(|(_, result)| result);
-            ensure(one.done == other.done.or(taken), || {
-                format!("{} changed the result of batch {stage}.{number}", short(step.entry))
-            })?;
-            ensure(one.done.is_none() || one.running.is_none(), || {
-                format!("batch {stage}.{number} is done and handed out")
-            })?;
-            let earlier_open = after.stages.iter().take(stage).flatten().any(|batch| batch.done.is_none());
-            ensure(one.running.is_none() || !earlier_open, || {
-                format!("batch {stage}.{number} runs before the stages before it are done")
-            })?;
-        }
+    for BatchChange { stage, number, before: other, after: one } in after.batch_changes(before, step.entry) {
+        let taken = finished.filter(|(place, _)| *place == (stage, number)).map(|(_, result)| result);
+        ensure(one.done == other.done.or(taken), || {
+            format!("{} changed the result of batch {stage}.{number}", short(step.entry))
+        })?;
+        ensure(one.done.is_none() || one.running.is_none(), || {
+            format!("batch {stage}.{number} is done and handed out")
+        })?;
+        let earlier_open = after.stages.iter().take(stage).any(|batches| batches.counts().has_open());
+        ensure(one.running.is_none() || !earlier_open, || {
+            format!("batch {stage}.{number} runs before the stages before it are done")
+        })?;
     }
     Ok(())
 }
 
+/// Only a validation adds batches. They go with its intent, which needs all of them done, or when a pause ends.
+fn wanted_shape(step: &AppliedChange<'_>, before: &crate::MigrationView) -> Vec<usize> {
+    let mut wanted = shape(before);
+    let planned = before.first_check_stage.unwrap_or(wanted.len());
+    match step.entry {
+        Entry::ChecksPlanned(_, checks) if step.is_fact() => {
+            wanted.extend(checks.batches.iter().map(|count| *count as usize))
+        }
+        Entry::PublishIntent { .. } if step.is_fact() && before.is_executed() => wanted.truncate(planned),
+        Entry::Requested { request: Request::Resume, .. } if before.phase != step.after.phase => {
+            wanted.truncate(planned)
+        }
+        _ => {}
+    }
+    wanted
+}
+
 fn shape(glimpse: &crate::MigrationView) -> Vec<usize> {
-    glimpse.stages.iter().map(Vec::len).collect()
+    glimpse.stages.iter().map(skein_ledger::Batches::len).collect()
 }
 
 /// What was intended is taken back by a tombstone that stays until its time is over; nothing else ends such a run unpublished.

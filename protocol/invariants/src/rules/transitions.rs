@@ -47,6 +47,7 @@ fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
         Entry::Outage(..) => !matches!(phase, P::Queued | P::Approval | P::Ready | P::Paused),
         Entry::Postponed { .. } => phase == P::Preparation,
         Entry::LateFilesListed { .. } => step.after.has_handover,
+        Entry::IndexStored(..) => phase == P::Committed && !step.after.has_round,
         Entry::LagChanged { .. } | Entry::SyncRequested { .. } | Entry::TaskRequested { .. } => true,
         Entry::CutoverRequested { .. } | Entry::CutoverDecided { .. } | Entry::CutoverAdvanced { .. } => true,
         // Held partitions are released by the next round.
@@ -82,6 +83,7 @@ fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
         Entry::Approved { .. } => from == P::Approval && matches!(to, P::Ready | P::Validation),
         Entry::Rejected { .. } => (from, to) == (P::Approval, P::Cancelled),
         Entry::BatchStarted { .. } => (from, to) == (P::Ready, P::Execution),
+        Entry::ChecksPlanned(..) => (from, to) == (P::Validation, P::Execution),
         Entry::BatchDone { .. } => (from, to) == (P::Execution, P::Validation),
         Entry::BatchFailed { .. } => from == P::Execution && matches!(to, P::Paused | P::Quarantined),
         Entry::WorkFailed { .. } => {
@@ -117,7 +119,7 @@ fn may_be_asked(step: &AppliedChange<'_>, request: Request, from: Phase, to: Pha
         Request::Pause => {
             let at_work =
                 matches!(from, P::Queued | P::Preparation | P::Ready | P::Execution | P::Validation | P::Commit);
-            (at_work || from == P::Approval) && to == P::Paused && step.after.from == Some(from)
+            (at_work || from == P::Approval) && to == P::Paused && step.after.from == Some(before.stops_in())
         }
         Request::Resume => {
             let back = if before.from == Some(P::Preparation) { Some(P::Queued) } else { before.from };
@@ -166,7 +168,9 @@ pub(crate) fn ends_absorb(step: &AppliedChange<'_>) -> Verdict {
         format!("{} changed the plan or the intent of a run that had ended", short(step.entry))
     })?;
     let done = |glimpse: &crate::MigrationView| glimpse.batches().map(|batch| batch.done).collect::<Vec<_>>();
-    ensure(done(before) == done(after), || format!("{} changed batches of a run that had ended", short(step.entry)))
+    ensure(before.stages == after.stages || done(before) == done(after), || {
+        format!("{} changed batches of a run that had ended", short(step.entry))
+    })
 }
 
 /// The kind of an entry, for messages.

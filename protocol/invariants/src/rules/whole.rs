@@ -97,6 +97,7 @@ pub(crate) fn counts_are_conserved(whole: &Whole<'_>) -> Verdict {
             ensure(due == wanted, || format!("{wanted} migrations are in {phase}, and the scheduler sees {due}"))?;
         }
     }
+    ensure(whole.state.indexes_match_scan(), || "the counts and indexes differ from those of a scan".to_owned())?;
     let listed: usize = whole.state.policies().values().map(|record| record.migrations.len()).sum();
     let all = whole.state.migrations().len();
     ensure(listed == all, || format!("there are {all} migrations, and policies list {listed}"))

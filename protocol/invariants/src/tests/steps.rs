@@ -36,6 +36,7 @@ fn planned(scenario: &mut Scenario, id: MigrationId) -> Scene {
         notes: 0,
         rules: None,
         is_change: Default::default(),
+        is_inference: false,
         spark: None,
         without_rounds: Default::default(),
     };
@@ -137,7 +138,7 @@ fn an_end_that_is_left_is_seen() {
         Scene::of(scenario, id, Entry::Collected { fence, files: 1, bytes: 1 }).holds()
     };
     collected(&mut scenario).breaks("ends-absorb", |scene| scene.after.phase = Phase::Execution);
-    collected(&mut scenario).breaks("ends-absorb", |scene| scene.after.stages[0][0].done = None);
+    collected(&mut scenario).breaks("ends-absorb", |scene| scene.after.stages[0].update(0, |batch| batch.done = None));
     collected(&mut scenario).breaks("ends-absorb", |scene| scene.after.intent = None);
     collected(&mut scenario).breaks("ends-absorb", |scene| scene.after.run = Run(2));
 }
@@ -157,7 +158,7 @@ fn an_epoch_that_does_not_grow_is_seen() {
     planned(&mut scenario, id);
     started(&mut scenario, id).holds();
     let again = Scene::of(&mut scenario, id, opened(2)).holds();
-    again.breaks("epochs-grow", |scene| scene.after.stages[0][0].running = Some(Attempt(2)));
+    again.breaks("epochs-grow", |scene| scene.after.stages[0].update(0, |batch| batch.running = Some(Attempt(2))));
 }
 
 #[test]
@@ -173,7 +174,7 @@ fn an_entry_of_an_old_epoch_that_is_taken_is_seen() {
     planned(&mut scenario, id);
     started(&mut scenario, id).holds();
     done(&mut scenario, id).holds().breaks("stale-refused", |scene| {
-        scene.before.as_mut().expect("it was there").stages[0][0].running = Some(Attempt(9));
+        scene.before.as_mut().expect("it was there").stages[0].update(0, |batch| batch.running = Some(Attempt(9)));
     });
 }
 
@@ -184,7 +185,8 @@ fn an_attempt_that_is_used_twice_is_seen() {
     started(&mut scenario, id).holds().breaks("attempts-fresh", |scene| scene.after.next_attempt = Attempt(1));
     let (mut scenario, id) = begun(|_| ());
     planned(&mut scenario, id);
-    started(&mut scenario, id).breaks("attempts-fresh", |scene| scene.after.stages[0][0].running = Some(Attempt(1)));
+    started(&mut scenario, id)
+        .breaks("attempts-fresh", |scene| scene.after.stages[0].update(0, |batch| batch.running = Some(Attempt(1))));
     done(&mut scenario, id).holds().breaks("attempts-fresh", |scene| scene.after.work_attempt = Attempt(1));
 }
 
@@ -215,9 +217,11 @@ fn a_failure_that_is_not_counted_or_counted_twice_is_seen() {
     planned(&mut scenario, id);
     started(&mut scenario, id).holds();
     failed(&mut scenario, id, Class::Transient).holds().breaks("failures-count", |scene| {
-        scene.after.stages[0][0].failures = 0;
+        scene.after.stages[0].update(0, |batch| batch.failures = 0);
     });
-    started(&mut scenario, id).holds().breaks("failures-count", |scene| scene.after.stages[0][0].failures += 1);
+    started(&mut scenario, id)
+        .holds()
+        .breaks("failures-count", |scene| scene.after.stages[0].update(0, |batch| batch.failures += 1));
     done(&mut scenario, id).holds();
     let fence = scenario.fence(id);
     let entry = Entry::WorkFailed { fence, work: Work::Validate, problem: io(), class: Class::Transient, retry_at: 0 };
@@ -235,7 +239,7 @@ fn a_death_that_is_not_counted_or_counted_without_blame_is_seen() {
         let gone = Entry::SessionsExpired { sessions: vec![(NODE, session)], mass };
         let scene = Scene::of(&mut scenario, id, gone).holds();
         assert_eq!(scene.after.stages[0][0].deaths.is_empty(), mass);
-        scene.breaks("deaths-count", |scene| scene.after.stages[0][0].deaths = doctor);
+        scene.breaks("deaths-count", |scene| scene.after.stages[0].update(0, |batch| batch.deaths = doctor));
     }
 }
 
@@ -340,7 +344,8 @@ fn what_is_published_before_it_is_validated_or_twice_is_seen() {
     let (mut scenario, id) = begun(|_| ());
     planned(&mut scenario, id);
     started(&mut scenario, id).holds();
-    done(&mut scenario, id).breaks("validated-before-published", |scene| scene.after.stages[0][0].done = None);
+    done(&mut scenario, id)
+        .breaks("validated-before-published", |scene| scene.after.stages[0].update(0, |batch| batch.done = None));
     intended(&mut scenario, id).holds();
     committed(&mut scenario, id).holds().breaks("validated-before-published", |scene| {
         scene.before.as_mut().expect("it was there").committed_at = Some(1);
@@ -362,10 +367,12 @@ fn a_result_that_is_taken_twice_or_changes_is_seen() {
     started(&mut scenario, id).holds();
     done(&mut scenario, id).holds();
     intended(&mut scenario, id).holds().breaks("batches-count-once", |scene| {
-        scene.after.stages[0][0].done = Some((Hash256::of(b"another"), totals(10, 2, 8)));
+        scene.after.stages[0].update(0, |batch| batch.done = Some((Hash256::of(b"another"), totals(10, 2, 8))));
     });
     committed(&mut scenario, id).holds().breaks("batches-count-once", |scene| {
-        scene.after.stages[0].push(super::super::BatchView::default());
+        let mut batches = Vec::from_iter(scene.after.stages[0].iter().cloned());
+        batches.push(Default::default());
+        scene.after.stages[0] = batches.into();
     });
 }
 
@@ -374,7 +381,7 @@ fn a_batch_that_runs_before_the_stage_before_it_is_done_is_seen() {
     let (mut scenario, id) = begun(|_| ());
     scenario.plan_stages(id, vec![1, 1]);
     started(&mut scenario, id).holds().breaks("batches-count-once", |scene| {
-        scene.after.stages[1][0].running = Some(Attempt(2));
+        scene.after.stages[1].update(0, |batch| batch.running = Some(Attempt(2)));
     });
 }
 
@@ -466,7 +473,7 @@ fn a_lost_row_is_seen() {
     });
     let (mut scenario, id) = started_one();
     done(&mut scenario, id).holds().breaks("rows-conserved", |scene| {
-        scene.after.stages[0][0].done = Some((Hash256::of(b"result"), totals(9, 1, 8)));
+        scene.after.stages[0].update(0, |batch| batch.done = Some((Hash256::of(b"result"), totals(9, 1, 8))));
     });
     let (mut scenario, id) = started_one();
     done(&mut scenario, id).holds();

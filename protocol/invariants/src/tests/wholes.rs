@@ -52,6 +52,9 @@ fn a_change_without_an_entry_is_seen() {
 #[test]
 fn counts_that_do_not_add_up_are_seen() {
     breaks("counts-conserved", |state, id| {
+        state.doctor().migrations.get_mut(&id).expect("it is there").committed_at = Some(1);
+    });
+    breaks("counts-conserved", |state, id| {
         state.doctor().by_phase.entry(Phase::Committed).or_default().insert(id);
     });
     breaks("counts-conserved", |state, id| {

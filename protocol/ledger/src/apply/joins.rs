@@ -30,10 +30,13 @@ impl State {
         if !policy.merges || self.format() < Format::ROUNDS_FOR_ALL {
             return None;
         }
-        let all = self.policies.get(&policy.name)?.migrations.iter().filter_map(|id| self.migrations.get(id));
-        let has_target =
-            |one: &&Migration| (&one.target, &one.target_connection) == (target, &policy.target_connection);
-        let merge = all.filter(has_target).find(|one| one.claims_target() && !one.merged.is_empty())?;
+        let same = self.with_target(&policy.target_connection, target);
+        let merges: Vec<&Migration> = same.filter(|one| one.claims_target() && !one.merged.is_empty()).collect();
+        if merges.is_empty() {
+            return None;
+        }
+        let mut by_age = self.policies.get(&policy.name)?.migrations.iter();
+        let merge = by_age.find_map(|id| merges.iter().find(|merge| merge.id == *id))?;
         // Released policies with `ifExists` give each later table a migration of its own. Only cleaning rules must see all tables.
         let cleans =
             || serde_json::from_str::<Policy>(&policy.document).is_ok_and(|policy| !policy.spec.clean.is_empty());
@@ -57,7 +60,7 @@ impl State {
             |one: &Migration| one.stands_for == record.generation && one.target == *target && !one.merged.is_empty();
         match self.joining(&record.policy, target) {
             Some(joining) => matches!(joining, Joining::Later(_)),
-            None => record.migrations.iter().filter_map(|id| self.migrations.get(id)).any(is_its_merge),
+            None => self.named(target).any(|one| is_its_merge(one) && record.migrations.contains(&one.id)),
         }
     }
 }

@@ -34,9 +34,10 @@ use super::exports::Milestone;
 use super::fold::{Fold, Proposal};
 use super::following::EarlierRun;
 use super::migration::history::HistoryEvent;
-use super::migration::{HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
+use super::migration::{BatchCounts, HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
+use super::migrations::SharedMigration;
 use super::state::{Claim, State};
-use super::tally::Part;
+use super::tally::{Part, Tally};
 pub use joins::Joining;
 pub use kept::Kept;
 use outboxes::{exports, outbox};
@@ -44,6 +45,16 @@ use outboxes::{exports, outbox};
 impl Fold for State {
     type Entry = Entry;
     type Answer = Answer;
+    type Part = Vec<SharedMigration>;
+
+    fn split(&mut self, items: usize) -> Vec<Self::Part> {
+        self.migrations.split(items)
+    }
+
+    fn join(&mut self, parts: Vec<Self::Part>) {
+        self.migrations = parts.into_iter().flatten().collect();
+        self.tally = Tally::of(self.migrations.values());
+    }
 
     fn apply(&mut self, index: u64, proposal: &Proposal<Entry>) -> Answer {
         apply(self, index, proposal)
@@ -94,6 +105,9 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     if let Some(milestone) = ahead.flatten().filter(|_| answer == Answer::Applied).and_then(|one| one.confirmed(state))
     {
         exports::reached(state, &milestone);
+    }
+    if state.format() != stamp.format {
+        state.migrations.mark_all_changed();
     }
     if !repeated {
         audit::leave(state, stamp, proposal, &answer);
@@ -197,8 +211,10 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             rounds::closed(state, stamp, *fence, recorded.as_ref(), *behind)
         }
         Entry::SyncRequested { migrations } => Ok(requests::sync_requested(state, stamp, migrations)),
+        Entry::IndexStored(fence, index) => rounds::index_stored(state, stamp, *fence, *index),
         Entry::LagChanged { fence, lag } => rounds::lag_changed(state, stamp, *fence, lag),
         Entry::Replanned { fence, batch, why } => progress::replanned(state, stamp, *fence, *batch, why),
+        Entry::ChecksPlanned(fence, checks) => publish::checks_planned(state, stamp, *fence, checks),
         Entry::Postponed { fence, until, why } => progress::postponed(state, stamp, *fence, *until, why),
         Entry::TablesFound { policy, generation, datasets, selection } => {
             policy::tables_found(state, stamp, (policy, *generation), datasets, *selection)
@@ -244,7 +260,7 @@ fn alert_delivered(state: &mut State, incident: Hash256, resolved: bool) -> Answ
 
 /// Ends a run for good, with its problem.
 fn quarantine(migration: &mut Migration, problem: Problem) {
-    migration.from = Some(migration.step());
+    migration.from = Some(migration.shown_step());
     migration.problem = Some(Box::new(problem.of(&migration.dataset)));
     close_batches(migration);
     migration.uncollected = true;
@@ -253,7 +269,7 @@ fn quarantine(migration: &mut Migration, problem: Problem) {
 
 /// Stops a run until somebody asks for more.
 fn pause(migration: &mut Migration, problem: Problem) {
-    migration.from = Some(migration.step());
+    migration.from = Some(migration.shown_step());
     migration.problem = Some(Box::new(problem.of(&migration.dataset)));
     close_batches(migration);
     migration.phase = Phase::Paused;
@@ -269,14 +285,16 @@ fn end_unpublished(migration: &mut Migration, phase: Phase) {
 }
 
 fn close_batches(migration: &mut Migration) {
-    for batch in migration.stages.iter_mut().flatten() {
-        migration.uncollected |= batch.close().is_some();
-    }
+    migration.uncollected |= migration.running() > 0;
+    migration.update_batches(BatchCounts::has_running, |batch| {
+        batch.close();
+    });
 }
 
 /// Opens the next run from the start; what was approved stays approved.
 fn next_run(migration: &mut Migration) {
     close_batches(migration);
+    migration.end_checking();
     migration.run = if defects::is(Defect::RetryKeepsRun) { migration.run } else { Run(migration.run.0 + 1) };
     migration.set_step(Phase::Queued);
     migration.from = None;
@@ -291,6 +309,7 @@ fn next_run(migration: &mut Migration) {
     migration.compared = None;
     migration.withdrawing = None;
     migration.earlier = None;
+    migration.inferred = Vec::new();
     if migration.round().is_none() {
         (migration.committed_at, migration.following) = (None, None);
     }
@@ -298,6 +317,10 @@ fn next_run(migration: &mut Migration) {
 
 /// Opens the next run, which keeps the finished batches of this one whose source files are unchanged.
 fn next_run_keeping(migration: &mut Migration) {
+    migration.end_checking();
+    if migration.is_inferring() {
+        return next_run_after_inference(migration);
+    }
     let results: Vec<_> = migration.stages.last().into_iter().flatten().map(|batch| batch.done).collect();
     let has_progress = migration.stages.iter().flatten().any(|batch| batch.done.is_some() && batch.ended_at > 0);
     let before = migration.earlier.take();
@@ -310,6 +333,18 @@ fn next_run_keeping(migration: &mut Migration) {
     next_run(migration);
     migration.earlier = earlier;
     migration.uncollected = true;
+}
+
+/// An inference writes nothing, so the next run may still keep the batches of the run before it.
+fn next_run_after_inference(migration: &mut Migration) {
+    let earlier = migration.earlier.take();
+    let mut inferred = std::mem::take(&mut migration.inferred);
+    if migration.open_stage().is_none() {
+        inferred.extend(migration.stages.iter().flatten().filter_map(|batch| batch.done).map(|(result, _)| result));
+    }
+    next_run(migration);
+    migration.earlier = earlier;
+    migration.inferred = inferred;
 }
 
 /// Moves a migration on to a phase whose work starts afresh.

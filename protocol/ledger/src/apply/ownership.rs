@@ -9,9 +9,10 @@ use crate::cutover::CutoverStep;
 use crate::due::Place;
 use crate::entry::{Answer, Fence, TransferReason};
 use crate::migration::history::HistoryEvent;
-use crate::migration::{Migration, Phase};
+use crate::migration::{BatchCounts, Migration, Phase};
 use crate::placement::{SeatLoad, place};
 use crate::state::State;
+use crate::tally::Part;
 
 /// Nodes that may end while they run the same batch, before the batch counts as poison: three different machines that
 /// die of it are no accident.
@@ -91,7 +92,9 @@ pub(super) fn spread(state: &mut State, created: &[MigrationId]) {
     for (id, to) in place(&seats, &items) {
         if let Some(migration) = state.migrations.get_mut(&id) {
             let before = Place::owned(migration);
+            let part = Part::of(migration);
             migration.owner = to;
+            state.tally.changed(migration, part, Part::of(migration));
             state.due.moved(before, Place::owned(migration));
         }
     }
@@ -194,14 +197,14 @@ fn seconds_left(migration: &Migration) -> u64 {
 /// Batches that dead nodes ran for owners who live are over: the owner hands them out again at once.
 fn close_run_by(state: &mut State, stamp: Stamp<'_>, death: &Death) {
     let is_dead = |node: Option<NodeId>| node.is_some_and(|node| death.nodes.contains(&node));
-    let running = state.due(Phase::Execution).filter(|migration| {
-        migration.stages.iter().flatten().any(|batch| batch.running.is_some() && is_dead(batch.runner))
-    });
+    let running = state
+        .due(Phase::Execution)
+        .filter(|migration| migration.batches_where(BatchCounts::has_running).any(|(_, batch)| is_dead(batch.runner)));
     let running: Vec<MigrationId> = running.map(|migration| migration.id).collect();
     for id in running {
         state.change(id, stamp, |migration| {
             let mut lost = 0_u32;
-            for batch in migration.stages.iter_mut().flatten() {
+            migration.update_batches(BatchCounts::has_running, |batch| {
                 let open = batch.running.and(batch.runner);
                 if let Some(runner) = open.filter(|runner| death.nodes.contains(runner)) {
                     batch.close();
@@ -210,7 +213,7 @@ fn close_run_by(state: &mut State, stamp: Stamp<'_>, death: &Death) {
                         batch.deaths.push(runner);
                     }
                 }
-            }
+            });
             migration.uncollected = true;
             poisoned(migration).or(Some(HistoryEvent::BatchesLost { batches: lost }))
         });
@@ -225,17 +228,13 @@ fn adopt(migration: &mut Migration, death: &Death, event: HistoryEvent) -> Optio
         enter(migration, Phase::Validation);
     }
     if defects::is(Defect::AdoptionForgetsBatches) && migration.phase == Phase::Execution {
-        migration.stages.iter_mut().flatten().for_each(|batch| batch.done = None);
+        migration.update_batches(|_| true, |batch| batch.done = None);
     }
-    for batch in migration.stages.iter_mut().flatten() {
-        let runner = batch.runner;
-        if batch.close().is_some() {
-            migration.uncollected = true;
-            if let Some(runner) = runner.filter(|runner| death.blamed && death.nodes.contains(runner)) {
-                batch.deaths.push(runner);
-            }
-        }
-    }
+    migration.uncollected |= migration.running() > 0;
+    migration.update_batches(BatchCounts::has_running, |batch| {
+        batch.deaths.extend(batch.runner.filter(|runner| death.blamed && death.nodes.contains(runner)));
+        batch.close();
+    });
     migration.uncollected |= matches!(migration.step(), Phase::Validation | Phase::RollingBack);
     poisoned(migration).or_else(|| migration.phase.is_active().then_some(event))
 }
@@ -247,7 +246,7 @@ fn poisoned(migration: &mut Migration) -> Option<HistoryEvent> {
     }
     let mut poison = None;
     for (stage, batches) in migration.stages.iter().enumerate() {
-        for (number, batch) in batches.iter().enumerate() {
+        for (number, batch) in batches.select(|counts| counts.with_deaths > 0) {
             let mut nodes = batch.deaths.clone();
             nodes.sort_unstable();
             nodes.dedup();

@@ -83,6 +83,7 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
         return Answer::Refused(in_a_circle(policy, &circle));
     }
     let earlier = known.map(|record| record.migrations.clone()).unwrap_or_default();
+    earlier.iter().for_each(|id| state.migrations.mark_changed(*id));
     let (superseded, kept) = supersede(state, stamp, &earlier, (policy, is_proposal), generation);
     let kept_datasets: BTreeSet<TableName> =
         kept.iter().filter_map(|id| state.migrations.get(id)).flat_map(Migration::datasets).cloned().collect();
@@ -280,6 +281,8 @@ fn create(
         merged,
         compares: policy.compares,
         compared: None,
+        checking: None,
+        inferred: Vec::new(),
         outage: None,
     };
     let key = Claim::of(&policy.target_connection, target);
@@ -310,6 +313,7 @@ fn create(
     remember(&mut migration, stamp, HistoryEvent::Created { generation, policy: policy.name.clone() });
     state.by_phase.entry(migration.phase).or_default().insert(id);
     state.due.moved(None, Place::owned(&migration));
+    state.tally.created(&migration);
     state.migrations.insert(migration);
     id
 }

@@ -12,7 +12,7 @@ use skein_model::problem::{Code, Problem, ProblemKind};
 use super::{Stamp, close_batches, enter, next_run_keeping, pause, quarantine, wrong_phase};
 use crate::entry::{Answer, Fence, PlanSummary, Work};
 use crate::migration::history::{ApprovalNeed, HistoryEvent};
-use crate::migration::{BatchState, Migration, Phase};
+use crate::migration::{BatchCounts, BatchState, Batches, Migration, Phase};
 use crate::state::State;
 
 type Applied = Result<Answer, Problem>;
@@ -46,12 +46,16 @@ pub(super) fn planned(
         return Err(wrong_phase(migration, "plan"));
     }
     state.change(fence.migration, stamp, |migration| {
-        migration.stages = plan.batches.iter().map(|count| vec![BatchState::default(); *count as usize]).collect();
-        let results = migration.earlier.as_mut().map(|earlier| std::mem::take(&mut earlier.results));
+        migration.stages = plan.batches.iter().copied().map(Batches::new).collect();
+        let mut results = None;
+        if !plan.is_inference {
+            migration.inferred = Vec::new();
+            results = migration.earlier.as_mut().map(|earlier| std::mem::take(&mut earlier.results));
+        }
         let results: BTreeSet<Hash256> = results.into_iter().flatten().flatten().map(|(hash, _)| hash).collect();
         for (number, result, totals) in kept.iter().filter(|(_, result, _)| results.contains(result)) {
-            if let Some(batch) = migration.stages.last_mut().and_then(|stage| stage.get_mut(*number as usize)) {
-                batch.done = Some((*result, *totals));
+            if let Some(stage) = migration.stages.last_mut().filter(|stage| *number < stage.counts().all) {
+                stage.update(*number as usize, |batch| batch.done = Some((*result, *totals)));
             }
         }
         let approves = |hash: Hash256| hash == plan.hash || defects::is(Defect::ApprovalCarriesOver);
@@ -171,8 +175,11 @@ pub(super) fn batch_started(
         }
         let first = migration.step() == Phase::Ready;
         migration.set_step(Phase::Execution);
-        let batch = batch_mut(migration, id);
-        (batch.running, batch.runner, batch.started_at) = (Some(attempt), Some(runner), stamp.at_millis);
+        migration.update_batch(id, |batch| {
+            batch.running = Some(attempt);
+            batch.runner = Some(runner);
+            batch.started_at = stamp.at_millis;
+        });
         first.then_some(HistoryEvent::ExecutionBegan)
     });
     Ok(Answer::Applied)
@@ -190,7 +197,7 @@ pub(super) fn batch_returned(
         return Err(stale_attempt(migration, id, attempt));
     }
     state.change(fence.migration, stamp, |migration| {
-        batch_mut(migration, id).close();
+        migration.update_batch(id, BatchState::close);
         // It may have begun to write all the same.
         migration.uncollected = true;
         None
@@ -215,20 +222,23 @@ pub(super) fn batch_done(
         return Err(stale_attempt(migration, id, attempt));
     }
     state.change(fence.migration, stamp, |migration| {
-        for batch in migration.stages.iter_mut().flatten() {
-            batch.deaths.clear();
-        }
-        let batch = batch_mut(migration, id);
-        let by = (batch.runner, batch.started_at);
-        batch.close();
-        (batch.runner, batch.started_at) = by;
-        (batch.done, batch.ended_at) = (Some(done), stamp.at_millis);
-        batch.problem = None;
+        migration.update_batches(|counts| counts.with_deaths > 0, |batch| batch.deaths.clear());
+        migration.update_batch(id, |batch| {
+            batch.running = None;
+            batch.done = Some(done);
+            batch.ended_at = stamp.at_millis;
+            batch.problem = None;
+        });
         // A batch that began before an outage, or that is small enough for a full disk, does not end it for the others.
-        if migration.outage.is_some() && migration.stages.iter().flatten().all(|batch| batch.problem.is_none()) {
+        if migration.outage.is_some() && BatchCounts::of_stages(&migration.stages).with_problem == 0 {
             migration.outage = None;
         }
         if migration.open_stage().is_some() {
+            return None;
+        }
+        if let Some(checking) = &mut migration.checking {
+            checking.is_open = false;
+            enter(migration, Phase::Validation);
             return None;
         }
         migration.executed_at = stamp.at_millis;
@@ -258,13 +268,14 @@ pub(super) fn batch_failed(
             _ if defects::is(Defect::QuarantineTooEarly) => 1,
             attempts => attempts + u32::from(defects::is(Defect::OneAttemptMore)),
         };
-        let batch = batch_mut(migration, id);
-        batch.close();
-        batch.failures += u32::from(!defects::is(Defect::RetryWithoutCounting));
-        batch.not_before = retry_at;
-        batch.ended_at = stamp.at_millis;
-        batch.problem = Some(Box::new(problem.clone()));
-        let failures = batch.failures;
+        let failures = migration.update_batch(id, |batch| {
+            batch.close();
+            batch.failures += u32::from(!defects::is(Defect::RetryWithoutCounting));
+            batch.not_before = retry_at;
+            batch.ended_at = stamp.at_millis;
+            batch.problem = Some(Box::new(problem.clone()));
+            batch.failures
+        });
         if problem.code == Code::SourceChanged {
             pause(migration, problem.clone());
             return Some(HistoryEvent::Paused { code: problem.code, why: None });
@@ -348,9 +359,10 @@ pub(super) fn differs(
         migration.difference = evidence;
         migration.uncollected = true;
         if let Some((id, _)) = batch {
-            let batch = batch_mut(migration, id);
-            batch.problem = Some(Box::new(problem.clone()));
-            batch.ended_at = stamp.at_millis;
+            migration.update_batch(id, |batch| {
+                batch.problem = Some(Box::new(problem.clone()));
+                batch.ended_at = stamp.at_millis;
+            });
         }
         close_batches(migration);
         pause(migration, problem.clone());
@@ -372,10 +384,6 @@ fn exhausted(stamp: Stamp<'_>, last: &Problem, what: &str, failures: u32) -> Pro
         format!("{advice}; then retry the migration"),
     );
     stamp.with_kind(problem, ProblemKind::Exhausted { last: last.code })
-}
-
-pub(super) fn batch_mut(migration: &mut Migration, id: BatchId) -> &mut BatchState {
-    &mut migration.stages[id.stage.0 as usize][id.batch.0 as usize]
 }
 
 fn no_batch(migration: &Migration, id: BatchId) -> Problem {

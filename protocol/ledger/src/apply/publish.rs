@@ -9,11 +9,28 @@ use super::{Stamp, enter, rounds, wrong_phase};
 use crate::documents;
 use crate::entry::DocumentCheck;
 use crate::entry::{Answer, Fence};
+use crate::migration::checking::{Checking, PlannedChecks};
 use crate::migration::history::HistoryEvent;
-use crate::migration::{Intent, Phase, Tombstone, WithdrawReason};
+use crate::migration::{Batches, Intent, Phase, Tombstone, WithdrawReason};
 use crate::state::State;
 
 type Applied = Result<Answer, Problem>;
+
+pub(super) fn checks_planned(state: &mut State, stamp: Stamp<'_>, fence: Fence, checks: &PlannedChecks) -> Applied {
+    let migration = state.fenced(fence)?;
+    let has_batches = checks.batches.iter().any(|count| *count > 0);
+    if migration.step() != Phase::Validation || migration.checking.is_some() || migration.compares || !has_batches {
+        return Err(wrong_phase(migration, "plan of checks"));
+    }
+    state.change(fence.migration, stamp, |migration| {
+        let first_stage = u32::try_from(migration.stages.len()).expect("a plan has a handful of stages");
+        migration.checking = Some(Box::new(Checking { document: checks.document, first_stage, is_open: true }));
+        migration.stages.extend(checks.batches.iter().copied().map(Batches::new));
+        migration.set_step(Phase::Execution);
+        None
+    });
+    Ok(Answer::Applied)
+}
 
 pub(super) fn intent(
     state: &mut State,
@@ -37,6 +54,7 @@ pub(super) fn intent(
         let said = HistoryEvent::Validated { rows: table.rows, files: table.files };
         let table = table.clone();
         migration.intent = Some(Box::new(Intent { run: migration.run, plan, table, evidence, at_millis }));
+        migration.end_checking();
         enter(migration, Phase::Commit);
         Some(said)
     });

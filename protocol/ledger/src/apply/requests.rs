@@ -163,6 +163,8 @@ fn is_held_back(migration: &Migration) -> bool {
 
 fn resume(migration: &mut Migration) -> RequestOutcome {
     let from = migration.from.take().unwrap_or(Phase::Queued);
+    // A pause may have lasted for weeks, or served to restore a file.
+    migration.end_checking();
     migration.problem = None;
     // A round that was found to differ after its intent must not be sent, so its commit needs to know.
     migration.difference = migration.difference.filter(|_| from == Phase::Commit && migration.round().is_some());
@@ -171,9 +173,7 @@ fn resume(migration: &mut Migration) -> RequestOutcome {
         Phase::Validation | Phase::Commit | Phase::RollingBack => enter(migration, from),
         other => migration.set_step(other),
     }
-    for batch in migration.stages.iter_mut().flatten() {
-        batch.not_before = 0;
-    }
+    migration.update_batches(|_| true, |batch| batch.not_before = 0);
     RequestOutcome::Resumed
 }
 

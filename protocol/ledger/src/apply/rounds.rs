@@ -159,12 +159,14 @@ pub(super) fn closed(
 pub(super) fn discard(migration: &mut Migration) {
     if migration.round().is_some() {
         close_batches(migration);
+        migration.end_checking();
         migration.uncollected |= std::mem::take(&mut migration.stages).iter().any(|stage| !stage.is_empty());
     }
     end(migration);
 }
 
 fn end(migration: &mut Migration) {
+    migration.inferred = Vec::new();
     migration.phase = Phase::Committed;
     (migration.from, migration.problem, migration.difference, migration.refusal) = (None, None, None, None);
     let Some(following) = &mut migration.following else { return };
@@ -173,6 +175,21 @@ fn end(migration: &mut Migration) {
         migration.plan = Some(Box::new(first.plan.clone()));
         migration.intent = Some(Box::new(first.intent.clone()));
     }
+}
+
+/// Each round begins a new run, so the fence shows that the index has every recorded round.
+pub(super) fn index_stored(state: &mut State, stamp: Stamp<'_>, fence: Fence, index: Hash256) -> Applied {
+    let migration = state.fenced(fence)?;
+    if !migration.can_open_round() {
+        return Err(wrong_phase(migration, "index"));
+    }
+    state.change(fence.migration, stamp, |migration| {
+        let following = migration.following.get_or_insert_default();
+        following.index = Some(index);
+        following.unfolded = 0;
+        None
+    });
+    Ok(Answer::Applied)
 }
 
 pub(super) fn lag_changed(state: &mut State, stamp: Stamp<'_>, fence: Fence, lag: &Lag) -> Applied {

@@ -47,6 +47,7 @@ impl Entry {
             | Self::Differs { evidence: Some(document), .. }
             | Self::PublishIntent { evidence: document, .. }
             | Self::AuditSealed { blob: document, .. }
+            | Self::IndexStored(_, document)
             | Self::RoundOpened { settled: document, .. } => vec![*document],
             Self::RoundClosed { recorded: Some(round), .. } => round.index.into_iter().chain([round.record]).collect(),
             Self::TaskEnded { end, .. } => match &**end {
@@ -55,6 +56,7 @@ impl Entry {
                 TaskEnd::Refused(_) | TaskEnd::HandedOver | TaskEnd::Reverted | TaskEnd::Dropped => Vec::new(),
             },
             Self::ProposalMade { proposal, .. } => proposal.body.into_iter().collect(),
+            Self::ChecksPlanned(_, checks) => vec![checks.document],
             Self::Compared { verified, .. } => vec![verified.document],
             _ => Vec::new(),
         }

@@ -1,5 +1,4 @@
 //! Entries: every fact that is recorded. New variants go to the end; changing or moving one makes stored logs unreadable.
-//!
 //! Entries hold no documents: plans, evidence and readings are blobs, named here by their hash. Types in here
 //! must survive a format that does not describe itself: no tagged enums, no skipped fields.
 
@@ -10,15 +9,13 @@ use skein_model::ids::{Attempt, BatchId, Generation, MigrationId, NodeId, Policy
 use skein_model::plan::{BatchTotals, KeptBatch};
 use skein_model::problem::Problem;
 
-use super::access::PersonSession;
+use super::access::{PersonSession, Rights};
 use super::cutover::{CutoverDecision, CutoverSettings, CutoverStep};
 use super::following::{Lag, RecordedRound};
-use super::members::Seat;
-use super::members::pool::{PoolLimits, PoolTarget};
+use super::members::{Seat, pool::PoolLimits, pool::PoolTarget};
 use super::outbox::{QueuedMessage, Topic};
 use super::tasks::{Task, TaskEnd};
 use super::views::{Audience, ViewId};
-use crate::access::Rights;
 
 mod answer;
 mod prose;
@@ -274,8 +271,7 @@ pub enum Entry {
         /// Where its node-to-node endpoint is.
         address: String,
     },
-    /// A node whose ledger was lost is going to come back under another id: with its first session that takes the place of
-    /// the old one.
+    /// A node whose ledger was lost is going to come back under another id: with its first session that takes the place of the old one.
     MemberReplaced {
         /// Whom it was.
         old: NodeId,
@@ -597,4 +593,8 @@ pub enum Entry {
     DocumentsChecked(Box<DocumentCheck>),
     /// A job met an outage, or a poll no longer does.
     Outage(Fence, super::outage::OutageChange),
+    /// A validation leaves its reading to batches.
+    ChecksPlanned(Fence, Box<super::migration::checking::PlannedChecks>),
+    /// Between two rounds, the owner has stored the table's index in pages. The hash is that of their root.
+    IndexStored(Fence, Hash256),
 }

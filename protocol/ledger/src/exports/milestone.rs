@@ -55,7 +55,7 @@ impl Milestone {
         let is_of_run = matches!(kind, MilestoneKind::Round | MilestoneKind::Stopped(_));
         let first = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
         let (plan, run) = match (is_of_run, first) {
-            (true, _) => (migration.plan.as_ref()?.hash, migration.run),
+            (true, _) => (migration.table_plan()?.hash, migration.run),
             (false, first) => (first?.plan, first?.run),
         };
         let worked = migration.history.iter().find(|item| item.run == run && item.phase == Phase::Execution);

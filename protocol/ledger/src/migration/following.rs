@@ -13,7 +13,7 @@ use skein_model::plan::BatchTotals;
 use skein_model::problem::Problem;
 
 use super::tasks::{Handover, Task, Verified};
-use super::{BatchState, Intent, Migration, Phase};
+use super::{Batches, Intent, Migration, Phase};
 use crate::parts::PlanSummary;
 
 /// Records of rounds that are kept for each table.
@@ -73,7 +73,7 @@ pub struct Publication {
     /// Its plan.
     pub plan: PlanSummary,
     /// Its batches.
-    pub stages: Vec<Vec<BatchState>>,
+    pub stages: Vec<Batches>,
     /// Its intent.
     pub intent: Intent,
 }
@@ -163,6 +163,9 @@ impl Migration {
     /// The phase whose work comes next: that of the open round, or the migration's own.
     #[must_use]
     pub fn step(&self) -> Phase {
+        if self.phase == Phase::Validation && self.checking.as_ref().is_some_and(|checking| checking.is_open) {
+            return Phase::Execution;
+        }
         self.round().filter(|_| self.phase == Phase::Committed).map_or(self.phase, |round| round.step)
     }
 
@@ -171,6 +174,7 @@ impl Migration {
         let is_routine = phase.is_active() && phase != Phase::RollingBack;
         match self.following.as_mut().and_then(|following| following.round.as_mut()).filter(|_| is_routine) {
             Some(round) => (round.step, self.phase) = (phase, Phase::Committed),
+            None if phase == Phase::Execution && self.checking.is_some() => self.phase = Phase::Validation,
             None => self.phase = phase,
         }
     }
@@ -197,6 +201,7 @@ impl Migration {
                 run: first.intent.run,
                 plan: Some(Box::new(first.plan.clone())),
                 stages: first.stages.clone(),
+                checking: None,
                 intent: Some(Box::new(first.intent.clone())),
                 ..self.clone()
             }),
@@ -219,6 +224,8 @@ impl Migration {
             .chain(first.map(|first| first.plan.hash))
             .chain(intents.map(|intent| intent.evidence))
             .chain(self.refusal)
+            .chain(self.checking.as_ref().map(|checking| checking.document))
+            .chain(self.inferred.iter().copied())
             .chain(self.difference)
             .chain(earlier)
             .chain(rounds)

@@ -1,5 +1,7 @@
 //! One migration as the ledger keeps it.
 
+mod batches;
+pub mod checking;
 pub mod following;
 pub mod history;
 mod kind;
@@ -21,6 +23,7 @@ use skein_wire::Format;
 
 use super::following::{EarlierRun, Following};
 use crate::parts::{Fence, PlanSummary, Work};
+pub use batches::{AllBatches, BatchCounts, Batches};
 pub use kind::{RoundTrigger, RunKind};
 
 /// History items that are kept for one migration; older ones make room. Batches are not in it (they have their
@@ -294,7 +297,7 @@ pub struct Migration {
     /// The plan that was approved last, by whom and when; stays over runs, so that the same plan need not be approved twice.
     pub approved: Option<Box<(Hash256, String, u64)>>,
     /// Batches by stage.
-    pub stages: Vec<Vec<BatchState>>,
+    pub stages: Vec<Batches>,
     /// Number of the next hand-out in this run.
     pub next_attempt: Attempt,
     /// Work that is not a batch.
@@ -333,6 +336,11 @@ pub struct Migration {
     pub compared: Option<Box<tasks::Verified>>,
     /// The outage that its last job met. Read it through [`State::outage_of`](super::State::outage_of).
     pub outage: Option<Box<outage::Outage>>,
+    /// Present while its last stages are those of its validation.
+    pub checking: Option<Box<checking::Checking>>,
+    /// The results of the batches that have inferred column types, until a plan is made from them.
+    #[serde(default)]
+    pub inferred: Vec<Hash256>,
 }
 
 impl Migration {
@@ -347,10 +355,22 @@ impl Migration {
         std::iter::once(&self.dataset).chain(self.merged.iter().skip(1))
     }
 
+    /// Whether the present run only infers column types.
+    #[must_use]
+    pub fn is_inferring(&self) -> bool {
+        self.plan.as_ref().is_some_and(|plan| plan.is_inference)
+    }
+
+    /// The present run's plan, unless that only infers column types and so says nothing about the table.
+    #[must_use]
+    pub fn table_plan(&self) -> Option<&PlanSummary> {
+        self.plan.as_deref().filter(|plan| !plan.is_inference)
+    }
+
     /// The plan of its first copy.
     #[must_use]
     pub fn first_plan(&self) -> Option<&PlanSummary> {
-        self.first_publication().map(|first| &first.plan).or(self.plan.as_deref())
+        self.first_publication().map(|first| &first.plan).or(self.table_plan())
     }
 
     /// The intent of its first copy.
@@ -380,7 +400,7 @@ impl Migration {
     /// The stage whose batches are not all done.
     #[must_use]
     pub fn open_stage(&self) -> Option<usize> {
-        self.stages.iter().position(|batches| batches.iter().any(|batch| batch.done.is_none()))
+        self.stages.iter().position(|batches| batches.counts().has_open())
     }
 
     /// The batch named `id`.
@@ -389,66 +409,68 @@ impl Migration {
         self.stages.get(id.stage.0 as usize)?.get(id.batch.0 as usize)
     }
 
+    /// The batches of all stages that [`Batches::select`] finds.
+    pub fn batches_where(&self, wanted: fn(&BatchCounts) -> bool) -> impl Iterator<Item = (BatchId, &BatchState)> {
+        (0_u32..).map(StageNo).zip(&self.stages).flat_map(move |(stage, batches)| {
+            batches.select(wanted).map(move |(number, batch)| (BatchId { stage, batch: BatchNo(number as u32) }, batch))
+        })
+    }
+
+    /// Changes a batch that is known to exist.
+    pub(super) fn update_batch<R>(&mut self, id: BatchId, change: impl FnOnce(&mut BatchState) -> R) -> R {
+        self.stages[id.stage.0 as usize].update(id.batch.0 as usize, change)
+    }
+
+    /// Changes the batches of all stages that [`Batches::select`] finds.
+    pub(super) fn update_batches(
+        &mut self,
+        wanted: impl Fn(&BatchCounts) -> bool,
+        mut change: impl FnMut(&mut BatchState),
+    ) {
+        self.stages.iter_mut().for_each(|batches| batches.update_where(&wanted, &mut change));
+    }
+
     /// Batches that are done, and all batches.
     #[must_use]
     pub fn batch_counts(&self) -> (u32, u32) {
-        let all = self.stages.iter().flatten();
-        let (mut done, mut total) = (0, 0);
-        for batch in all {
-            total += 1;
-            done += u32::from(batch.done.is_some());
-        }
-        (done, total)
+        let counts = BatchCounts::of_stages(&self.stages);
+        (counts.done, counts.all)
     }
 
     /// Batches that are running.
     #[must_use]
     pub fn running(&self) -> u32 {
-        self.stages.iter().flatten().map(|batch| u32::from(batch.running.is_some())).sum()
+        self.stages.iter().map(|batches| batches.counts().running).sum()
     }
 
     /// Batches that are running: the open hand-out and the failures before it.
     #[must_use]
     pub fn running_batches(&self) -> Vec<(BatchId, Attempt, u32)> {
-        let mut running = Vec::new();
-        for (stage, batches) in (0_u32..).zip(&self.stages) {
-            for (number, batch) in (0_u32..).zip(batches) {
-                if let Some(attempt) = batch.running {
-                    let id = BatchId { stage: StageNo(stage), batch: BatchNo(number) };
-                    running.push((id, attempt, batch.failures));
-                }
-            }
-        }
-        running
+        let running = self.batches_where(BatchCounts::has_running);
+        running.filter_map(|(id, batch)| Some((id, batch.running?, batch.failures))).collect()
     }
 
     /// Totals over the batches that are done and write data (the last stage), and over those that only read.
     #[must_use]
     pub fn totals(&self) -> BatchTotals {
-        self.totals_of(&self.stages)
+        self.totals_of(self.planned_stages())
     }
 
     /// The batches of its first copy.
     #[must_use]
-    pub fn first_stages(&self) -> &[Vec<BatchState>] {
-        self.first_publication().map_or(&self.stages, |first| &first.stages)
+    pub fn first_stages(&self) -> &[Batches] {
+        self.first_publication().map_or(self.planned_stages(), |first| &first.stages)
     }
 
     /// The [totals](Self::totals) of some run's batches.
     #[must_use]
-    pub fn totals_of(&self, stages: &[Vec<BatchState>]) -> BatchTotals {
-        let mut totals = BatchTotals::default();
-        for (_, done) in stages.last().into_iter().flatten().filter_map(|batch| batch.done.as_ref()) {
-            totals.rows_in += done.rows_in;
-            totals.rows_removed += done.rows_removed;
-            totals.rows_out += if self.compares { 0 } else { done.rows_out };
-            totals.bytes_out += done.bytes_out;
-            totals.files += done.files;
+    pub fn totals_of(&self, stages: &[Batches]) -> BatchTotals {
+        let mut totals = stages.last().map(|batches| batches.counts().totals).unwrap_or_default();
+        if self.compares {
+            totals.rows_out = 0;
         }
         // A packing stage repeats the counts of the stage before it, unit by unit.
-        let read =
-            |stage: &Vec<BatchState>| stage.iter().filter_map(|batch| batch.done).map(|(_, done)| done.rows_in).sum();
-        totals.rows_in = stages.iter().map(read).max().unwrap_or(0);
+        totals.rows_in = stages.iter().map(|batches| batches.counts().totals.rows_in).max().unwrap_or(0);
         totals
     }
 
@@ -480,7 +502,7 @@ impl Migration {
     /// True when staged files that nothing refers to may exist and are to be removed after the run's end.
     #[must_use]
     pub fn collects(&self) -> bool {
-        self.uncollected && self.plan.is_some()
+        self.uncollected && self.table_plan().is_some()
     }
 
     /// The staged snapshot's time, milliseconds since 1970: that of the last batch, or, without any batch, of the plan.

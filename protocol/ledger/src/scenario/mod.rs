@@ -144,6 +144,7 @@ impl Scenario {
             notes: 0,
             rules: None,
             is_change: Default::default(),
+            is_inference: false,
             spark: None,
             without_rounds: Default::default(),
         };
@@ -212,7 +213,7 @@ pub struct Doctored<'a> {
     /// The policies by name.
     pub policies: &'a mut BTreeMap<PolicyName, PolicyRecord>,
     /// The migrations by id.
-    pub migrations: &'a mut BTreeMap<MigrationId, Box<Migration>>,
+    pub migrations: &'a mut BTreeMap<MigrationId, crate::migrations::SharedMigration>,
     /// The index of the migrations' phases.
     pub by_phase: &'a mut BTreeMap<Phase, BTreeSet<MigrationId>>,
 }

@@ -1,9 +1,11 @@
 //! The state that the ledger folds into.
 
 mod approvals;
+mod capacity;
 mod consumers;
 mod cutovers;
 mod expected;
+mod indexed;
 mod outages;
 mod proposals;
 mod waits;
@@ -11,7 +13,6 @@ mod waits;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName, TableName};
 use skein_wire::Format;
@@ -29,7 +30,7 @@ use super::migrations::Migrations;
 use super::outage::{OutageSpell, Resource};
 use super::outbox::Outbox;
 use super::policies::PolicyRecord;
-use super::tally::Tally;
+use super::tally::{Tally, is_followable};
 use super::views::{View, ViewId};
 use crate::assessed::AssessedDatabase;
 use crate::exports::ExportQueue;
@@ -84,7 +85,7 @@ pub struct State {
     pub(super) outages: BTreeMap<Resource, OutageSpell>,
     /// Documents that no reachable node has, each with the time when that was found.
     pub(super) missing_documents: BTreeMap<Hash256, u64>,
-    /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
+    /// Counts and indexes. They follow from the migrations and have no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
 }
@@ -198,14 +199,9 @@ impl State {
     /// Whether Skein polls the migration's source: its table is published and not handed over, and its policy has `follow`.
     #[must_use]
     pub fn follows(&self, migration: &Migration) -> bool {
-        is_ours(migration, self.format())
+        is_followable(migration)
+            && migration.without_rounds(self.format()).is_none()
             && self.policies.get(&migration.policy).is_some_and(|record| record.policy.follows)
-    }
-
-    /// The migrations that Skein [follows](Self::follows).
-    pub fn followed(&self) -> impl Iterator<Item = &Migration> {
-        let ids = self.policies.values().filter(|record| record.policy.follows).flat_map(|record| &record.migrations);
-        ids.filter_map(|id| self.migrations.get(id)).filter(|migration| is_ours(migration, self.format()))
     }
 
     /// The other migrations that have changed, or may be changing, the target of `migration`. Nodes before format 8 know none.
@@ -214,11 +210,8 @@ impl State {
         if self.format() < Format::ROUNDS_FOR_ALL {
             return Vec::new();
         }
-        let ids =
-            self.policies.values().filter(|record| record.policy.changes_tables).flat_map(|record| &record.migrations);
-        let others = ids.filter(|id| **id != migration.id).filter_map(|id| self.migrations.get(id));
-        let same = others.filter(|other| {
-            (&other.target, &other.target_connection) == (&migration.target, &migration.target_connection)
+        let same = self.with_target(&migration.target_connection, &migration.target).filter(|other| {
+            other.id != migration.id && self.policies.get(&other.policy).is_some_and(|one| one.policy.changes_tables)
         });
         same.filter(|other| other.is_settled()).filter_map(Migration::as_guest).collect()
     }
@@ -231,19 +224,8 @@ impl State {
 
     /// The migrations that have published the target of `migration` or have a plan to change it, even if that was rolled back.
     pub fn writers_of_target<'a>(&'a self, migration: &'a Migration) -> impl Iterator<Item = &'a Migration> {
-        let writers = self.tally.writers(&migration.target).filter_map(|id| self.migrations.get(id));
-        writers.filter(|writer| writer.target_connection == migration.target_connection)
-    }
-
-    /// How many batches run, by policy and target connection.
-    pub fn running_batches(&self) -> impl Iterator<Item = (&PolicyName, &ConnectionName, u32)> {
-        self.tally.running()
-    }
-
-    /// How many migrations of a policy are committed, those of its earlier generations too.
-    #[must_use]
-    pub fn committed_of(&self, policy: &PolicyName) -> u64 {
-        self.tally.committed(policy)
+        let same = self.with_target(&migration.target_connection, &migration.target);
+        same.filter(|one| one.committed_at.is_some() || one.is_change())
     }
 
     /// What `owner` has due in `phase`, a queue for each policy.
@@ -367,7 +349,12 @@ impl State {
     /// Every document that the state names.
     #[must_use]
     pub fn documents(&self) -> Vec<Hash256> {
-        let of_migrations = self.migrations().values().flat_map(Migration::documents);
+        self.documents_with(self.migrations.values())
+    }
+
+    /// The documents of these migrations, and those that belong to no migration.
+    pub fn documents_with<'a>(&self, migrations: impl Iterator<Item = &'a Migration>) -> Vec<Hash256> {
+        let of_migrations = migrations.flat_map(Migration::documents);
         let audited = self.audit().sealed().iter().map(|sealed| sealed.blob);
         let proposed = self.proposals().values().filter_map(|record| record.made.body);
         let exported = self.exports().values().flat_map(|queue| &queue.waiting).flat_map(Milestone::documents);
@@ -396,16 +383,9 @@ impl State {
     /// The tombstone, of whichever migration, that stands under a target's name with this metadata file.
     #[must_use]
     pub fn tombstone_at(&self, connection: &ConnectionName, target: &TableName, location: &str) -> Option<&Tombstone> {
-        let standing = self.migrations.values().filter(|m| m.target == *target && m.target_connection == *connection);
+        let standing = self.with_target(connection, target);
         standing.filter_map(|migration| migration.tombstone.as_deref()).find(|tombstone| tombstone.location == location)
     }
-}
-
-fn is_ours(migration: &Migration, format: Format) -> bool {
-    migration.is_published()
-        && migration.left_out().is_none()
-        && migration.without_rounds(format).is_none()
-        && (!migration.is_handed_over() || defects::is(Defect::RoundAfterHandover))
 }
 
 /// A target's name in a connection, shortened: there are as many as migrations.

@@ -25,7 +25,7 @@ pub const MIN_HISTORY: usize = 14;
 impl Plan {
     /// The periods of the source's partitions that have a date.
     pub fn periods(&self) -> impl Iterator<Item = Period> {
-        let partitions: BTreeSet<&Partition> = self.source.files.iter().map(|file| &file.partition).collect();
+        let partitions: BTreeSet<&Partition> = self.source.files.partitions();
         partitions.into_iter().filter_map(|partition| Period::of(&self.source.columns, partition))
     }
 

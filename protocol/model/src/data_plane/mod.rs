@@ -4,6 +4,7 @@
 //! files create new names only (`run`, `epoch`, `batch`, `attempt` are part of the name).
 
 mod availability;
+mod check_batches;
 mod checks;
 mod delta;
 mod placed;
@@ -28,7 +29,8 @@ use crate::plan::Plan;
 use crate::problem::{Code, Problem};
 use crate::sums::RowCounts;
 pub use availability::{ProbeRequest, Service};
-pub use checks::{Aggregates, CheckAnswer, CheckPart, CheckRequest};
+pub use check_batches::{CheckPiece, CheckResult, CheckTask, CheckedFiles, HashFile, RangeCount, smallest_partition};
+pub use checks::{Aggregates, CheckAnswer, CheckFile, CheckPart, CheckRequest, PartialChecks, TableView};
 pub use delta::FileDelta;
 pub use placed::{Placement, Reservation, ReserveRequest, is_placed, placed_location};
 pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest};
@@ -149,7 +151,7 @@ pub struct BatchRequest {
     pub batch: BatchId,
     /// This hand-out's number.
     pub attempt: Attempt,
-    /// What the previous stage wrote (all of its files; empty in the first stage).
+    /// The files of earlier stages that it [needs](Plan::reads_of).
     pub prior: Arc<Vec<StagedFile>>,
     /// Most bytes of working memory that this batch may take.
     pub memory_bytes: u64,
@@ -172,6 +174,8 @@ pub enum StagedKind {
     },
     /// Rows of the target in sorted runs, for the packing stage.
     Runs,
+    /// Records of a [shuffle](crate::plan::Sends).
+    Sections,
 }
 
 /// A file that was written once and is never changed.
@@ -228,12 +232,18 @@ pub struct BatchResult {
     /// Whether its files were packed from those of other batches. Its evidence is then whole only with that of its unit's other parts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_packed: bool,
+    /// Present if a merging batch wrote a file: the partition and sort key of its first row, as bytes that compare like the rows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_key: Option<Vec<u8>>,
     /// The file that kept a compacting batch from its work, and its damage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub damage: Option<String>,
     /// Present if the plan has its partitions scored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles: Option<Vec<crate::anomaly::PartitionProfile>>,
+    /// Present if the batch infers types.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inference: Option<Box<crate::source::BatchSurvey>>,
 }
 
 /// Asks for manifests and a metadata file over staged data files.
@@ -286,6 +296,8 @@ pub struct ReadRequest {
     pub table: StagedTable,
     /// The ledger's list of data files.
     pub files: Arc<Vec<StagedFile>>,
+    /// The findings of batches. A listed file that they do not cover is read by this call.
+    pub checked: Arc<CheckedFiles>,
     /// Most bytes of working memory.
     pub memory_bytes: u64,
 }
@@ -442,6 +454,8 @@ pub struct CollectRequest {
     pub up_to: Epoch,
     /// Files to keep: in a recorded batch or an intent.
     pub keep: Vec<String>,
+    /// Locations that batches have recorded as scratch files. No table refers to one, so their removal needs no manifest.
+    pub scratch: Vec<String>,
 }
 
 /// What a collection removed.

@@ -11,8 +11,8 @@ use super::{
 };
 use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use crate::data_plane::{
-    CheckAnswer, CheckRequest, CommitRequest, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest,
-    ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest,
+    CheckAnswer, CheckRequest, CheckResult, CheckTask, CommitRequest, FileReadings, FindRowsRequest, FoundRows,
+    ReadFilesRequest, ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest,
 };
 use crate::evidence::testimonies::testimony::Answer;
 use crate::ids::{ConnectionName, MigrationId, TableName};
@@ -24,7 +24,7 @@ use crate::lifecycle::{
 use crate::plan::change::{ExistingRequest, ExistingTable};
 use crate::plan::trial::{Trial, TrialResult};
 use crate::plan::{Plan, PlanTarget};
-use crate::source::{Documentation, SourceFile};
+use crate::source::{Documentation, SourceFiles};
 
 /// Moves bytes. Implemented by the engine; scripted in tests and simulations.
 pub trait DataPlane: SourceReader + BatchRunner + TargetStore + TargetCatalog {}
@@ -58,7 +58,7 @@ pub trait SourceReader: Send + Sync + 'static {
     async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure>;
 
     /// Lists the source's files again, in the form of the plan's fingerprint (row counts may be absent).
-    async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure>;
+    async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure>;
 
     /// Lists a source that may be changing. Anything that cannot be read fails the whole listing.
     async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure>;
@@ -97,6 +97,9 @@ pub trait BatchRunner: Send + Sync + 'static {
 
     /// Runs one batch, read-back included. It reads the staging tables of its hand-out, if Spark has a part in it.
     async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure>;
+
+    /// Runs one batch of a validation. The request's plan has only the rules.
+    async fn run_check(&self, request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure>;
 
     /// Tries a plan's rules, and writes nothing.
     async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure>;

@@ -3,7 +3,9 @@
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
 mod adoption;
+mod positions;
 pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn, AdoptedLayout};
+pub use positions::FilePositions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,17 +19,16 @@ use crate::partitioning::PartitionField;
 use crate::plan::PlanSource;
 use crate::problem::Problem;
 
-use crate::source::DescribedBy;
 use crate::source::Documentation;
 use crate::source::InspectionPurpose;
 use crate::source::KnownColumns;
 use crate::source::OtherFormat;
 use crate::source::ReadOptions;
 use crate::source::SourceColumn;
-use crate::source::SourceFile;
 use crate::source::SourceFormat;
 use crate::source::SparkReading;
 use crate::source::ViewDefinition;
+use crate::source::{DescribedBy, SourceFiles};
 
 /// The current state of the target's name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -56,7 +57,7 @@ pub struct Inspection {
     /// Columns, partition columns last.
     pub columns: Vec<SourceColumn>,
     /// Data files, sorted by path.
-    pub files: Vec<SourceFile>,
+    pub files: SourceFiles,
     /// Formats that some files have instead of the table's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_formats: Vec<OtherFormat>,
@@ -71,7 +72,11 @@ pub struct Inspection {
     pub documentation: Documentation,
     /// For a column, the positions of the files that certainly have no value of it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub absent_columns: BTreeMap<String, Vec<u32>>,
+    pub absent_columns: BTreeMap<String, FilePositions>,
+    /// Present if batches must read its rows first: the engine's settings for them. The columns are not known yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub deferred: Option<String>,
     /// Whether its files can be adopted.
     #[serde(default)]
     pub adoption: Adoptability,
@@ -125,12 +130,13 @@ impl Inspection {
             described_by: source.described_by.clone(),
             format: Some(source.format.clone()),
             columns: source.columns.clone(),
-            files: Vec::new(),
+            files: SourceFiles::new(),
             other_formats: Vec::new(),
             partitioning: Vec::new(),
             partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             absent_columns: BTreeMap::new(),
+            deferred: None,
             adoption: Adoptability::default(),
             view: None,
             problems: Vec::new(),
@@ -144,7 +150,7 @@ impl Inspection {
     /// Makes an Iceberg or Delta table one partition.
     pub fn remove_labels(&mut self) {
         if self.described_by.is_table_format() {
-            self.files.iter_mut().for_each(|file| file.partition.clear());
+            self.files.update(|file| file.partition.clear());
         }
     }
 
@@ -164,7 +170,7 @@ impl Inspection {
             format: self.format.clone()?,
             described_by: self.described_by.clone(),
             columns: self.columns.clone(),
-            files: Vec::new(),
+            files: SourceFiles::new(),
             other_formats: self.other_formats.clone(),
             reading: ReadOptions {
                 instants: false,

@@ -8,6 +8,7 @@ use super::FileId;
 use crate::connection::{is_hdfs, is_object};
 use crate::ids::{ConnectionName, TableName, TableUuid};
 use crate::problem::Problem;
+use crate::source::{SourceFile, SourceFiles};
 
 /// The longest name of a folder on a disk or on HDFS.
 const MAX_NAME_BYTES: usize = 255;
@@ -127,7 +128,7 @@ pub struct SourceContents {
     /// The folders of the table and its partitions. None is inside another.
     pub folders: Vec<SourceFolder>,
     /// The files below them, links not followed. Empty for an Iceberg table, whose purge deletes only the files that it names.
-    pub files: Vec<StoredFile>,
+    pub files: StoredFiles,
     /// For each pseudo file, the stored files that are known to be the table's. It may stand for further ones.
     pub members: BTreeMap<FileId, Vec<FileId>>,
     /// Of an Iceberg table: the `folders` that are outside of the table's own location.
@@ -192,6 +193,56 @@ pub struct StoredFile {
     pub changed_at: u64,
     /// Whether it holds no current rows: a symlink manifest, or a part of a Delta table's log or history.
     pub is_manifest: bool,
+}
+
+/// A list of stored files, of which there may be millions. It borrows the encoding of [`SourceFiles`].
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct StoredFiles(SourceFiles);
+
+impl StoredFiles {
+    /// Adds a file at the end.
+    pub fn push(&mut self, file: StoredFile) {
+        let StoredFile { key: LocationKey(key), path, id, bytes, changed_at, is_manifest } = file;
+        // A key nearly always ends with the path, and then only the path's start in the key is kept.
+        let path_start =
+            key.strip_suffix('/').and_then(|key| key.strip_suffix(&path)).map(|folder| folder.len() as u64);
+        self.0.push(SourceFile {
+            path: key,
+            bytes,
+            modified_nanos: changed_at,
+            version: if path_start.is_some() { String::new() } else { path },
+            partition: Vec::new(),
+            rows: path_start,
+            row_groups: vec![id, is_manifest.into()],
+            borders: Vec::new(),
+            deleted: None,
+        });
+    }
+
+    /// Decodes the files one after the other.
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = StoredFile> {
+        self.0.iter().map(|file| StoredFile {
+            path: file.rows.map_or(file.version, |start| file.path[start as usize..file.path.len() - 1].to_owned()),
+            key: LocationKey(file.path),
+            id: file.row_groups[0],
+            bytes: file.bytes,
+            changed_at: file.modified_nanos,
+            is_manifest: file.row_groups[1] == 1,
+        })
+    }
+
+    /// Sorts the files by their keys.
+    pub fn sort(&mut self) {
+        self.0.sort_by_path();
+    }
+}
+
+impl FromIterator<StoredFile> for StoredFiles {
+    fn from_iter<I: IntoIterator<Item = StoredFile>>(files: I) -> Self {
+        let mut list = Self::default();
+        files.into_iter().for_each(|file| list.push(file));
+        list
+    }
 }
 
 /// How a table uses a location.

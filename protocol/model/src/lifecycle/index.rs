@@ -14,7 +14,7 @@ use crate::sums::{RowCounts, RowSum, Sum128};
 pub struct GroupId(pub Run, pub u32);
 
 /// The tables that a migration writes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Output {
     /// The target.
     Target,

@@ -7,14 +7,10 @@ use sha2::{Digest, Sha256};
 
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
-use crate::source::AcidSnapshot;
+pub use crate::source::Partition;
+use crate::source::{AcidSnapshot, SourceFiles};
 use crate::source::{HIVE_NULL_PARTITION, SourceColumn, SourceFile};
 use crate::transactional::{Folder, ValidIds};
-
-/// The values of a source's partition columns. A table without such columns is one partition, with no values.
-///
-/// The partitions of an Iceberg source are no columns, so each of their values is a *label* with its field: `dt=2026-01-02`.
-pub type Partition = Vec<Option<String>>;
 
 /// Hash of a source file's path, length, modification time, version and deletes.
 pub type FileId = u64;
@@ -44,6 +40,8 @@ pub enum PartitionScope {
     Only(BTreeSet<Partition>),
     /// All but these.
     Except(BTreeSet<Partition>),
+    /// All but these, which may be nearly all partitions of a large table.
+    Cold(super::ColdPartitions),
     /// The data files of an Iceberg table that have these names, whatever their folders.
     Files(BTreeSet<String>),
     /// None. An inspection then finds only the columns that the table declares.
@@ -58,6 +56,7 @@ impl PartitionScope {
             Self::All | Self::Files(_) => false,
             Self::Only(set) => set.first().is_some_and(|one| one.len() == values.len()) && !set.contains(values),
             Self::Except(set) => set.contains(values),
+            Self::Cold(set) => set.contains(values),
             Self::NoFiles => true,
         }
     }
@@ -116,7 +115,7 @@ pub struct SourceListing {
     /// Whether it is of an Iceberg table, whose partitions are [labels](Partition).
     pub has_labels: bool,
     /// Data files of the listed partitions.
-    pub files: Vec<SourceFile>,
+    pub files: SourceFiles,
     /// The committed writes and the delete files of a transactional table.
     pub acid: Option<AcidSnapshot>,
     /// Hashes of the formats that partitions have instead of the table's. In a merge, the sums of its tables' contexts.
@@ -150,7 +149,7 @@ impl PartitionFiles {
     /// Groups files by partition.
     #[must_use]
     pub fn of(
-        files: &[SourceFile],
+        files: &SourceFiles,
         acid: Option<&AcidSnapshot>,
         formats: &BTreeMap<Partition, u64>,
     ) -> BTreeMap<Partition, Self> {
@@ -161,7 +160,7 @@ impl PartitionFiles {
         }
         let Some(acid) = acid else { return all };
         let data = files.iter().map(|file| (file, 0));
-        for (file, id) in data.chain(acid.delete_files.iter().map(|file| (file, file.id()))) {
+        for (file, id) in data.chain(acid.delete_files.iter().map(|file| (file.clone(), file.id()))) {
             if let Some(partition) = all.get_mut(&file.partition) {
                 let hidden = hidden_writes(&file.path, &acid.state.write_ids);
                 partition.context = partition.context.wrapping_add(id).wrapping_add(hidden);

@@ -7,6 +7,7 @@ mod head;
 mod index;
 mod listing;
 mod overlap;
+mod partition_keys;
 
 use std::collections::BTreeSet;
 
@@ -14,8 +15,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use footprint::{
-    ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
-    set_aside_folder,
+    ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, StoredFiles,
+    TableFootprint, set_aside_folder,
 };
 pub use handover::{
     BACKUP_SUFFIX, EntryChange, EntryFacts, EntryRequest, HANDOVER_PROPERTY, HANDOVER_REVERTED,
@@ -27,6 +28,7 @@ pub use listing::{
     FileId, Fingerprint, ListRequest, Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name,
 };
 pub use overlap::{overlap_key, split_label};
+pub use partition_keys::{ColdPartitions, PartitionKey};
 
 use crate::hash::Hash256;
 use crate::sums::Sum128;

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Batch, BatchInput, Conversion, Origin, Plan, PlanSource, PlannedRule, Rule, Stage, StageKind};
+use super::{Batch, BatchInput, Conversion, OnlyBatch, Origin, Plan, PlanSource, PlannedRule, Rule, Stage, StageKind};
 use crate::ids::{BatchId, ConnectionName, MigrationId, TableName};
 use crate::lifecycle::{TargetFile, TargetHead};
 use crate::partitioning::PartitionField;
@@ -163,7 +163,8 @@ impl Plan {
         let SourceFormat::Iceberg(format) = &mut source.format else { return None };
         let columns = std::mem::take(&mut source.columns).into_iter().zip(std::mem::take(&mut format.fields));
         (source.columns, format.fields) = columns.filter(|(column, _)| wanted(&column.name)).unzip();
-        source.files.splice(..0, self.source.files.iter().cloned());
+        let own = std::mem::replace(&mut source.files, self.source.files.clone());
+        source.files.append(&own);
         let rows = inputs.iter().map(|input| source.files.get(input.file as usize)?.rows).sum();
         let mut plan = self.with_source(source);
         for column in &mut plan.target.columns {
@@ -180,10 +181,8 @@ impl Plan {
     /// The plan with `batch` as its only work, under the name `id`.
     #[must_use]
     pub fn with_batch(mut self, id: BatchId, batch: Batch) -> Self {
-        let mut batches = vec![Batch::default(); id.batch.0 as usize];
-        batches.push(batch);
-        self.stages = vec![Stage { kind: StageKind::Write, batches: Vec::new() }; id.stage.0 as usize];
-        self.stages.push(Stage { kind: StageKind::Write, batches });
+        self.stages = vec![Stage { kind: StageKind::Write, batches: Vec::new() }; id.stage.0 as usize + 1];
+        self.only_batch = Some(Box::new(OnlyBatch::new(id, batch)));
         self
     }
 }

@@ -76,6 +76,7 @@ impl Plan {
     /// The tables that its batches write to.
     pub fn written_tables(&self) -> impl Iterator<Item = &PlanTarget> {
         let all = self.rejects.iter().map(|rejects| &rejects.target).chain([&self.target]);
-        self.comparison.is_none().then_some(all).into_iter().flatten()
+        let writes = self.comparison.is_none() && self.inference.is_none();
+        writes.then_some(all).into_iter().flatten()
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Plan, PlanSource};
 use crate::ids::TableName;
 use crate::lifecycle::{Partition, PartitionFiles};
-use crate::source::{SourceColumn, SourceFile};
+use crate::source::{SourceColumn, SourceFile, SourceFiles};
 
 /// Where the union's partition columns are among those of one table.
 #[must_use]
@@ -57,17 +57,32 @@ impl Plan {
     /// The table that a source file belongs to, and the file's position there.
     #[must_use]
     pub fn table_of(&self, file: u32) -> Option<(&PlanSource, u32)> {
-        let path = &self.source.files.get(file as usize)?.path;
         if self.merged.is_empty() {
-            return Some((&self.source, file));
+            return ((file as usize) < self.source.files.len()).then_some((&self.source, file));
         }
+        let path = self.source.files.get(file as usize)?.path;
         self.merged.iter().find_map(|table| {
             let TableName { database, table: name } = &table.dataset;
             let own = path.strip_prefix(database)?.strip_prefix('.')?.strip_prefix(name)?.strip_prefix('/')?;
-            let sorted = table.files.binary_search_by(|file| file.path.as_str().cmp(own)).ok();
-            let position = sorted.or_else(|| table.files.iter().position(|file| file.path == own))?;
+            let position = if table.files.is_paged() {
+                // A search would need other pages than the file's own.
+                (file as usize)
+                    .checked_sub(self.start_in_union(table))
+                    .filter(|position| *position < table.files.len())?
+            } else {
+                table.files.position_of(own).or_else(|| table.files.iter().position(|file| file.path == own))?
+            };
             Some((table, u32::try_from(position).ok()?))
         })
+    }
+
+    /// The position of a merged table's first file in the union, which is sorted by path.
+    pub(super) fn start_in_union(&self, table: &PlanSource) -> usize {
+        fn prefix(name: &TableName) -> impl Iterator<Item = u8> {
+            name.database.bytes().chain(*b".").chain(name.table.bytes()).chain(*b"/")
+        }
+        let before = self.merged.iter().filter(|other| prefix(&other.dataset).lt(prefix(&table.dataset)));
+        before.map(|other| other.files.len()).sum()
     }
 
     /// The plan with another source and no work, for calls that need only a source or a target.
@@ -81,6 +96,8 @@ impl Plan {
             rules: Vec::new(),
             stages: Vec::new(),
             grants: Vec::new(),
+            dated_partitions: None,
+            only_batch: None,
             checks: self.checks.clone(),
             notes: Default::default(),
             omissions: Default::default(),
@@ -92,6 +109,7 @@ impl Plan {
             rejects: None,
             change: None,
             comparison: None,
+            inference: None,
             ..*self
         }
     }
@@ -108,7 +126,7 @@ impl PlanSource {
             format: self.format.clone(),
             described_by: self.described_by.clone(),
             columns: self.columns.clone(),
-            files: Vec::new(),
+            files: SourceFiles::new(),
             other_formats: Vec::new(),
             reading: self.reading.clone(),
         }

@@ -10,6 +10,7 @@ pub mod difference;
 mod kind;
 pub mod merge;
 pub mod pack;
+mod paged;
 mod rules;
 pub mod source_changes;
 mod stage;
@@ -30,13 +31,13 @@ use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
-use crate::source::{DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat};
 use crate::types::DataType;
 pub use dialect::Dialect;
 pub use kind::{BatchKind, ComparedSide, PlanKind, VerifiedSide};
+pub use paged::{OnlyBatch, PlanSource};
 pub use rules::masking::Masking;
 pub use rules::rejects;
-pub use stage::{Batch, BatchInput, BatchTotals, KeptBatch, Stage, StageKind};
+pub use stage::{Batch, BatchInput, BatchTotals, KeptBatch, Reads, Sends, Stage, StageKind};
 pub use strategy::{PlannedSpark, SparkRole, Strategy, StrategyKind};
 use witness_scope::Witnessed;
 
@@ -101,81 +102,23 @@ pub struct Plan {
     /// Present if it only compares the target with the source. `target` then has the columns that the rules make.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comparison: Option<Box<comparison::PlannedComparison>>,
+    /// Present if it only infers the column types for the real plan: the engine's settings for that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub inference: Option<String>,
     /// Present if its partitions are scored against the table's history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anomalies: Option<PlannedAnomalies>,
     /// The source's grants in its metastore. Skein gives none on the target.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub grants: Vec<crate::source::Grant>,
-}
-
-/// The source as planned.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct PlanSource {
-    /// Connection.
-    pub connection: ConnectionName,
-    /// Table.
-    pub dataset: TableName,
-    /// Absolute location of its folder.
-    pub location: String,
-    /// Encoding of its files.
-    pub format: SourceFormat,
-    /// The origin of its schema.
-    pub described_by: DescribedBy,
-    /// Columns, partition columns last.
-    pub columns: Vec<SourceColumn>,
-    /// The fingerprint: every file, sorted by path.
-    pub files: Vec<SourceFile>,
-    /// Formats that some files have instead of the table's.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub other_formats: Vec<OtherFormat>,
-    /// How the policy has its files read.
-    #[serde(default, skip_serializing_if = "ReadOptions::is_empty")]
-    pub reading: ReadOptions,
-}
-
-impl PlanSource {
-    /// Whether one of its formats [keeps instants](SourceFormat::keeps_instants).
-    #[must_use]
-    pub fn keeps_instants(&self) -> bool {
-        self.format.keeps_instants() || self.other_formats.iter().any(|other| other.format.keeps_instants())
-    }
-
-    /// Its files by partition, where no listing tells their contexts.
-    fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
-        // A plan has no hashes of formats. Any value but 0 differs from what a listing finds.
-        let others = self.other_formats.iter().flat_map(|other| &other.files);
-        let files = others.filter_map(|file| self.files.get(*file as usize));
-        let formats = files.map(|file| (file.partition.clone(), 1)).collect();
-        PartitionFiles::of(&self.files, self.described_by.acid(), &formats)
-    }
-
-    /// Whether its files have the [labels](Partition) of an Iceberg table's partitions.
-    #[must_use]
-    pub fn has_labels(&self) -> bool {
-        !self.columns.iter().any(|column| column.partition) && self.files.iter().any(|file| !file.partition.is_empty())
-    }
-
-    /// The encoding of the file at this position.
-    #[must_use]
-    pub fn format_of(&self, file: u32) -> &SourceFormat {
-        let other = self.other_formats.iter().find(|other| other.files.binary_search(&file).is_ok());
-        other.map_or(&self.format, |other| &other.format)
-    }
-
-    /// The names of all its formats, in sentences.
-    #[must_use]
-    pub fn format_names(&self) -> String {
-        let all = std::iter::once(&self.format).chain(self.other_formats.iter().map(|other| &other.format));
-        let mut names: Vec<&str> = Vec::new();
-        for name in all.map(SourceFormat::name) {
-            if !names.contains(&name) {
-                names.push(name);
-            }
-        }
-        names.join(", ")
-    }
+    /// In a plan with `filePages`: the number of source partitions that have a date.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dated_partitions: Option<usize>,
+    /// Present in the [excerpt](Self::for_batch) that one batch gets, whose stages are empty. It is never stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub only_batch: Option<Box<OnlyBatch>>,
 }
 
 /// The target as planned.
@@ -386,7 +329,7 @@ pub struct OrderBy {
 }
 
 /// The checks of a plan.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlannedChecks {
     /// Compare counts after each batch.
@@ -459,10 +402,10 @@ pub enum Planned {
 }
 
 impl Plan {
-    /// The plan's content hash: SHA-256 over its canonical JSON.
+    /// The plan's content hash: SHA-256 over the canonical JSON of its [root](Self::root).
     #[must_use]
     pub fn hash(&self) -> Hash256 {
-        Hash256::of_document(self).expect("a plan has text keys only, so it always has a JSON form")
+        Hash256::of_document(&self.root()).expect("a plan has text keys only, so it always has a JSON form")
     }
 
     /// The round that it is the plan of, unless it is of a first copy.
@@ -544,6 +487,9 @@ impl Plan {
     /// The batch named `id`.
     #[must_use]
     pub fn batch(&self, id: BatchId) -> Option<&Batch> {
+        if let Some(only) = &self.only_batch {
+            return (only.id == id).then_some(&only.batch);
+        }
         self.stages.get(id.stage.0 as usize)?.batches.get(id.batch.0 as usize)
     }
 
@@ -556,13 +502,13 @@ impl Plan {
     /// Rows by the footers; absent when a file has none.
     #[must_use]
     pub fn source_rows(&self) -> Option<u64> {
-        self.source.files.iter().map(|file| file.rows).sum()
+        self.source.files.rows()
     }
 
     /// Bytes of all source files.
     #[must_use]
     pub fn source_bytes(&self) -> u64 {
-        self.source.files.iter().map(|file| file.bytes).sum()
+        self.source.files.bytes()
     }
 
     /// The source's columns whose values are compared directly with the target's: `(source column, target column)` in the

@@ -1,52 +1,41 @@
 //! Compares a source's files with the plan's fingerprint.
 
-use std::collections::BTreeMap;
-
 use super::PlanSource;
 use crate::defects::{self, Defect};
 use crate::lifecycle::{overlap_key, split_label};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
-use crate::source::{SourceFile, SourceFormat};
+use crate::source::{SourceFile, SourceFiles, SourceFormat};
 
 /// Files that a problem names one by one; the rest are counted.
 const NAMED_FILES: usize = 10;
 
 /// What happened to a source since it was planned; `None` when nothing did.
 #[must_use]
-pub fn changes(plan: &Plan, listed: &[SourceFile]) -> Option<Problem> {
+pub fn changes(plan: &Plan, listed: &SourceFiles) -> Option<Problem> {
     differences(&plan.source.files, listed).map(|problem| problem.of(&plan.source.dataset))
 }
 
 /// How `listed` files differ from `planned` ones; `None` when they do not.
 #[must_use]
-pub fn differences(planned: &[SourceFile], listed: &[SourceFile]) -> Option<Problem> {
-    let planned: BTreeMap<&str, &SourceFile> = by_path(planned);
-    let present: BTreeMap<&str, &SourceFile> = by_path(listed);
-    let mut said = Vec::new();
-    for (path, before) in &planned {
-        match present.get(path) {
-            None => said.push(format!("removed: {path}")),
-            Some(now) if now.bytes != before.bytes => {
-                said.push(format!("replaced: {path} ({} bytes, now {})", before.bytes, now.bytes));
-            }
-            Some(_) if defects::is(Defect::WeakFingerprint) => {}
-            Some(now) if now.modified_nanos != before.modified_nanos => {
-                said.push(format!("replaced: {path} (another time of modification)"));
-            }
-            Some(now) if now.version != before.version => {
-                said.push(format!("replaced: {path} (same size and time, but another file)"));
-            }
-            Some(now) if now.deletes_hash() != before.deletes_hash() => said.push(format!("other deletes: {path}")),
-            Some(_) => {}
+pub fn differences(planned: &SourceFiles, listed: &SourceFiles) -> Option<Problem> {
+    let mut found = Differences::default();
+    let mut added = Differences::default();
+    let mut present = by_path(listed).peekable();
+    for before in by_path(planned) {
+        while let Some(new) = present.next_if(|now| now.path < before.path) {
+            added.push(format!("added: {}", new.path));
+        }
+        if let Some(difference) = difference(&before, present.next_if(|now| now.path == before.path).as_ref()) {
+            found.push(difference);
         }
     }
-    said.extend(present.keys().filter(|path| !planned.contains_key(*path)).map(|path| format!("added: {path}")));
+    present.for_each(|new| added.push(format!("added: {}", new.path)));
+    let said: Vec<String> = found.named.into_iter().chain(added.named).take(NAMED_FILES).collect();
     if said.is_empty() {
         return None;
     }
-    let more = said.len().saturating_sub(NAMED_FILES);
-    said.truncate(NAMED_FILES);
+    let more = found.count + added.count - said.len();
     let mut why = said.join("; ");
     if more > 0 {
         why.push_str(&format!("; and {more} more"));
@@ -56,8 +45,45 @@ pub fn differences(planned: &[SourceFile], listed: &[SourceFile]) -> Option<Prob
     Some(Problem::new(Code::SourceChanged, "the source changed since the plan", why, next))
 }
 
-fn by_path(files: &[SourceFile]) -> BTreeMap<&str, &SourceFile> {
-    files.iter().map(|file| (file.path.as_str(), file)).collect()
+/// The first differences, and the number of all.
+#[derive(Default)]
+struct Differences {
+    named: Vec<String>,
+    count: usize,
+}
+
+impl Differences {
+    fn push(&mut self, difference: String) {
+        self.count += 1;
+        if self.named.len() < NAMED_FILES {
+            self.named.push(difference);
+        }
+    }
+}
+
+fn difference(before: &SourceFile, now: Option<&SourceFile>) -> Option<String> {
+    let path = &before.path;
+    match now {
+        None => Some(format!("removed: {path}")),
+        Some(now) if now.bytes != before.bytes => {
+            Some(format!("replaced: {path} ({} bytes, now {})", before.bytes, now.bytes))
+        }
+        Some(_) if defects::is(Defect::WeakFingerprint) => None,
+        Some(now) if now.modified_nanos != before.modified_nanos => {
+            Some(format!("replaced: {path} (another time of modification)"))
+        }
+        Some(now) if now.version != before.version => {
+            Some(format!("replaced: {path} (same size and time, but another file)"))
+        }
+        Some(now) if now.deletes_hash() != before.deletes_hash() => Some(format!("other deletes: {path}")),
+        Some(_) => None,
+    }
+}
+
+fn by_path(files: &SourceFiles) -> impl Iterator<Item = SourceFile> {
+    let mut sorted = files.clone();
+    sorted.sort_by_path();
+    sorted.into_iter()
 }
 
 impl PlanSource {

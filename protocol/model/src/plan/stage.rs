@@ -39,6 +39,10 @@ pub enum StageKind {
     Pack,
     /// Rewrites small data files of the published table.
     Compact,
+    /// Passes identities or duplicate rows on, so that no batch of the next stage reads a file of every batch before. See [`Sends`].
+    Shuffle,
+    /// Merges sorted runs into longer ones, where a unit has too many for one packing batch. See [`pack`].
+    Merge,
 }
 
 /// The unit of work and of validation.
@@ -47,15 +51,54 @@ pub enum StageKind {
 pub struct Batch {
     /// The files and row groups to read; empty for `Resolve`.
     pub inputs: Vec<BatchInput>,
-    /// The range of the key's hash (for `Resolve`).
+    /// In a plan with `filePages`: how many consecutive files each input stands for. Absent if each is one file.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub input_counts: Vec<u32>,
+    /// The range of the key's hash (for `Resolve`), or the section that it reads (for `Shuffle`).
     pub range: Option<u32>,
     /// Rows by the footers, where they tell.
     pub rows: Option<u64>,
     /// Bytes of the inputs.
     pub bytes: u64,
-    /// Present in a batch that packs.
+    /// Present in a batch that packs or merges.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pack: Option<pack::Pack>,
+    /// The batches whose files it reads, if they are shuffled or merged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads: Option<Reads>,
+    /// Present if it writes a file of a shuffle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sends: Option<Sends>,
+}
+
+/// Consecutive batches of an earlier stage. Those beyond its end are the first of the stage after it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Reads {
+    /// The stage, from 0.
+    pub stage: u32,
+    /// The first batch.
+    pub first: u32,
+    /// The number of batches.
+    pub count: u32,
+}
+
+/// A batch's file in a shuffle, which takes records from *senders* to *receivers*: identities to the resolving batches, or duplicate
+/// rows to the writing batches. The file has sections, and each batch of the next stage reads one of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Sends {
+    /// The number of consecutive receivers that share a section.
+    pub width: u32,
+    /// The first sender whose records are in the file.
+    pub first: u32,
+    /// The sender after the last such one.
+    pub end: u32,
+    /// The number of all senders.
+    pub senders: u32,
+    /// In a batch that identifies rows: the writing batch that must learn which of them are duplicates.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub writer: Option<u32>,
 }
 
 /// A source file, or some of its row groups.

@@ -2,9 +2,11 @@
 
 mod deletes;
 mod delta;
+mod files;
 mod known;
 mod lines;
 mod opaque;
+mod pieces;
 mod plain;
 mod reading;
 mod records;
@@ -23,9 +25,12 @@ use crate::transactional::{AcidState, Deletions};
 use crate::types::DataType;
 pub use deletes::{DeletedRows, DeletionVector};
 pub use delta::DeltaFormat;
+pub use files::{FileIter, FilePage, IntoFileIter, LoadedPages, SourceFiles};
+pub(crate) use files::{InlineFiles, PageEntry};
 pub use known::{InspectionPurpose, KnownColumns};
 pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
 pub use opaque::{OpaqueFormat, SparkReading};
+pub use pieces::{BatchSurvey, TextScan, even_borders};
 pub use plain::{CsvDialect, PlainFormat};
 pub use reading::ReadOptions;
 pub use records::{BinaryFormat, RecordFormat};
@@ -368,6 +373,11 @@ impl Documentation {
     }
 }
 
+/// The values of a source's partition columns. A table without such columns is one partition, with no values.
+///
+/// The partitions of an Iceberg source are no columns, so each of their values is a *label* with its field: `dt=2026-01-02`.
+pub type Partition = Vec<Option<String>>;
+
 /// One data file of the source, with what tells whether it was changed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -381,24 +391,17 @@ pub struct SourceFile {
     /// A further identity of the file: on a local disk its inode and change time.
     pub version: String,
     /// Values of the partition columns, decoded once, in the columns' order; `null` for Hive's null folder.
-    #[serde(deserialize_with = "without_spare_room")]
     pub partition: Vec<Option<String>>,
     /// Rows by the file's footer, less those that are deleted or uncommitted; absent where the format has none.
     pub rows: Option<u64>,
     /// Rows of each row group, where the format has them.
-    #[serde(deserialize_with = "without_spare_room")]
     pub row_groups: Vec<u64>,
     /// The deletes of Iceberg or Delta Lake that apply to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deleted: Option<Box<DeletedRows>>,
-}
-
-/// A plan may have a million of these lists, mostly with one item. Shrinking one in place would leave a hole beside it.
-fn without_spare_room<'de, D: serde::Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Vec<T>, D::Error> {
-    let mut grown = Vec::<T>::deserialize(from)?;
-    let mut exact = Vec::with_capacity(grown.len());
-    exact.append(&mut grown);
-    Ok(exact)
+    /// The byte offsets at which a text file is split. Its pieces take the place of row groups, and each has the rows that begin in it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub borders: Vec<u64>,
 }
 
 /// A view as its metastore or description has it.

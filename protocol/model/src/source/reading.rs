@@ -33,6 +33,14 @@ pub struct ReadOptions {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub known: Option<Box<super::KnownColumns>>,
+    /// Present if text files may be split. Only the request for an inspection has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub scan: Option<Box<super::TextScan>>,
+    /// Limits an inspection to so many files, and to the first rows of text. Its result is unfit for a copy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub sampled_files: Option<usize>,
 }
 
 impl ReadOptions {

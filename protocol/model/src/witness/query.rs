@@ -121,9 +121,9 @@ fn parts(plan: &Plan, scope: &Scope<'_>, most: usize) -> Vec<Option<String>> {
     let name = legacy_name(&column.name);
     // How many partitions there are of each value, in the order of values.
     let mut counts: BTreeMap<Option<&str>, BTreeSet<&[Option<String>]>> = BTreeMap::new();
-    for file in plan.source.files.iter().filter(|file| scope.includes(&file.partition)) {
-        let first = file.partition.first().and_then(Option::as_deref);
-        counts.entry(first).or_default().insert(&file.partition);
+    for partition in plan.source.files.partitions().into_iter().filter(|partition| scope.includes(partition)) {
+        let first = partition.first().and_then(Option::as_deref);
+        counts.entry(first).or_default().insert(partition);
     }
     let mut values: Vec<(Option<(Value, String)>, usize)> = Vec::new();
     for (text, partitions) in &counts {

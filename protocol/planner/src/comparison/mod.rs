@@ -110,9 +110,10 @@ fn convert(plan: &mut Plan, mut found: Inspection, scratch: Option<String>) -> R
 
 /// A file that the table lists twice prevents a migration from it. Here it is a difference, and is read twice.
 fn take_repeated_files(table: &mut Inspection) -> Option<String> {
-    let repeated = table.files.windows(2).filter(|pair| pair[0].path == pair[1].path).count();
+    let repeated =
+        table.files.iter().zip(table.files.iter().skip(1)).filter(|(one, next)| one.path == next.path).count();
     // The inspection of such a table has not applied its deletes.
-    if repeated == 0 || table.files.iter().any(|file| file.deleted.is_some()) {
+    if repeated == 0 || table.files.has_deletes() {
         return None;
     }
     table.problems.retain(|problem| problem.code != Code::LayoutUnsupported);
@@ -124,7 +125,7 @@ fn add_batches(plan: &mut Plan, table: &PlanSource) {
     let mut batches = stages::cut_some(&table.files, |_| true, true);
     batches.iter_mut().flat_map(|batch| &mut batch.inputs).for_each(|input| input.file += first);
     if !plan.checks.sql.is_empty() {
-        let bytes = table.files.iter().map(|file| file.bytes).sum();
+        let bytes = table.files.bytes();
         batches.push(Batch { range: Some(0), bytes, ..Batch::default() });
     }
     plan.stages.last_mut().expect("every plan has a last stage").batches.extend(batches);

@@ -37,6 +37,11 @@ impl Coupling {
         self.0.iter().map(|position| partition.get(*position).cloned().flatten()).collect()
     }
 
+    /// The number of leading values in which all partitions of a class agree.
+    pub fn leading_values(&self) -> usize {
+        self.0.iter().zip(0..).take_while(|(position, expected)| **position == *expected).count()
+    }
+
     /// Whether any change costs the whole table.
     pub fn is_whole_table(&self) -> bool {
         self.0.is_empty()

@@ -21,9 +21,25 @@ pub fn restore_hash(plan: &mut Plan, approved: &[Hash256]) -> bool {
     is_approved
 }
 
-/// Returns `plan`, or `approved` if the two differ only in the sentences of their notes.
+/// Returns `approved` if it is `plan` in another form: with its files inline, or with other sentences in its notes. Otherwise `plan`.
 #[must_use]
-pub fn unless_reworded(mut plan: Plan, approved: Plan) -> Plan {
+pub fn unless_same(plan: Plan, approved: Plan) -> Plan {
+    if !plan.is_paged() || approved.is_paged() {
+        return unless_reworded(plan, approved);
+    }
+    let mut inline = plan.clone();
+    inline.inline_files();
+    if !approved.notes.writes_kinds() {
+        inline.notes.omit_kinds();
+    }
+    // Only equal files are worth hashing: the new plan may have millions.
+    let has_same_files =
+        inline.listed_tables().map(|one| &one.files).eq(approved.listed_tables().map(|one| &one.files));
+    if has_same_files && unless_reworded(inline, approved.clone()).hash() == approved.hash() { approved } else { plan }
+}
+
+/// Returns `plan`, or `approved` if the two differ only in the sentences of their notes.
+fn unless_reworded(mut plan: Plan, approved: Plan) -> Plan {
     let has_same_facts = approved.notes.writes_kinds() && plan.notes.kinds().eq(approved.notes.kinds());
     if !has_same_facts || !without_notes(&plan.script).eq(without_notes(&approved.script)) {
         return plan;

@@ -2,6 +2,7 @@
 //! and when it is read for execution.
 
 pub mod approved;
+mod limits;
 mod needs;
 #[cfg(test)]
 mod tests;
@@ -16,7 +17,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceFormat;
 use skein_wire::Format;
 
-/// Gives a plan the format that it needs, or refuses it if that is above the fleet's.
+/// Gives a plan the format that it needs, or refuses it if that is above the fleet's or the plan is too large.
 #[must_use]
 pub fn admit(mut planned: Planned, fleet: Format) -> Planned {
     if fleet < Format::NOTE_KINDS {
@@ -30,13 +31,24 @@ pub fn admit(mut planned: Planned, fleet: Format) -> Planned {
     if needed > fleet {
         let why = format!("it needs format {} for {feature}, and the fleet uses format {}", needed.0, fleet.0);
         let next = "upgrade or remove the nodes of earlier versions, which `skein fleet show` names, then retry";
-        let problems = vec![Problem::new(Code::PlanChanged, "the plan", why, next).of(&plan.source.dataset)];
-        let target = Some(plan.target.name);
-        return Planned::Refused(Refusal { dataset: plan.source.dataset, target, problems, notes: plan.notes });
+        return refused(*plan, Problem::new(Code::PlanChanged, "the plan", why, next));
     }
     omit_newer_fields(&mut plan, fleet);
     declare(&mut plan);
-    Planned::Ready(plan)
+    match limits::Limits::of(fleet).exceeded_by(&plan) {
+        Some(problem) => refused(*plan, problem),
+        None => Planned::Ready(plan),
+    }
+}
+
+fn refused(plan: Plan, problem: Problem) -> Planned {
+    let problems = vec![problem.of(&plan.source.dataset)];
+    Planned::Refused(Refusal {
+        dataset: plan.source.dataset,
+        target: Some(plan.target.name),
+        problems,
+        notes: plan.notes,
+    })
 }
 
 /// Removes the fields that `format` lacks and that no batch needs.

@@ -57,6 +57,14 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
             Format::ROUNDS_FOR_ALL,
             "a stage that packs files",
         ),
+        (
+            plan.stages
+                .iter()
+                .flat_map(|stage| &stage.batches)
+                .any(|batch| batch.reads.is_some() || batch.pack.is_some_and(|pack| pack.windows.is_some())),
+            Format::SHUFFLES,
+            "stages that shuffle or merge",
+        ),
         (plan.sources().iter().any(PlanSource::keeps_instants), Format::PROGRAMME, "timestamps that stay instants"),
         (is_placed(&plan.target.location), Format::CHECKED_PLANS, "a table that its catalog places"),
         (types.any(DataType::has_time_or_uuid), Format::PROGRAMME, "the types time and uuid"),
@@ -67,7 +75,7 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
         (matches!(plan.kind(), PlanKind::Comparison(_)), Format::COMPARISONS, "a comparison"),
         (matches!(plan.kind(), PlanKind::Compaction { .. }), Format::ROUNDS_FOR_ALL, "a compaction"),
         (plan.target.distinct_counts, Format::ROUNDS_FOR_ALL, "distinct counts"),
-        (source.files.iter().any(|file| file.deleted.is_some()), Format::DELETED_ROWS, "files with deleted rows"),
+        (source.files.has_deletes(), Format::DELETED_ROWS, "files with deleted rows"),
         (source.has_labels(), Format::ROUNDS_FOR_ALL, "the partitions of an Iceberg source"),
         (
             plan.sources().iter().any(|table| matches!(table.format, SourceFormat::Delta(_))),
@@ -75,6 +83,8 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
             "a Delta table",
         ),
         (plan.anomalies.is_some_and(|planned| planned.pauses), Format::ANOMALIES, "a pause at anomalies"),
+        // Split text files have no line: the format is part of the approved rules, which must not depend on the sizes of files.
+        (plan.inference.is_some(), Format::PAGES, "inferring types in batches"),
         (overrides_iceberg_files, Format::WHOLE_SOURCE, "Iceberg files whose values differ from their partition"),
     ];
     let used = features.into_iter().filter(|(is_used, ..)| *is_used).map(|(_, format, name)| (format, name));

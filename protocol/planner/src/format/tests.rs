@@ -89,3 +89,17 @@ fn iceberg_files_that_differ_from_their_partition_are_kept_from_nodes_of_format_
     plan.omissions = Omissions::default();
     assert!(is_admitted(&plan, 8));
 }
+
+#[test]
+fn a_plan_above_a_limit_is_refused_with_advice_for_its_fleet() {
+    let plan = sample("");
+    for (fleet, advice) in [(Format(8), "upgrade or remove the nodes"), (Format::PAGES, "compact the small files")] {
+        let mut limits = limits::Limits::of(fleet);
+        limits.bytes = canonical_json(&plan).unwrap().len() as u64;
+        assert_eq!(limits.exceeded_by(&plan), None);
+        limits.bytes -= 1;
+        assert!(limits.exceeded_by(&plan).unwrap().next.starts_with(advice));
+        limits.batches = 0;
+        assert!(limits.exceeded_by(&plan).unwrap().why.contains("batches"));
+    }
+}

@@ -5,15 +5,47 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Batch, BatchInput, Origin, Plan, Rule};
 
-use super::united;
 use crate::stages::batch_of;
+
+/// Inputs that are never cut. A class can have millions, so a piece is much smaller than a [`Batch`].
+#[derive(Clone, Copy)]
+pub(crate) struct Piece<'a> {
+    pub(super) inputs: &'a [BatchInput],
+    pub(super) rows: Option<u64>,
+    pub(super) bytes: u64,
+}
+
+/// Inputs that can be united with others into a batch.
+pub(crate) trait AsPiece {
+    fn as_piece(&self) -> Piece<'_>;
+}
+
+impl AsPiece for Piece<'_> {
+    fn as_piece(&self) -> Piece<'_> {
+        *self
+    }
+}
+
+impl AsPiece for Batch {
+    fn as_piece(&self) -> Piece<'_> {
+        Piece { inputs: &self.inputs, rows: self.rows, bytes: self.bytes }
+    }
+}
 
 /// The inputs of a plan, class by class.
 pub(super) struct Classes {
-    /// The pieces of each class. A piece is never cut.
-    pub(super) classes: Vec<Vec<Batch>>,
+    classes: Vec<Class>,
+    /// Whether each partition is one piece. Otherwise each input is.
+    keeps_partitions: bool,
     /// Whether rows must change places: to be sorted, or because a source file has rows of several target partitions.
     pub(super) must_regroup: bool,
+}
+
+enum Class {
+    /// A batch that stays as it is.
+    Batch(Batch),
+    /// The inputs of each of its source partitions.
+    Partitions(Vec<Vec<BatchInput>>),
 }
 
 impl Classes {
@@ -27,26 +59,42 @@ impl Classes {
         let drops_duplicates =
             plan.stages.len() == 1 && plan.rules.iter().any(|one| one.rule == Rule::DropExactDuplicates);
         if drops_duplicates && plan.source.has_labels() {
-            return Self { classes: batches.iter().map(|batch| vec![(*batch).clone()]).collect(), must_regroup: false };
+            let classes = batches.iter().map(|batch| Class::Batch((*batch).clone())).collect();
+            return Self { classes, keeps_partitions: true, must_regroup: false };
         }
 
         let mut partitions: BTreeMap<&[Option<String>], Vec<BatchInput>> = BTreeMap::new();
         for input in batches.iter().flat_map(|batch| &batch.inputs) {
-            partitions.entry(&plan.source.files[input.file as usize].partition).or_default().push(*input);
+            partitions.entry(plan.source.files.partition_at(input.file as usize)).or_default().push(*input);
         }
-        let mut classes: BTreeMap<&[Option<String>], Vec<Batch>> = BTreeMap::new();
+        let mut classes: BTreeMap<&[Option<String>], Vec<Vec<BatchInput>>> = BTreeMap::new();
         for (partition, mut inputs) in partitions {
             inputs.sort_by_key(|input| (input.file, input.row_groups));
-            let piece = |input: BatchInput| batch_of(input, &plan.source.files[input.file as usize]);
-            let pieces: Vec<Batch> = inputs.into_iter().map(piece).collect();
-            let class = classes.entry(&partition[..class_keys.min(partition.len())]).or_default();
-            if drops_duplicates {
-                class.push(united(&pieces));
-            } else {
-                class.extend(pieces);
-            }
+            classes.entry(&partition[..class_keys.min(partition.len())]).or_default().push(inputs);
         }
-        Self { classes: classes.into_values().collect(), must_regroup }
+        Self {
+            classes: classes.into_values().map(Class::Partitions).collect(),
+            keeps_partitions: drops_duplicates,
+            must_regroup,
+        }
+    }
+
+    /// The pieces of one class after the other.
+    pub(super) fn pieces<'a>(&'a self, plan: &'a Plan) -> impl Iterator<Item = Vec<Piece<'a>>> {
+        let piece = move |inputs: &'a [BatchInput]| {
+            let mut piece = Piece { inputs, rows: Some(0), bytes: 0 };
+            for input in inputs {
+                let Batch { rows, bytes, .. } = batch_of(*input, &plan.source.files.at(input.file as usize));
+                piece.rows = piece.rows.zip(rows).map(|(before, rows)| before + rows);
+                piece.bytes += bytes;
+            }
+            piece
+        };
+        let length = if self.keeps_partitions { usize::MAX } else { 1 };
+        self.classes.iter().map(move |class| match class {
+            Class::Batch(batch) => vec![batch.as_piece()],
+            Class::Partitions(all) => all.iter().flat_map(|inputs| inputs.chunks(length)).map(piece).collect(),
+        })
     }
 }
 
@@ -68,7 +116,7 @@ pub(super) fn shared_keys(plan: &Plan) -> Option<usize> {
             let names = labels.iter().map(|label| Some(label.as_ref()?.split_once('=')?.0));
             names.eq(fields.iter().map(|field| Some(field.name.as_str())))
         };
-        return plan.source.files.iter().all(|file| is_same(&file.partition)).then_some(fields.len());
+        return plan.source.files.partitions().into_iter().all(|partition| is_same(partition)).then_some(fields.len());
     }
     let identity =
         |field: &PartitionField| source_column(plan, field).filter(|_| field.transform == Transform::Identity);

@@ -4,24 +4,28 @@
 //! enough batches for all cores. Otherwise several batches stage its rows, and the packing stage makes the files.
 
 mod classes;
+mod merges;
 pub mod prediction;
+mod shuffles;
 #[cfg(test)]
 mod tests;
 
 use skein_model::note::{NoteKind, WorkNote};
+use skein_model::pages::Granularity;
 use skein_model::plan::pack::{Pack, PackMode};
 use skein_model::plan::write_properties::WriteProperties;
 use skein_model::plan::{Batch, ESCAPED_DOTS_FORMAT, Plan, SparkRole, Stage, StageKind};
 use skein_model::source::SourceFormat;
 
 use super::stages::batch_bytes;
-use classes::Classes;
+use classes::{AsPiece, Classes, Piece};
+use merges::MergeStages;
 
 /// A class up to this size is regrouped in the memory of one batch.
 const IN_MEMORY_BYTES: u64 = 4 << 20;
 /// The same in values, for sources that compress well.
 const IN_MEMORY_VALUES: u64 = 2 << 20;
-/// Most bytes of source that are regrouped together: a packing batch holds a block of each of their runs in memory.
+/// Most bytes of source that are regrouped together in a fleet of format 8, which has no merging stages.
 const MAX_REGROUPED_BYTES: u64 = 8 << 30;
 /// A batch that writes directly has at most this share of the table, or the size of two ordinary batches.
 const LEAST_DIRECT_BATCHES: u64 = 16;
@@ -39,32 +43,43 @@ impl Unit {
     }
 }
 
-/// Arranges the stages and files of a plan for a fleet of format 8. Doing it twice changes nothing.
-pub fn arrange(plan: &mut Plan) {
+/// Arranges the stages and files of a plan for a fleet of format 8, or for a later one with its `sizes`. Doing it twice changes nothing.
+pub fn arrange(plan: &mut Plan, sizes: Option<&Granularity>) {
     if plan.target.columns.iter().any(|column| column.name.contains('.')) {
         plan.format = plan.format.max(ESCAPED_DOTS_FORMAT);
     }
     plan.notes.retain(|kind| !matches!(kind, NoteKind::Work(WorkNote::PackingStage { .. })));
     let is_written = plan.stages.last().is_some_and(|stage| stage.kind == StageKind::Write);
     let makes_all_files = plan.strategy.adopting_batches == 0 && plan.strategy.spark_role() != Some(SparkRole::Writes);
-    if is_written && !plan.kind().is_read_only() && makes_all_files {
-        let units = units(plan);
-        set_stages(plan, units);
-        if plan.strategy.spark.is_some() {
+    if is_written && !shuffles::is_shuffled(plan) {
+        let is_recut = !plan.kind().is_read_only() && makes_all_files;
+        let mut units = Vec::new();
+        if is_recut {
+            units = self::units(plan, sizes);
+            let batches = units.iter().flat_map(|unit| &unit.batches).cloned().collect();
+            plan.stages.pop();
+            plan.stages.push(Stage { kind: StageKind::Write, batches });
+        }
+        if let Some(sizes) = sizes {
+            shuffles::add_shuffles(plan, sizes);
+        }
+        if units.iter().any(|unit| unit.mode != PackMode::Keep) {
+            add_packing(plan, units, sizes);
+        }
+        if plan.strategy.spark.is_some() && (is_recut || shuffles::is_shuffled(plan)) {
             plan.script = super::script::render(plan);
         }
     }
     if plan.packs() {
-        let scratch =
-            plan.stages.last().into_iter().flat_map(|stage| &stage.batches).map(|batch| scratch_bytes(plan, batch));
+        let scratch = plan.stages.iter().flat_map(|stage| &stage.batches).map(|batch| scratch_bytes(plan, batch));
         plan.notes.push(WorkNote::PackingStage { scratch_bytes: scratch.sum() });
     }
 }
 
-fn units(plan: &Plan) -> Vec<Unit> {
+fn units(plan: &Plan, sizes: Option<&Granularity>) -> Vec<Unit> {
     let (rewrites, copies): (Vec<&Batch>, Vec<&Batch>) =
         plan.writing_batches().iter().partition(|batch| plan.reads_target(batch));
-    let Classes { classes, must_regroup } = Classes::of(plan, &copies);
+    let classes = Classes::of(plan, &copies);
     let range_bytes = plan.strategy.spark.as_ref().map_or(u64::MAX, |spark| spark.range_bytes);
     let most = batch_bytes(&plan.source.files).min(range_bytes);
     let most_direct = (2 * most).max(plan.source_bytes() / LEAST_DIRECT_BATCHES).min(range_bytes);
@@ -72,15 +87,16 @@ fn units(plan: &Plan) -> Vec<Unit> {
     let may_concatenate = WriteProperties(&plan.target.properties).bloom_filters().next().is_none();
     let mut units = Vec::new();
     let mut small = Vec::new();
-    for pieces in classes {
+    for pieces in classes.pieces(plan) {
         let bytes = bytes_of(&pieces);
         // A file may be a half larger than wanted, and only a quarter smaller, so the aim is above its size.
         let aim = plan.target.file_bytes / 4 * 5;
         let files = (written_bytes(plan, bytes) + aim / 2) / aim.max(1);
         let direct_batches = files.clamp(1, bytes.div_ceil(most).max(1));
         let is_direct = pieces.len() == 1 || bytes / direct_batches <= most_direct;
-        if must_regroup && !fits_in_memory(plan, &pieces) || !is_direct && !may_concatenate {
-            units.extend(regrouped(plan, pieces, most));
+        let needs_runs = !fits_in_memory(plan, &pieces) || sizes.is_some_and(|sizes| bytes > sizes.regrouped_bytes);
+        if classes.must_regroup && needs_runs || !is_direct && !may_concatenate {
+            units.extend(regrouped(plan, pieces, most, sizes));
         } else if bytes <= most {
             small.push(united(&pieces));
         } else if is_direct {
@@ -94,40 +110,52 @@ fn units(plan: &Plan) -> Vec<Unit> {
     units
 }
 
-fn regrouped(plan: &Plan, pieces: Vec<Batch>, most: u64) -> Vec<Unit> {
+fn regrouped(plan: &Plan, pieces: Vec<Piece<'_>>, most: u64, sizes: Option<&Granularity>) -> Vec<Unit> {
     let unit = |batches: Vec<Batch>| {
         let files = bytes_of(&batches).div_ceil(plan.target.file_bytes.max(1));
         let most_parts = if plan.target.partitioning.is_empty() { files } else { u64::MAX };
         Unit { parts: most_parts.clamp(1, batches.len() as u64), batches, mode: PackMode::Regroup }
     };
+    if let Some(sizes) = sizes {
+        return vec![unit(up_to(pieces, most.min(sizes.regrouped_bytes)))];
+    }
     let batches = up_to(pieces, most);
     let count = bytes_of(&batches).div_ceil(MAX_REGROUPED_BYTES);
     shares(&batches, count).into_iter().map(<[Batch]>::to_vec).map(unit).collect()
 }
 
-fn set_stages(plan: &mut Plan, units: Vec<Unit>) {
-    let number = |count: u64| u32::try_from(count).expect("plans count in 32 bits");
-    let packs = units.iter().any(|unit| unit.mode != PackMode::Keep);
-    let (mut writing, mut packing) = (Vec::new(), Vec::new());
+/// Appends the stages that follow the writing one.
+fn add_packing(plan: &mut Plan, units: Vec<Unit>, sizes: Option<&Granularity>) {
+    let mut merges = MergeStages::after(number(plan.stages.len() - 1));
+    let mut packing = Vec::new();
+    let mut first = 0;
     for Unit { batches, mode, parts } in units {
+        let merged = match sizes {
+            Some(sizes) if mode == PackMode::Regroup => merges.add_unit(first, &batches, sizes),
+            _ => None,
+        };
+        let reads = merged.map(|input| input.reads);
+        let windows = merged.map(|input| input.windows);
+        let parts = u32::try_from(parts).expect("plans count in 32 bits").max(windows.unwrap_or(1));
         let whole = united(&batches);
         // The bytes of a batch estimate its time.
         let bytes = match mode {
             PackMode::Keep => 0,
-            PackMode::Concatenate => whole.bytes / parts / 4,
-            PackMode::Regroup => whole.bytes / parts,
+            PackMode::Concatenate => whole.bytes / u64::from(parts) / 4,
+            PackMode::Regroup => whole.bytes / u64::from(parts),
         };
-        let (first, count) = (number(writing.len() as u64), number(batches.len() as u64));
-        let pack = |part| Some(Pack { mode, first, count, part, parts: number(parts) });
-        packing.push(Batch { bytes, pack: pack(0), ..whole });
-        packing.extend((1..number(parts)).map(|part| Batch { bytes, pack: pack(part), ..Batch::default() }));
-        writing.extend(batches);
+        let count = number(batches.len());
+        let pack = |part| Some(Pack { mode, first, count, part, parts, windows });
+        packing.push(Batch { bytes, pack: pack(0), reads, ..whole });
+        packing.extend((1..parts).map(|part| Batch { bytes, pack: pack(part), reads, ..Batch::default() }));
+        first += count;
     }
-    plan.stages.pop();
-    plan.stages.push(Stage { kind: StageKind::Write, batches: writing });
-    if packs {
-        plan.stages.push(Stage { kind: StageKind::Pack, batches: packing });
-    }
+    plan.stages.extend(merges.stages);
+    plan.stages.push(Stage { kind: StageKind::Pack, batches: packing });
+}
+
+fn number(count: usize) -> u32 {
+    u32::try_from(count).expect("plans count in 32 bits")
 }
 
 /// The bytes of data files that so many bytes of the source become, roughly.
@@ -151,34 +179,34 @@ fn scratch_bytes(plan: &Plan, batch: &Batch) -> u64 {
     }
 }
 
-fn fits_in_memory(plan: &Plan, pieces: &[Batch]) -> bool {
+fn fits_in_memory(plan: &Plan, pieces: &[Piece<'_>]) -> bool {
     let rows: u64 = pieces.iter().filter_map(|piece| piece.rows).sum();
     bytes_of(pieces) <= IN_MEMORY_BYTES && rows.saturating_mul(plan.target.columns.len() as u64) <= IN_MEMORY_VALUES
 }
 
-fn bytes_of(batches: &[Batch]) -> u64 {
-    batches.iter().map(|batch| batch.bytes).sum()
+fn bytes_of(pieces: &[impl AsPiece]) -> u64 {
+    pieces.iter().map(|piece| piece.as_piece().bytes).sum()
 }
 
-pub(super) fn united(pieces: &[Batch]) -> Batch {
+pub(super) fn united(pieces: &[impl AsPiece]) -> Batch {
     Batch {
-        inputs: pieces.iter().flat_map(|piece| &piece.inputs).copied().collect(),
-        rows: pieces.iter().map(|piece| piece.rows).sum(),
+        inputs: pieces.iter().map(|piece| piece.as_piece().inputs).collect::<Vec<_>>().concat(),
+        rows: pieces.iter().map(|piece| piece.as_piece().rows).sum(),
         bytes: bytes_of(pieces),
         ..Batch::default()
     }
 }
 
 /// Unites consecutive pieces up to `most` bytes.
-fn up_to(pieces: Vec<Batch>, most: u64) -> Vec<Batch> {
+fn up_to(pieces: Vec<impl AsPiece>, most: u64) -> Vec<Batch> {
     let mut batches = Vec::new();
     let (mut open, mut bytes) = (Vec::new(), 0);
     for piece in pieces {
-        if bytes > 0 && bytes + piece.bytes > most {
+        if bytes > 0 && bytes + piece.as_piece().bytes > most {
             batches.push(united(&std::mem::take(&mut open)));
             bytes = 0;
         }
-        bytes += piece.bytes;
+        bytes += piece.as_piece().bytes;
         open.push(piece);
     }
     batches.extend((!open.is_empty()).then(|| united(&open)));
@@ -186,23 +214,23 @@ fn up_to(pieces: Vec<Batch>, most: u64) -> Vec<Batch> {
 }
 
 /// At most `count` runs of consecutive pieces, of about equal size.
-fn shares(pieces: &[Batch], count: u64) -> Vec<&[Batch]> {
+fn shares<P: AsPiece>(pieces: &[P], count: u64) -> Vec<&[P]> {
     let share_bytes = bytes_of(pieces).div_ceil(count.max(1)).max(1);
     let mut runs = Vec::new();
     let (mut start, mut before, mut share) = (0, 0, 0);
     for (position, piece) in pieces.iter().enumerate() {
-        let own = ((before + piece.bytes / 2) / share_bytes).min(count.saturating_sub(1));
+        let own = ((before + piece.as_piece().bytes / 2) / share_bytes).min(count.saturating_sub(1));
         if own != share && position > start {
             runs.push(&pieces[start..position]);
             start = position;
         }
         share = own;
-        before += piece.bytes;
+        before += piece.as_piece().bytes;
     }
     runs.push(&pieces[start..]);
     runs
 }
 
-fn in_shares(pieces: &[Batch], count: u64) -> Vec<Batch> {
+fn in_shares(pieces: &[Piece<'_>], count: u64) -> Vec<Batch> {
     shares(pieces, count).into_iter().map(united).collect()
 }

@@ -18,13 +18,15 @@ const TINY_BYTES: u64 = 1 << 20;
 #[must_use]
 pub fn known_partitions(plan: &Plan) -> Option<u64> {
     let keys = shared_keys(plan)?;
-    let partitions = plan.source.files.iter().map(|file| &file.partition[..keys.min(file.partition.len())]);
+    let partitions =
+        plan.source.files.partitions().into_iter().map(|partition| &partition[..keys.min(partition.len())]);
     Some(partitions.collect::<BTreeSet<_>>().len() as u64)
 }
 
 /// The notes of a plan whose target gets so many partitions. A tiny table that keeps its few partitions needs none.
+/// A fleet of format 9 `may_merge` in several stages.
 #[must_use]
-pub fn notes(plan: &Plan, partitions: u64) -> Notes {
+pub fn notes(plan: &Plan, partitions: u64, may_merge: bool) -> Notes {
     let bytes = written_bytes(plan, plan.source_bytes());
     let keys = shared_keys(plan);
     let is_sampled = keys.is_none();
@@ -35,10 +37,10 @@ pub fn notes(plan: &Plan, partitions: u64) -> Notes {
     let partition_bytes = bytes / partitions;
     let file_bytes = plan.target.file_bytes.max(1);
     let files = partitions * ((partition_bytes + file_bytes / 4) / file_bytes).max(1);
-    let is_coarser = plan.source.files.iter().any(|file| file.partition.len() > keys.unwrap_or(0));
+    let is_coarser = plan.source.files.partitions().iter().any(|partition| partition.len() > keys.unwrap_or(0));
     let grouping = if plan.follow.is_some() && is_coarser {
         Some(FileGrouping::BySourcePartition)
-    } else if is_sampled && plan.source_bytes() > MAX_REGROUPED_BYTES {
+    } else if is_sampled && !may_merge && plan.source_bytes() > MAX_REGROUPED_BYTES {
         Some(FileGrouping::BySize { bytes: MAX_REGROUPED_BYTES })
     } else {
         None

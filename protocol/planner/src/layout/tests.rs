@@ -1,7 +1,7 @@
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::PlanFollow;
 use skein_model::partitioning::Transform;
-use skein_model::plan::{BatchInput, BatchTotals, OrderBy};
+use skein_model::plan::{BatchInput, BatchTotals, OrderBy, Rule};
 use skein_model::source::SourceFile;
 
 use super::*;
@@ -10,7 +10,7 @@ use crate::{carry, stages};
 /// The sample plan over partitions with so many files of 16 MiB.
 fn plan_of(partitions: &[usize]) -> Plan {
     let mut plan = crate::samples::ready("");
-    let model = plan.source.files[0].clone();
+    let model = plan.source.files.at(0);
     let file = |(partition, number): (usize, usize)| SourceFile {
         path: format!("{partition:04}/{number:04}"),
         bytes: 16 << 20,
@@ -35,9 +35,9 @@ fn inputs(batches: &[Batch]) -> Vec<BatchInput> {
 /// The mode of each unit with the number of its writing batches, or only the number of batches if nothing is packed.
 fn arranged(mut plan: Plan) -> Result<Vec<(PackMode, u32)>, usize> {
     let before = inputs(plan.writing_batches());
-    arrange(&mut plan);
+    arrange(&mut plan, None);
     let once = plan.clone();
-    arrange(&mut plan);
+    arrange(&mut plan, None);
     assert_eq!(plan, once);
     assert_eq!(inputs(plan.writing_batches()), before);
     let last = &plan.stages.last().unwrap().batches;
@@ -87,10 +87,10 @@ fn a_sort_order_regroups_each_partition_by_itself() {
 #[test]
 fn a_new_plan_keeps_a_packed_unit_only_if_all_its_parts_are_done() {
     let mut earlier = followed(in_buckets(plan_of(&[4, 4])));
-    arrange(&mut earlier);
+    arrange(&mut earlier, None);
     let done = Some((Hash256::default(), BatchTotals::default()));
     let mut plan = earlier.clone();
-    let kept = carry::keep_batches(&mut plan, &earlier, &[done, done, done, None], true);
+    let kept = carry::keep_batches(&mut plan, &earlier, &[done, done, done, None], true, None);
     assert_eq!(kept.iter().map(|(position, ..)| *position).collect::<Vec<_>>(), [2, 3]);
     let last = &plan.stages.last().unwrap().batches;
     assert_eq!(inputs(last), inputs(earlier.writing_batches()));
@@ -104,7 +104,7 @@ fn the_plan_predicts_its_files_and_names_a_coarser_partitioning_for_tiny_ones() 
     let plan = plan_of(&[80; 3]);
     assert_eq!(prediction::known_partitions(&plan), Some(3));
     assert!(
-        matches!(&prediction::notes(&plan, 3).sentences()[..], [note] if note.starts_with("expect about 6 data files of 512"))
+        matches!(&prediction::notes(&plan, 3, true).sentences()[..], [note] if note.starts_with("expect about 6 data files of 512"))
     );
     let mut plan = in_buckets(plan_of(&[14]));
     assert_eq!(prediction::known_partitions(&plan), None);
@@ -112,7 +112,53 @@ fn the_plan_predicts_its_files_and_names_a_coarser_partitioning_for_tiny_ones() 
         [(Transform::Day, "month"), (Transform::Bucket(2_520), "bucket[168]"), (Transform::Year, "none")]
     {
         plan.target.partitioning[0].transform = transform;
-        let notes = prediction::notes(&plan, 2_520).sentences();
+        let notes = prediction::notes(&plan, 2_520, true).sentences();
         assert!(notes[1].starts_with("warning: ") && notes[1].contains(coarser), "{notes:?}");
     }
+}
+
+fn sorted_without_duplicates(mut plan: Plan) -> Plan {
+    let column = plan.target.columns[0].name.clone();
+    let rule = Rule::KeepOne { key: vec![column.clone()], order: Vec::new() };
+    plan.rules = crate::samples::ready("  clean: [{ dropDuplicates: exact }]\n").rules;
+    plan.rules[0].rule = rule;
+    plan.target.sort.push(OrderBy { column, descending: false, nulls_first: true });
+    plan.stages = stages::stages(&plan.source.files, &plan.source.columns, &plan.rules).0;
+    plan
+}
+
+#[test]
+fn a_small_plan_is_the_same_in_a_fleet_that_can_shuffle_and_merge() {
+    let mut before = sorted_without_duplicates(plan_of(&[30, 30]));
+    let mut plan = before.clone();
+    arrange(&mut before, None);
+    arrange(&mut plan, Some(&Granularity::NORMAL));
+    assert_eq!(plan, before);
+}
+
+#[test]
+fn no_batch_of_fifty_terabytes_reads_more_than_some_hundred_files() {
+    let mut plan = plan_of(&[60_000]);
+    plan.source.files.update(|file| {
+        file.bytes = 800 << 20;
+        file.rows = Some(22_000_000);
+        file.row_groups = vec![22_000_000];
+    });
+    let mut plan = sorted_without_duplicates(plan);
+    arrange(&mut plan, Some(&Granularity::NORMAL));
+    let kinds: Vec<StageKind> = plan.stages[1..].iter().map(|stage| stage.kind).collect();
+    use StageKind::{Merge, Resolve, Shuffle, Write};
+    assert_eq!(kinds, [Shuffle, Resolve, Shuffle, Write, Merge, Merge, StageKind::Pack]);
+    for stage in &plan.stages[1..] {
+        assert!(stage.batches.len() < 160_000);
+        for batch in &stage.batches {
+            let windows = batch.pack.and_then(|pack| pack.windows).unwrap_or(1);
+            assert!(batch.reads.unwrap().count / windows <= 512);
+        }
+    }
+    let packs = plan.stages.last().unwrap().batches.iter().map(|batch| batch.pack.unwrap());
+    assert!(packs.clone().all(|pack| pack.carried().len() <= 1));
+    assert!(packs.flat_map(|pack| pack.carried()).eq(0..60_000));
+    crate::format::declare(&mut plan);
+    assert_eq!(plan.format, 9);
 }

@@ -34,6 +34,7 @@ pub fn inspection() -> Inspection {
         rows: Some(10),
         row_groups: vec![10],
         deleted: None,
+        borders: Vec::new(),
     };
     Inspection {
         dataset: TableName::new("music", "plays"),
@@ -49,7 +50,7 @@ pub fn inspection() -> Inspection {
             column("arr", "array<smallint>", false),
             column("dt", "string", true),
         ],
-        files: vec![file("2024-01-01"), file("2024-01-02")],
+        files: vec![file("2024-01-01"), file("2024-01-02")].into(),
         other_formats: Vec::new(),
         partitioning: Vec::new(),
         partitioned_columns: Default::default(),
@@ -59,6 +60,7 @@ pub fn inspection() -> Inspection {
         omissions: Default::default(),
         target: TargetState { location: "/lake/music/plays".to_owned(), occupied_by: None },
         absent_columns: Default::default(),
+        deferred: None,
         inputs: Default::default(),
         view: None,
         adoption: Default::default(),

@@ -104,7 +104,7 @@ pub(super) fn render(plan: &Plan) -> String {
     script
         .comment(&format!("Each attempt gets a new table in {}, the connection's staging folder.", StagingId::CATALOG));
     for (number, (_, files)) in (1..).zip(&ranges).take(NAMED_RANGES) {
-        let partitions: BTreeSet<_> = files.iter().map(|file| &plan.source.files[*file as usize].partition).collect();
+        let partitions: BTreeSet<_> = files.iter().map(|file| plan.source.files.partition_at(*file as usize)).collect();
         let ends = BTreeSet::from_iter(partitions.first().into_iter().chain(partitions.last()));
         let ends: Vec<String> = ends.iter().map(|partition| partition_name(&plan.source.columns, partition)).collect();
         script.comment(&format!("range {number} of {}: {}", ranges.len(), ends.join(" to ")));
@@ -146,7 +146,7 @@ fn among(plan: &Plan, table: &PlanSource, files: &[u32]) -> String {
     let mut partitions = BTreeSet::new();
     for (_, own) in files.iter().filter_map(|file| plan.table_of(*file)) {
         let keys = table.columns.iter().filter(|column| column.partition);
-        let terms: Vec<String> = keys.zip(&table.files[own as usize].partition).map(equals).collect();
+        let terms: Vec<String> = keys.zip(table.files.partition_at(own as usize)).map(equals).collect();
         partitions.insert(if terms.is_empty() { "TRUE".to_owned() } else { terms.join(" AND ") });
     }
     if partitions.is_empty() { "FALSE".to_owned() } else { Vec::from_iter(partitions).join("\n  OR ") }

@@ -37,12 +37,10 @@ pub(super) fn declare(
         DescribedBy::Description | DescribedBy::Footers => {
             script.section("The source's files. Values of partition columns come from the names of folders.");
             note_differences(script, source);
-            let is_absolute = |path: &str| path.starts_with('/') || path.contains("://");
-            let lacks_keys = |path: &str| !is_absolute(path) && path.contains('/') && !path.contains('=');
-            if source.files.iter().any(|file| !file.partition.is_empty() && lacks_keys(&file.path)) {
+            if source.files.has_unnamed_folders() {
                 script.difference("it does not read partition folders that are not named key=value");
             }
-            if source.files.iter().any(|file| is_absolute(&file.path) && file.path != source.location) {
+            if source.files.has_files_outside(&source.location) {
                 script.difference("it does not read the files that are stored outside the table's folder");
             }
             if !source.other_formats.is_empty() {

@@ -11,7 +11,7 @@ use skein_model::lifecycle::{Partition, PartitionScope, SourceListing};
 use skein_model::note::{Warning, WorkNote};
 use skein_model::plan::{Batch, Plan, PlanSource, PlannedSpark, Rule, SparkRole, StrategyKind};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceFile;
+use skein_model::source::SourceFiles;
 use skein_model::types::DataType;
 use skein_policy::{Policy, Strategy};
 
@@ -83,11 +83,19 @@ pub(super) fn cut_ranges(plan: &mut Plan) {
     }
 }
 
+/// A batch of the first stage, divided into ranges if Spark exports its rows.
+pub(super) fn exported_ranges(plan: &Plan, batch: &Batch) -> Vec<Batch> {
+    match &plan.strategy.spark {
+        Some(spark) if spark.role == SparkRole::Reads => in_ranges(&plan.source, batch, spark.range_bytes),
+        _ => vec![batch.clone()],
+    }
+}
+
 fn in_ranges(source: &PlanSource, batch: &Batch, range_bytes: u64) -> Vec<Batch> {
     let whole = Coupling::whole_partitions(&source.columns);
     let mut partitions: BTreeMap<Partition, Vec<Batch>> = BTreeMap::new();
     for input in &batch.inputs {
-        let file = &source.files[input.file as usize];
+        let file = &source.files.at(input.file as usize);
         partitions.entry(whole.class(&file.partition)).or_default().push(batch_of(*input, file));
     }
     let mut ranges = Vec::new();
@@ -120,14 +128,14 @@ pub fn unpinned_partitions(plan: &Plan, batch: BatchId) -> Option<PartitionScope
     if plan.sources().iter().all(|table| table.described_by.is_table_format()) {
         return None;
     }
-    let partition = |file: u32| plan.source.files[file as usize].partition.clone();
+    let partition = |file: u32| plan.source.files.partition_at(file as usize).clone();
     Some(PartitionScope::Only(files_for_spark(plan, batch).into_iter().map(partition).collect()))
 }
 
 /// The problem if the files in `scope` are no longer the planned ones, so that Spark may have read other rows.
 #[must_use]
 pub fn source_change(plan: &Plan, scope: &PartitionScope, listing: &SourceListing) -> Option<Problem> {
-    let in_scope = |files: &[SourceFile]| -> BTreeSet<_> {
+    let in_scope = |files: &SourceFiles| -> BTreeSet<_> {
         files.iter().filter(|file| !scope.skips(&file.partition)).map(|file| (file.path.clone(), file.id())).collect()
     };
     let planned = in_scope(&plan.source.files);

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use skein_model::hash::Hash256;
 use skein_model::inspection::Inspection;
 use skein_model::plan::Planned;
-use skein_model::source::{DescribedBy, OpaqueFormat, SourceFormat};
+use skein_model::source::{DescribedBy, OpaqueFormat, SourceFile, SourceFormat};
 
 use super::*;
 use crate::samples::{inspection, planned, ready};
@@ -13,7 +13,7 @@ const SPARK: &str = "  spark: { connection: cluster }\n";
 
 fn plan_of(rules: &str, inspection: &Inspection) -> Plan {
     let Planned::Ready(mut plan) = planned(&format!("{SPARK}{rules}"), inspection) else { panic!("it is refused") };
-    layout::arrange(&mut plan);
+    layout::arrange(&mut plan, None);
     *plan
 }
 
@@ -39,7 +39,7 @@ fn large(partitions: &[u32]) -> Inspection {
         path: format!("dt={partition}/{number}"),
         partition: vec![Some(partition.to_string())],
         bytes: 3 << 30,
-        ..inspection().files[0].clone()
+        ..inspection().files.at(0)
     };
     Inspection { files: partitions.iter().enumerate().map(file).collect(), ..inspection() }
 }
@@ -65,7 +65,7 @@ fn a_range_has_whole_partitions_and_is_kept_only_if_they_got_no_file() {
     assert_eq!(ranges_of(&earlier), [vec![0, 1], vec![2]]);
     let mut plan = plan_of("", &large(&[1, 1, 2, 2]));
     let done = [Some((Hash256::default(), Default::default())); 2];
-    assert_eq!(carry::keep_batches(&mut plan, &earlier, &done, true).len(), 1);
+    assert_eq!(carry::keep_batches(&mut plan, &earlier, &done, true, None).len(), 1);
     assert_eq!(ranges_of(&plan), [[2, 3], [0, 1]]);
 }
 
@@ -85,7 +85,7 @@ fn a_rule_that_spark_cannot_repeat_stays_with_skein_and_the_plan_says_so() {
 fn a_null_partition_is_exported_as_null_also_if_the_table_is_read_as_a_whole() {
     let mut source = opaque();
     source.columns.iter_mut().for_each(|column| column.partition = false);
-    source.files.iter_mut().for_each(|file| file.partition.clear());
+    source.files.update(|file| file.partition.clear());
     let script = plan_of("", &source).script;
     assert!(script.contains("nullif(`dt`, '__HIVE_DEFAULT_PARTITION__')"), "{script}");
 }
@@ -93,12 +93,12 @@ fn a_null_partition_is_exported_as_null_also_if_the_table_is_read_as_a_whole() {
 #[test]
 fn the_range_size_also_limits_an_export() {
     let mut source = Inspection { files: large(&[1, 2, 3]).files, ..opaque() };
-    source.files.iter_mut().for_each(|file| file.bytes = 1024);
+    source.files.update(|file| file.bytes = 1024);
     assert_eq!(ranges_of(&plan_of("", &source)), [[0, 1, 2]]);
     for rules in ["", "  clean: [{ keepOne: { key: [i], orderBy: [] } }]\n"] {
         let spec = format!("  spark: {{ connection: cluster, rangeSize: 2KiB }}\n{rules}");
         let Planned::Ready(mut plan) = planned(&spec, &source) else { panic!("it is refused") };
-        layout::arrange(&mut plan);
+        layout::arrange(&mut plan, None);
         assert_eq!(ranges_of(&plan), [vec![0, 1], vec![2]]);
     }
 }

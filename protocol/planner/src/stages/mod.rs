@@ -3,10 +3,12 @@
 //! In: the source's files and the rules. Out: [`Stage`]s. A batch never holds files of two partitions in part, so
 //! that exact duplicates (which share a partition) meet in one batch.
 
+pub(crate) mod text;
+
 use skein_model::lifecycle::overlap_key;
 use skein_model::note::WorkNote;
 use skein_model::plan::{Batch, BatchInput, PlannedRule, Rule, Stage, StageKind};
-use skein_model::source::{SourceColumn, SourceFile};
+use skein_model::source::{SourceColumn, SourceFile, SourceFiles};
 
 /// Least bytes of source in a batch, as far as there are that many: smaller ones cost more in files and entries than
 /// they gain.
@@ -20,29 +22,27 @@ const MOST_REMEMBERED_ROWS: u64 = 8 << 20;
 /// Rows of identities in one range, sorted in memory: about 50 bytes each.
 const ROWS_PER_RANGE: u64 = 2 << 20;
 /// Bytes of a row in formats that do not tell their rows; low, so that rows are over-estimated.
-const BYTES_PER_UNCOUNTED_ROW: u64 = 24;
+pub(super) const BYTES_PER_UNCOUNTED_ROW: u64 = 24;
 /// Most ranges: each is an open file of every identifying batch.
 const MOST_RANGES: u64 = 256;
 
 /// The stages of a plan, and what people should know of them.
 pub(super) fn stages(
-    files: &[SourceFile],
+    files: &SourceFiles,
     columns: &[SourceColumn],
     rules: &[PlannedRule],
 ) -> (Vec<Stage>, Option<WorkNote>) {
     let exact = rules.iter().any(|rule| rule.rule == Rule::DropExactDuplicates);
     let keyed = rules.iter().any(|rule| matches!(rule.rule, Rule::KeepOne { .. } | Rule::Upsert { .. }));
-    let partitions = partitions(files, columns);
-    let fits =
-        partitions.iter().all(|files| files.iter().map(|(_, file)| rows(file)).sum::<u64>() <= MOST_REMEMBERED_ROWS);
+    let partitions = if exact && !keyed { partitions(files, columns) } else { Vec::new() };
+    let fits = partitions.iter().all(|partition| partition.estimated <= MOST_REMEMBERED_ROWS);
     let write = |batches| Stage { kind: StageKind::Write, batches };
     if !keyed && (!exact || fits) {
-        let batches = if exact { group(&partitions, files) } else { cut(files) };
+        let batches = if exact { group(partitions, files) } else { cut(files) };
         return (vec![write(batches)], None);
     }
-    let all_rows: u64 = files.iter().map(rows).sum();
-    let ranges = all_rows.div_ceil(ROWS_PER_RANGE).clamp(1, MOST_RANGES);
-    let ranges = u32::try_from(ranges).expect("it was clamped");
+    let all_rows: u64 = files.iter().map(|file| rows(&file)).sum();
+    let ranges = ranges_for(all_rows);
     let resolve = (0..ranges).map(|range| Batch { range: Some(range), ..Batch::default() }).collect::<Vec<_>>();
     let batches = cut(files);
     let stages = vec![
@@ -53,15 +53,20 @@ pub(super) fn stages(
     (stages, Some(WorkNote::DeduplicationStages { has_keys: keyed }))
 }
 
+/// The number of key ranges for so many rows, unless they are shuffled.
+pub(super) fn ranges_for(rows: u64) -> u32 {
+    u32::try_from(rows.div_ceil(ROWS_PER_RANGE).clamp(1, MOST_RANGES)).expect("it was clamped")
+}
+
 /// Adds the work on an upsert's target to the three stages of its source: its keys are matched, and its files with rows that lose
 /// are rewritten. These files are numbered after the source's `first`.
-pub(super) fn add_target(stages: &mut Vec<Stage>, first: usize, files: &[SourceFile]) {
+pub(super) fn add_target(stages: &mut Vec<Stage>, first: usize, files: &SourceFiles) {
     let [Stage { kind: StageKind::Identify { ranges }, .. }, _, write] = stages.as_mut_slice() else { return };
     if first == 0 || files.is_empty() {
         return;
     }
-    let whole: Vec<_> = (index(first)..).zip(files).map(|file| vec![file]).collect();
-    let (kind, batches) = (StageKind::Match { ranges: *ranges }, group(&whole, files));
+    let whole = (index(first)..).zip(files).map(|(position, file)| Building::of_file(position, &file));
+    let (kind, batches) = (StageKind::Match { ranges: *ranges }, group(whole, files));
     write.batches.extend(batches.iter().cloned());
     stages.insert(1, Stage { kind, batches });
 }
@@ -74,39 +79,36 @@ fn index(position: usize) -> u32 {
     u32::try_from(position).expect("a table has fewer than 2^32 files")
 }
 
-pub(super) fn batch_bytes(files: &[SourceFile]) -> u64 {
-    let bytes: u64 = files.iter().map(|file| file.bytes).sum();
-    (bytes / BATCHES_PER_SOURCE).clamp(LEAST_BATCH_BYTES, MOST_BATCH_BYTES)
+pub(super) fn batch_bytes(files: &SourceFiles) -> u64 {
+    (files.bytes() / BATCHES_PER_SOURCE).clamp(LEAST_BATCH_BYTES, MOST_BATCH_BYTES)
 }
 
 /// The sets of files that can hold equal rows, in the order of the first file of each.
-fn partitions<'a>(files: &'a [SourceFile], columns: &[SourceColumn]) -> Vec<Vec<(u32, &'a SourceFile)>> {
-    let mut groups: Vec<Vec<(u32, &SourceFile)>> = Vec::new();
+fn partitions(files: &SourceFiles, columns: &[SourceColumn]) -> Vec<Building> {
+    let mut groups: Vec<Building> = Vec::new();
     let mut places: std::collections::BTreeMap<&[Option<String>], usize> = std::collections::BTreeMap::new();
     for (position, file) in files.iter().enumerate() {
-        let place = *places.entry(overlap_key(columns, &file.partition)).or_insert_with(|| {
-            groups.push(Vec::new());
+        let place = *places.entry(overlap_key(columns, files.partition_at(position))).or_insert_with(|| {
+            groups.push(Building::default());
             groups.len() - 1
         });
-        groups[place].push((index(position), file));
+        groups[place].append(Building::of_file(index(position), &file));
     }
     groups
 }
 
 /// Whole partitions, put together up to the size of a batch and the number of rows that it can remember.
-fn group(partitions: &[Vec<(u32, &SourceFile)>], files: &[SourceFile]) -> Vec<Batch> {
+fn group(partitions: impl IntoIterator<Item = Building>, files: &SourceFiles) -> Vec<Batch> {
     let most = batch_bytes(files);
     let mut batches = Vec::new();
     let mut open = Building::default();
     for partition in partitions {
-        let bytes: u64 = partition.iter().map(|(_, file)| file.bytes).sum();
-        let rows: u64 = partition.iter().map(|(_, file)| self::rows(file)).sum();
-        if open.bytes > 0 && (open.bytes + bytes > most || open.estimated + rows > MOST_REMEMBERED_ROWS) {
+        if open.bytes > 0
+            && (open.bytes + partition.bytes > most || open.estimated + partition.estimated > MOST_REMEMBERED_ROWS)
+        {
             batches.push(std::mem::take(&mut open).build());
         }
-        for (position, file) in partition {
-            open.add(BatchInput { file: *position, row_groups: None }, file.bytes, file.rows, self::rows(file));
-        }
+        open.append(partition);
     }
     if !open.inputs.is_empty() {
         batches.push(open.build());
@@ -115,17 +117,17 @@ fn group(partitions: &[Vec<(u32, &SourceFile)>], files: &[SourceFile]) -> Vec<Ba
 }
 
 /// Files one after the other; large ones are cut between row groups.
-fn cut(files: &[SourceFile]) -> Vec<Batch> {
+fn cut(files: &SourceFiles) -> Vec<Batch> {
     cut_some(files, |_| true, true)
 }
 
 /// The same of the files that are `wanted`. Each stays whole unless it `may_be_cut`.
-pub(super) fn cut_some(files: &[SourceFile], wanted: impl Fn(&SourceFile) -> bool, may_be_cut: bool) -> Vec<Batch> {
+pub(super) fn cut_some(files: &SourceFiles, wanted: impl Fn(&SourceFile) -> bool, may_be_cut: bool) -> Vec<Batch> {
     let most = batch_bytes(files);
     let mut batches = Vec::new();
     let mut open = Building::default();
     for (position, file) in files.iter().enumerate().filter(|(_, file)| wanted(file)) {
-        for (input, bytes, rows) in pieces(index(position), file, if may_be_cut { most } else { u64::MAX }) {
+        for (input, bytes, rows) in pieces(index(position), &file, if may_be_cut { most } else { u64::MAX }) {
             if open.bytes > 0 && open.bytes + bytes > most {
                 batches.push(std::mem::take(&mut open).build());
             }
@@ -140,6 +142,9 @@ pub(super) fn cut_some(files: &[SourceFile], wanted: impl Fn(&SourceFile) -> boo
 
 /// A batch of one input.
 pub(super) fn batch_of(input: BatchInput, file: &SourceFile) -> Batch {
+    if let Some(batch) = text::batch_of(input, file) {
+        return batch;
+    }
     let of_groups = |(first, count): (u32, u32)| file.row_groups.iter().skip(first as usize).take(count as usize).sum();
     let rows = input.row_groups.map(of_groups).or(file.rows);
     let share = u128::from(file.bytes) * u128::from(rows.unwrap_or(1)) / u128::from(file.rows.unwrap_or(1).max(1));
@@ -148,6 +153,12 @@ pub(super) fn batch_of(input: BatchInput, file: &SourceFile) -> Batch {
 
 fn pieces(position: u32, file: &SourceFile, most: u64) -> Vec<(BatchInput, u64, Option<u64>)> {
     let whole = |file: &SourceFile| vec![(BatchInput { file: position, row_groups: None }, file.bytes, file.rows)];
+    if let Some(piece_bytes) = file.borders.first() {
+        // The limit follows the pieces' size, so that the tiny pieces of tests are read apart too.
+        let most = most.min(piece_bytes * (MOST_BATCH_BYTES / LEAST_BATCH_BYTES));
+        let batches = text::inputs(position, file, most).into_iter().map(|input| batch_of(input, file));
+        return batches.map(|batch| (batch.inputs[0], batch.bytes, batch.rows)).collect();
+    }
     let Some(all_rows) = file.rows.filter(|rows| *rows > 0 && file.bytes > most && file.row_groups.len() > 1) else {
         return whole(file);
     };
@@ -178,6 +189,20 @@ struct Building {
 }
 
 impl Building {
+    fn of_file(position: u32, file: &SourceFile) -> Self {
+        let mut whole = Self::default();
+        whole.add(BatchInput { file: position, row_groups: None }, file.bytes, file.rows, rows(file));
+        whole
+    }
+
+    fn append(&mut self, other: Self) {
+        self.inputs.extend(other.inputs);
+        self.bytes += other.bytes;
+        self.estimated += other.estimated;
+        self.rows = Some(self.rows.unwrap_or(0) + other.rows.unwrap_or(0));
+        self.uncounted |= other.uncounted;
+    }
+
     fn add(&mut self, input: BatchInput, bytes: u64, rows: Option<u64>, estimated: u64) {
         self.inputs.push(input);
         self.bytes += bytes;
@@ -188,7 +213,8 @@ impl Building {
         }
     }
 
-    fn build(self) -> Batch {
+    fn build(mut self) -> Batch {
+        self.inputs.shrink_to_fit();
         let rows = if self.uncounted { None } else { self.rows };
         Batch { inputs: self.inputs, rows, bytes: self.bytes, ..Batch::default() }
     }

@@ -10,12 +10,13 @@ fn file(path: &str, partition: &str, bytes: u64, row_groups: &[u64]) -> SourceFi
         rows: Some(row_groups.iter().sum()),
         row_groups: row_groups.to_vec(),
         deleted: None,
+        borders: Vec::new(),
     }
 }
 
 fn stages(files: &[SourceFile], rules: &[PlannedRule]) -> (Vec<Stage>, Option<WorkNote>) {
     let key = SourceColumn { name: "p".to_owned(), data_type: skein_model::types::DataType::String, partition: true };
-    super::stages(files, &[key], rules)
+    super::stages(&files.to_vec().into(), &[key], rules)
 }
 
 fn rule(rule: Rule) -> PlannedRule {

@@ -47,7 +47,7 @@ fn columns_rules_and_the_script_are_compared() {
 fn a_source_that_grew_is_told_by_its_size_alone() {
     let before = sample("");
     let mut after = before.clone();
-    after.source.files.push(after.source.files[0].clone());
+    after.source.files.push(after.source.files.at(0));
     let difference = difference(&before, &after);
     assert!(difference.is_same());
     assert_eq!((difference.size_before.files, difference.size_after.files), (2, 3));

@@ -1,4 +1,5 @@
 use super::*;
+use skein_model::source::SourceFiles;
 
 /// A table whose columns are no partition columns. `who` has this type.
 fn people(who: &str) -> Inspection {
@@ -9,9 +10,9 @@ fn people(who: &str) -> Inspection {
     };
     let mut people = inspection();
     people.columns = [("id", "int"), ("email", "string"), ("who", who)].map(column).to_vec();
-    people.files.truncate(1);
-    people.files[0].partition.clear();
-    people.files[0].path = "part-0".to_owned();
+    people.files = people.files.range(0..1).collect();
+    people.files.update_at(0, |file| file.partition.clear());
+    people.files.update_at(0, |file| file.path = "part-0".to_owned());
     people
 }
 
@@ -55,14 +56,14 @@ fn a_mask_is_refused_if_any_file_is_partitioned_by_its_values() {
 #[test]
 fn a_mask_is_refused_if_imported_files_have_its_values_in_their_folders() {
     let mut table = people(WHO);
-    table.files[0].path = "/old/people/email=SECRET/part-0".to_owned();
+    table.files.update_at(0, |file| file.path = "/old/people/email=SECRET/part-0".to_owned());
     assert!(is_refused(&mask("email"), &table));
     assert!(!is_refused(&mask("who.email"), &table));
 }
 
 #[test]
 fn a_table_that_cannot_be_listed_is_refused_without_its_partition_values() {
-    let mut table = Inspection { files: Vec::new(), columns: Vec::new(), ..people(WHO) };
+    let mut table = Inspection { files: SourceFiles::new(), columns: Vec::new(), ..people(WHO) };
     table.problems.push(Problem::new(
         Code::SourceUnreadable,
         "/t/email=SECRET/a cannot be read",
@@ -103,8 +104,8 @@ fn a_mask_finds_a_field_below_a_name_with_a_dot() {
 #[test]
 fn the_shown_plan_of_a_comparison_has_no_partition_value_of_a_table_that_may_lack_the_masks() {
     let mut table = people(WHO);
-    table.files[0].path = "data/email=SECRET/part-0".to_owned();
-    table.files[0].partition = vec![Some("email=SECRET".to_owned())];
+    table.files.update_at(0, |file| file.path = "data/email=SECRET/part-0".to_owned());
+    table.files.update_at(0, |file| file.partition = vec![Some("email=SECRET".to_owned())]);
     let source = people(WHO);
     let Planned::Ready(mut plan) = comparison::plan(planned(&mask("email"), &source), &source, table, None) else {
         panic!("it is refused")

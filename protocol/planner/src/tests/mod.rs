@@ -1,5 +1,6 @@
 mod difference;
 mod masks;
+mod pages;
 mod witness;
 
 use skein_model::partitioning::{PartitionField, Transform};
@@ -107,7 +108,7 @@ fn what_the_inspection_found_is_part_of_the_refusal() {
 fn the_same_input_gives_the_same_hash_and_every_change_of_the_source_another() {
     assert_eq!(ready("").hash(), ready("").hash());
     let mut found = inspection();
-    found.files[0].version = "2".to_owned();
+    found.files.update_at(0, |file| file.version = "2".to_owned());
     let Planned::Ready(changed) = planned("", &found) else { panic!("it was refused") };
     assert_ne!(changed.hash(), ready("").hash());
 }

@@ -80,7 +80,7 @@ fn a_dropped_column_stays_out_of_the_rows_as_read_too() {
 #[test]
 fn partitions_are_parted_without_a_gap() {
     let mut plan = plan("");
-    let file = plan.source.files[0].clone();
+    let file = plan.source.files.at(0);
     for day in [None, Some("2024-01-03"), Some("it's")] {
         plan.source
             .files

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use skein_ledger::{Entry, Phase, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::{NodeId, PolicyName, TableName};
+use skein_model::pages::Granularity;
 use skein_node::NodeHandle;
 use skein_testing::scripted::World;
 use skein_wire::Format;
@@ -65,11 +66,12 @@ pub(super) fn run(trial: VotersTrial) -> (Vec<String>, Result<()>) {
     let tape = Tape::new();
     let tables: Vec<TableName> = LATER.iter().chain([&EARLIER]).map(|name| TableName::new("db", *name)).collect();
     for (number, table) in (0_u64..).zip(&tables) {
-        world.add_table(table, &[vec![number * 10], vec![number * 10 + 1]]);
+        world.add_table(table, &[vec![number * 10], vec![number * 10 + 1], vec![number * 10 + 2]]);
     }
     let setup = Setup { machines: trial.cause.machines(), voters: VOTERS, fabric: FabricKind::Messages };
     let mut fleet = Fleet::new(seed, setup, &world, &tape);
     fleet.set_quantum(QUANTUM);
+    fleet.machines.iter_mut().for_each(|machine| machine.config.granularity = Granularity::TINY);
     if trial.cause == Cause::OldGrowth {
         fleet.machines.iter_mut().for_each(|machine| machine.config.reads = FORMAT_OF_RELEASE_0_3);
     }

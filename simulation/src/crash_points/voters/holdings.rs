@@ -35,7 +35,7 @@ impl Holdings {
         self.stored.get(&node).is_some_and(|stored| stored.contains(document))
     }
 
-    /// Fails unless a majority of each set of voters holds each document, and a node that has just got its vote holds all of them.
+    /// Fails unless a majority of each set of voters holds each document and page, and a node that has just got its vote holds all of them.
     pub(super) fn check(&mut self, leader: &NodeHandle) -> Result<()> {
         let sets = leader.ledger().raft_view().voter_sets;
         let present = Some((leader.read_at(|index, _| index), sets.clone()));
@@ -43,7 +43,8 @@ impl Holdings {
             return Ok(());
         }
         self.checked = present;
-        for document in leader.read(State::documents) {
+        let documents = leader.ledger().blobs().with_parts(leader.read(State::documents));
+        for document in documents.now_or_never().context("a simulated read has to wait")?? {
             for set in &sets {
                 let (holders, lacking): (Vec<NodeId>, Vec<NodeId>) =
                     set.iter().partition(|voter| self.holds(**voter, &document));

@@ -289,3 +289,15 @@ fn a_later_run_plans_from_the_source_as_it_is_and_keeps_each_table_with_its_file
     assert!(said.contains("shop.orders 1 ") && said.contains("shop.orders_2 2 "), "{said}");
     assert!(said.contains("dropped dt=1") && said.contains("equal their sources"), "{said}");
 }
+
+#[test]
+fn a_second_run_compares_how_the_files_of_a_paged_plan_were_read() {
+    let world = World::with(&[("a.db/t/x", FEW)]);
+    shell(world.root(), r"mkdir t; for n in 1 2 3; do printf 'id,name\n%s,a\n' $n >t/$n.csv; done").ended_with(0);
+    let copy =
+        |header: bool| shell(world.root(), &format!("SKEIN_TEST_GRANULARITY=tiny skein copy t new --header {header}"));
+    copy(true).ended_with(0);
+    copy(true).ended_with(0);
+    let refused = copy(false).ended_with(1);
+    assert!(refused.stderr.contains("were read with another encoding, header"), "{}", refused.stderr);
+}

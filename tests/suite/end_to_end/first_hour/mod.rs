@@ -4,6 +4,7 @@ mod assessing;
 mod comparing;
 mod copying;
 mod cures;
+mod large_text;
 mod overlapping;
 mod pipelines;
 mod screens;

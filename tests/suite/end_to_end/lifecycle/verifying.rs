@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use skein_tests::{Cli, World, contents, policy};
+use skein_tests::{Cli, Options, World, contents, policy};
 
 use super::{NO_APPROVAL, PLAYS, followed, three_days, write};
 
@@ -137,6 +137,36 @@ fn a_source_file_that_changed_without_its_size_or_time_is_found_with_its_column(
     assert!(seen.contains("title") && !seen.contains("too"), "a viewer sees no row: {seen}");
     verify(&node.cli, &["--repair"], 0);
     assert_eq!(world.outside(&["count", PLAYS, "title = 'too'"]), 1);
+}
+
+#[test]
+fn check_batches_judge_a_copy_its_rounds_and_its_verification() {
+    let world = three_days();
+    write(&world, &[("dt=4/a", 400), ("dt=5/a", 500)], "");
+    let launcher = ["env", "SKEIN_TEST_GRANULARITY=tiny"].map(str::to_owned).to_vec();
+    let node = world.start_with(&Options { launcher, ..Options::default() });
+    let validate =
+        "validate: { rows: [{ name: even, sql: id % 2 = 0 }], checks: [{ sql: count(distinct id) = count(*) }] }";
+    node.cli.apply(&followed(&format!("{validate}\nrejects: {{ maxPercent: 60 }}")));
+    assert_eq!(node.cli.document(&["report", PLAYS])["table"]["filesCompared"], 5);
+    assert_eq!(verify(&node.cli, &[], 0)["checks"][0]["holds"], true);
+
+    // A published file is cut short, so the next round's checks cannot read it.
+    let file = data_files(&world).into_iter().find(|file| !file.to_string_lossy().contains("rejects")).unwrap();
+    let bytes = fs::read(&file).unwrap();
+    fs::write(&file, &bytes[..100]).unwrap();
+    write(&world, &[("dt=6/a", 600)], "");
+    node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(3);
+    node.cli.expect(PLAYS, "paused", "DIFFERENCE");
+    fs::write(&file, bytes).unwrap();
+    node.cli.run(&["resume", PLAYS]).ended_with(0);
+    node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(0);
+
+    // Its ids are also in the first partition, which another batch reads.
+    write(&world, &[("dt=7/a", 100)], "");
+    node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(3);
+    node.cli.expect(PLAYS, "paused", "CHECK_FAILED");
+    assert_eq!(world.outside(&["count", PLAYS, "id >= 0"]), 300);
 }
 
 #[test]

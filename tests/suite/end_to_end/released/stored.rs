@@ -32,6 +32,7 @@ struct Batch {
     _session: u64,
     _settled_below: u64,
     proposals: Vec<Proposal<Entry>>,
+    _piece: Option<skein_ledger::fold::ProposalPiece>,
 }
 
 /// The snapshot and the log behind it, from the folder of a node that does not run.

@@ -1,7 +1,7 @@
 //! Rows go into a table that exists, while others write to it.
 
 use serde_json::{Value, json};
-use skein_tests::{Node, World};
+use skein_tests::{Node, Options, World};
 
 use super::{applied, id_of, into, rows};
 
@@ -92,6 +92,43 @@ fn an_upsert_keeps_the_first_row_of_each_key_and_plans_again_when_it_is_overtake
     );
     node.cli.act("rollback", &id);
     assert_eq!(short(&world), "0o 1o 2o 3o 5o");
+}
+
+#[test]
+fn a_table_is_sorted_in_merging_stages_and_upserted_through_shuffles() {
+    let ids = |range: &str, version: u32| {
+        format!("SELECT i AS id, {version} AS version, sha256(i::text) AS who FROM range({range}) t(i)")
+    };
+    let world = World::with(&[
+        ("shop.db/stock/a", &ids("0, 300, 3", 2)),
+        ("shop.db/stock/b", &ids("1, 300, 3", 2)),
+        ("shop.db/stock/c", &ids("2, 300, 3", 2)),
+        // The table has this key twice. That is no obstacle, because no upsert has it.
+        ("shop.db/stock/d", &ids("1", 2)),
+        // Too many keys for the matching batches, unlike those of `few`.
+        ("shop.db/many/a", &ids("200, 400", 3)),
+        ("shop.db/many/b", &ids("100, 250", 1)),
+        ("shop.db/few/a", &ids("390, 410", 4)),
+    ]);
+    let launcher = ["env", "SKEIN_TEST_GRANULARITY=tiny"].map(str::to_owned).to_vec();
+    let node = world.start_with(&Options { launcher, ..Options::default() });
+    let upsert = format!("name: {TABLE}, {UPSERT}");
+    let steps =
+        [("stock", "sortBy: [{ column: id }]", "merge"), ("many", &upsert, "shuffle"), ("few", &upsert, "match")];
+    for (name, target, stage) in steps {
+        let id = applied(&node.cli, &into(name, &format!("shop.{name}"), target, ""), "committed", "");
+        let stages = node.cli.document(&["show", &id, "--plan"])["planned"]["ready"]["stages"].to_string();
+        assert!(stages.contains(stage), "{stages}");
+        node.cli.run(&["verify", &id]).ended_with(0);
+    }
+    let version = |id: u32| match id {
+        ..200 => 2,
+        200..390 => 3,
+        390.. => 4,
+    };
+    let wanted: Vec<Value> = [0].into_iter().chain(0..410).map(|id| json!([id, version(id)])).collect();
+    let found: Vec<Value> = rows(&world, TABLE).iter().map(|row| json!([row[0], row[1]])).collect();
+    assert_eq!(found, wanted);
 }
 
 #[test]

@@ -170,7 +170,7 @@ fn rare(version: &'static str) {
     Lake::of(hive.connection()).migrates(&shown);
     for table in ["striped", "striped_converted"] {
         let plan = plan(&hive, table).unwrap();
-        assert!(plan.source.files[0].row_groups.len() > 2, "{table}");
+        assert!(plan.source.files.at(0).row_groups.len() > 2, "{table}");
         assert!(rows_by_stripes(&plan) == shown[&format!("default.{table}")], "{table}");
     }
     duplicates_are_dropped_among_the_shown_rows(&mut hive);

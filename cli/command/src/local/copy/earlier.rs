@@ -2,17 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use skein_ledger::Phase;
+use skein_model::pages::Page;
 use skein_model::plan::{PlanSource, Planned};
-use skein_model::source::{DescribedBy, SourceFormat};
+use skein_model::source::{DescribedBy, LoadedPages, SourceFormat};
 use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PlannedDataset};
 
 use crate::client::Client;
-use crate::local::{advice, plan_afresh};
+use crate::local::{advice, plan_afresh_with};
 use crate::output;
 
 /// The source's connection of the last command that kept its progress in `folder`; null if there was none.
@@ -52,7 +54,7 @@ pub(super) fn check_reading(
         for source in published_sources(client, row)? {
             let has_encoding = policy.spec.source.reading_of(&source.dataset).encoding.is_some();
             if is_text(&source.format) && (has_flags || has_encoding || had_settings(&source)) {
-                before.insert(source.dataset.clone(), source);
+                before.insert(source.dataset.clone(), with_files(client, source)?);
             }
         }
     }
@@ -60,7 +62,10 @@ pub(super) fn check_reading(
         return Ok(());
     }
     let mut changed = Vec::new();
-    for now in plan_afresh(connections, document)?.iter().flat_map(sources) {
+    // Earlier releases have no pages, and refuse the parameter.
+    let has_pages = client.fleet()?.format >= skein_wire::Format::PAGES.0;
+    let query: &[(&str, &str)] = if has_pages { &[("pages", "true")] } else { &[] };
+    for now in plan_afresh_with(connections, document, query)?.iter().flat_map(sources) {
         if before.get(&now.dataset).is_some_and(|before| is_read_otherwise(before, &now)) {
             changed.push(now.dataset.to_string());
         }
@@ -81,6 +86,18 @@ pub(super) fn published_sources(client: &Client, row: &MigrationRow) -> Result<V
         return Ok(Vec::new());
     }
     Ok(sources(&client.get(&format!("/v1/migrations/{}/plan", row.id), &[])?))
+}
+
+/// Loads the pages of a stored plan's table.
+fn with_files(client: &Client, mut source: PlanSource) -> Result<PlanSource> {
+    let mut pages = LoadedPages::new();
+    for name in source.files.missing_pages() {
+        let stored = client.get_text(&format!("/v1/blobs/{}", name.hash()), &[])?;
+        let page = Page::from_stored(stored.as_bytes()).context("a page of the earlier plan cannot be read")?;
+        pages.insert(page.reference(), Arc::new(page.parse()?));
+    }
+    source.files.load(&pages).map_err(anyhow::Error::msg)?;
+    Ok(source)
 }
 
 fn sources(one: &PlannedDataset) -> Vec<PlanSource> {

@@ -23,8 +23,7 @@ pub(super) fn offer(client: &Client, document: &str, policy: &Policy, format: Fo
     if policy.spec.source.read.iter().any(|rule| rule.file_types.is_some()) {
         return Ok(false);
     }
-    // The copy plans the same tables next, and reports a failure with its own advice and exit code.
-    let tables = losing_zones(client, document).unwrap_or_default();
+    let tables = losing_zones(client, document)?;
     if tables.is_empty() {
         return Ok(false);
     }
@@ -44,12 +43,13 @@ pub(super) fn offer(client: &Client, document: &str, policy: &Policy, format: Fo
     Ok(is_accepted)
 }
 
+/// Reads only a few files of each table. The copy itself still warns about a column that only other files have.
 fn losing_zones(client: &Client, document: &str) -> Result<Vec<String>> {
     let mut progress = Progress::new();
     let mut tables = Vec::new();
     let mut planned = 0;
     let mut selected = 0;
-    let outcome = client.stream_policy("/v1/plan", &[("lag", "false")], document, |line: PlanLine| {
+    let outcome = client.stream_policy("/v1/plan", &[("sample", "true")], document, |line: PlanLine| {
         if let PlanLine::Selected { datasets, .. } = &line {
             selected = u64::from(*datasets);
         } else if let PlanLine::Dataset(one) = &line {

@@ -114,7 +114,7 @@ fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
     let mut misplaced = BTreeMap::new();
     while let Some((rows, place)) = sources.next()? {
         sums.add(first + place.file, &conformer.apply(&rows).map_err(failed)?)?;
-        let found = wrong_partition(plan, planned, &table.files[place.file as usize], &rows)?;
+        let found = wrong_partition(plan, planned, &table.files.at(place.file as usize), &rows)?;
         misplaced.extend(found.map(|found| (place.file, found)));
     }
     let checks = changed_values("table", &sources.readings);

@@ -13,7 +13,9 @@ use skein_model::data_plane::{Failure, StagedKind};
 use skein_model::plan::BatchInput;
 use skein_model::problem::{Code, Problem};
 
+use super::identity::Loser;
 use super::scratch;
+use super::shuffle::{Section, malformed};
 use crate::batch::work::Work;
 
 /// Bits of a duplicate row's rule.
@@ -59,25 +61,16 @@ impl DuplicateRows {
         }
         let rules = work.plan().rules.len().min(1 << RULE_BITS);
         let mut number = 0_usize;
-        let prior = work.request.prior.iter().filter(|file| matches!(file.kind, StagedKind::Losers { .. }));
-        for staged in prior {
-            scratch::read(work, staged, &scratch::duplicates_schema(), |batch| {
-                let files = batch.column(0).as_primitive::<UInt32Type>().values();
-                let rows = batch.column(1).as_primitive::<UInt64Type>().values();
-                let reasons = batch.column(2).as_primitive::<UInt32Type>().values();
-                for ((file, row), rule) in files.iter().zip(rows).zip(reasons) {
-                    let rule = *rule as usize;
-                    if rule >= rules {
-                        return Err(internal("reading duplicate rows", format!("the plan has no rule number {rule}")));
-                    }
-                    if let Some(of) = by_file.get_mut(file).filter(|of| of.rows.contains(row)) {
-                        of.duplicates.push(DuplicateRow((*row << RULE_BITS) | rule as u64));
-                        number += 1;
-                    }
-                }
-                fits(work, number)
-            })?;
-        }
+        each_loser(work, |Loser { file, row, rule }| {
+            if rule as usize >= rules {
+                return Err(internal("reading duplicate rows", format!("the plan has no rule number {rule}")));
+            }
+            if let Some(of) = by_file.get_mut(&file).filter(|of| of.rows.contains(&row)) {
+                of.duplicates.push(DuplicateRow((row << RULE_BITS) | u64::from(rule)));
+                number += 1;
+            }
+            fits(work, number)
+        })?;
         for OfFile { duplicates, .. } in by_file.values_mut() {
             // Each range is in order already, which the stable sort makes use of.
             duplicates.sort();
@@ -97,13 +90,29 @@ impl DuplicateRows {
     }
 }
 
+/// Shows the duplicates that the batch was given: its own after a shuffle, and otherwise those of the whole table.
+fn each_loser(work: &Work<'_>, mut take: impl FnMut(Loser) -> Result<(), Failure>) -> Result<(), Failure> {
+    let prior = &work.request.prior;
+    // The plan that is derived for an upsert's target does not say what its batch reads.
+    if work.batch()?.reads.is_some() || prior.iter().any(|file| file.kind == StagedKind::Sections) {
+        let section = Section::of_receiver(work, work.request.batch.batch.0)?;
+        return section.scan(|record| take(Loser::decode(record.content).ok_or_else(malformed)?).map(|()| true));
+    }
+    for staged in prior.iter().filter(|file| matches!(file.kind, StagedKind::Losers { .. })) {
+        scratch::read(work, staged, &scratch::duplicates_schema(), |batch| {
+            let files = batch.column(0).as_primitive::<UInt32Type>().values();
+            let rows = batch.column(1).as_primitive::<UInt64Type>().values();
+            let rules = batch.column(2).as_primitive::<UInt32Type>().values();
+            (0..files.len()).try_for_each(|at| take(Loser { file: files[at], row: rows[at], rule: rules[at] }))
+        })?;
+    }
+    Ok(())
+}
+
 /// The rows of a file that an input reads.
 fn rows_of(work: &Work<'_>, input: &BatchInput) -> Range<u64> {
     let file = work.plan().source.files.get(input.file as usize);
-    let (Some(file), Some((first, count))) = (file, input.row_groups) else { return 0..u64::MAX };
-    let (first, count) = (first as usize, count as usize);
-    let start: u64 = file.row_groups.iter().take(first).sum();
-    start..start + file.row_groups.iter().skip(first).take(count).sum::<u64>()
+    file.map_or(0..u64::MAX, |file| file.row_positions(input.row_groups))
 }
 
 fn fits(work: &Work<'_>, duplicates: usize) -> Result<(), Failure> {

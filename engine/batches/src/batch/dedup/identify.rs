@@ -1,6 +1,5 @@
 //! The identifying stage: reads source files and writes who each row is, by range of its key's hash.
 //!
-//! In: source files. Out: scratch files of identities, one for each range that has any. Not here: which rows lose (`resolve`).
 //! Rows that the filter removes have no identity: they never get as far.
 
 use arrow::array::RecordBatch;
@@ -11,28 +10,23 @@ use skein_engine_rows::checksum::RowHasher;
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_rows::transform::unbroken;
 use skein_engine_storage::failure::internal;
-use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
+use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::evidence::{BatchEvidence, RuleCheck};
 
-use super::identity::{Identities, KeyColumns, range_of};
+use super::identity::KeyColumns;
+use super::identity_files::IdentityFiles;
 use super::order::OrderEncoder;
-use super::scratch::ScratchWriter;
 use crate::batch::failures::{placed, refused};
 use crate::batch::input::{Place, Sources};
 use crate::batch::work::Work;
 use crate::batch::write::transformed;
-
-/// Most bytes of waiting identities, whatever memory there is.
-const MAX_WAITING_BYTES: usize = 16 << 20;
-/// Part of a batch's memory that waiting identities may take before they are written.
-const WAITING_SHARE: usize = 4;
 
 /// Runs an identifying batch.
 pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Failure> {
     let mut transform = work.transform()?;
     let is_upsert = KeyColumns::of(work.plan())?.is_upsert;
     let keyed = if is_upsert { transform.target_schema() } else { transform.source_schema() };
-    let mut identifier = Identifier::new(work, keyed, ranges)?;
+    let mut identifier = Identifier::new(work, keyed, IdentityFiles::new(work, ranges)?)?;
     let mut kept = 0;
     // Only the checksums read strings that keep their dictionaries.
     let texts = if is_upsert || transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
@@ -82,8 +76,7 @@ pub(super) struct Identifier<'a> {
     question: KeyColumns<'a>,
     rows: RowHasher,
     keys: Option<(RowHasher, OrderEncoder)>,
-    ranges: Vec<(Identities, Option<ScratchWriter>)>,
-    waiting: usize,
+    files: IdentityFiles,
     // Kept between batches for their memory.
     row_hashes: Vec<u128>,
     key_hashes: Vec<u128>,
@@ -93,7 +86,7 @@ pub(super) struct Identifier<'a> {
 
 impl<'a> Identifier<'a> {
     /// `keyed` is the schema of the batches that have the key's columns.
-    pub(super) fn new(work: &'a Work<'a>, keyed: &Schema, ranges: u32) -> Result<Self, Failure> {
+    pub(super) fn new(work: &'a Work<'a>, keyed: &Schema, files: IdentityFiles) -> Result<Self, Failure> {
         let plan = work.plan();
         let question = KeyColumns::of(plan)?;
         let schema = skein_engine_rows::types::source_schema(&plan.source.columns);
@@ -107,8 +100,7 @@ impl<'a> Identifier<'a> {
             question,
             rows: RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?,
             keys,
-            ranges: (0..ranges.max(1)).map(|_| (Identities::default(), None)).collect(),
-            waiting: 0,
+            files,
             row_hashes: Vec::new(),
             key_hashes: Vec::new(),
             orders: Vec::new(),
@@ -132,7 +124,6 @@ impl<'a> Identifier<'a> {
             self.order_ends.clear();
             order.encode(keyed, &mut self.orders, &mut self.order_ends)?;
         }
-        let ranges = u32::try_from(self.ranges.len()).expect("made from a u32");
         let mut order_from = 0;
         // In a tie, an upsert's source comes before its target.
         let side = self.question.is_upsert.then(|| u8::from(self.work.plan().is_rewrite()));
@@ -146,14 +137,9 @@ impl<'a> Identifier<'a> {
                 order.extend(side);
                 (self.key_hashes[at], order.as_slice())
             });
-            let range = range_of(key.map_or(row128, |(key, _)| key), ranges);
-            self.ranges[range as usize].0.push(row128, place.file, place.row + row as u64, key);
+            self.files.add(row128, place.file, place.row + row as u64, key)?;
         }
-        self.waiting = self.ranges.iter().map(|(waiting, _)| waiting.bytes()).sum();
-        if self.waiting > (self.work.memory() / WAITING_SHARE).min(MAX_WAITING_BYTES) {
-            self.flush()?;
-        }
-        Ok(())
+        self.files.limit_memory(self.work)
     }
 
     /// Adds rejected rows of an upsert, each by its position in `batch` and in the file's batch. Only their duplicates have their keys.
@@ -164,47 +150,18 @@ impl<'a> Identifier<'a> {
         rows: impl Iterator<Item = (usize, usize)>,
     ) -> Result<(), Failure> {
         self.rows.hash(batch, &mut self.row_hashes).map_err(|error| refused(self.work, error))?;
-        let ranges = u32::try_from(self.ranges.len()).expect("made from a u32");
         for (at, row) in rows {
             let row128 = self.row_hashes[at];
             // The row's own hash would be that of a key of all columns.
             let key = !row128;
-            self.ranges[range_of(key, ranges) as usize].0.push(
-                row128,
-                place.file,
-                place.row + row as u64,
-                Some((key, &[])),
-            );
+            self.files.add(row128, place.file, place.row + row as u64, Some((key, &[])))?;
         }
-        Ok(())
-    }
-
-    fn flush(&mut self) -> Result<(), Failure> {
-        let schema = self.question.schema();
-        for (number, (waiting, writer)) in (0_u32..).zip(&mut self.ranges) {
-            if waiting.len() == 0 {
-                continue;
-            }
-            let writer = match writer {
-                Some(writer) => writer,
-                None => writer.insert(ScratchWriter::new(self.work, number, &schema)?),
-            };
-            let batch = waiting.take(&schema).map_err(|error| internal("writing identities", error.to_string()))?;
-            writer.write(&batch)?;
-        }
-        self.waiting = 0;
         Ok(())
     }
 
     /// The files, and how many identities they have.
-    pub(super) fn finish(mut self) -> Result<(Vec<StagedFile>, u64), Failure> {
-        self.flush()?;
-        let mut files = Vec::new();
-        for (range, (_, writer)) in (0_u32..).zip(self.ranges) {
-            if let Some(writer) = writer {
-                files.push(writer.finish(self.work, StagedKind::Identities { range })?);
-            }
-        }
+    pub(super) fn finish(self) -> Result<(Vec<StagedFile>, u64), Failure> {
+        let files = self.files.finish(self.work)?;
         let identified = files.iter().map(|file| file.rows).sum();
         Ok((files, identified))
     }

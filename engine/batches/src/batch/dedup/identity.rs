@@ -88,6 +88,27 @@ pub(crate) fn range_of(hash: u128, ranges: u32) -> u32 {
     ((high * u128::from(ranges)) >> 64) as u32
 }
 
+/// One identity.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Identity<'a> {
+    /// The row's own hash, if whole rows are compared.
+    pub(crate) key: u128,
+    pub(crate) order: &'a [u8],
+    pub(crate) row128: u128,
+    pub(crate) file: u32,
+    pub(crate) row: u64,
+    /// The batch that writes the row. 0 without a shuffle, where every writing batch reads all duplicates.
+    pub(crate) writer: u32,
+}
+
+/// A duplicate row, and the position of the rule that removes it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Loser {
+    pub(crate) file: u32,
+    pub(crate) row: u64,
+    pub(crate) rule: u32,
+}
+
 /// Identities that wait to be written.
 #[derive(Debug, Default)]
 pub(crate) struct Identities {

@@ -9,11 +9,13 @@ use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
-use skein_model::plan::BatchInput;
+use skein_model::plan::{BatchInput, Reads};
 
 use super::identify::{Identifier, key_hasher};
-use super::identity::KeyColumns;
+use super::identity::{Identity, KeyColumns};
+use super::identity_files::IdentityFiles;
 use super::scratch;
+use super::shuffle::{Section, incomplete, malformed};
 use crate::batch::failures::refused;
 use crate::batch::input::{Place, Sources};
 use crate::batch::work::Work;
@@ -35,28 +37,58 @@ impl KeySet {
         is_new
     }
 
-    fn has(&self, key: u128) -> bool {
+    pub(crate) fn has(&self, key: u128) -> bool {
         self.0.find(key as u64, |other| *other == key).is_some()
     }
 }
 
-/// Runs a matching batch. The first one also hands on the source's identities, which the next stage needs too.
+/// Runs a matching batch. Without a shuffle, the first one also hands on the source's identities, which the next stage needs too.
 pub(crate) fn identify_matches(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Failure> {
-    let question = KeyColumns::of(work.plan())?;
+    let batch = work.batch()?;
+    let request = request_of_keys(work, batch.inputs.clone())?;
+    let keyed = Work { request: &request, ..*work };
+    let schema = source_schema(&request.plan.source.columns);
+    let mut identifier = Identifier::new(&keyed, &schema, IdentityFiles::new(work, ranges)?)?;
+    // The target is read once for each set of keys that fits into memory.
+    let identify = |keys: KeySet| {
+        each_match(&keyed, &keys, |batch, place, rows| {
+            let matched = take_record_batch(batch, &UInt64Array::from_iter_values(rows.iter().map(|row| *row as u64)));
+            let matched = matched.map_err(|error| internal("matching keys", error.to_string()))?;
+            identifier.add(&matched, &matched, place, rows)
+        })
+    };
+    match (batch.sends, batch.reads) {
+        (None, _) => keys_by_range(work, identify)?,
+        (Some(sends), Some(reads)) => shuffled_keys(work, reads, ranges.div_ceil(sends.width), identify)?,
+        // The source has too many keys for every batch to read, so the resolving stage does the matching.
+        (Some(_), None) => {
+            let mut sources = Sources::new(&keyed, TextForm::Plain)?;
+            while let Some((rows, place)) = sources.next()? {
+                identifier.add(&rows, &rows, place, &Vec::from_iter(0..rows.num_rows()))?;
+            }
+        }
+    }
+    let (mut files, _) = identifier.finish()?;
+    if batch.sends.is_none() && work.request.batch.batch.0 == 0 {
+        files.extend(work.request.prior.iter().cloned());
+    }
+    Ok(BatchResult { files, follow: work.plan().follow.as_ref().map(|_| Vec::new()), ..BatchResult::default() })
+}
+
+/// Gives the source's keys to `take`, as many ranges at a time as fit into memory.
+fn keys_by_range(work: &Work<'_>, mut take: impl FnMut(KeySet) -> Result<(), Failure>) -> Result<(), Failure> {
+    let schema = KeyColumns::of(work.plan())?.schema();
     let mut by_range: BTreeMap<u32, Vec<&StagedFile>> = BTreeMap::new();
     for file in work.request.prior.iter() {
         if let StagedKind::Identities { range } = file.kind {
             by_range.entry(range).or_default().push(file);
         }
     }
-    let request = request_of_keys(work, work.batch()?.inputs.clone())?;
-    let keyed = Work { request: &request, ..*work };
-    let mut identifier = Identifier::new(&keyed, &source_schema(&request.plan.source.columns), ranges)?;
-    // The target is read once for each set of ranges whose keys fit into memory.
-    let (mut keys, mut ranges) = (KeySet::default(), by_range.into_values().peekable());
+    let mut keys = KeySet::default();
+    let mut ranges = by_range.into_values().peekable();
     while let Some(files) = ranges.next() {
         for file in files {
-            scratch::read(work, file, &question.schema(), |batch| {
+            scratch::read(work, file, &schema, |batch| {
                 let hashes =
                     batch.column_by_name("key").ok_or_else(|| internal("matching keys", "identities have no key"))?;
                 let hashes = hashes.as_fixed_size_binary().iter().flatten().filter_map(|hash| hash.try_into().ok());
@@ -66,19 +98,40 @@ pub(crate) fn identify_matches(work: &Work<'_>, ranges: u32) -> Result<BatchResu
         }
         let next = ranges.peek().map(|files| files.iter().map(|file| file.rows).sum::<u64>());
         if next.is_none_or(|rows| (keys.0.len() as u64 + rows) * KEY_BYTES > work.request.memory_bytes) {
-            each_match(&keyed, &std::mem::take(&mut keys), |batch, place, rows| {
-                let matched =
-                    take_record_batch(batch, &UInt64Array::from_iter_values(rows.iter().map(|row| *row as u64)));
-                let matched = matched.map_err(|error| internal("matching keys", error.to_string()))?;
-                identifier.add(&matched, &matched, place, rows)
-            })?;
+            take(std::mem::take(&mut keys))?;
         }
     }
-    let (mut files, _) = identifier.finish()?;
-    if work.request.batch.batch.0 == 0 {
-        files.extend(work.request.prior.iter().cloned());
+    Ok(())
+}
+
+/// The same from the identifying batches' files of a shuffle, which have `count` sections.
+fn shuffled_keys(
+    work: &Work<'_>,
+    reads: Reads,
+    count: u32,
+    mut take: impl FnMut(KeySet) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let sections: Vec<Section<'_>> = (0..count).map(|number| Section::open(work, number)).collect::<Result<_, _>>()?;
+    if sections.iter().any(|section| section.senders != (0..reads.count.into())) {
+        return Err(incomplete());
     }
-    Ok(BatchResult { files, follow: work.plan().follow.as_ref().map(|_| Vec::new()), ..BatchResult::default() })
+    let rows: u64 = sections.iter().map(|section| section.sum().records).sum();
+    let passes = (rows * KEY_BYTES).div_ceil(work.request.memory_bytes.max(1));
+    for pass in 0..passes {
+        let mut keys = KeySet::default();
+        for section in &sections {
+            section.scan(|record| {
+                let key = Identity::decode(record.content).ok_or_else(malformed)?.key;
+                // The set hashes by the other half.
+                if (key >> 64) as u64 % passes == pass {
+                    keys.insert(key);
+                }
+                Ok(true)
+            })?;
+        }
+        take(keys)?;
+    }
+    Ok(())
 }
 
 /// The request that reads the key and order columns of some files of the target.

@@ -10,6 +10,25 @@ pub(super) struct Cut {
     pub(super) position: u64,
 }
 
+impl Cut {
+    pub(super) fn place(&self) -> (&[u8], usize, u64) {
+        (&self.key, self.run, self.position)
+    }
+}
+
+/// The rows that are divided: all, or those of a window. A window begins with a block.
+#[derive(Debug, Default)]
+pub(super) struct Bounds {
+    pub(super) start: Cut,
+    pub(super) end: Option<Cut>,
+}
+
+impl Bounds {
+    fn contains(&self, place: (&[u8], usize, u64)) -> bool {
+        self.start.place() <= place && self.end.as_ref().is_none_or(|end| place < end.place())
+    }
+}
+
 /// The rows of one batch.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Share {
@@ -28,9 +47,8 @@ struct Boundary {
 }
 
 /// The share of `part`, if it has rows. A file should have about `file_rows` rows.
-pub(super) fn share(runs: &[&[Block]], file_rows: u64, part: u32, parts: u32) -> Option<Share> {
-    let rows: u64 = runs.iter().copied().flatten().map(|block| block.rows).sum();
-    let boundaries = boundaries(runs, file_rows);
+pub(super) fn share(runs: &[&[Block]], bounds: &Bounds, file_rows: u64, part: u32, parts: u32) -> Option<Share> {
+    let (boundaries, rows) = boundaries(runs, bounds, file_rows);
     let nearest = |part: u32| {
         let wanted = u64::try_from(u128::from(rows) * u128::from(part) / u128::from(parts)).expect("at most `rows`");
         let distance =
@@ -42,18 +60,20 @@ pub(super) fn share(runs: &[&[Block]], file_rows: u64, part: u32, parts: u32) ->
     Some(Share {
         start: own[0].cut.clone(),
         file_ends: own[1..].iter().filter(|one| one.is_within_partition).map(|one| one.cut.clone()).collect(),
-        end: boundaries.get(end).map(|one| one.cut.clone()),
+        end: boundaries.get(end).map(|one| &one.cut).or(bounds.end.as_ref()).cloned(),
     })
 }
 
 /// The beginning of each partition in which a block begins, and even steps within those that fill several files. The first is
-/// before all rows.
-fn boundaries(runs: &[&[Block]], file_rows: u64) -> Vec<Boundary> {
+/// before all rows within `bounds`. Also returns the rows of the blocks that begin there.
+fn boundaries(runs: &[&[Block]], bounds: &Bounds, file_rows: u64) -> (Vec<Boundary>, u64) {
     let mut blocks: Vec<(&Block, usize, u64)> = Vec::new();
     for (number, run) in runs.iter().enumerate() {
         let mut position = 0;
         for block in *run {
-            blocks.push((block, number, position));
+            if bounds.contains((&block.first_key, number, position)) {
+                blocks.push((block, number, position));
+            }
             position += block.rows;
         }
     }
@@ -61,7 +81,7 @@ fn boundaries(runs: &[&[Block]], file_rows: u64) -> Vec<Boundary> {
     let mut boundaries = Vec::new();
     let mut rows_before = 0;
     for blocks in blocks.chunk_by(|one, other| partition_of(one.0) == partition_of(other.0)) {
-        let start = Cut { key: partition_of(blocks[0].0).to_vec(), ..Cut::default() };
+        let start = Cut { key: partition_of(blocks[0].0).to_vec(), ..Cut::default() }.max(bounds.start.clone());
         boundaries.push(Boundary { cut: start, rows_before, is_within_partition: false });
         // A block with several partitions may have few rows of this one.
         let certain = |block: &Block| if block.is_one_partition { block.rows } else { 0 };
@@ -78,7 +98,7 @@ fn boundaries(runs: &[&[Block]], file_rows: u64) -> Vec<Boundary> {
             rows_before += block.rows;
         }
     }
-    boundaries
+    (boundaries, rows_before)
 }
 
 fn partition_of(block: &Block) -> &[u8] {
@@ -102,7 +122,8 @@ mod tests {
     }
 
     fn shares(runs: &[&[Block]], file_rows: u64, parts: u32) -> Vec<Share> {
-        let shares: Vec<Share> = (0..parts).filter_map(|part| share(runs, file_rows, part, parts)).collect();
+        let shares: Vec<Share> =
+            (0..parts).filter_map(|part| share(runs, &Bounds::default(), file_rows, part, parts)).collect();
         assert!(shares.windows(2).all(|pair| pair[0].end.as_ref() == Some(&pair[1].start)));
         assert_eq!(shares.last().unwrap().end, None);
         shares

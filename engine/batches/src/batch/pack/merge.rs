@@ -14,8 +14,9 @@ use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::Pack;
 
 use super::block::BlockDecoder;
-use super::cuts::{Cut, Share, share};
+use super::cuts::{Cut, Share};
 use super::gather::gather;
+use super::input::UnitRuns;
 use super::run_file::{Block, RunFile, block_decoder};
 use super::runs::{HEAD_BYTES, head_of};
 use crate::batch::work::Work;
@@ -35,18 +36,13 @@ pub(super) fn merge(
     staged: &[&StagedFile],
 ) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
     let target = &work.plan().target;
-    let files: Vec<RunFile<'_>> = staged.iter().map(|file| RunFile::open(work, file)).collect::<Result<_, _>>()?;
-    let runs: Vec<(&RunFile<'_>, &[Block])> =
-        files.iter().flat_map(|file| file.index.runs.iter().map(move |run| (file, run.as_slice()))).collect();
-    let sample_rows: u64 = files.iter().map(|file| file.index.sample_rows).sum();
-    let sample_bytes: u64 = files.iter().map(|file| file.index.sample_bytes).sum();
+    let input = UnitRuns::open(work, pack, staged)?;
+    let (sample_rows, sample_bytes) = input.sample();
     let file_rows = (target.file_bytes.saturating_mul(sample_rows) / sample_bytes.max(1)).max(1);
-    let blocks: Vec<&[Block]> = runs.iter().map(|(_, blocks)| *blocks).collect();
-    let rows: u64 = staged.iter().map(|file| file.rows).sum();
     // The size of rows is known only from a sample.
-    let mut sink = Sink::of_ordered_rows(work, rows / partitions_about(&blocks), target.file_bytes / 4 * 7)?;
-    if let Some(share) = share(&blocks, file_rows, pack.part, pack.parts) {
-        merge_share(work, runs, &share, &mut sink)?;
+    let mut sink = Sink::of_ordered_rows(work, input.rows() / input.partitions_about(), target.file_bytes / 4 * 7)?;
+    if let Some(share) = input.share(file_rows) {
+        merge_share(work, input.runs(), &share, &mut sink)?;
     }
     sink.finish()
 }
@@ -64,26 +60,12 @@ fn merge_share(
     share: &Share,
     sink: &mut Sink<'_>,
 ) -> Result<(), Failure> {
-    let fetch_bytes = (work.request.memory_bytes / FETCHED_SHARE / runs.len() as u64).min(MAX_FETCH_BYTES);
-    let decoder = block_decoder(&work.plan().target)?;
-    let mut merger = Merger { decoder, cursors: BinaryHeap::new(), output: Output::default() };
-    for (run, (file, blocks)) in runs.into_iter().enumerate() {
-        let reader = RunReader { file, blocks, position: 0, fetched: Bytes::new(), fetch_bytes };
-        merger.cursors.extend(Cursor::at(reader, run, &share.start, &mut merger.decoder)?.map(HeapEntry::of));
-    }
+    let mut merger = Merger::new(work, runs, share)?;
     for file_end in share.file_ends.iter().map(Some).chain([share.end.as_ref()]) {
-        merger.write_until(file_end, work.batch_rows, sink)?;
+        merger.write_until(file_end, &mut |rows| sink.write(rows))?;
         sink.close_all()?;
     }
     Ok(())
-}
-
-/// How many partitions a block begins in. Where they are small, there are more.
-fn partitions_about(runs: &[&[Block]]) -> u64 {
-    let blocks = runs.iter().copied().flatten();
-    let partitions: std::collections::BTreeSet<&[u8]> =
-        blocks.map(|block| &block.first_key[..block.partition_length]).collect();
-    partitions.len().max(1) as u64
 }
 
 /// Reads the blocks of a run, several with one request.
@@ -138,7 +120,7 @@ impl<'a> Cursor<'a> {
         decoder: &mut BlockDecoder,
     ) -> Result<Option<Self>, Failure> {
         while let [block, next, ..] = reader.blocks
-            && (next.first_key.as_slice(), run, reader.position + block.rows) <= place_of(start)
+            && (next.first_key.as_slice(), run, reader.position + block.rows) <= start.place()
         {
             reader.position += block.rows;
             reader.blocks = &reader.blocks[1..];
@@ -147,7 +129,7 @@ impl<'a> Cursor<'a> {
         let keys = take_keys(&mut rows);
         let row_bytes = value_bytes(&rows) / keys.len();
         let mut cursor = Self { reader, run, rows: Rc::new(rows), row_bytes, keys, position, row: 0, in_output: None };
-        let skipped = cursor.rows_before(place_of(start));
+        let skipped = cursor.rows_before(start.place());
         Ok(cursor.advance(skipped, decoder)?.then_some(cursor))
     }
 
@@ -186,10 +168,6 @@ impl<'a> Cursor<'a> {
         self.in_output = None;
         Ok(true)
     }
-}
-
-fn place_of(cut: &Cut) -> (&[u8], usize, u64) {
-    (&cut.key, cut.run, cut.position)
 }
 
 fn take_keys(rows: &mut RecordBatch) -> BinaryArray {
@@ -271,7 +249,7 @@ impl Output {
         self.bytes += rows * cursor.row_bytes;
     }
 
-    fn write(&mut self, sink: &mut Sink<'_>) -> Result<(), Failure> {
+    fn write(&mut self, sink: TakeRows<'_>) -> Result<(), Failure> {
         let Self { blocks, places, .. } = std::mem::replace(self, Self { number: self.number + 1, ..Self::default() });
         if places.is_empty() {
             return Ok(());
@@ -281,23 +259,46 @@ impl Output {
             |column: usize| gather(&Vec::from_iter(blocks.iter().map(|rows| rows.column(column).as_ref())), &places);
         let columns: Result<Vec<_>, _> = (0..schema.fields().len()).map(column).collect();
         let rows = columns.and_then(|columns| RecordBatch::try_new(schema, columns));
-        sink.write(&rows.map_err(|error| internal("merging rows", error.to_string()))?)
+        sink(&rows.map_err(|error| internal("merging rows", error.to_string()))?)
     }
 }
 
-struct Merger<'a> {
+type TakeRows<'a> = &'a mut dyn FnMut(&RecordBatch) -> Result<(), Failure>;
+
+pub(super) struct Merger<'a> {
+    batch_rows: usize,
     decoder: BlockDecoder,
     cursors: BinaryHeap<HeapEntry<'a>>,
     output: Output,
 }
 
-impl Merger<'_> {
+impl<'a> Merger<'a> {
+    /// A merger at the start of `share`.
+    pub(super) fn new(
+        work: &Work<'_>,
+        runs: Vec<(&'a RunFile<'a>, &'a [Block])>,
+        share: &Share,
+    ) -> Result<Self, Failure> {
+        let fetch_bytes = (work.request.memory_bytes / FETCHED_SHARE / runs.len() as u64).min(MAX_FETCH_BYTES);
+        let mut decoder = block_decoder(&work.plan().target)?;
+        let mut cursors = BinaryHeap::new();
+        for (run, (file, mut blocks)) in runs.into_iter().enumerate() {
+            // Blocks that begin after the share are never fetched.
+            if let Some(end) = &share.end {
+                blocks = &blocks[..blocks.partition_point(|block| (&block.first_key, run) <= (&end.key, end.run))];
+            }
+            let reader = RunReader { file, blocks, position: 0, fetched: Bytes::new(), fetch_bytes };
+            cursors.extend(Cursor::at(reader, run, &share.start, &mut decoder)?.map(HeapEntry::of));
+        }
+        Ok(Self { batch_rows: work.batch_rows, decoder, cursors, output: Output::default() })
+    }
+
     /// Writes the rows before `end`, or all that are left.
-    fn write_until(&mut self, end: Option<&Cut>, batch_rows: usize, sink: &mut Sink<'_>) -> Result<(), Failure> {
+    pub(super) fn write_until(&mut self, end: Option<&Cut>, sink: TakeRows<'_>) -> Result<(), Failure> {
         while let Some(mut least) = self.cursors.peek_mut() {
             // A run's rows with one key follow each other in the result.
             let after_key = (least.key(), least.run, u64::MAX);
-            let rows = least.cursor.rows_before(end.map_or(after_key, |end| after_key.min(place_of(end))));
+            let rows = least.cursor.rows_before(end.map_or(after_key, |end| after_key.min(end.place())));
             if rows == 0 {
                 break;
             }
@@ -307,7 +308,7 @@ impl Merger<'_> {
             } else {
                 PeekMut::pop(least);
             }
-            if self.output.places.len() >= batch_rows || self.output.bytes >= OUTPUT_BYTES {
+            if self.output.places.len() >= self.batch_rows || self.output.bytes >= OUTPUT_BYTES {
                 self.output.write(sink)?;
             }
         }

@@ -6,11 +6,13 @@ mod concatenate;
 mod cuts;
 mod flat;
 mod gather;
+mod input;
+mod keys;
 mod merge;
 pub(super) mod run_file;
 pub(super) mod runs;
+mod sequence;
 
-use skein_engine_catalogs::iceberg::names::parse_staged_name;
 use skein_engine_storage::failure::{internal, of_io};
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::lifecycle::FileShare;
@@ -37,8 +39,7 @@ pub(super) fn pack(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let mut follow = None;
     if plan.follow.is_some() {
         // The unit of a followed table has one source partition.
-        let input = plan.writing_batches().get(pack.first as usize).and_then(|batch| batch.inputs.first());
-        let source = input.and_then(|input| plan.source.files.get(input.file as usize));
+        let source = plan.first_file_of_unit(pack.first).and_then(|file| plan.source.files.get(file as usize));
         let partition = &source.ok_or_else(|| internal("packing files", "the unit reads no file"))?.partition;
         let share = |file: &StagedFile| FileShare { partition: partition.clone(), sum: sums[&file.location] };
         follow = Some(files.iter().map(share).collect());
@@ -46,11 +47,14 @@ pub(super) fn pack(work: &Work<'_>) -> Result<BatchResult, Failure> {
     Ok(BatchResult { files, evidence, follow, ..BatchResult::default() })
 }
 
-/// The files of the unit's writing batches, in their order.
+/// Runs a merging batch.
+pub(super) fn merge_runs(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    let pack = work.batch()?.pack.ok_or_else(|| internal("merging rows", "the batch names no unit"))?;
+    Counters::time(&work.counters.write_micros, || sequence::merge_into_run(work, pack, &staged_files(work, pack)))
+}
+
+/// The files to read, in the order in which they were given. An owner of an earlier release also sends those of other units.
 fn staged_files<'a>(work: &Work<'a>, pack: Pack) -> Vec<&'a StagedFile> {
-    let is_of_unit = |file: &&StagedFile| {
-        let name = file.location.rsplit('/').next().and_then(parse_staged_name);
-        name.is_some_and(|(handout, _)| pack.written_by().contains(&handout.batch.batch.0))
-    };
-    work.request.prior.iter().filter(is_of_unit).collect()
+    let is_of_unit = |file: &StagedFile| input::writer_of(file).is_some_and(|batch| pack.written_by().contains(&batch));
+    work.request.prior.iter().filter(|file| pack.windows.is_some() || is_of_unit(file)).collect()
 }

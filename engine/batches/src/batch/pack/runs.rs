@@ -2,22 +2,19 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, BinaryBuilder, RecordBatch};
+use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
-use arrow::row::{RowConverter, Rows, SortField};
-use skein_engine_catalogs::iceberg::partition::Partitioner;
 use skein_engine_catalogs::iceberg::schema::writer_schema;
-use skein_engine_rows::dictionaries;
 use skein_engine_rows::encode::encode_file;
 use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile};
 
 use super::gather::gather;
+use super::keys::{KeyedRows, RowKeys, unsorted};
 use super::run_file::{Block, RunFileWriter, keyed_schema};
 use crate::batch::work::Work;
-use crate::batch::write::Sorter;
 
 /// A run takes this part of the batch's memory.
 const RUN_SHARE: usize = 4;
@@ -30,28 +27,15 @@ const BLOCK_BYTES_PER_COLUMN: usize = 1 << 10;
 /// Blocks that are encoded to estimate the size of data files.
 const SAMPLE_BLOCKS: usize = 32;
 
-/// Rows that wait for their run.
-struct Waiting {
-    /// With their keys as the last column.
-    rows: RecordBatch,
-    /// The length of the partition's part of each key.
-    partition_lengths: Vec<u32>,
-}
-
 /// Writes the scratch file of a batch.
 pub(in crate::batch) struct RunWriter<'a> {
     work: &'a Work<'a>,
     schema: SchemaRef,
-    partitioner: Option<Partitioner>,
-    sorter: Option<Sorter>,
-    waiting: Vec<Waiting>,
+    keys: RowKeys,
+    waiting: Vec<KeyedRows>,
     waiting_bytes: usize,
     file_number: u32,
     file: Option<RunFileWriter>,
-}
-
-fn unsorted(error: ArrowError) -> Failure {
-    internal("sorting rows", error.to_string())
 }
 
 impl<'a> RunWriter<'a> {
@@ -60,8 +44,7 @@ impl<'a> RunWriter<'a> {
         Ok(Self {
             work,
             schema: keyed_schema(target),
-            partitioner: Partitioner::of(target)?,
-            sorter: Sorter::of(target),
+            keys: RowKeys::of(target)?,
             waiting: Vec::new(),
             waiting_bytes: 0,
             file_number,
@@ -70,23 +53,9 @@ impl<'a> RunWriter<'a> {
     }
 
     pub(in crate::batch) fn write(&mut self, rows: &RecordBatch) -> Result<(), Failure> {
-        let rows = dictionaries::unpack_batch(rows).map_err(unsorted)?;
-        let partitions = self.partitioner.as_ref().map(|partitioner| partitioner.values(&rows)).transpose()?;
-        let partitions = partitions.map(|columns| comparable(&columns)).transpose().map_err(unsorted)?;
-        let order = self.sorter.as_ref().map(|sorter| sorter.keys(&rows)).transpose().map_err(unsorted)?;
-        let mut keys = BinaryBuilder::with_capacity(rows.num_rows(), 16 * rows.num_rows());
-        let (mut key, mut partition_lengths) = (Vec::new(), Vec::with_capacity(rows.num_rows()));
-        for row in 0..rows.num_rows() {
-            key.clear();
-            partitions.iter().for_each(|partitions| key.extend_from_slice(partitions.row(row).data()));
-            partition_lengths.push(u32::try_from(key.len()).expect("an array has fewer than 2^31 bytes"));
-            order.iter().for_each(|order| key.extend_from_slice(order.row(row).data()));
-            keys.append_value(&key);
-        }
-        let columns = rows.columns().iter().cloned().chain([Arc::new(keys.finish()) as ArrayRef]).collect();
-        let rows = RecordBatch::try_new(Arc::clone(&self.schema), columns).map_err(unsorted)?;
-        self.waiting_bytes += rows.get_array_memory_size() + rows.num_rows() * size_of::<SortEntry>();
-        self.waiting.push(Waiting { rows, partition_lengths });
+        let keyed = self.keys.added_to(rows)?;
+        self.waiting_bytes += keyed.rows.get_array_memory_size() + rows.num_rows() * size_of::<SortEntry>();
+        self.waiting.push(keyed);
         let is_full = self.waiting_bytes > (self.work.memory() / RUN_SHARE).min(MAX_RUN_BYTES);
         if is_full { self.end_run() } else { Ok(()) }
     }
@@ -95,7 +64,7 @@ impl<'a> RunWriter<'a> {
     pub(in crate::batch) fn finish(mut self) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
         self.end_run()?;
         let mut unsynced = Unsynced::new(self.work.files);
-        let file = self.file.map(|file| file.finish(self.work, &mut unsynced)).transpose()?;
+        let file = self.file.map(|file| file.finish(self.work, Some(&mut unsynced))).transpose()?;
         let location = &self.work.plan().target.location;
         unsynced.await_uploads().map_err(|error| of_io("writing a scratch file", location, &error))?;
         Ok((Vec::from_iter(file), unsynced))
@@ -113,14 +82,9 @@ impl<'a> RunWriter<'a> {
             Some(file) => file,
             None => self.file.insert(RunFileWriter::new(self.work, self.file_number, &self.schema)?),
         };
-        let partition = |(batch, row): (usize, usize)| {
-            &key_of(&waiting[batch].rows, row)[..waiting[batch].partition_lengths[row] as usize]
-        };
-        let describe = |places: &[(usize, usize)]| Block {
-            first_key: key_of(&waiting[places[0].0].rows, places[0].1).to_vec(),
-            partition_length: partition(places[0]).len(),
-            is_one_partition: partition(places[0]) == partition(places[places.len() - 1]),
-            ..Block::default()
+        let describe = |places: &[(usize, usize)]| {
+            let (first, last) = (places[0], places[places.len() - 1]);
+            waiting[first.0].block_from(first.1, waiting[last.0].partition(last.1))
         };
         let mut run: Vec<Block> = order.chunks(block_rows).map(describe).collect();
         let rows = reordered(&self.schema, waiting, &order).map_err(unsorted)?;
@@ -139,7 +103,7 @@ impl<'a> RunWriter<'a> {
 }
 
 /// The waiting rows in `order`. One column at a time stays in the processor's cache, and is freed when it is done.
-fn reordered(schema: &SchemaRef, waiting: Vec<Waiting>, order: &[(usize, usize)]) -> Result<RecordBatch, ArrowError> {
+fn reordered(schema: &SchemaRef, waiting: Vec<KeyedRows>, order: &[(usize, usize)]) -> Result<RecordBatch, ArrowError> {
     let mut batches: Vec<_> = waiting.into_iter().map(|one| one.rows.into_parts().1.into_iter()).collect();
     let mut columns = Vec::new();
     for _ in schema.fields() {
@@ -147,16 +111,6 @@ fn reordered(schema: &SchemaRef, waiting: Vec<Waiting>, order: &[(usize, usize)]
         columns.push(gather(&Vec::from_iter(arrays.iter().map(AsRef::as_ref)), order)?);
     }
     RecordBatch::try_new(Arc::clone(schema), columns)
-}
-
-/// Bytes that compare as the rows of `columns` do.
-fn comparable(columns: &[ArrayRef]) -> Result<Rows, ArrowError> {
-    let fields = columns.iter().map(|column| SortField::new(column.data_type().clone())).collect();
-    RowConverter::new(fields)?.convert_columns(columns)
-}
-
-fn key_of(rows: &RecordBatch, row: usize) -> &[u8] {
-    rows.column(rows.num_columns() - 1).as_binary::<i32>().value(row)
 }
 
 pub(super) const HEAD_BYTES: usize = size_of::<u128>();
@@ -173,7 +127,7 @@ pub(super) fn head_of(key: &[u8]) -> u128 {
 type SortEntry = (u128, u32, u32);
 
 /// The batch and row of each waiting row, by key. Equal keys keep their order.
-fn sorted(waiting: &[Waiting]) -> Vec<(usize, usize)> {
+fn sorted(waiting: &[KeyedRows]) -> Vec<(usize, usize)> {
     let keys: Vec<_> =
         waiting.iter().map(|one| one.rows.column(one.rows.num_columns() - 1).as_binary::<i32>()).collect();
     let mut entries: Vec<SortEntry> = Vec::with_capacity(keys.iter().map(|keys| keys.len()).sum());

@@ -92,7 +92,7 @@ impl<'a> ExportReader<'a> {
 
     fn failure(&self, why: String) -> Failure {
         let source = &self.work.plan().source;
-        let partition = partition_name(&source.columns, &source.files[self.file as usize].partition);
+        let partition = partition_name(&source.columns, source.files.partition_at(self.file as usize));
         let next = "None of these rows is published. Check that Spark shows the same rows each time, then retry";
         let problem = Problem::new(Code::Difference, format!("Spark's export of {partition}"), why, next);
         Failure::permanent(problem.of(&source.dataset))

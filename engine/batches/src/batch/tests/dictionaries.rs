@@ -68,7 +68,7 @@ fn rows_and_evidence_are_the_same_with_and_without_dictionaries() {
     let warehouses = [warehouse(|_| false), warehouse(|_| true), warehouse(|file| file == 0)];
     for rules in all_rules {
         let [plain, keyed, mixed] = warehouses.each_ref().map(|warehouse| warehouse.run(warehouse.plan(rules)));
-        let evidence = |ran: &Ran| ran.all.iter().map(|result| result.evidence.clone()).collect::<Vec<_>>();
+        let evidence = |ran: &Ran| ran.all.values().map(|result| result.evidence.clone()).collect::<Vec<_>>();
         for ran in [keyed, mixed] {
             assert_eq!(rows_of(&ran.files), rows_of(&plain.files), "{rules}");
             assert_eq!(evidence(&ran), evidence(&plain), "{rules}");

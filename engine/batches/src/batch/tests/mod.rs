@@ -2,6 +2,7 @@
 
 mod dictionaries;
 mod failures;
+mod levels;
 mod model;
 mod order;
 mod packing;

@@ -7,9 +7,10 @@ use arrow::array::{Array, ArrayRef, AsArray, Int64Array, RecordBatch, StringArra
 use arrow::compute::{concat_batches, take_record_batch};
 use arrow::datatypes::Int64Type;
 use skein_engine_rows::checksum::RowHasher;
+use skein_model::pages::Granularity;
 use skein_model::random::Random;
 
-use crate::batch::fixture::{MEMORY, Warehouse, hashes, rows_of, staged, table};
+use crate::batch::fixture::{MEMORY, Warehouse, hashes, rows_of, spread, staged, table};
 
 /// Different tables that are tried; each with all rules.
 const TABLES: u64 = 12;
@@ -131,6 +132,10 @@ fn random_tables_come_out_as_the_model_says() {
                     // Every part of a range is one more reading of its files: for some tables only.
                     let little = [(seed % 4 == 0, LITTLE_MEMORY), (seed == 0, LEAST_MEMORY)];
                     tries.extend(little.into_iter().filter(|(is, _)| *is).map(|(_, memory)| (staged.clone(), memory)));
+                    if matches!(seed, 1 | 2) {
+                        let sizes = Granularity { range_rows: 40, shuffle_fan_in: 3, ..Granularity::TINY };
+                        tries.push((spread(staged.clone(), &sizes), if seed == 1 { LITTLE_MEMORY } else { MEMORY }));
+                    }
                     tries.push((staged, MEMORY));
                 }
                 for (plan, memory) in tries {

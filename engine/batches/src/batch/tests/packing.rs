@@ -48,7 +48,8 @@ fn warehouse() -> Warehouse {
 fn packed(mut plan: Plan, mode: PackMode, parts: u32) -> Plan {
     let count = u32::try_from(FILES).unwrap();
     let batch = |file| Batch { inputs: vec![BatchInput { file, row_groups: None }], ..Batch::default() };
-    let part = |part| Batch { pack: Some(Pack { mode, first: 0, count, part, parts }), ..Batch::default() };
+    let part =
+        |part| Batch { pack: Some(Pack { mode, first: 0, count, part, parts, windows: None }), ..Batch::default() };
     plan.stages = vec![
         Stage { kind: StageKind::Write, batches: (0..count).map(batch).collect() },
         Stage { kind: StageKind::Pack, batches: (0..parts).map(part).collect() },
@@ -117,7 +118,7 @@ fn a_column_with_a_dot_and_a_bloom_filter_is_stored_as_icebergs_writers_store_it
     warehouse.add("f", &table(vec![("geo.city", Arc::new(StringArray::from(vec!["Oslo", "Rome"])))]));
     let bloom = "write.parquet.bloom-filter-enabled.column.geo.city";
     let mut plan = warehouse.plan(&format!("#target, tableProperties: {{ {bloom}: \"true\" }}"));
-    skein_planner::layout::arrange(&mut plan);
+    skein_planner::layout::arrange(&mut plan, None);
     let ran = warehouse.run(plan);
     let file = std::fs::File::open(&ran.files[0].location).unwrap();
     let footer = ParquetMetaDataReader::new().parse_and_finish(&file).unwrap();

@@ -53,8 +53,10 @@ fn exact_duplicates_are_dropped_across_the_labels_of_different_partition_specs()
     // A computed column switches off the read-back's own search for duplicates.
     for schema in ["", "\n  schema: { compute: [{ name: text, sql: \"trim(text)\" }] }"] {
         let mut plan = warehouse.plan(&format!("  clean: [{{ dropDuplicates: exact }}]{schema}"));
-        plan.source.files[0].partition = vec![Some("dt=1".to_owned())];
-        plan.source.files[1].partition = vec![Some("dt=1".to_owned()), Some("kind=x".to_owned())];
+        plan.source.files.update_at(0, |file| file.partition = vec![Some("dt=1".to_owned())]);
+        plan.source
+            .files
+            .update_at(1, |file| file.partition = vec![Some("dt=1".to_owned()), Some("kind=x".to_owned())]);
         assert_eq!(rows_of(&warehouse.run(plan).files).unwrap().num_rows(), 3, "{schema}");
     }
 }
@@ -95,7 +97,7 @@ fn a_partition_too_large_for_memory_keeps_the_same_rows_whether_its_size_is_know
     let plan = warehouse.plan("  filter: \"n % 5 > 0\"\n  clean: [{ dropDuplicates: exact }]");
     let in_memory = warehouse.run(plan.clone());
     let mut uncounted = plan.clone();
-    uncounted.source.files.iter_mut().for_each(|file| file.rows = None);
+    uncounted.source.files.update(|file| file.rows = None);
     warehouse.memory_bytes = 128 * 7000;
     for plan in [plan, uncounted] {
         let ran = warehouse.run(plan);
@@ -169,7 +171,7 @@ fn one_row_of_each_key_is_kept_by_the_order() {
         assert_eq!(ids(&rows_of(&stages.files).unwrap(), "id"), expected, "{order}");
         let keys: Vec<&str> = stages
             .all
-            .iter()
+            .values()
             .flat_map(|result| &result.evidence.rules)
             .filter(|rule| rule.rule == "clean[0]")
             .map(|rule| rule.found.as_str())

@@ -117,7 +117,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let mut open = None::<&Partition>;
     let take = |kept: &rows::Kept<'_>| {
         // Rows come partition by partition.
-        let partition = &plan.source.files[kept.file as usize].partition;
+        let partition = plan.source.files.partition_at(kept.file as usize);
         if let Some(partitions) = &mut partitions
             && let Some(ended) = open.replace(partition).filter(|open| *open != partition)
             && let Destination::Files(sink) = &mut sink

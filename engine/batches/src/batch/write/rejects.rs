@@ -55,7 +55,7 @@ impl<'a> RejectsWriter<'a> {
     }
 
     pub(super) fn write(&mut self, rejected: &Rejected) -> Result<(), Failure> {
-        let partition = &self.work.plan().source.files[rejected.file as usize].partition;
+        let partition = self.work.plan().source.files.partition_at(rejected.file as usize);
         if let Some(ended) = self.open.replace(partition).filter(|open| *open != partition) {
             self.closed.resize(self.sink.close_all()?, ended);
         }
@@ -66,9 +66,9 @@ impl<'a> RejectsWriter<'a> {
 
     fn batch(&self, rejected: &Rejected) -> Result<RecordBatch, ArrowError> {
         let plan = self.work.plan();
-        let path = plan.source.files.get(rejected.file as usize).map(|file| file.path.as_str());
+        let path = plan.source.files.get(rejected.file as usize).map(|file| file.path);
         let mut columns: Vec<ArrayRef> = vec![
-            Arc::new(StringArray::from(vec![path; rejected.rows.len()])),
+            Arc::new(StringArray::from(vec![path.as_deref(); rejected.rows.len()])),
             Arc::new(Int64Array::from_iter_values(rejected.rows.iter().map(|(row, _)| row.cast_signed()))),
             Arc::new(StringArray::from_iter_values(rejected.rows.iter().map(|(_, reason)| reason))),
         ];

@@ -165,7 +165,7 @@ impl<'a> RowPass<'a> {
     fn begin(&mut self, place: Place, rows: usize, texts: TextForm) -> Result<(), Failure> {
         let (work, files) = (self.work, &self.work.plan().source.files);
         let columns = &work.plan().source.columns;
-        let partition = |file: u32| files.get(file as usize).map(|file| overlap_key(columns, &file.partition));
+        let partition = |file: u32| overlap_key(columns, files.partition_at(file as usize));
         let Removal::Here(duplicates) = &mut self.removal else { return Ok(()) };
         let inputs = work.batch()?.inputs.iter().filter(|input| partition(input.file) == partition(place.file));
         if self.partition.replace(place.file).is_none_or(|before| partition(before) != partition(place.file)) {

@@ -335,8 +335,14 @@ fn expected_rows(work: &Work<'_>) -> Result<u64, Failure> {
     if plan.target.partitioning.is_empty() {
         return Ok(rows);
     }
-    let mut partitions: Vec<_> =
-        batch.inputs.iter().filter_map(|input| Some(&plan.source.files.get(input.file as usize)?.partition)).collect();
+    let files = &plan.source.files;
+    let mut partitions: Vec<_> = batch
+        .inputs
+        .iter()
+        .map(|input| input.file as usize)
+        .filter(|file| *file < files.len())
+        .map(|file| files.partition_at(file))
+        .collect();
     partitions.sort_unstable();
     partitions.dedup();
     Ok(rows / (partitions.len() as u64).max(1))

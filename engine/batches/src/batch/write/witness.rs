@@ -60,7 +60,7 @@ impl<'a> WitnessRows<'a> {
 
     /// Takes rows in that come from the source's file at position `file`.
     pub(crate) fn add_of_file(&mut self, work: &Work<'_>, batch: &RecordBatch, file: u32) -> Result<(), Failure> {
-        let partition = work.plan().source.files.get(file as usize).map_or(&[][..], |file| &file.partition);
+        let partition = work.plan().source.files.partition_at(file as usize);
         if self.scope.includes(partition) { self.add(work, batch) } else { Ok(()) }
     }
 

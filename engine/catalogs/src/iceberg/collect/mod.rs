@@ -14,7 +14,7 @@ use std::path::{Component, Path};
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, openat, statat, unlinkat};
 use rustix::io::Errno;
 use skein_engine_storage::failure;
-use skein_engine_storage::files::{Files, Listed, unfinished_name};
+use skein_engine_storage::files::{Files, Listed, side_by_side, unfinished_name};
 use skein_model::connection::is_object;
 use skein_model::data_plane::{CollectRequest, Collected, Failure};
 use skein_model::problem::{Code, Problem};
@@ -23,6 +23,9 @@ use super::names::{DATA_FOLDER, parse_staged_name, run_folder, table_place};
 
 #[cfg(test)]
 mod tests;
+
+/// Files that are removed in parallel. A store that fails is not asked for further ones.
+const REMOVED_AT_ONCE: usize = 8;
 
 /// Removes what the request allows. `warehouse` is the target connection's folder, under which the table must lie.
 ///
@@ -48,13 +51,8 @@ pub fn collect(
         )));
     }
     let folder = run_folder(&request.table_location, request.migration, request.run)?;
-    let keep: HashSet<&str> = request
-        .keep
-        .iter()
-        .filter_map(|location| location.strip_prefix("file://").unwrap_or(location).rsplit_once('/'))
-        .filter(|(above, _)| *above == folder)
-        .map(|(_, name)| name)
-        .collect();
+    let keep = names_in(&folder, &request.keep);
+    let scratch = names_in(&folder, &request.scratch);
     let (migration, run) = (request.migration.to_string(), request.run.to_string());
     let failed = |error: io::Error| failure::of_io("removing staged files", &folder, &error);
     let opened = if is_object(&folder) {
@@ -71,19 +69,36 @@ pub fn collect(
     };
     unused.retain(|file| may_go(&file.name, request, &keep));
     // A ledger that was recovered may have forgotten a publication, so the table has the last word.
-    let (live, of_run) = (if unused.is_empty() { Vec::new() } else { live()? }, format!("/{migration}/{run}/"));
+    let live = if unused.iter().all(|file| scratch.contains(file.name.as_str())) { Vec::new() } else { live()? };
+    let of_run = format!("/{migration}/{run}/");
     let live: HashSet<&str> = live.iter().filter_map(|location| Some(location.rsplit_once(&of_run)?.1)).collect();
+    unused.retain(|file| !live.contains(file.name.as_str()));
+    let remove =
+        |file: &Listed| match opened.as_ref().map(|opened| unlinkat(opened, file.name.as_str(), AtFlags::empty())) {
+            None => files.remove_object(&format!("{folder}/{}", file.name)).map(|()| true),
+            Some(Err(Errno::NOENT)) => Ok(false),
+            Some(removed) => removed.map(|()| true).map_err(io::Error::from),
+        };
     let mut collected = Collected::default();
-    for file in unused.iter().filter(|file| !live.contains(file.name.as_str())) {
-        match opened.as_ref().map(|opened| unlinkat(opened, file.name.as_str(), AtFlags::empty())) {
-            None => files.remove_object(&format!("{folder}/{}", file.name)).map_err(failed)?,
-            Some(Err(Errno::NOENT)) => continue,
-            Some(removed) => removed.map_err(|errno| failed(errno.into()))?,
+    for chunk in unused.chunks(REMOVED_AT_ONCE) {
+        for (file, was_there) in chunk.iter().zip(side_by_side(&folder, chunk, remove)) {
+            if was_there.map_err(failed)? {
+                collected.files += 1;
+                collected.bytes += file.bytes;
+            }
         }
-        collected.files += 1;
-        collected.bytes += file.bytes;
     }
     Ok(collected)
+}
+
+/// The names of those `locations` that are in `folder`.
+fn names_in<'a>(folder: &str, locations: &'a [String]) -> HashSet<&'a str> {
+    locations
+        .iter()
+        .filter_map(|location| location.strip_prefix("file://").unwrap_or(location).rsplit_once('/'))
+        .filter(|(above, _)| *above == folder)
+        .map(|(_, name)| name)
+        .collect()
 }
 
 fn lies_under(table: &Path, warehouse: &Path) -> bool {

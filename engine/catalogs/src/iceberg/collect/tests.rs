@@ -28,6 +28,7 @@ fn request(table: &Path, up_to: u64, keep: Vec<String>) -> CollectRequest {
         run: Run(1),
         up_to: Epoch(up_to),
         keep,
+        scratch: Vec::new(),
     }
 }
 
@@ -56,6 +57,21 @@ fn a_file_of_the_published_table_stays_even_if_the_ledger_has_forgotten_it() {
     );
     assert_eq!(collect(&|| Ok(vec![format!("file://{}", published.display())])).unwrap().files, 1);
     assert!(published.exists() && !unused.exists());
+}
+
+#[test]
+fn the_table_is_read_only_if_a_file_is_not_known_to_be_scratch() {
+    let warehouse = tempfile::tempdir().unwrap();
+    let table = warehouse.path().join("db/t");
+    let scratch = vec![staged(&table, 1, 1).display().to_string()];
+    let request = CollectRequest { scratch, ..request(&table, 2, Vec::new()) };
+    let files = Files::new(std::sync::Arc::default());
+    let away = || Err(failure::internal("loading the table", "the catalog is away"));
+    let collect = || super::collect(&files, &warehouse.path().display().to_string(), &request, &away);
+    let unknown = staged(&table, 1, 2);
+    assert!(collect().is_err());
+    fs::remove_file(unknown).unwrap();
+    assert_eq!(collect().unwrap().files, 1);
 }
 
 #[test]

@@ -42,7 +42,7 @@ pub(super) fn upload_draft(files: &Files, draft: &str, location: &str, bytes: &[
 }
 
 /// Reads a file of a table, or its draft.
-pub(super) fn read(files: &Files, location: &str) -> io::Result<Vec<u8>> {
+pub fn read(files: &Files, location: &str) -> io::Result<Vec<u8>> {
     files.read(location).or_else(|error| match draft_of(location) {
         Some(draft) if error.kind() == ErrorKind::NotFound => {
             files.read(&draft).map_err(|other| if other.kind() == ErrorKind::NotFound { error } else { other })

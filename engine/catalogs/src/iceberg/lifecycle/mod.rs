@@ -22,7 +22,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use skein_engine_storage::failure;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, TableView};
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{Ownership, TargetHead, TargetVersion};
 use skein_model::problem::{Code, Problem};
@@ -37,6 +37,7 @@ pub(super) use commit::send_updates;
 pub use commit::{TableCommit, commit, tag};
 pub use live::{Snapshots, live_table, visit_locations};
 pub use reading::DataFileReader;
+pub(super) use reading::stamp_of;
 pub use reading::{find_rows, read_files};
 pub use stage::stage_round;
 pub use survey::survey;
@@ -126,6 +127,15 @@ fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failure {
 /// Reads and parses the metadata file at `location`.
 pub fn metadata_at(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
     parse(location, &read(files, location)?)
+}
+
+/// The metadata of a table with its staged commit.
+pub fn metadata_of(files: &Files, table: &TableView) -> Result<TableMetadata, Failure> {
+    let metadata = metadata_at(files, &table.metadata_location)?;
+    if table.updates.is_empty() {
+        return Ok(metadata);
+    }
+    Ok(updated(&metadata, &table.metadata_location, &table.updates)?.metadata)
 }
 
 /// The manifests of a snapshot; none without one.

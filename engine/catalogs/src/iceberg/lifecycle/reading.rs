@@ -60,7 +60,7 @@ pub fn read_files(files: &Files, request: &ReadFilesRequest, cancel: &Cancel) ->
 }
 
 /// The time and version of a file that is in the store with its recorded length.
-pub(super) fn stamp_of(files: &Files, file: &TargetFile) -> Result<OrDamage<String>, Failure> {
+pub(in crate::iceberg) fn stamp_of(files: &Files, file: &TargetFile) -> Result<OrDamage<String>, Failure> {
     let place = table_place(&file.location)?;
     let found =
         if is_object(&place) { files.stat_object(&place).map(Identity::from) } else { Identity::at(Path::new(&place)) };

@@ -12,10 +12,12 @@ use iceberg::spec::{
 };
 use skein_engine_storage::failure;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{Failure, ReadRequest, StagedFile, TableReading};
+use skein_model::data_plane::{Failure, FileReading, ReadRequest, StagedFile, TableReading};
 use skein_model::hash::Hash256;
+use skein_model::lifecycle::TargetFile;
 use skein_model::problem::{Code, Problem};
 
+use super::lifecycle::stamp_of;
 use super::manifest_reader::{read_list, read_manifest};
 use super::names::table_place;
 use super::schema::TableShape;
@@ -27,6 +29,7 @@ mod scan;
 #[cfg(test)]
 mod tests;
 
+pub use partition_read::PartitionReader;
 pub(super) use partition_read::may_contain;
 pub use round::read_round;
 pub use scan::Scan;
@@ -255,7 +258,11 @@ fn compare_files(
     }
     // Adopted files are compared with the plan when the source is listed again.
     let written: Vec<&StagedFile> = compared.iter().copied().filter(|file| file.adopted.is_none()).collect();
-    let compare = |file: &&StagedFile| compare_with_disk(from, file, request.plan.checks.final_checksum);
+    let compare = |file: &&StagedFile| match request.checked.readings.get(&file.location) {
+        Some(FileReading::Damaged(why)) => Ok(Some(format!("{}: {why}", file.location))),
+        Some(reading) if still_holds(from, file, reading)? => Ok(None),
+        _ => compare_with_disk(from, file, request.plan.checks.final_checksum),
+    };
     for sentence in skein_engine_storage::files::side_by_side(&request.plan.target.location, &written, compare) {
         sentence?.into_iter().for_each(|sentence| differences.add(sentence));
     }
@@ -265,6 +272,14 @@ fn compare_files(
         .iter()
         .for_each(|file| differences.add(format!("{}: the ledger has it, the manifests do not", file.location)));
     Ok(compared.len() as u64)
+}
+
+/// Whether a file has the length, time and version that it had before a batch hashed it.
+fn still_holds(from: &Files, file: &StagedFile, reading: &FileReading) -> Result<bool, Failure> {
+    // Bytes that the staging has fetched are older than the reading.
+    from.forget(&table_place(&file.location)?);
+    let file = TargetFile::of(file);
+    Ok(file.content.is_some() && stamp_of(from, &file)?.is_ok_and(|stamp| reading.holds_for(&file, &stamp)))
 }
 
 fn compare_with_disk(from: &Files, file: &StagedFile, content: bool) -> Result<Option<String>, Failure> {

@@ -4,20 +4,69 @@
 
 use std::collections::BTreeMap;
 
-use iceberg::spec::{Datum, FieldSummary, PrimitiveLiteral, PrimitiveType};
+use iceberg::spec::{Datum, FieldSummary, PrimitiveLiteral, PrimitiveType, TableMetadata};
 use serde_json::Value;
+use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{Failure, ReadRequest};
+use skein_model::data_plane::{Failure, ReadRequest, smallest_partition};
 use skein_model::evidence::RuleCheck;
+use skein_model::plan::PlanTarget;
 
 use super::Contents;
 use super::scan::Scan;
 use crate::iceberg::bounds::compare;
+use crate::iceberg::lifecycle::spelt;
 use crate::iceberg::partition::Partitioner;
 use crate::iceberg::schema::TableShape;
-use crate::iceberg::stage::partition_of;
 use crate::iceberg::value;
+
+/// Counts the rows of files that belong to one partition, and those that do not.
+pub struct PartitionReader<'a> {
+    partitioner: Partitioner,
+    columns: Vec<&'a str>,
+    tuple: Vec<Option<PrimitiveLiteral>>,
+    /// The tuple in the form that the partitioner gives it.
+    values: Vec<Value>,
+}
+
+impl<'a> PartitionReader<'a> {
+    /// `None` for a table without partitions.
+    pub fn new(target: &'a PlanTarget, partition: &[Value]) -> Result<Option<Self>, Failure> {
+        let Some(partitioner) = Partitioner::of(target)? else { return Ok(None) };
+        let invalid = |error: value::NotAValue| failure::internal("reading a partition", error.to_string());
+        let mut tuple = Vec::new();
+        let mut values = Vec::new();
+        for (kind, json) in TableShape::of(target)?.partition_primitives().iter().zip(partition) {
+            let literal = value::from_json(kind, json).map_err(invalid)?;
+            values.push(value::to_json(kind, literal.as_ref()).map_err(invalid)?);
+            tuple.push(literal);
+        }
+        let (columns, partitioner) = partitioner.reduced();
+        let columns = columns.iter().map(|column| target.columns[*column].name.as_str()).collect();
+        Ok(Some(Self { partitioner, columns, tuple, values }))
+    }
+
+    /// A scan of the columns that decide the partition, without any file yet.
+    pub fn scan(&self, from: &Files, metadata: &TableMetadata) -> Result<Scan, Failure> {
+        Scan::of_files(from, metadata, Vec::new(), Some(&self.columns))
+    }
+
+    /// All rows of the scan, and those of other partitions.
+    pub fn count(&self, scan: &mut Scan, cancel: &Cancel) -> Result<(u64, u64), Failure> {
+        let mut found = 0;
+        let mut strangers = 0;
+        for batch in scan {
+            cancel.check()?;
+            for part in self.partitioner.split(&batch?)? {
+                let rows = part.rows.len() as u64;
+                found += rows;
+                strangers += if part.partition == self.values { 0 } else { rows };
+            }
+        }
+        Ok((found, strangers))
+    }
+}
 
 /// Reads the rows of the smallest partition that has any. None for tables without partitions or rows.
 pub(super) fn check(
@@ -26,49 +75,33 @@ pub(super) fn check(
     shape: &TableShape,
     contents: &Contents,
 ) -> Result<Option<RuleCheck>, Failure> {
-    let Some(partitioner) = Partitioner::of(&request.plan.target)? else { return Ok(None) };
-    let mut rows: BTreeMap<String, (u64, usize)> = BTreeMap::new();
-    for (position, file) in request.files.iter().enumerate() {
-        let key = Value::from(file.partition.clone()).to_string();
-        rows.entry(key).or_insert((0, position)).0 += file.rows;
-    }
-    let smallest = rows.values().filter(|(rows, _)| *rows > 0).min_by_key(|(rows, _)| *rows);
-    let Some(&(expected, position)) = smallest else { return Ok(None) };
-    let file = &request.files[position];
-    let tuple = partition_of(shape, file)?;
+    let files = smallest_partition(&request.files);
+    let Some(first) = files.first() else { return Ok(None) };
+    let Some(reader) = PartitionReader::new(&request.plan.target, &first.partition)? else { return Ok(None) };
+    let expected: u64 = files.iter().map(|file| file.rows).sum();
+    let counted: BTreeMap<String, u64> = files
+        .iter()
+        .filter_map(|file| Some((spelt(from, &file.location), *request.checked.partition_rows.get(&file.location)?)))
+        .collect();
+
     let kinds = shape.partition_primitives();
-
-    let chosen = contents
-        .manifests
-        .iter()
-        .filter(|manifest| may_contain(&manifest.partitions, &kinds, &tuple))
-        .flat_map(|manifest| &manifest.files);
-    let locations: Vec<String> =
-        chosen.filter(|listed| same(&listed.partition, &tuple)).map(|listed| listed.location.clone()).collect();
-
-    let (columns, partitioner) = partitioner.reduced();
-    let names: Vec<&str> = columns.iter().map(|column| request.plan.target.columns[*column].name.as_str()).collect();
-    // As the plan has the tuple, so that both sides went through the same form.
-    let tuple_json: Vec<Value> = kinds
-        .iter()
-        .zip(&tuple)
-        .map(|(kind, value)| value::to_json(kind, value.as_ref()))
-        .collect::<Result<_, _>>()
-        .map_err(|error| failure::internal("reading a partition", error.to_string()))?;
-    let (mut found, mut strangers) = (0_u64, 0_u64);
-    for batch in Scan::of_files(from, &contents.metadata, locations, Some(&names))? {
-        for part in partitioner.split(&batch?)? {
-            let rows = part.rows.len() as u64;
-            found += rows;
-            strangers += if part.partition == tuple_json { 0 } else { rows };
+    let manifests = contents.manifests.iter().filter(|one| may_contain(&one.partitions, &kinds, &reader.tuple));
+    let mut found = 0;
+    let mut uncounted = Vec::new();
+    for listed in manifests.flat_map(|manifest| &manifest.files).filter(|one| same(&one.partition, &reader.tuple)) {
+        match counted.get(&listed.location) {
+            Some(rows) => found += rows,
+            None => uncounted.push(listed.location.clone()),
         }
     }
+    let (rows, strangers) = reader.count(reader.scan(from, &contents.metadata)?.over(uncounted), &Cancel::default())?;
+    found += rows;
     let named = request
         .plan
         .target
         .partitioning
         .iter()
-        .zip(&tuple_json)
+        .zip(&reader.values)
         .map(|(field, value)| format!("{} = {value}", field.name));
     let partition: Vec<String> = named.collect();
     Ok(Some(RuleCheck {

@@ -1,6 +1,6 @@
 //! Reads a round's snapshot back. It must have the files of its parent, without the removed ones and with the added ones.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use iceberg::spec::{ManifestFile, ManifestStatus};
 use skein_engine_storage::files::Files;
@@ -10,6 +10,10 @@ use skein_model::hash::Hash256;
 use super::{Contents, Differences, ListedFile, ReadManifest, compare_files, partition_read, read_file};
 use crate::iceberg::lifecycle::{entries_of, has_columns, manifests_of, metadata_at, partition_of, spelt, updated};
 use crate::iceberg::schema::TableShape;
+
+fn by_path(manifests: &[ManifestFile]) -> BTreeMap<&String, &ManifestFile> {
+    manifests.iter().map(|manifest| (&manifest.manifest_path, manifest)).collect()
+}
 
 /// Reads the manifests that the round wrote, and those that they replace.
 ///
@@ -25,20 +29,22 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
     }
     let mut before = manifests_of(from, &metadata, staged.base.version.snapshot)?;
     let after = manifests_of(from, &metadata, metadata.current_snapshot_id())?;
+    let after_by_path = by_path(&after);
     // A manifest that only got its row ids, after an upgrade to format 3, is still the same.
     for manifest in before.iter_mut().filter(|manifest| manifest.first_row_id.is_none()) {
-        let reused = after.iter().find(|other| other.manifest_path == manifest.manifest_path);
+        let reused = after_by_path.get(&manifest.manifest_path);
         manifest.first_row_id = reused.and_then(|reused| reused.first_row_id);
     }
     // The files of replaced manifests, each of which a new manifest must keep or delete.
     let mut carried: BTreeSet<(String, u64)> = BTreeSet::new();
-    for manifest in before.iter().filter(|manifest| !after.contains(manifest)) {
+    for manifest in before.iter().filter(|manifest| after_by_path.get(&manifest.manifest_path) != Some(manifest)) {
         let live = entries_of(from, &metadata, manifest)?.into_iter().filter(|entry| entry.is_alive());
         carried.extend(live.map(|entry| (entry.file_path().to_owned(), entry.record_count())));
     }
     let mut removed: BTreeSet<String> = request.removed.iter().map(|file| spelt(from, &file.location)).collect();
     let mut manifests = Vec::new();
-    for manifest in after.iter().filter(|manifest| !before.contains(manifest)) {
+    let before_by_path = by_path(&before);
+    for manifest in after.iter().filter(|manifest| before_by_path.get(&manifest.manifest_path) != Some(manifest)) {
         let mut files = Vec::new();
         for entry in entries_of(from, &metadata, manifest)? {
             let (location, rows) = (entry.file_path().to_owned(), entry.record_count());

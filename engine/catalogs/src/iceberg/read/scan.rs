@@ -97,6 +97,14 @@ impl Scan {
         })
     }
 
+    /// Goes on with other files of the table. Unlike a new scan, it need not read the manifests again for adopted files.
+    pub fn over(&mut self, files: Vec<String>) -> &mut Self {
+        self.files = files.into_iter();
+        self.current = None;
+        self.failed = false;
+        self
+    }
+
     /// The schema of the batches.
     #[must_use]
     pub fn schema(&self) -> SchemaRef {

@@ -40,6 +40,7 @@ fn staged(target: PlanTarget, rows: i64) -> Staged {
 impl Staged {
     fn request(&self) -> ReadRequest {
         ReadRequest {
+            checked: Arc::default(),
             plan: self.plan.clone(),
             table: self.table.clone(),
             files: Arc::new(self.files.clone()),

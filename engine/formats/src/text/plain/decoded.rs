@@ -54,6 +54,12 @@ impl DecodedText {
         Ok(text)
     }
 
+    /// Text from the middle of a file, where no line is skipped and a byte order mark is data.
+    pub(super) fn continued(stream: Box<dyn Read + Send>, format: &PlainFormat) -> Result<Self, TextError> {
+        let decoder = encoding(&format.encoding)?.new_decoder_without_bom_handling();
+        Ok(Self { decoder, ..Self::new(stream, &PlainFormat { skip_lines: 0, ..format.clone() })? })
+    }
+
     /// The number of the next line, from 1.
     pub(super) fn line(&self) -> u64 {
         self.line

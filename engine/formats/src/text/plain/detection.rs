@@ -3,7 +3,7 @@
 use std::io::Cursor;
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use skein_model::source::{CsvDialect, PlainFormat};
 
 use super::SurveyError;
@@ -16,7 +16,7 @@ const SEPARATORS: [u8; 4] = *b",;\t|";
 const SAMPLED_ROWS: usize = 200;
 
 /// The settings under `csv` or `jsonl` in a description. Those that it leaves out are detected.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct PlainSettings {
     /// Whether the files hold JSON lines. It follows from the key under which the settings are given.

@@ -6,6 +6,7 @@ mod decoded;
 mod detection;
 mod inference;
 mod json;
+mod split;
 mod survey;
 mod values;
 
@@ -16,13 +17,14 @@ use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{PlainFormat, SourceColumn};
 
-use super::{BatchBuilder, MAX_BATCH_BYTES, TextError};
+use super::{BatchBuilder, MAX_BATCH_BYTES, TextError, TextPiece};
 use crate::magic::{UTF_16, first_bytes, packing};
 use csv::CsvRows;
 use decoded::DecodedText;
 pub use detection::{PlainSettings, detect};
 pub use inference::{KnownTypes, SeenFields};
 use json::KeyPositions;
+pub use split::TextFile;
 pub use survey::{FileSurvey, SurveyError, survey};
 
 /// The uncompressed bytes of the file called `name`.
@@ -72,6 +74,15 @@ impl PlainReader {
             None => RowSyntax::Json(KeyPositions::new(columns.iter().map(|column| (&column.name, &column.data_type)))),
         };
         Ok(Self { text, syntax, columns: columns.to_vec(), batch: BatchBuilder::new(columns) })
+    }
+
+    /// A reader of some rows of a file. A piece that ends within quotes is an error.
+    pub fn of_piece(piece: &TextPiece, columns: &[SourceColumn], format: &PlainFormat) -> Result<Self, TextError> {
+        if piece.is_first {
+            return Self::new(piece.stream(), columns, format);
+        }
+        let after_header = Self::new(Box::new(piece.file.from(0)), columns, format)?;
+        Ok(Self { text: DecodedText::continued(piece.stream(), format)?, ..after_header })
     }
 
     /// For each column, the counts of the values so far that were not read as written.

@@ -3,6 +3,7 @@
 use std::io::{self, Cursor, Read};
 
 use encoding_rs::{UTF_8, WINDOWS_1252};
+use serde::{Deserialize, Serialize};
 use skein_model::source::{CsvDialect, PlainFormat};
 
 use super::csv::{CsvRows, column_names};
@@ -13,6 +14,8 @@ use super::{invalid, json};
 use crate::text::TextError;
 
 const HEAD_BYTES: u64 = 64 << 10;
+pub(super) const LEGACY_ENCODING: &str = "is not UTF-8, and is taken as windows-1252: check its accented letters, and if they are wrong, set `encoding` and copy it again with --anew";
+const ENDS_WITH_TOTALS: &str = "seems to end with a row of totals, which is kept as a row";
 
 /// Why a file cannot be planned.
 #[derive(Debug, thiserror::Error)]
@@ -29,7 +32,7 @@ pub enum SurveyError {
 }
 
 /// The result of reading one file to its end, before its columns have types.
-#[derive(Debug)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FileSurvey {
     /// The settings that the file was read with.
     pub format: PlainFormat,
@@ -38,7 +41,9 @@ pub struct FileSurvey {
     /// The number of data rows, without a header.
     pub rows: u64,
     /// Assumptions, as the ends of sentences about the file.
-    pub remarks: Vec<&'static str>,
+    pub remarks: Vec<String>,
+    /// The offset of the end of each piece, and its rows. Empty if the file is not split.
+    pub pieces: Vec<(u64, u64)>,
 }
 
 /// Reads up to `most_rows` of the file called `name`.
@@ -49,37 +54,39 @@ pub fn survey(
     most_rows: u64,
 ) -> Result<FileSurvey, SurveyError> {
     let mut stream = open().map_err(TextError::Io)?;
-    let mut head = Vec::new();
-    stream.by_ref().take(HEAD_BYTES).read_to_end(&mut head).map_err(TextError::Io)?;
-    let is_json = settings.is_json.or(has_ending(name, &["json", "jsonl", "ndjson"]).then_some(true));
-    let format = detect(&head, &PlainSettings { is_json, ..settings.clone() })?;
+    let head = read_head(&mut stream).map_err(TextError::Io)?;
+    let format = detect_named(&head, name, settings)?;
     let has_only_collections = format.csv.is_none() && begins_with_collections(&head);
     let may_be_legacy = settings.encoding.is_none() && format.encoding == UTF_8.name();
-    let mut found = FileSurvey { format: format.clone(), fields: SeenFields::default(), rows: 0, remarks: Vec::new() };
-    let outcome = DecodedText::new(Box::new(Cursor::new(head).chain(stream)), &format)
-        .map_err(SurveyError::from)
-        .and_then(|mut text| match &format.csv {
-            Some(dialect) => found.read_csv(&mut text, dialect, settings, most_rows),
-            None => Ok(found.read_json(&mut text, most_rows)?),
-        });
+    let mut found = FileSurvey::new(format.clone());
+    let outcome = found.read(Box::new(Cursor::new(head).chain(stream)), None, settings, most_rows);
     if matches!(outcome, Err(SurveyError::Text(TextError::Invalid { .. })))
         && may_be_legacy
         && open().and_then(is_legacy_encoded).map_err(TextError::Io)?
     {
         let settings = PlainSettings { encoding: Some(WINDOWS_1252.name().to_owned()), ..settings.clone() };
         let mut found = survey(open, name, &settings, most_rows)?;
-        found.remarks.push("is not UTF-8, and is taken as windows-1252: check its accented letters, and if they are wrong, set `encoding` and copy it again with --anew");
+        found.remarks.push(LEGACY_ENCODING.to_owned());
         return Ok(found);
     }
     outcome?;
-    if format.csv.is_some() && settings.is_json.is_none() && settings.header.is_none() {
-        found.judge_header(name)?;
-    }
+    found.judge_header(name, settings)?;
     found.remark_if(
         found.rows == 1 && format.csv.is_none() && has_only_collections,
         "is one object of objects or arrays, and is read as ONE row: if it is a whole table, as pandas' to_json writes by default, write it with orient=\"records\", lines=True",
     );
     Ok(found)
+}
+
+pub(super) fn read_head(stream: &mut impl Read) -> io::Result<Vec<u8>> {
+    let mut head = Vec::new();
+    stream.take(HEAD_BYTES).read_to_end(&mut head)?;
+    Ok(head)
+}
+
+pub(super) fn detect_named(head: &[u8], name: &str, settings: &PlainSettings) -> Result<PlainFormat, SurveyError> {
+    let is_json = settings.is_json.or(has_ending(name, &["json", "jsonl", "ndjson"]).then_some(true));
+    detect(head, &PlainSettings { is_json, ..settings.clone() })
 }
 
 /// Whether the first line is an object of objects and arrays. `head` may end within it, and then its first member decides.
@@ -100,7 +107,7 @@ fn has_ending(path: &str, endings: &[&str]) -> bool {
 }
 
 /// Whether the first bytes beyond ASCII are not UTF-8 at all. A file that is partly UTF-8 is damaged, or put together from two.
-fn is_legacy_encoded(mut stream: Box<dyn Read + Send>) -> io::Result<bool> {
+pub(super) fn is_legacy_encoded(mut stream: Box<dyn Read + Send>) -> io::Result<bool> {
     let mut bytes = Vec::new();
     while bytes.is_ascii() {
         bytes.clear();
@@ -131,9 +138,47 @@ fn check_header(header: &[String], mark: u8) -> Result<(), SurveyError> {
 }
 
 impl FileSurvey {
-    fn remark_if(&mut self, is_so: bool, remark: &'static str) {
-        if is_so && !self.remarks.contains(&remark) {
-            self.remarks.push(remark);
+    pub(super) fn new(format: PlainFormat) -> Self {
+        Self { format, fields: SeenFields::default(), rows: 0, remarks: Vec::new(), pieces: Vec::new() }
+    }
+
+    /// Reads the file from its `start`. With a `later` piece, the rows are taken from there, and only the header from the start.
+    pub(super) fn read(
+        &mut self,
+        start: Box<dyn Read + Send>,
+        later: Option<Box<dyn Read + Send>>,
+        settings: &PlainSettings,
+        most_rows: u64,
+    ) -> Result<(), SurveyError> {
+        let mut text = DecodedText::new(start, &self.format)?;
+        let mut later = later.map(|stream| DecodedText::continued(stream, &self.format)).transpose()?;
+        match self.format.csv.clone() {
+            Some(dialect) => self.read_csv(&mut text, later.as_mut(), &dialect, settings, most_rows),
+            None => Ok(self.read_json(&mut later.unwrap_or(text), most_rows)?),
+        }
+    }
+
+    /// Adds the `next` pieces of the same file. `None` if one pass over both would have failed.
+    pub fn followed_by(mut self, next: Self) -> Option<Self> {
+        let have_rows = self.rows > 0 && next.rows > 0;
+        if self.format.csv.is_some() && have_rows && self.fields.names() != next.fields.names() {
+            return None;
+        }
+        if next.rows > 0 {
+            self.remarks.retain(|remark| remark != ENDS_WITH_TOTALS);
+        }
+        for remark in &next.remarks {
+            self.remark_if(true, remark);
+        }
+        self.fields.merge(next.fields);
+        self.rows += next.rows;
+        self.pieces.extend(next.pieces);
+        (self.fields.names().len() <= MAX_COLUMNS).then_some(self)
+    }
+
+    fn remark_if(&mut self, is_so: bool, remark: &str) {
+        if is_so && !self.remarks.iter().any(|known| known == remark) {
+            self.remarks.push(remark.to_owned());
         }
     }
 
@@ -168,6 +213,7 @@ impl FileSurvey {
     fn read_csv(
         &mut self,
         text: &mut DecodedText,
+        later: Option<&mut DecodedText>,
         dialect: &CsvDialect,
         settings: &PlainSettings,
         most_rows: u64,
@@ -184,6 +230,9 @@ impl FileSurvey {
             header.iter().any(|name| name.trim().is_empty()),
             "has columns without a name, which are called column_N; if its header has two rows, set `skip_lines`",
         );
+        // A file is split only if its first piece has a row.
+        let rows_for_totals = if later.is_some() { 1 } else { 2 };
+        let text = later.unwrap_or(text);
         let mut has_empty_strings = false;
         let mut has_empty_rows = false;
         let mut has_padding = false;
@@ -216,8 +265,9 @@ impl FileSurvey {
         );
         let is_total =
             |label: &str| matches!(label.to_lowercase().as_str(), "total" | "totals" | "grand total" | "sum");
-        let ends_with_total = self.rows > 1 && rows.texts().find(|field| !field.is_empty()).is_some_and(is_total);
-        self.remark_if(ends_with_total, "seems to end with a row of totals, which is kept as a row");
+        let ends_with_total =
+            self.rows >= rows_for_totals && rows.texts().find(|field| !field.is_empty()).is_some_and(is_total);
+        self.remark_if(ends_with_total, ENDS_WITH_TOTALS);
         self.remark_if(has_empty_rows, "has rows whose fields are all empty, which are kept");
         self.remark_if(has_padding, "has blanks around values, which are kept in strings");
         Ok(())
@@ -231,7 +281,10 @@ impl FileSurvey {
     }
 
     /// Names above numbers or times are a header. Above strings they may be data, and only the file's name speaks for a header.
-    fn judge_header(&self, name: &str) -> Result<(), SurveyError> {
+    pub(super) fn judge_header(&self, name: &str, settings: &PlainSettings) -> Result<(), SurveyError> {
+        if self.format.csv.is_none() || settings.is_json.is_some() || settings.header.is_some() {
+            return Ok(());
+        }
         let columns = &self.fields.values;
         let is_evident = columns.is_empty() || columns.iter().any(SeenValues::is_typed);
         let is_called_csv = has_ending(name, &["csv", "tsv", "psv"]);

@@ -34,8 +34,12 @@ impl GlueTables {
         Ok(names)
     }
 
-    /// A list has a hundred tables in each call, so it is cheaper than a call for each.
+    /// A list has a hundred tables in each call, so it is cheaper than a call for each of several.
     pub(super) fn without_partitions(&self, names: &[TableName]) -> Result<Description, Failure> {
+        if let [name] = names {
+            let table = self.glue.table(name)?.map(|table| (name.clone(), description(table.into(), Vec::new())));
+            return Ok(Description { tables: table.into_iter().collect() });
+        }
         let (wanted, mut found) = (BTreeSet::from_iter(names), Description::default());
         for database in names.iter().map(|name| &name.database).collect::<BTreeSet<_>>() {
             self.glue.tables_of(database, |name, table| {

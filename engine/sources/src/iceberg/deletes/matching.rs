@@ -23,12 +23,10 @@ use super::keys::DeletedKeys;
 use super::{COMPACT, DeleteFile, DeleteKind, DeleteScope, EntryFacts};
 use crate::iceberg::data_files::{DataFiles, relative};
 use crate::iceberg::table::{Table, locate};
-use crate::listing::Found;
 use crate::location::{Roots, unreadable};
 use crate::read::DEFAULT_BATCH_ROWS;
 use crate::read::deleted::subtract_deleted;
 use crate::read::transactional::TableFiles;
-use crate::seen_files::source_file;
 
 /// The field ids that Iceberg reserves for the columns of position deletes.
 const FILE_PATH_ID: i32 = 2_147_483_546;
@@ -255,7 +253,7 @@ impl DeleteMatcher<'_> {
         let path = locate(self.roots, &delete.location)?;
         let identity = self.roots.places().identity(&path).map_err(|error| unreadable(&path, &error))?;
         let relative = relative(&self.table.location, &path);
-        let file = source_file(&Found { relative, path, identity, partition: Vec::new(), own: None }, None);
+        let file = identity.into_file(relative, Vec::new());
         let scan = |opened: Opened| {
             let schema = tail(opened.clone(), &mut Default::default())?.schema;
             let found =

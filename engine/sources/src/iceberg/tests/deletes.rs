@@ -138,10 +138,10 @@ fn a_delete_changes_the_fingerprint_of_its_file_and_needs_format_8() {
         add_manifest(&site, &delete, 2);
         let listed = site.source.list_files(&before).unwrap();
         assert!(source_changes::changes(&before, &listed).unwrap().why.contains("other deletes"));
-        assert_ne!(listed[0].id(), before.source.files[0].id());
+        assert_ne!(listed.at(0).id(), before.source.files.at(0).id());
         let mut after = site.plan();
         skein_planner::format::declare(&mut after);
-        assert_eq!(listed[0].id(), after.source.files[0].id());
+        assert_eq!(listed.at(0).id(), after.source.files.at(0).id());
         assert_eq!(after.format, 8);
     }
 }
@@ -190,7 +190,7 @@ fn a_million_equality_deletes_reach_the_batches_of_each_row_group_as_a_small_bit
     assert!(stored.len() < 256 << 10, "{}", stored.len());
     let plan: Plan = serde_json::from_slice(&stored).unwrap();
     std::fs::remove_file(keys.build().unwrap().file_path()).unwrap();
-    let groups = &plan.source.files[0].row_groups;
+    let groups = &plan.source.files.at(0).row_groups;
     assert_eq!(groups.len(), 2);
     let mut live = Vec::new();
     for (group, rows) in (0..).zip(groups) {

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use skein_engine_formats::text::{self, CsvFields, Lines, split};
 use skein_engine_storage::places::Places;
@@ -13,6 +13,7 @@ use skein_model::source::{OpenCsvFormat, TextFormat};
 use skein_model::types::DataType;
 
 use super::plausible::{Strictness, fits};
+use crate::listing::FoundFiles;
 use crate::location::unreadable;
 
 /// Most files that are looked at, spread over all of them.
@@ -74,9 +75,9 @@ pub(crate) struct Sample {
     written: Vec<Vec<bool>>,
 }
 
-/// Some of the files at `paths`, spread over all of them.
-fn spread<'a, 'b>(paths: &'a [&'b Path]) -> impl Iterator<Item = &'a &'b Path> {
-    paths.iter().step_by(paths.len().div_ceil(MAX_FILES).max(1))
+/// Some of the files, spread over all of them.
+fn spread(files: &FoundFiles) -> Vec<PathBuf> {
+    files.places(files.len().div_ceil(MAX_FILES)).collect()
 }
 
 /// The first lines of the file at `path`.
@@ -95,9 +96,9 @@ fn beginning(places: &Places, path: &Path) -> Result<Vec<u8>, Problem> {
 }
 
 /// How many lines of the files' beginnings end within quotes.
-pub(crate) fn open_quotes(places: &Places, paths: &[&Path], format: &OpenCsvFormat) -> Result<usize, Problem> {
+pub(crate) fn open_quotes(places: &Places, files: &FoundFiles, format: &OpenCsvFormat) -> Result<usize, Problem> {
     let mut open = 0;
-    for path in spread(paths) {
+    for path in &spread(files) {
         let text = beginning(places, path)?;
         let (mut lines, mut fields) = (Lines::new(text.as_slice()), CsvFields::default());
         // What is held in memory can always be cut into lines.
@@ -112,14 +113,14 @@ pub(crate) fn open_quotes(places: &Places, paths: &[&Path], format: &OpenCsvForm
 /// Warnings about files that Hive reads otherwise than their writer meant, as far as the first and the last one's beginnings show.
 pub(crate) fn hazards(
     places: &Places,
-    paths: &[&Path],
+    files: &FoundFiles,
     columns: &[(String, DataType)],
     cut: &Cut<'_>,
 ) -> Result<BTreeSet<&'static str>, Problem> {
     let names: Vec<String> = columns.iter().map(|(name, _)| name.to_lowercase()).collect();
     let mut found = BTreeSet::new();
-    for path in paths.iter().step_by(paths.len().saturating_sub(1).max(1)) {
-        let text = beginning(places, path)?;
+    for path in files.places(files.len().saturating_sub(1)) {
+        let text = beginning(places, &path)?;
         let mut lines = Lines::new(text.as_slice());
         for number in 0..HAZARD_LINES {
             // What is held in memory can always be cut into lines.
@@ -173,10 +174,10 @@ fn has_lone_backslash(line: &[u8], quote: u8) -> bool {
 }
 
 impl Sample {
-    /// Looks at rows of the files at `paths`.
+    /// Looks at rows of some of the `files`.
     pub(crate) fn take(
         places: &Places,
-        paths: &[&Path],
+        files: &FoundFiles,
         columns: &[(String, DataType)],
         cut: &Cut<'_>,
     ) -> Result<Self, Problem> {
@@ -191,7 +192,7 @@ impl Sample {
         let all = vec![true; sample.types.len()];
         sample.readable = vec![all.clone(); columns.len()];
         sample.written = vec![all; columns.len()];
-        for path in spread(paths) {
+        for path in &spread(files) {
             sample.look_at(places, path, columns.len(), cut)?;
         }
         Ok(sample)

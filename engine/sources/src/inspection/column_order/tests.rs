@@ -27,7 +27,10 @@ fn sample_in(columns: &[(String, DataType)], text: &str, format: &TextFormat) ->
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("f");
     std::fs::write(&path, text).unwrap();
-    Sample::take(&Places::local(), &[&path], columns, &Cut::Delimited(format)).unwrap()
+    let mut files = crate::listing::FoundFiles::default();
+    let identity = Places::local().identity(&path).unwrap();
+    files.list.push(identity.into_file(path.display().to_string(), Vec::new()));
+    Sample::take(&Places::local(), &files, columns, &Cut::Delimited(format)).unwrap()
 }
 
 fn names<'a>(columns: &'a [(String, DataType)], found: &Found) -> Vec<&'a str> {

@@ -6,7 +6,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 
 use super::{Hdfs, Resolved, stat_of};
-use crate::files::{ListedFolder, Stat};
+use crate::files::{BelowFolder, FolderFilter, FolderVisitor, ListedFolder, Stat};
 
 const CALLS_AT_ONCE: usize = 32;
 /// Entries of one answer: the default of `dfs.ls.limit`.
@@ -21,12 +21,18 @@ impl Hdfs {
         }
     }
 
-    /// The files below a folder by their paths from there, `most` at most. An empty folder's path ends with `/`.
-    pub(in crate::files) fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
+    /// As [`crate::files::Files::visit_below`].
+    pub(in crate::files) fn visit_below(
+        &self,
+        location: &str,
+        filter: Option<FolderFilter<'_>>,
+        visitor: FolderVisitor<'_>,
+    ) -> io::Result<()> {
         let list = async |path: String| (self.entries(&format!("{location}/{path}")).await, path);
         self.runtime.wait(async {
-            let (mut found, mut waiting, mut running) = (Vec::new(), vec![String::new()], FuturesUnordered::new());
-            while found.len() < most {
+            let mut waiting = vec![String::new()];
+            let mut running = FuturesUnordered::new();
+            loop {
                 let free = CALLS_AT_ONCE - running.len();
                 running.extend(waiting.drain(waiting.len().saturating_sub(free)..).map(&list));
                 let Some((listed, path)) = running.next().await else { break };
@@ -39,15 +45,24 @@ impl Hdfs {
                     }
                     other => other?,
                 };
+                let mut found = Vec::new();
                 if listed == ListedFolder::default() && !path.is_empty() {
-                    found.push((path.clone(), Stat::default()));
+                    found.push(BelowFolder::Object(path.clone(), Stat::default()));
                 }
-                waiting.extend(listed.folders.iter().map(|name| format!("{path}{name}/")));
-                found.extend(listed.objects.into_iter().map(|(name, stat)| (format!("{path}{name}"), stat)));
+                for folder in listed.folders.iter().map(|name| format!("{path}{name}")) {
+                    if filter.is_none_or(|is_wanted| is_wanted(&folder)) {
+                        waiting.push(folder + "/");
+                    } else {
+                        found.push(BelowFolder::UnlistedFolder(folder));
+                    }
+                }
+                let files =
+                    listed.objects.into_iter().map(|(name, stat)| BelowFolder::Object(format!("{path}{name}"), stat));
+                if found.into_iter().chain(files).try_for_each(&mut *visitor).is_break() {
+                    break;
+                }
             }
-            found.sort_unstable_by(|a, b| a.0.cmp(&b.0));
-            found.truncate(most);
-            Ok(found)
+            Ok(())
         })?
     }
 

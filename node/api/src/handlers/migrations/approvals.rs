@@ -14,7 +14,7 @@ use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::plan::Plan;
-use skein_model::plan::difference::{PlanDifference, difference};
+use skein_model::plan::difference::PlanDifference;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
 use skein_policy::Approval;
@@ -217,7 +217,7 @@ pub fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<
     api.core.ledger.read(|state| {
         let id = migrations::find(state, rights, name)?;
         let migration = state.migration(id).ok_or_else(|| migrations::none(name))?;
-        let plan = migration.plan.as_ref().ok_or_else(|| migrations::unplanned(name))?;
+        let plan = migration.table_plan().ok_or_else(|| migrations::unplanned(name))?;
         Ok((plan.hash, state.approved_before(migration)))
     })
 }
@@ -226,5 +226,5 @@ pub fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<
 async fn compared(core: &Core, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
     let before: Plan = core.document("the earlier plan", before).await?;
     let after: Plan = core.document("the plan", after).await?;
-    Ok(core.compute(move || difference(&before, &after)).await?)
+    Ok(diffs::between(core, before, after).await?)
 }

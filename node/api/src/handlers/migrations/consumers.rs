@@ -94,7 +94,7 @@ async fn mapped(
     source: &ConnectionName,
     migration: Migration,
 ) -> Result<(Vec<TableMapping>, Option<ViewMapping>), ApiError> {
-    if let Some(summary) = migration.plan.as_deref().or(migration.first_publication().map(|first| &first.plan)) {
+    if let Some(summary) = migration.table_plan().or(migration.first_publication().map(|first| &first.plan)) {
         return Ok((TableMapping::of(&core.document::<Plan>("the plan", summary.hash).await?), None));
     }
     let (old, new) = (migration.dataset.clone(), migration.target.clone());

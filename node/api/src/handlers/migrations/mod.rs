@@ -23,10 +23,12 @@ use skein_ledger::access::Rights;
 use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
-use skein_model::plan::{Planned, Refusal};
+use skein_model::plan::{Plan, Planned, Refusal};
 use skein_node_runtime::lifecycle::drift;
 use skein_protocol::api::compatibility::note_true_hash;
-use skein_protocol::api::{Facets, Filter, MigrationDetail, MigrationRow, Page, PlannedDataset, Report};
+use skein_protocol::api::{
+    Facets, Filter, MigrationDetail, MigrationRow, Page, PlanFiles, PlanFilesQuery, PlannedDataset, Report,
+};
 use skein_protocol::next_step;
 
 use super::plans::shown;
@@ -103,6 +105,21 @@ pub async fn plan(
     Ok(Json(planned))
 }
 
+pub(crate) async fn files(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(query): Params<PlanFilesQuery>,
+) -> Result<Json<PlanFiles>, ApiError> {
+    const FILES_PER_ANSWER: usize = 10_000;
+    let (plan, _) = documents(&api, &caller.rights, &name)?;
+    let plan = plan.ok_or_else(|| unplanned(&name))?;
+    let all = api.core.document::<Plan>("the plan", plan).await?.source.files;
+    let first = query.offset as usize;
+    let files = api.core.planned_files(&all, first..all.len().min(first + FILES_PER_ANSWER)).await?;
+    Ok(Json(PlanFiles { plan, total: all.len() as u64, files }))
+}
+
 pub(crate) async fn script(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
@@ -129,21 +146,21 @@ pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash2
     api.core.ledger.read(|state| {
         let id = find(state, rights, name)?;
         let migration = state.migration(id).ok_or_else(|| none(name))?.as_published();
-        Ok((migration.plan.as_ref().map(|plan| plan.hash), migration.refusal))
+        Ok((migration.table_plan().map(|plan| plan.hash), migration.refusal))
     })
 }
 
 /// The migration that is called `name`: by its id, or by its dataset or target, if that is one alone.
 pub fn find(state: &LedgerState, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
-    find_among(state, rights, name, state.migrations().values().filter(|migration| !state.is_superseded(migration)))
+    find_among(state, rights, name, |migration| !state.is_superseded(migration))
 }
 
 /// The same, among some migrations; an id names any.
-pub(crate) fn find_among<'a>(
+pub(crate) fn find_among(
     state: &LedgerState,
     rights: &Rights,
     name: &str,
-    among: impl Iterator<Item = &'a Migration>,
+    is_among: impl Fn(&Migration) -> bool,
 ) -> Result<MigrationId, ApiError> {
     if let Ok(id) = name.parse::<MigrationId>() {
         let found = state.migration(id).filter(|migration| sees(state, rights, migration));
@@ -153,8 +170,9 @@ pub(crate) fn find_among<'a>(
         let why = "it is neither an id nor database.table";
         return Err(ApiError::invalid(format!("migration {name}"), why, "list the migrations"));
     };
-    let named: Vec<&Migration> = among
-        .filter(|migration| migration.datasets().any(|dataset| *dataset == table) || migration.target == table)
+    let named: Vec<&Migration> = state
+        .named(&table)
+        .filter(|migration| is_among(migration))
         .filter(|migration| sees(state, rights, migration))
         .collect();
     // One that was refused before it had a plan, or that ended, is not what people mean while another stands.

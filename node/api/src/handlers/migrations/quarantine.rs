@@ -81,7 +81,7 @@ pub(crate) async fn show(
     Path(name): Path<String>,
 ) -> Result<Json<QuarantineRow>, ApiError> {
     api.core.ledger.read(|state| {
-        let id = find_among(state, &caller.rights, &name, state.in_phase(Phase::Quarantined))?;
+        let id = find_among(state, &caller.rights, &name, |migration| migration.phase == Phase::Quarantined)?;
         let found = state.migration(id).filter(|migration| migration.phase == Phase::Quarantined);
         let none = || ApiError::not_found(format!("{name} in quarantine"), "list them: skein quarantine list");
         found.map(|migration| Json(row(state, migration))).ok_or_else(none)

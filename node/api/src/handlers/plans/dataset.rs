@@ -8,6 +8,7 @@ use skein_model::ids::Generation;
 use skein_model::plan::{Planned, Refusal};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
+use skein_node_runtime::lifecycle::FollowError;
 use skein_node_runtime::lifecycle::first::{self, FirstPlan};
 use skein_node_runtime::lifecycle::inputs::Subject;
 use skein_policy::Policy;
@@ -21,9 +22,16 @@ pub(super) async fn plan(
     policy: Arc<Policy>,
     generation: Generation,
     subject: Subject,
+    is_sampled: bool,
+    includes_pages: bool,
 ) -> PlannedDataset {
+    if is_sampled {
+        let planned = Box::pin(sampled(&core, policy, generation, &subject)).await;
+        return planned.unwrap_or_else(|error| refused(subject, error.into_problem()));
+    }
+    let show = if includes_pages { shown_with_pages } else { shown };
     let problem = match first::plan(&core, policy, (&subject, generation), None).await {
-        Ok(FirstPlan::Made(planned, _, adoptable_bytes)) => match core.compute(move || shown(planned)).await {
+        Ok(FirstPlan::Made(planned, _, adoptable_bytes)) => match core.compute(move || show(planned)).await {
             Ok(planned) => return PlannedDataset { adoptable_bytes, ..planned },
             Err(error) => ApiError::from(error).into_problem(),
         },
@@ -35,6 +43,19 @@ pub(super) async fn plan(
     refused(subject, problem)
 }
 
+/// A plan of a few files. It has no hash, because nobody can approve it.
+async fn sampled(
+    core: &Core,
+    policy: Arc<Policy>,
+    generation: Generation,
+    subject: &Subject,
+) -> Result<PlannedDataset, FollowError> {
+    let inspection = subject.inspect_few_files(core, &policy).await?;
+    let Subject { id, target, .. } = subject.clone();
+    let plan = move || shown(skein_planner::plan(&policy, id, generation, &target, &inspection));
+    Ok(PlannedDataset { hash: None, ..core.compute(plan).await? })
+}
+
 fn refused(subject: Subject, problem: Problem) -> PlannedDataset {
     let Subject { dataset, target, .. } = subject;
     let problems = vec![problem.of(&dataset)];
@@ -42,11 +63,25 @@ fn refused(subject: Subject, problem: Problem) -> PlannedDataset {
     shown(Planned::Refused(refusal))
 }
 
+/// Only the sources get their pages: those of a compared table may have values without their masks.
+fn shown_with_pages(planned: Planned) -> PlannedDataset {
+    let Planned::Ready(whole) = &planned else { return shown(planned) };
+    let source = whole.source.clone();
+    let merged = whole.merged.clone();
+    let mut answer = shown(planned);
+    if let Planned::Ready(root) = &mut answer.planned {
+        root.source = source;
+        root.merged = merged;
+    }
+    answer
+}
+
 /// A plan with its hash, estimate and diff.
 pub(crate) fn shown(planned: Planned) -> PlannedDataset {
     let Planned::Ready(mut plan) = planned else {
         return PlannedDataset { planned, hash: None, estimated_seconds: 0, adoptable_bytes: 0, diff: None };
     };
+    *plan = plan.into_root();
     // An approval names the hash of the whole plan, so it is computed before anything is hidden.
     let json = canonical_json(&plan).expect("a plan has text keys only, so it always has a JSON form");
     let hash = Some(Hash256::of(json.as_bytes()));

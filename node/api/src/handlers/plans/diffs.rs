@@ -72,7 +72,16 @@ pub async fn since_approval(core: &Core, approved: Hash256, plan: Hash256) -> Re
     let before: Plan = core.document("the earlier plan", approved).await?;
     let after: Plan = core.document("the plan", plan).await?;
     let published = after.round().and_then(|_| core.ledger.read(|state| state.migration(after.migration).cloned()));
-    let Some(migration) = published else { return core.compute(move || difference(&before, &after)).await };
+    let Some(migration) = published else { return between(core, before, after).await };
     let index = drift::index_after_rounds(core, &migration).await?;
     core.compute(move || round_difference(&before, index.as_ref(), &after)).await
+}
+
+/// The difference between the roots of two plans. A round names its changed partitions; otherwise the files tell them.
+pub(crate) async fn between(core: &Core, mut before: Plan, mut after: Plan) -> Result<PlanDifference, DocumentError> {
+    if after.round().is_none() {
+        before = core.whole_plan(before).await?;
+        after = core.whole_plan(after).await?;
+    }
+    core.compute(move || difference(&before, &after)).await
 }

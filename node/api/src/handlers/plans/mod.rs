@@ -39,7 +39,9 @@ pub(crate) async fn plan(
     body: Body,
 ) -> Result<Response, ApiError> {
     let (policy, _) = document(body).await?;
-    let planning = Planning::of(&api.core, &caller, policy).await?;
+    let mut planning = Planning::of(&api.core, &caller, policy).await?;
+    planning.is_sampled = query.sample;
+    planning.includes_pages = query.pages;
     let published = planning.published().await;
     // The command line of 0.4 asks for readiness only for its table of all plans, which has the node's hashes.
     let hashing = if query.readiness { None } else { hashing };

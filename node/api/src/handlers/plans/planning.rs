@@ -40,6 +40,10 @@ pub struct Planning {
     pub settled: u32,
     /// Datasets for which the policy changes nothing.
     pub unchanged: u32,
+    /// Whether each plan is made from a few files.
+    pub(super) is_sampled: bool,
+    /// Whether large plans come with their pages.
+    pub(super) includes_pages: bool,
 }
 
 impl Planning {
@@ -69,6 +73,8 @@ impl Planning {
             merged,
             settled: kept_as(Kept::Settled),
             unchanged: kept_as(Kept::Unchanged),
+            is_sampled: false,
+            includes_pages: false,
         })
     }
 
@@ -89,8 +95,12 @@ impl Planning {
         let core = self.core.clone();
         let policy = self.policy.clone();
         let generation = self.generation;
+        let is_sampled = self.is_sampled;
+        let includes_pages = self.includes_pages;
         stream::iter(subjects)
-            .map(move |subject| dataset::plan(core.clone(), policy.clone(), generation, subject))
+            .map(move |subject| {
+                dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, includes_pages)
+            })
             .buffered(self.inspections_at_once())
     }
 
@@ -135,7 +145,7 @@ impl Planning {
     fn subject(&self, dataset: TableName, target: TableName) -> Subject {
         let id = MigrationId::derive(&self.policy.metadata.name, self.generation, &dataset);
         let merged = self.merged.get(&dataset).cloned().unwrap_or_default();
-        Subject { id, merged, dataset, target }
+        Subject { id, merged, dataset, target, inferred: None }
     }
 
     fn inspections_at_once(&self) -> usize {

@@ -3,6 +3,8 @@
 //! A blob is durable on a majority of the voters before an entry refers to it, and is checked against its hash when it is read.
 //! Blobs share the ledger's commits, so many puts, or a put and an append, cost one sync.
 
+mod parts;
+mod pieces;
 mod replication;
 #[cfg(test)]
 mod tests;
@@ -15,16 +17,23 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_wire::Kind;
+use skein_wire::{Format, Kind, RawBytes};
 use tokio::sync::watch;
 
-use super::store::{Store, Write};
+use super::store::{NamedBlob, Store, Write};
 use super::{LedgerError, Peers};
 use crate::fabric::CallError;
 use crate::host::Blocking;
+use pieces::PieceList;
+pub use pieces::is_part;
+use replication::Gathered;
 
-/// No blob is larger: the plan of a table with a million files has about 200 MB, and a frame holds no more than this and a little.
-pub const MAX_BLOB_BYTES: usize = 240 << 20;
+/// The largest document that nodes of earlier releases store.
+const MAX_WHOLE_BYTES: usize = 240 << 20;
+/// The largest blob that fits into a frame.
+const MAX_SENT_BYTES: usize = Kind::BlobPut.max_bytes() - 16;
+/// Small blobs share a commit and a frame, up to this many bytes.
+const GROUP_BYTES: usize = 4 << 20;
 /// Bytes that are hashed in place; more are hashed off the async threads.
 const HASH_IN_PLACE_BYTES: usize = 64 << 10;
 
@@ -60,6 +69,7 @@ pub struct Blobs {
     node: NodeId,
     peers: Arc<Peers>,
     holders: HoldersNow,
+    piece_bytes: usize,
     doomed: super::store::Doomed,
     /// Stored blobs that did not have their hash when they were last read. They do not count as held.
     damaged: watch::Sender<BTreeSet<Hash256>>,
@@ -71,8 +81,18 @@ impl Blobs {
         blocking: Arc<dyn Blocking>,
         (node, peers): (NodeId, Arc<Peers>),
         holders: HoldersNow,
+        piece_bytes: usize,
     ) -> Self {
-        Self { store, blocking, node, peers, holders, doomed: Default::default(), damaged: watch::Sender::default() }
+        Self {
+            store,
+            blocking,
+            node,
+            peers,
+            holders,
+            piece_bytes,
+            doomed: Default::default(),
+            damaged: watch::Sender::default(),
+        }
     }
 
     /// Stores a blob; it is durable, here and at a quorum of the voters, when this returns. Putting it again does nothing.
@@ -84,34 +104,65 @@ impl Blobs {
         Ok(*hashes.first().expect("one blob was put, and each gets its hash"))
     }
 
-    /// Stores several blobs in one step: all or none. Their hashes, in the same order.
+    /// Stores several documents, with few commits. Their hashes, in the same order.
     ///
     /// # Errors
     /// As for [`Blobs::put`].
-    pub async fn put_many(&self, blobs: Vec<Vec<u8>>) -> Result<Vec<Hash256>, LedgerError> {
+    pub async fn put_many(&self, documents: Vec<Vec<u8>>) -> Result<Vec<Hash256>, LedgerError> {
+        let mut blobs = Vec::new();
+        let mut positions = Vec::new();
+        for document in documents {
+            blobs.extend(self.stored_form(document).await?);
+            positions.push(blobs.len() - 1);
+        }
+        let mut hashes = Vec::new();
+        for group in groups(blobs) {
+            hashes.extend(self.put_group(group).await?);
+        }
+        Ok(positions.into_iter().map(|position| hashes[position]).collect())
+    }
+
+    /// The blobs that stand for a document. The last one has its hash.
+    async fn stored_form(&self, document: Vec<u8>) -> Result<Vec<Vec<u8>>, LedgerError> {
+        let piece_bytes = self.piece_bytes;
+        if document.len() <= piece_bytes || pieces::is_piece(&document) {
+            return Ok(vec![document]);
+        }
+        if self.peers.format().get() >= Format::PAGES {
+            return self.compute(document.len(), move || pieces::divide(&document, piece_bytes)).await;
+        }
+        let limit = if self.is_only_holder() { MAX_WHOLE_BYTES } else { MAX_SENT_BYTES };
+        if document.len() > limit {
+            return Err(LedgerError::BlobTooLarge { bytes: document.len(), limit });
+        }
+        Ok(vec![document])
+    }
+
+    fn is_only_holder(&self) -> bool {
+        let Holders { voters, helpers, .. } = (self.holders)();
+        helpers.is_empty() && voters == [self.node]
+    }
+
+    async fn put_group(&self, blobs: Vec<Vec<u8>>) -> Result<Vec<Hash256>, LedgerError> {
         if defects::is(Defect::BlobBeforeDurable) {
             let (later, putting) = (self.clone(), blobs.clone());
-            tokio::spawn(async move { futures::join!(later.put_here(putting.clone()), later.copy(&putting)) });
-            return Ok(self.hash(blobs).await?.into_iter().map(|(hash, _)| hash).collect());
+            tokio::spawn(async move { futures::join!(later.put_here(putting.clone()), later.copy(putting)) });
+            return Ok(self.name(blobs).await?.into_iter().map(|blob| blob.hash).collect());
         }
-        // A plan may have 200 MB, so a node that is alone makes no copy of it.
-        let Holders { voters, helpers, .. } = (self.holders)();
-        if helpers.is_empty() && voters == [self.node] {
+        if self.is_only_holder() {
             return self.put_here(blobs).await;
         }
-        let (ours, theirs) = futures::join!(self.put_here(blobs.clone()), self.copy(&blobs));
+        let (ours, theirs) = futures::join!(self.put_here(blobs.clone()), self.copy(blobs));
         theirs?;
         ours
     }
 
     /// Stores several blobs on this node alone.
     pub(crate) async fn put_here(&self, blobs: Vec<Vec<u8>>) -> Result<Vec<Hash256>, LedgerError> {
-        if let Some(large) = blobs.iter().find(|bytes| bytes.len() > MAX_BLOB_BYTES) {
-            return Err(LedgerError::BlobTooLarge { bytes: large.len(), limit: MAX_BLOB_BYTES });
-        }
-        let named = self.hash(blobs).await?;
-        let hashes: Vec<Hash256> = named.iter().map(|(hash, _)| *hash).collect();
-        for hash in &hashes {
+        let named = self.name(blobs).await?;
+        let hashes: Vec<Hash256> = named.iter().map(|blob| blob.hash).collect();
+        // A new document may share a page with one that is already gone.
+        for hash in hashes.iter().chain(named.iter().flat_map(|blob| blob.links.iter().flatten())) {
             self.doomed().remove(hash);
         }
         self.store.write(Write::Blobs(named)).await?;
@@ -120,7 +171,7 @@ impl Blobs {
     }
 
     /// Copies blobs to the other holders, until enough of them have them that a quorum is left when this node is lost.
-    async fn copy(&self, blobs: &[Vec<u8>]) -> Result<(), LedgerError> {
+    async fn copy(&self, blobs: Vec<Vec<u8>>) -> Result<(), LedgerError> {
         let Holders { voters, helpers, .. } = (self.holders)();
         let quorum = |of: usize, ours: bool| (of / 2 + 1).saturating_sub(usize::from(ours));
         let needed = quorum(voters.len(), voters.contains(&self.node));
@@ -130,7 +181,7 @@ impl Blobs {
         if wanted == 0 || others.is_empty() || defects::is(Defect::BlobHereOnly) {
             return Ok(());
         }
-        let frame = self.peers.format().get().encode(Kind::BlobPut, blobs);
+        let frame = self.peers.format().get().encode(Kind::BlobPut, &raw(blobs));
         let frame = frame.map_err(|source| LedgerError::NotStorable { source })?;
         let put = |holder: NodeId| {
             let (peers, frame) = (self.peers.clone(), frame.clone());
@@ -169,12 +220,50 @@ impl Blobs {
     /// # Errors
     /// When reading failed, the only copy is damaged, or too few voters answer to tell that it is missing.
     pub async fn get(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
-        let here = self.get_here(hash).await;
+        let Some(blob) = self.blob(hash).await? else { return Ok(None) };
+        let Some(list) = PieceList::parse(&blob) else { return Ok(Some(blob)) };
+        self.prefetch(list.pieces.clone()).await?;
+        self.assemble(hash, list, |piece| self.blob(piece)).await
+    }
+
+    /// Fetches those of `hashes` that this node lacks, without their parts. That takes fewer calls than getting them one by one.
+    ///
+    /// # Errors
+    /// As for [`Blobs::get`].
+    pub async fn prefetch(&self, hashes: Vec<Hash256>) -> Result<Gathered, LedgerError> {
+        let missing = self.missing(hashes).await?;
+        if missing.is_empty() {
+            return Ok(Gathered::default());
+        }
+        self.fetch_all(missing.into_iter().collect()).await
+    }
+
+    /// One blob in its stored form, from any node.
+    async fn blob(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
+        let here = self.blob_here(hash).await;
         if !matches!(here, Ok(None) | Err(LedgerError::BlobDamaged { .. })) {
             return here;
         }
         let gathered = self.fetch_all(BTreeSet::from([hash])).await?;
-        if gathered.absent.is_empty() { self.get_here(hash).await } else { here }
+        if gathered.absent.is_empty() { self.blob_here(hash).await } else { here }
+    }
+
+    /// Joins the pieces of a document; `None` if one is missing.
+    async fn assemble<R>(
+        &self,
+        hash: Hash256,
+        list: PieceList,
+        read: impl Fn(Hash256) -> R,
+    ) -> Result<Option<Vec<u8>>, LedgerError>
+    where
+        R: Future<Output = Result<Option<Vec<u8>>, LedgerError>>,
+    {
+        let mut document = Vec::new();
+        for piece in list.pieces {
+            let Some(piece) = read(piece).await? else { return Ok(None) };
+            document.extend_from_slice(pieces::content(&piece));
+        }
+        self.checked(hash, document).await.map(Some)
     }
 
     /// Fetches a blob from `other`, unless it is here.
@@ -199,19 +288,43 @@ impl Blobs {
     }
 
     async fn get_from(&self, other: NodeId, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
-        self.peers.call(other, Kind::BlobGet, &hash, COPY_DEADLINE).await.map_err(|error| unanswered(other, &error))
+        let answer = self.peers.call::<_, Option<RawBytes>>(other, Kind::BlobGet, &hash, COPY_DEADLINE).await;
+        Ok(answer.map_err(|error| unanswered(other, &error))?.map(|blob| blob.0))
     }
 
     /// The bytes with this hash, if they are on this node.
     pub async fn get_here(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
-        let Some(bytes) = self.store.blob(hash).await? else { return Ok(None) };
-        let (found, bytes) = self.hash(vec![bytes]).await?.remove(0);
+        let Some(blob) = self.blob_here(hash).await? else { return Ok(None) };
+        let Some(list) = PieceList::parse(&blob) else { return Ok(Some(blob)) };
+        self.assemble(hash, list, |piece| self.blob_here(piece)).await
+    }
+
+    async fn blob_here(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
+        let Some(blob) = self.store.blob(hash).await? else { return Ok(None) };
+        self.checked(hash, blob).await.map(Some)
+    }
+
+    /// One blob for another node. A single node of an earlier release stored documents that fit no frame; those are divided now.
+    pub(crate) async fn blob_to_send(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
+        match self.blob_here(hash).await? {
+            Some(whole) if whole.len() > MAX_SENT_BYTES && self.peers.format().get() >= Format::PAGES => {
+                for group in groups(self.stored_form(whole).await?) {
+                    self.put_here(group).await?;
+                }
+                self.blob_here(hash).await
+            }
+            blob => Ok(blob),
+        }
+    }
+
+    async fn checked(&self, hash: Hash256, bytes: Vec<u8>) -> Result<Vec<u8>, LedgerError> {
+        let (found, bytes) = self.compute(bytes.len(), move || (pieces::hash_of(&bytes), bytes)).await?;
         if found != hash {
             self.damaged.send_if_modified(|damaged| damaged.insert(hash));
             return Err(LedgerError::BlobDamaged { hash, found });
         }
         self.note_intact(&[hash]);
-        Ok(Some(bytes))
+        Ok(bytes)
     }
 
     fn note_intact(&self, hashes: &[Hash256]) {
@@ -287,13 +400,43 @@ impl Blobs {
         self.doomed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn hash(&self, blobs: Vec<Vec<u8>>) -> Result<Vec<(Hash256, Vec<u8>)>, LedgerError> {
-        let name = |bytes: Vec<u8>| (Hash256::of(&bytes), bytes);
-        if blobs.iter().map(Vec::len).sum::<usize>() <= HASH_IN_PLACE_BYTES {
-            return Ok(blobs.into_iter().map(name).collect());
-        }
-        Ok(self.blocking.call(move || blobs.into_iter().map(name).collect()).await?)
+    async fn name(&self, blobs: Vec<Vec<u8>>) -> Result<Vec<NamedBlob>, LedgerError> {
+        let bytes = blobs.iter().map(Vec::len).sum();
+        self.compute(bytes, move || blobs.into_iter().map(pieces::name).collect()).await
     }
+
+    /// Runs work that hashes so many bytes.
+    async fn compute<T: Send + 'static>(
+        &self,
+        bytes: usize,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, LedgerError> {
+        if bytes <= HASH_IN_PLACE_BYTES {
+            return Ok(work());
+        }
+        Ok(self.blocking.call(work).await?)
+    }
+}
+
+/// Divides blobs into groups of at most [`GROUP_BYTES`], in their order. A larger blob is a group of its own.
+fn groups(blobs: Vec<Vec<u8>>) -> Vec<Vec<Vec<u8>>> {
+    let mut groups: Vec<Vec<Vec<u8>>> = Vec::new();
+    let mut bytes = 0;
+    for blob in blobs {
+        bytes += blob.len();
+        match groups.last_mut() {
+            Some(group) if bytes <= GROUP_BYTES => group.push(blob),
+            _ => {
+                bytes = blob.len();
+                groups.push(vec![blob]);
+            }
+        }
+    }
+    groups
+}
+
+fn raw(blobs: Vec<Vec<u8>>) -> Vec<RawBytes> {
+    blobs.into_iter().map(RawBytes).collect()
 }
 
 fn unanswered(node: NodeId, error: &CallError) -> LedgerError {

@@ -6,19 +6,19 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use futures::stream::{FuturesUnordered, StreamExt};
 use skein_decisions::fleet::voters::has_majorities;
+use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
 use skein_wire::{Format, Kind};
 
-use super::{Blobs, COPY_DEADLINE, Holders, unanswered};
+use super::parts::Descent;
+use super::{Blobs, COPY_DEADLINE, GROUP_BYTES, Holders, raw, unanswered};
 use crate::ledger::LedgerError;
 
 /// Hashes in one question about missing blobs: half of what its frame holds.
 const ASKED_AT_ONCE: usize = 16 << 10;
 /// A question transfers no blob, so a node that takes longer than this counts as silent.
 const QUESTION_DEADLINE: Duration = Duration::from_secs(5);
-/// Small blobs are given to another node together, up to this many bytes.
-const GIVEN_AT_ONCE_BYTES: usize = 4 << 20;
 /// A transfer's deadline grows with its size at this rate, so that a slow link delays a new voter and does not exclude it.
 const SLOWEST_BYTES_PER_SECOND: usize = 128 << 10;
 /// Blobs that are fetched at once. They share one sync of the disk.
@@ -65,16 +65,23 @@ impl Blobs {
         Ok(())
     }
 
-    /// Fetches those of `hashes` that this node lacks.
+    /// Fetches what this node lacks of the documents `hashes` and of their parts. A document with an absent part counts as absent.
     ///
     /// # Errors
     /// When the storage fails, or a blob was not found and too few voters have answered to tell that it is absent.
     pub async fn gather(&self, hashes: Vec<Hash256>) -> Result<Gathered, LedgerError> {
-        if hashes.is_empty() {
-            return Ok(Gathered::default());
+        let mut gathered = Gathered::default();
+        let mut descent = Descent::new(hashes.clone());
+        while !descent.level.is_empty() {
+            let of_level = self.prefetch(descent.level.clone()).await?;
+            gathered.fetched += of_level.fetched;
+            gathered.absent.extend(of_level.absent);
+            gathered.silent.extend(of_level.silent);
+            descent.descend(self).await?;
         }
-        let missing = self.missing(hashes).await?;
-        self.fetch_all(missing.into_iter().collect()).await
+        descent.add_dependants(&mut gathered.absent);
+        gathered.absent = hashes.into_iter().filter(|hash| gathered.absent.contains(hash)).collect();
+        Ok(gathered)
     }
 
     /// Fetches blobs from the voters, and the rest from all other nodes: their writer and earlier voters may have them too.
@@ -128,14 +135,28 @@ impl Blobs {
         Ok(())
     }
 
-    /// Copies to `other` those of `hashes` that are here and that it lacks. Returns how many.
+    /// Copies to `other` what it lacks of the documents `hashes` and of their parts, as far as they are here. Returns how many blobs.
     pub async fn give(&self, other: NodeId, hashes: &[Hash256]) -> Result<usize, LedgerError> {
+        let mut given = 0;
+        // A document goes before its parts. From then on, the other node's sweep keeps the parts that it says it has.
+        let mut descent = Descent::new(hashes.to_vec());
+        while !descent.level.is_empty() {
+            given += self.give_blobs(other, &descent.level).await?;
+            if defects::is(Defect::PagesLeftBehind) {
+                break;
+            }
+            descent.descend(self).await?;
+        }
+        Ok(given)
+    }
+
+    async fn give_blobs(&self, other: NodeId, hashes: &[Hash256]) -> Result<usize, LedgerError> {
         let mut given = 0;
         let mut blobs: Vec<Vec<u8>> = Vec::new();
         let mut size = 0;
         for hash in self.lacked_by(other, hashes).await? {
             let Some(bytes) = self.intact(hash).await? else { continue };
-            if size + bytes.len() > GIVEN_AT_ONCE_BYTES {
+            if size + bytes.len() > GROUP_BYTES {
                 given += self.put_at(other, std::mem::take(&mut blobs)).await?;
                 size = 0;
             }
@@ -147,9 +168,9 @@ impl Blobs {
 
     /// This node's copy of a blob, repaired if it is damaged. A blob that cannot be repaired must not hold up all the others.
     async fn intact(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
-        let mut outcome = self.get_here(hash).await;
+        let mut outcome = self.blob_to_send(hash).await;
         if matches!(outcome, Err(LedgerError::BlobDamaged { .. })) {
-            outcome = self.get(hash).await;
+            outcome = self.blob(hash).await;
         }
         if let Err(error @ LedgerError::BlobDamaged { .. }) = &outcome {
             tracing::error!(%error, "no reachable node has an intact copy of a document");
@@ -164,7 +185,7 @@ impl Blobs {
         }
         let bytes: usize = blobs.iter().map(Vec::len).sum();
         let deadline = COPY_DEADLINE + Duration::from_secs((bytes / SLOWEST_BYTES_PER_SECOND) as u64);
-        let answer = self.peers.call::<_, Vec<Hash256>>(other, Kind::BlobPut, blobs.as_slice(), deadline).await;
+        let answer = self.peers.call::<_, Vec<Hash256>>(other, Kind::BlobPut, &raw(blobs), deadline).await;
         answer.map(|stored| stored.len()).map_err(|error| unanswered(other, &error))
     }
 

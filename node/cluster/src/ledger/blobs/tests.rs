@@ -13,7 +13,11 @@ async fn a_damaged_blob_is_neither_returned_nor_counted_as_held_and_an_intact_co
     let ledger = Ledger::<State>::open(&env, LedgerConfig::default()).await.unwrap();
     let blobs = ledger.blobs();
     let hash = Hash256::of(b"a plan");
-    blobs.store.write(Write::Blobs(vec![(hash, b"a plam".to_vec())])).await.unwrap();
+    blobs
+        .store
+        .write(Write::Blobs(vec![crate::ledger::store::NamedBlob { hash, bytes: b"a plam".to_vec(), links: None }]))
+        .await
+        .unwrap();
     let damaged = blobs.damaged();
     assert!(matches!(blobs.get(hash).await, Err(LedgerError::BlobDamaged { .. })));
     assert!(damaged.has_changed().unwrap());

@@ -10,6 +10,7 @@ use std::time::Duration;
 use openraft::Raft;
 use openraft::error::{ClientWriteError, RaftError};
 use skein_ledger::fold::{Fold, Folding};
+use skein_model::hash::Hash256;
 use skein_wire::Kind;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
@@ -79,7 +80,9 @@ impl<F: Fold> LogAppender<F> {
 
     /// Offers a batch whose frame has so many bytes.
     pub(crate) async fn offer(&self, batch: Arc<Batch<F::Entry>>, bytes: usize) -> Answers<F> {
-        let documents: Vec<_> = batch.proposals.iter().flat_map(|proposal| F::new_blobs(&proposal.entry)).collect();
+        let mut documents: Vec<Hash256> =
+            batch.proposals.iter().flat_map(|proposal| F::new_blobs(&proposal.entry)).collect();
+        documents.extend(batch.piece.iter().flat_map(|piece| &piece.blobs));
         let admission = self.gate.admit(&documents).await?;
         if self.hands_over.load(Ordering::Acquire) {
             return Err(Missed::NotLeader);
@@ -109,7 +112,8 @@ async fn run<F: Fold>(raft: Raft<Types<F>>, mut queued: mpsc::UnboundedReceiver<
     let mut held: Option<Offer<F>> = None;
     let mut bytes_since_snapshot = 0;
     let most = Most { items: GROUP_BATCHES, bytes: GROUP_BYTES };
-    while let Some((offers, bytes)) = gather(&mut queued, &mut held, most).await {
+    while let Some((offers, _)) = gather(&mut queued, &mut held, most).await {
+        bytes_since_snapshot += offers.iter().map(|offer| offer.bytes).sum::<usize>();
         let group = Group { batches: offers.iter().map(|offer| offer.batch.clone()).collect() };
         match write(&raft, group).await {
             Ok(answers) => {
@@ -124,7 +128,6 @@ async fn run<F: Fold>(raft: Raft<Types<F>>, mut queued: mpsc::UnboundedReceiver<
                 }
             }
         }
-        bytes_since_snapshot += bytes;
         // If openraft is gone, the next entry says so.
         if bytes_since_snapshot > SNAPSHOT_BYTES && raft.trigger().snapshot().await.is_ok() {
             bytes_since_snapshot = 0;
@@ -144,6 +147,6 @@ async fn write<F: Fold>(raft: &Raft<Types<F>>, group: Group<F::Entry>) -> Result
 
 impl<F: Fold> Weighed for Offer<F> {
     fn bytes(&self) -> usize {
-        self.bytes
+        if self.batch.slow_piece().is_some() { GROUP_BYTES } else { self.bytes }
     }
 }

@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use openraft::{BasicNode, Raft, RaftMetrics};
-use skein_ledger::fold::{ANSWERS_PER_SESSION, Fold, Folding, Proposal};
+use skein_ledger::fold::{ANSWERS_PER_SESSION, Fold, Folding, Proposal, ProposalPiece};
 use skein_model::ids::NodeId;
-use skein_wire::Kind;
+use skein_wire::{Format, Kind, RawBytes};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -48,6 +48,8 @@ pub(crate) type Answered<F> = (u64, <F as Fold>::Answer);
 struct Waiting<F: Fold> {
     proposal: Arc<Proposal<F::Entry>>,
     bytes: usize,
+    /// The frame in pieces, if it is too large for one entry of the log.
+    pieces: Vec<RawBytes>,
     since: Duration,
     answer: oneshot::Sender<Result<Answered<F>, LedgerError>>,
 }
@@ -57,6 +59,7 @@ pub(crate) struct Proposer<F: Fold> {
     session: u64,
     clock: Arc<dyn Clock>,
     format: FormatInUse,
+    piece_bytes: usize,
     permits: Semaphore,
     numbering: Mutex<Numbering<F>>,
     task: Mutex<Option<JoinHandle<()>>>,
@@ -70,7 +73,7 @@ struct Numbering<F: Fold> {
 
 impl<F: Fold> Proposer<F> {
     /// Starts proposing for `session` on the current runtime.
-    pub(crate) fn start(session: u64, env: &Env, way: Way<F>, metrics: Arc<LedgerMetrics>) -> Self {
+    pub(crate) fn start(session: u64, env: &Env, way: Way<F>, metrics: Arc<LedgerMetrics>, piece_bytes: usize) -> Self {
         // Bounded by the permits.
         let (queue, queued) = mpsc::unbounded_channel();
         let format = way.peers.format().clone();
@@ -79,6 +82,7 @@ impl<F: Fold> Proposer<F> {
             session,
             clock: env.clock.clone(),
             format,
+            piece_bytes,
             permits: Semaphore::new(MAX_IN_FLIGHT),
             numbering: Mutex::new(Numbering { next: 1, queue: Some(queue) }),
             task: Mutex::new(Some(tokio::spawn(task.run(queued)))),
@@ -98,16 +102,22 @@ impl<F: Fold> Proposer<F> {
         };
         // An entry that does not read back would stop every voter at every start. What reads back is proposed: every node
         // folds the same.
-        let checked = self.format.get().check_storable(Kind::Proposal, &proposal);
+        let format = self.format.get();
+        let kind = if format >= Format::PAGES { Kind::LargeProposal } else { Kind::Proposal };
+        let checked = format.check_storable(kind, &proposal);
         let (frame, proposal) = checked.map_err(|source| LedgerError::NotStorable { source })?;
         let bytes = frame.len();
+        let mut pieces = Vec::new();
+        if kind == Kind::LargeProposal && bytes > self.piece_bytes {
+            pieces.extend(frame.chunks(self.piece_bytes).map(|piece| RawBytes(piece.to_vec())));
+        }
         let answered = {
             let mut numbering = self.numbering.lock().unwrap_or_else(PoisonError::into_inner);
             let sequence = numbering.next;
             let queue = numbering.queue.as_ref().ok_or(LedgerError::Stopping)?;
             let proposal = Arc::new(Proposal { sequence, ..proposal });
             let (answer, answered) = oneshot::channel();
-            let waiting = Waiting { proposal, bytes, since, answer };
+            let waiting = Waiting { proposal, bytes, pieces, since, answer };
             queue.send(waiting).map_err(|_| LedgerError::Stopping)?;
             numbering.next += 1;
             answered
@@ -158,13 +168,35 @@ impl<F: Fold> Task<F> {
         let mut held = None;
         let most = Most { items: BATCH_PROPOSALS, bytes: BATCH_BYTES };
         while let Some((waiting, bytes)) = gather(&mut queued, &mut held, most).await {
-            // Whatever is before the first of these was answered, or given up.
-            let settled_below = waiting.first().map_or(0, |first| first.proposal.sequence);
-            let proposals = waiting.iter().map(|waiting| waiting.proposal.clone()).collect();
-            let batch = Arc::new(Batch { session: self.session, settled_below, proposals });
-            let outcome = self.propose(&batch, bytes).await;
+            let outcome = match waiting.as_slice() {
+                [large] if !large.pieces.is_empty() => self.propose_in_pieces(large).await,
+                small => self.propose(&self.batch_of(small), bytes).await,
+            };
             self.answer(waiting, outcome);
         }
+    }
+
+    fn batch_of(&self, waiting: &[Waiting<F>]) -> Arc<Batch<F::Entry>> {
+        // Whatever is before the first of these was answered, or given up.
+        let settled_below = waiting.first().map_or(0, |first| first.proposal.sequence);
+        let proposals = waiting.iter().map(|waiting| waiting.proposal.clone()).collect();
+        Arc::new(Batch { session: self.session, settled_below, proposals, piece: None })
+    }
+
+    /// Proposes one piece after the other. Only the last one changes the state, and has an answer.
+    async fn propose_in_pieces(&self, large: &Waiting<F>) -> Result<Vec<Folding<F::Answer>>, LedgerError> {
+        let sequence = large.proposal.sequence;
+        let mut offset = 0;
+        let mut answers = Vec::new();
+        for bytes in &large.pieces {
+            let is_last = offset + bytes.0.len() == large.bytes;
+            let blobs = if is_last { F::new_blobs(&large.proposal.entry) } else { Vec::new() };
+            let piece = Some(ProposalPiece { sequence, offset: offset as u64, bytes: bytes.clone(), is_last, blobs });
+            let batch = Batch { session: self.session, settled_below: sequence, proposals: Vec::new(), piece };
+            answers = self.propose(&Arc::new(batch), bytes.0.len()).await?;
+            offset += bytes.0.len();
+        }
+        Ok(answers)
     }
 
     async fn propose(
@@ -270,7 +302,8 @@ async fn rest(mut metrics: watch::Receiver<RaftMetrics<u64, BasicNode>>, pause: 
 
 impl<F: Fold> Weighed for Waiting<F> {
     fn bytes(&self) -> usize {
-        self.bytes
+        // A proposal in pieces shares its batches with no other.
+        if self.pieces.is_empty() { self.bytes } else { BATCH_BYTES }
     }
 }
 

@@ -26,6 +26,9 @@ use super::Types;
 use crate::fabric::CallError;
 use crate::ledger::Peers;
 
+/// openraft gives an append only one heartbeat, and then sends the same entries again. More than this might never arrive.
+const APPEND_BYTES: usize = 1 << 20;
+
 /// What a peer answers to a piece of a snapshot.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum SnapshotAnswer {
@@ -101,6 +104,10 @@ impl<F: Fold> RaftNetwork<Types<F>> for Link {
     ) -> Result<AppendEntriesResponse<u64>, RPCError<u64, BasicNode, RaftError<u64>>> {
         let entries = request.entries.len() as u64;
         let frame = match self.format().encode(Kind::RaftAppend, &request) {
+            Ok(frame) if frame.len() > APPEND_BYTES && entries > 1 => {
+                let fitting = entries * APPEND_BYTES as u64 / frame.len() as u64;
+                return Err(RPCError::PayloadTooLarge(PayloadTooLarge::new_entries_hint(fitting.max(1))));
+            }
             Ok(frame) => frame,
             Err(WireError::TooLarge { .. }) if entries > 1 => {
                 return Err(RPCError::PayloadTooLarge(PayloadTooLarge::new_entries_hint((entries / 2).max(1))));

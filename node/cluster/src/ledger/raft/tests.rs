@@ -6,14 +6,15 @@ use std::sync::Arc;
 use openraft::testing::{StoreBuilder, Suite};
 use openraft::{BasicNode, CommittedLeaderId, EntryPayload, Membership, StorageIOError, Vote};
 use serde::{Deserialize, Serialize};
-use skein_ledger::fold::{Fold, Proposal};
+use skein_ledger::fold::{Fold, Folded, Proposal};
 use skein_wire::{Format, Kind};
 use tempfile::TempDir;
+use tokio::io::AsyncReadExt;
 
 use super::*;
 use crate::env::NoDataPlane;
 use crate::env::system::SystemEnv;
-use crate::ledger::store::Store;
+use crate::ledger::store::{Store, streams};
 use crate::ledger::{FormatInUse, LedgerMetrics};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -22,6 +23,7 @@ struct Sum(u64);
 impl Fold for Sum {
     type Entry = u64;
     type Answer = u64;
+    type Part = ();
 
     fn apply(&mut self, _: u64, proposal: &Proposal<u64>) -> u64 {
         self.0 += proposal.entry;
@@ -41,8 +43,9 @@ impl StoreBuilder<Types<Sum>, LogStore<Sum>, Machine<Sum>, TempDir> for Builder 
         let format = FormatInUse::default();
         format.raise(Format::NEWEST);
         let log = LogStore::new(store.clone(), &stored, format.clone()).map_err(failed)?;
-        let view = Arc::new(View::new(None, Vec::new(), format).map_err(failed)?);
-        Ok((folder, log, Machine { view, store, blocking: env.blocking.clone(), metrics }))
+        let view = Arc::new(View::new(None, Vec::new(), format));
+        let snapshots = Snapshots::new(store, env.blocking.clone(), 1);
+        Ok((folder, log, Machine::new(view, snapshots, env.blocking.clone(), metrics)))
     }
 }
 
@@ -73,13 +76,13 @@ fn the_bytes_of_stored_entries_and_votes_never_change() {
     assert_eq!(blank, [&[9, 1, 0], id, &[0]].concat());
 
     let proposal = Proposal { session: 5, sequence: 6, at_millis: 7, actor: "a".to_owned(), entry: 8 };
-    let batch = Batch { session: 5, settled_below: 6, proposals: vec![Arc::new(proposal)] };
+    let batch = Batch { session: 5, settled_below: 6, proposals: vec![Arc::new(proposal)], piece: None };
     let normal = skein_wire::check_storable(
         Kind::LogEntry,
         &entry(EntryPayload::Normal(Arc::new(Group { batches: vec![Arc::new(batch)] }))),
     )
     .unwrap();
-    assert_eq!(normal, [&[9, 1, 0], id, &[1, 1, 5, 6, 1, 5, 6, 7, 1], b"a", &[8]].concat());
+    assert_eq!(normal, [&[9, 1, 0], id, &[1, 1, 5, 6, 1, 5, 6, 7, 1], b"a", &[8, 0]].concat());
 
     let members = Membership::new(vec![[9].into()], BTreeMap::from([(9, BasicNode::new("x"))]));
     let membership = skein_wire::check_storable(Kind::LogEntry, &entry(EntryPayload::Membership(members))).unwrap();
@@ -87,4 +90,56 @@ fn the_bytes_of_stored_entries_and_votes_never_change() {
 
     assert_eq!(skein_wire::check_storable(Kind::Vote, &Vote::new_committed(2, 9_u64)).unwrap(), [9, 2, 0, 2, 9, 1]);
     assert_eq!(skein_wire::check_storable(Kind::LogPosition, &position(300)).unwrap(), [&[9, 3, 0], id].concat());
+}
+
+/// Each text is a part of the snapshot.
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Texts(Vec<String>);
+
+impl Fold for Texts {
+    type Entry = String;
+    type Answer = ();
+    type Part = String;
+
+    fn apply(&mut self, _: u64, proposal: &Proposal<String>) {
+        self.0.push(proposal.entry.clone());
+    }
+
+    fn split(&mut self, _: usize) -> Vec<String> {
+        std::mem::take(&mut self.0)
+    }
+
+    fn join(&mut self, parts: Vec<String>) {
+        self.0 = parts;
+    }
+}
+
+#[tokio::test]
+async fn a_large_snapshot_stays_readable_for_a_peer_while_newer_ones_replace_it_and_is_removed_afterwards() {
+    let folder = TempDir::new().unwrap();
+    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let (store, _) = Store::open(&env, "ledger", Arc::default()).await.unwrap();
+    let snapshots = Snapshots::new(store.clone(), env.blocking.clone(), 1);
+    let write = async |texts: &[String]| {
+        let mut folded = Folded::<Texts>::default();
+        folded.join(texts.to_vec());
+        snapshots.write(Format::NEWEST, &Default::default(), folded).await.unwrap()
+    };
+    let restored = async || snapshots.restore::<Texts>().await.unwrap().unwrap().folded.state().0.clone();
+    let texts = [1, 500_000, 2, 50_000, 900_000].map(|count| "1234567".repeat(count));
+
+    let length = write(&texts).await;
+    let (meta, mut reader) = snapshots.open().await.unwrap().unwrap();
+    write(&texts[..1]).await;
+    write(&[]).await;
+    assert!(restored().await.is_empty());
+    let mut received = Vec::new();
+    assert_eq!(reader.read_to_end(&mut received).await.unwrap() as u64, length);
+    drop(reader);
+
+    assert!(snapshots.install::<Texts>(meta.clone(), received[..1_000].to_vec()).await.is_err());
+    assert!(restored().await.is_empty(), "a snapshot that is cut off replaces nothing");
+    snapshots.install::<Texts>(meta, received).await.unwrap();
+    assert!(restored().await == texts);
+    assert_eq!(store.read(streams::numbers).await.unwrap().count(), 1);
 }

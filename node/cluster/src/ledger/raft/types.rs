@@ -5,14 +5,15 @@
 
 use std::cmp::Ordering;
 use std::fmt;
-use std::io::Cursor;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
 use openraft::raft::responder::OneshotResponder;
 use openraft::{BasicNode, RaftTypeConfig, TokioRuntime};
 use serde::{Deserialize, Serialize};
-use skein_ledger::fold::{Fold, Folding, Proposal};
+use skein_ledger::fold::{Fold, Folding, Proposal, ProposalPiece};
+
+use super::snapshot_data::SnapshotData;
 
 /// Proposals of one session that enter the log together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +24,18 @@ pub(crate) struct Batch<E> {
     pub(crate) settled_below: u64,
     /// In the order of their sequences.
     pub(crate) proposals: Vec<Arc<Proposal<E>>>,
+    /// A piece of a large proposal, in a batch without other proposals.
+    pub(crate) piece: Option<ProposalPiece>,
+}
+
+/// A proposal of this size can concern tens of thousands of tables.
+const SLOW_PROPOSAL_BYTES: u64 = 256 << 10;
+
+impl<E> Batch<E> {
+    /// Its piece, if that completes a proposal which may take seconds to apply. Such a batch is alone in its group.
+    pub(crate) fn slow_piece(&self) -> Option<&ProposalPiece> {
+        self.piece.as_ref().filter(|piece| piece.is_last && piece.offset >= SLOW_PROPOSAL_BYTES)
+    }
 }
 
 /// Batches of several nodes that enter the log together.
@@ -45,7 +58,7 @@ impl<F: Fold> RaftTypeConfig for Types<F> {
     type NodeId = u64;
     type Node = BasicNode;
     type Entry = Entry<F>;
-    type SnapshotData = Cursor<Vec<u8>>;
+    type SnapshotData = SnapshotData;
     type AsyncRuntime = TokioRuntime;
     type Responder = OneshotResponder<Self>;
 }

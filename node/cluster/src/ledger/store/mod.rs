@@ -3,7 +3,9 @@
 //! In: [`Write`]s, reads. Out: durability (a write is done when its commit is synced), stored bytes.
 //! Holds: [`Store`]. Not here: what the bytes mean (`raft`, `blobs`), which storage it is (`Env`).
 
+pub(crate) mod links;
 mod meter;
+pub(crate) mod streams;
 mod tables;
 mod writer;
 
@@ -19,7 +21,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::{LedgerError, LedgerMetrics};
 use crate::env::Env;
 use crate::host::LedgerDisk;
-pub(crate) use tables::{Stored, StoredSnapshot};
+pub(crate) use tables::{SnapshotBytes, Stored, StoredSnapshot};
 
 /// redb's cache. Log entries and blobs are read rarely; this keeps the upper pages of its trees.
 const CACHE_BYTES: usize = 4 << 20;
@@ -42,11 +44,24 @@ pub(crate) enum Write {
     /// Notes whose ledger this is.
     Identity(Vec<u8>),
     /// Replaces the snapshot.
-    Snapshot { meta: Vec<u8>, data: Vec<u8> },
+    Snapshot(StoredSnapshot),
+    /// Adds bytes to the stream of a snapshot that is being written.
+    StreamBytes { stream: u64, offset: u64, bytes: Vec<u8> },
+    /// Removes the first few megabytes of the streams with lower numbers.
+    TrimStreams { below: u64 },
     /// Adds blobs that are not there yet, and replaces damaged copies.
-    Blobs(Vec<(Hash256, Vec<u8>)>),
+    Blobs(Vec<NamedBlob>),
     /// Removes those of the blobs that are still in the shared set when the write is applied.
     RemoveBlobs(Vec<Hash256>, Doomed),
+}
+
+/// A blob as it is stored.
+#[derive(Debug)]
+pub(crate) struct NamedBlob {
+    pub(crate) hash: Hash256,
+    pub(crate) bytes: Vec<u8>,
+    /// Its row in [`links`], if it has one.
+    pub(crate) links: Option<Vec<Hash256>>,
 }
 
 /// Blobs that the next sweep may remove. Storing one takes it out.

@@ -1,4 +1,4 @@
-//! The tables of the ledger's database, and every access to them.
+//! The tables of the ledger's database, and every access to them, apart from `links` and `streams`.
 //!
 //! `log`: index to entry. `meta`: vote, positions, identity, what the snapshot covers. `snapshot`: the
 //! snapshot in pieces. `blobs`: hash to content. All values but blobs are frames of `protocol::wire`.
@@ -8,7 +8,8 @@ use std::ops::Bound;
 use redb::{Database, ReadTransaction, ReadableTable, ReadableTableMetadata, TableDefinition, WriteTransaction};
 use skein_model::hash::Hash256;
 
-use super::Write;
+use super::streams::{self, Stream};
+use super::{NamedBlob, Write, links};
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
@@ -20,6 +21,7 @@ const PURGED: &str = "purged";
 const COMMITTED: &str = "committed";
 const IDENTITY: &str = "identity";
 const SNAPSHOT_META: &str = "snapshot";
+const SNAPSHOT_STREAM: &str = "snapshot stream";
 
 /// redb keeps a value in adjacent pages: a snapshot in pieces of this size never asks for a large gap.
 const PIECE_BYTES: usize = 1 << 20;
@@ -35,11 +37,30 @@ pub(crate) struct Stored {
     pub(crate) last: Option<Vec<u8>>,
 }
 
-/// A snapshot as two frames.
+/// A snapshot, and the frame that says what it covers.
 #[derive(Debug)]
 pub(crate) struct StoredSnapshot {
     pub(crate) meta: Vec<u8>,
-    pub(crate) data: Vec<u8>,
+    pub(crate) data: SnapshotBytes,
+}
+
+#[derive(Debug)]
+pub(crate) enum SnapshotBytes {
+    /// The whole state in one frame, as all releases store it.
+    Frame(Vec<u8>),
+    /// Several frames, which are read when they are needed.
+    Stream(Stream),
+}
+
+/// Opens a table that is created by its first write, because the ledgers of earlier releases lack it.
+pub(super) fn optional<K: redb::Key, V: redb::Value>(
+    transaction: &ReadTransaction,
+    table: TableDefinition<'_, K, V>,
+) -> Result<Option<redb::ReadOnlyTable<K, V>>, redb::Error> {
+    match transaction.open_table(table) {
+        Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
+        opened => Ok(Some(opened?)),
+    }
 }
 
 /// Creates the tables of a new database.
@@ -77,11 +98,14 @@ pub(super) fn snapshot(transaction: &ReadTransaction) -> Result<Option<StoredSna
     let Some(meta) = transaction.open_table(META)?.get(SNAPSHOT_META)?.map(|frame| frame.value().to_vec()) else {
         return Ok(None);
     };
+    if let Some(stream) = transaction.open_table(META)?.get(SNAPSHOT_STREAM)? {
+        return Ok(Some(StoredSnapshot { meta, data: SnapshotBytes::Stream(Stream::from_bytes(stream.value())?) }));
+    }
     let mut data = Vec::new();
     for piece in transaction.open_table(SNAPSHOT)?.iter()? {
         data.extend_from_slice(piece?.1.value());
     }
-    Ok(Some(StoredSnapshot { meta, data }))
+    Ok(Some(StoredSnapshot { meta, data: SnapshotBytes::Frame(data) }))
 }
 
 pub(super) fn blob(transaction: &ReadTransaction, hash: Hash256) -> Result<Option<Vec<u8>>, redb::Error> {
@@ -105,7 +129,8 @@ pub(super) fn has_blob(transaction: &ReadTransaction, hash: Hash256) -> Result<b
 pub(super) fn missing_blobs(transaction: &ReadTransaction, hashes: Vec<Hash256>) -> Result<Vec<Hash256>, redb::Error> {
     let blobs = transaction.open_table(BLOBS)?;
     let mut missing = Vec::new();
-    for hash in hashes {
+    // Looking a blob up reads all of its bytes, so the short rows of pages are asked first.
+    for hash in links::without_row(transaction, hashes)? {
         if blobs.get(hash.0)?.is_none() {
             missing.push(hash);
         }
@@ -133,7 +158,15 @@ pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(),
         }
         Write::Vote(frame) => put_meta(transaction, VOTE, frame)?,
         Write::Identity(frame) => put_meta(transaction, IDENTITY, frame)?,
-        Write::Snapshot { meta, data } => {
+        Write::StreamBytes { stream, offset, bytes } => streams::write(transaction, *stream, *offset, bytes)?,
+        Write::TrimStreams { below } => streams::trim(transaction, *below)?,
+        Write::Snapshot(StoredSnapshot { meta, data: SnapshotBytes::Stream(stream) }) => {
+            transaction.open_table(SNAPSHOT)?.retain(|_, _| false)?;
+            put_meta(transaction, SNAPSHOT_STREAM, &stream.to_bytes())?;
+            put_meta(transaction, SNAPSHOT_META, meta)?;
+        }
+        Write::Snapshot(StoredSnapshot { meta, data: SnapshotBytes::Frame(data) }) => {
+            transaction.open_table(META)?.remove(SNAPSHOT_STREAM)?;
             let mut pieces = transaction.open_table(SNAPSHOT)?;
             let (mut number, before) = (0_u32, pieces.len()?);
             for piece in data.chunks(PIECE_BYTES) {
@@ -150,14 +183,18 @@ pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(),
             for hash in hashes {
                 if doomed.lock().unwrap_or_else(std::sync::PoisonError::into_inner).remove(hash) {
                     table.remove(hash.0)?;
+                    links::remove(transaction, *hash)?;
                 }
             }
         }
         Write::Blobs(blobs) => {
             let mut table = transaction.open_table(BLOBS)?;
-            for (hash, bytes) in blobs {
+            for NamedBlob { hash, bytes, links } in blobs {
                 if table.get(hash.0)?.is_none_or(|stored| stored.value() != bytes.as_slice()) {
                     table.insert(hash.0, bytes.as_slice())?;
+                    if let Some(named) = links {
+                        links::insert(transaction, *hash, named)?;
+                    }
                 }
             }
         }

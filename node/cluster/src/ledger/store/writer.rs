@@ -10,7 +10,7 @@ use std::time::Duration;
 use skein_model::defects::{self, Defect};
 use tokio::sync::mpsc;
 
-use super::{CLOSED, Done, Order, Queued, Shared, Write, tables};
+use super::{CLOSED, Done, Order, Queued, Shared, SnapshotBytes, Write, tables};
 
 /// Writes in one commit: bounds the time that the first of them waits for the others.
 const GROUP_WRITES: usize = 1024;
@@ -143,10 +143,14 @@ impl Write {
     fn bytes(&self) -> usize {
         match self {
             Self::Append(entries) => entries.iter().map(|(_, frame)| frame.len()).sum(),
-            Self::Truncate { .. } | Self::Purge { .. } | Self::RemoveBlobs(..) => 0,
+            Self::Truncate { .. } | Self::Purge { .. } | Self::RemoveBlobs(..) | Self::TrimStreams { .. } => 0,
             Self::Vote(frame) | Self::Identity(frame) => frame.len(),
-            Self::Snapshot { meta, data } => meta.len() + data.len(),
-            Self::Blobs(blobs) => blobs.iter().map(|(_, bytes)| bytes.len()).sum(),
+            Self::Snapshot(snapshot) => match &snapshot.data {
+                SnapshotBytes::Frame(frame) => snapshot.meta.len() + frame.len(),
+                SnapshotBytes::Stream(_) => snapshot.meta.len(),
+            },
+            Self::StreamBytes { bytes, .. } => bytes.len(),
+            Self::Blobs(blobs) => blobs.iter().map(|blob| blob.bytes.len()).sum(),
         }
     }
 }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use skein_model::data_plane::{BatchResult, Failure};
-use skein_model::ids::{BatchId, NodeId, StageNo};
+use skein_model::ids::{BatchId, NodeId};
+use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::CallError;
 use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
@@ -13,7 +14,6 @@ use tokio::time::sleep;
 
 use super::batch::BatchError;
 use super::{Worker, defect};
-use crate::actors::context::results_of;
 use crate::core::DocumentError;
 
 /// As good as no deadline, which a local batch does not have either. A runner that dies is noticed by its connection and its
@@ -24,15 +24,21 @@ const SESSIONS_UNTIL_EXPIRY: u64 = 3;
 
 impl Worker {
     /// Lets `runner` run the batch.
-    pub(super) async fn run_elsewhere(&self, runner: NodeId, batch: BatchId) -> Result<BatchResult, BatchError> {
+    pub(super) async fn run_elsewhere(
+        &self,
+        runner: NodeId,
+        plan: &Plan,
+        batch: BatchId,
+    ) -> Result<BatchResult, BatchError> {
+        let prior = self.prior_results(plan, batch).await?;
+        self.call_runner(runner, BatchCall { prior, ..self.batch_call(batch)? }).await
+    }
+
+    /// The call for a batch that needs nothing but the plan.
+    pub(super) fn batch_call(&self, batch: BatchId) -> Result<BatchCall, DocumentError> {
         let plan = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
-        let prior = batch.stage.0.checked_sub(1).map(StageNo);
-        let prior = self.core.ledger.read(|state| {
-            let results = state.migration(self.context.id).zip(prior).map(|(one, stage)| results_of(one, stage));
-            results.into_iter().flatten().map(|(_, blob)| blob).collect()
-        });
         let fence = self.context.fence;
-        let call = BatchCall {
+        Ok(BatchCall {
             owner: self.core.node,
             migration: fence.migration,
             plan,
@@ -40,9 +46,18 @@ impl Worker {
             epoch: fence.epoch,
             batch,
             attempt: self.attempt,
-            prior,
+            prior: Vec::new(),
+            check: None,
             memory_bytes: self.context.memory_bytes,
-        };
+        })
+    }
+
+    pub(super) async fn call_runner<T: DeserializeOwned>(
+        &self,
+        runner: NodeId,
+        call: BatchCall,
+    ) -> Result<T, BatchError> {
+        let batch = call.batch;
         match self.core.fleet.peers.call(runner, Kind::RunBatch, &call, RUN_DEADLINE).await {
             Ok(BatchAnswer::Done(json)) => Ok(read(&json)?),
             Ok(BatchAnswer::Failed(json)) => Err(BatchError::Failed(read(&json)?)),

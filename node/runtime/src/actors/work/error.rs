@@ -10,6 +10,8 @@ pub(super) enum WorkError {
     Outdated(Problem),
     Failed(Failure),
     Document(DocumentError),
+    /// Batches must infer the types of this table before it can be planned.
+    Deferred(Box<skein_model::inspection::Inspection>),
     /// Too much is going on already.
     Later(Problem),
     /// Its run or epoch is over.
@@ -20,6 +22,7 @@ impl From<FollowError> for WorkError {
     fn from(error: FollowError) -> Self {
         match error {
             FollowError::Failed(failure) => Self::Failed(failure),
+            FollowError::Deferred(table) => Self::Deferred(table),
             FollowError::Document(error) => Self::Document(error),
         }
     }

@@ -10,7 +10,7 @@ use skein_model::data_plane::{Failure, StagedRound};
 use skein_model::evidence::TableEvidence;
 use skein_model::plan::Plan;
 use skein_model::plan::merge::{partition_positions, united_file};
-use skein_model::source::SourceFile;
+use skein_model::source::SourceFiles;
 
 use super::stage::Staged;
 use super::{WorkError, Worker, defect};
@@ -33,15 +33,15 @@ impl Worker {
         Ok(outcome::validated(fence, (plan, hash), table, document, &self.list_again(plan).await?))
     }
 
-    async fn list_again(&self, plan: &Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+    async fn list_again(&self, plan: &Arc<Plan>) -> Result<SourceFiles, Failure> {
         if plan.merged.is_empty() {
             return self.core.act(|plane| plane.list_source(plan.clone())).await;
         }
-        let mut listed = Vec::new();
+        let mut listed = SourceFiles::new();
         for table in &plan.merged {
             let files = self.core.act(|plane| plane.list_source(Arc::new(plan.with_source(table.clone())))).await?;
             let positions = partition_positions(&plan.source.columns, &table.columns);
-            listed.extend(files.iter().map(|file| united_file(&table.dataset, &positions, file)));
+            listed.extend(files.iter().map(|file| united_file(&table.dataset, &positions, &file)));
         }
         Ok(listed)
     }

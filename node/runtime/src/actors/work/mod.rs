@@ -36,10 +36,10 @@ use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use tracing::{Instrument, Span, field};
 
-use super::context::{JobContext, PlanCell, PriorCell, ReservedCell, results_of};
+use super::context::{CheckCells, JobContext, PlanCell, PriorCell, ReservedCell, results_of};
 use super::job::{End, Job, JobError, sort};
 use crate::core::{Core, DocumentError, Recorded};
-use crate::lifecycle::published::{Published, documents};
+use crate::lifecycle::published::{Published, condensed_results, documents};
 use error::WorkError;
 
 /// One job's work.
@@ -53,6 +53,7 @@ pub(super) struct Worker {
     pub(super) plan: PlanCell,
     pub(super) prior: PriorCell,
     pub(super) reserved: ReservedCell,
+    pub(super) checks: Arc<CheckCells>,
     /// Set when the outcome is being recorded.
     pub(super) closing: Arc<AtomicBool>,
 }
@@ -219,7 +220,13 @@ impl Worker {
 
     /// The results of a plan's last stage.
     async fn load_last_results(&self, plan: &Plan) -> Result<Vec<BatchResult>, DocumentError> {
-        self.load_results(StageNo(u32::try_from(plan.stages.len().saturating_sub(1)).unwrap_or(u32::MAX))).await
+        // A rollback has no stage, and the ledger's first one may then be that of its checks.
+        let Some(last) = plan.stages.len().checked_sub(1) else { return Ok(Vec::new()) };
+        let stage = StageNo(u32::try_from(last).unwrap_or(u32::MAX));
+        if self.context.kind.seeks_verdict() {
+            return self.load_results(stage).await;
+        }
+        condensed_results(&self.core, plan, self.result_blobs(stage)).await
     }
 
     /// The migration's present plan.
@@ -233,10 +240,14 @@ impl Worker {
 
     /// The results of one stage, batch by batch.
     async fn load_results(&self, stage: StageNo) -> Result<Vec<BatchResult>, DocumentError> {
+        documents(&self.core, "a batch's result", self.result_blobs(stage)).await
+    }
+
+    fn result_blobs(&self, stage: StageNo) -> Vec<Hash256> {
         let blobs: Vec<(BatchId, Hash256)> = self.core.ledger.read(|state| {
             state.migration(self.context.id).map(|migration| results_of(migration, stage)).unwrap_or_default()
         });
-        documents(&self.core, "a batch's result", blobs.into_iter().map(|(_, blob)| blob).collect()).await
+        blobs.into_iter().map(|(_, blob)| blob).collect()
     }
 
     /// The table under the target's name.
@@ -284,6 +295,9 @@ impl Worker {
             Err(WorkError::Failed(failure)) => self.failed(work, &failure).await,
             Err(WorkError::Document(error)) => self.undocumented(work, error).await,
             Err(WorkError::Outdated(problem)) => self.replan(None, problem).await,
+            Err(WorkError::Deferred(_)) => {
+                self.failed(work, &Failure::permanent(crate::lifecycle::inputs::unexpected_deferral())).await
+            }
             Err(WorkError::Later(problem)) => Ok(End::Later(problem)),
             Err(WorkError::Superseded) => Ok(End::Superseded),
         }

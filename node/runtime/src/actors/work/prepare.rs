@@ -6,9 +6,10 @@ use skein_ledger::migration::RunKind;
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
+use skein_model::inspection::Inspection;
 use skein_model::plan::{Plan, Planned};
-use skein_planner::carry;
 use skein_planner::format::approved;
+use skein_planner::{carry, inference};
 
 use super::WorkError;
 use super::{Worker, defect};
@@ -24,7 +25,31 @@ impl Worker {
             RunKind::Sync => self.prepare_round(&migration, None).await,
             RunKind::Task(task) => self.prepare_round(&migration, Some(task)).await,
         };
+        let outcome = match outcome {
+            Err(WorkError::Deferred(table)) => Box::pin(self.plan_inference(&migration, table)).await,
+            outcome => outcome,
+        };
         self.finish(Work::Prepare, outcome).await
+    }
+
+    /// Stores the plan that infers a table's types. It only reads, as an inspection does, so it needs no approval.
+    async fn plan_inference(&self, migration: &Migration, table: Box<Inspection>) -> Result<Entry, WorkError> {
+        let core = &self.core;
+        let impossible = || Failure::permanent(defect("its types cannot be inferred in batches"));
+        let policy = core.ledger.read(|state| core.policy_of(migration, state)).ok_or_else(impossible)?;
+        let sizes = core.granularity().ok_or_else(impossible)?;
+        let Migration { id, generation, .. } = *migration;
+        let target = migration.target.clone();
+        let plan = move || {
+            let mut plan = inference::plan(&policy, id, generation, &target, &table, 2 * sizes.text_piece_bytes)?;
+            plan.paginate(&sizes);
+            Some(plan)
+        };
+        let mut plan = Box::new(core.compute(plan).await?.ok_or_else(impossible)?);
+        skein_planner::format::declare(&mut plan);
+        let (document, plan) = core.store_plan(plan).await?;
+        let rules = RulesApproval { key: document, are_new: false, question: None };
+        Ok(outcome::prepared(self.context.fence, (&Planned::Ready(plan), document), Some(rules), Vec::new()))
     }
 
     async fn plan_first(&self, migration: &Migration) -> Result<Entry, WorkError> {
@@ -34,7 +59,7 @@ impl Worker {
         });
         let unknown = || Failure::permanent(defect("its policy is not there, or does not read back"));
         let (policy, generation) = known.ok_or_else(unknown)?;
-        let subject = Subject::of(migration);
+        let subject = Subject { inferred: Some(migration.inferred.clone()), ..Subject::of(migration) };
         match first::plan(&self.core, policy, (&subject, generation), Some(migration.changed_at)).await? {
             FirstPlan::Made(planned, approval, _) => self.planned(migration, planned, approval).await,
             FirstPlan::Wait(until, why) => Ok(Entry::Postponed { fence: self.context.fence, until, why }),
@@ -49,7 +74,7 @@ impl Worker {
         approval: Option<RulesApproval>,
     ) -> Result<Entry, WorkError> {
         let (core, mut kept) = (&self.core, Vec::new());
-        let (document, planned) = match core.admit_plan(planned) {
+        let (document, planned) = match core.admit_plan(planned).await? {
             Planned::Refused(refusal) => {
                 let (hash, refusal) = core.store(refusal).await?;
                 (hash, Planned::Refused(refusal))
@@ -58,7 +83,10 @@ impl Worker {
                 if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some)) {
                     let earlier = core.executable_plan(run.plan).await?;
                     let may_pack = core.may_pack();
-                    let keep = move || (carry::keep_batches(&mut plan, &earlier, &run.results, may_pack), plan);
+                    let sizes = core.granularity();
+                    let keep = move || {
+                        (carry::keep_batches(&mut plan, &earlier, &run.results, may_pack, sizes.as_ref()), plan)
+                    };
                     (kept, plan) = core.compute(keep).await?;
                     skein_planner::format::declare(&mut plan);
                 }
@@ -66,15 +94,11 @@ impl Worker {
                 if approval.is_none() {
                     plan = self.as_approved(migration, plan).await?;
                 }
-                let (hash, plan) = core.store(plan).await?;
+                let (hash, plan) = core.store_plan(plan).await?;
                 (hash, Planned::Ready(plan))
             }
         };
-        let entry = outcome::prepared(self.context.fence, (&planned, document), approval, kept);
-        if let Planned::Ready(plan) = planned {
-            core.keep_if_large(document, plan);
-        }
-        Ok(entry)
+        Ok(outcome::prepared(self.context.fence, (&planned, document), approval, kept))
     }
 
     /// An approval names a hash. So a plan that was approved before keeps the notes that it had then, if their facts are the same.
@@ -89,7 +113,7 @@ impl Worker {
             return Ok(plan);
         }
         match core.executable_plan(latest).await {
-            Ok(earlier) => Ok(Box::new(core.compute(move || approved::unless_reworded(*plan, earlier)).await?)),
+            Ok(earlier) => Ok(Box::new(core.compute(move || approved::unless_same(*plan, earlier)).await?)),
             // Nodes may remove the plans of earlier runs.
             Err(error) => {
                 tracing::info!(%error, "the approved plan cannot be read, so the new plan needs an approval of its own");

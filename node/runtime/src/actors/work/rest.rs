@@ -3,16 +3,19 @@
 //! Failures here end nothing, and only outages are recorded: the work is done later.
 
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::{BatchResult, CollectRequest, ReplaceRequest, Replaced};
+use skein_model::data_plane::{BatchResult, CollectRequest, ReplaceRequest, Replaced, StagedKind};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::{Run, StageNo};
 use skein_model::problem::{Code, Problem};
 
 use super::super::job::{End, JobError, sort};
-use super::{WorkError, Worker};
+use super::{WorkError, Worker, defect};
 use crate::actors::context::results_of;
 use crate::core::DocumentError;
 use crate::lifecycle::published::documents;
+
+/// Results of batches that a collection holds in memory.
+const RESULTS_AT_ONCE: usize = 64;
 
 impl Worker {
     pub(super) async fn release_tombstone(&self) -> Result<End, JobError> {
@@ -56,7 +59,15 @@ impl Worker {
             Ok(keep) => keep,
             Err(error) => return self.skip_collection(error).await,
         };
-        let plan = match self.load_plan().await {
+        let scratch = match self.scratch_of_round(&migration).await {
+            Ok(scratch) => scratch,
+            Err(error) => return self.skip_collection(error).await,
+        };
+        // After a round, this is the first copy's plan, whose files are not needed.
+        let Some(plan) = self.context.plan else {
+            return self.skip_collection(DocumentError::Bad(defect("it has no plan"))).await;
+        };
+        let plan = match self.core.executable_root(plan).await {
             Ok(plan) => plan,
             Err(error) => return self.skip_collection(error).await,
         };
@@ -77,6 +88,7 @@ impl Worker {
                 run: Run(run),
                 up_to: fence.epoch,
                 keep: keep.clone(),
+                scratch: scratch.clone(),
             };
             match self.core.act(|plane| plane.collect(request)).await {
                 Ok(collected) => (files, bytes) = (files + collected.files, bytes + collected.bytes),
@@ -93,6 +105,7 @@ impl Worker {
             Err(WorkError::Failed(failure)) => self.cleanup_failed(failure).await,
             Err(WorkError::Later(problem) | WorkError::Outdated(problem)) => Ok(End::Later(problem)),
             Err(WorkError::Document(error)) => Ok(End::Later(sort(error)?)),
+            Err(WorkError::Deferred(_)) => Ok(End::Later(crate::lifecycle::inputs::unexpected_deferral())),
             Err(WorkError::Superseded) => Ok(End::Superseded),
         }
     }
@@ -108,22 +121,33 @@ impl Worker {
         self.close(Entry::Collected { fence: self.context.fence, files: 0, bytes: 0 }).await
     }
 
+    /// The scratch files of a round's earlier stages. Naming them saves reading the manifests of the whole table.
+    async fn scratch_of_round(&self, migration: &Migration) -> Result<Vec<String>, DocumentError> {
+        let mut scratch = Vec::new();
+        if migration.first_publication().is_none() {
+            return Ok(scratch);
+        }
+        for stage in (0..).take(migration.planned_stages().len().saturating_sub(1)) {
+            let files = self.load_results(StageNo(stage)).await?.into_iter().flat_map(|result| result.files);
+            scratch.extend(files.filter(|file| file.kind != StagedKind::Data).map(|file| file.location));
+        }
+        Ok(scratch)
+    }
+
     /// Every file in a recorded batch, in the intent, or in a tombstone. An intended table refers to what its last stage
     /// wrote: nobody needs the files of the stages before it any more.
     async fn files_to_keep(&self, migration: &Migration) -> Result<Vec<String>, DocumentError> {
-        let stages = u32::try_from(migration.stages.len()).unwrap_or(u32::MAX);
+        let stages = u32::try_from(migration.planned_stages().len()).unwrap_or(u32::MAX);
         let first = if self.context.intent.is_some() { stages.saturating_sub(1) } else { 0 };
         let mut keep = Vec::new();
         let first = if defects::is(Defect::CollectReachable) { stages } else { first };
         for stage in first..stages {
-            let blobs = results_of(migration, StageNo(stage)).into_iter().map(|(_, blob)| blob).collect();
-            let results: Vec<BatchResult> = documents(&self.core, "a batch's result", blobs).await?;
-            keep.extend(
-                results
-                    .into_iter()
-                    .flat_map(|result| result.files.into_iter().chain(result.rejects))
-                    .map(|file| file.location),
-            );
+            for some in results_of(migration, StageNo(stage)).chunks(RESULTS_AT_ONCE) {
+                let blobs = some.iter().map(|(_, blob)| *blob).collect();
+                for result in documents::<BatchResult>(&self.core, "a batch's result", blobs).await? {
+                    keep.extend(result.files.into_iter().chain(result.rejects).map(|file| file.location));
+                }
+            }
         }
         keep.extend(self.context.intent.iter().map(|intent| intent.table.metadata_location.clone()));
         keep.extend(self.context.tombstone.iter().map(|tombstone| tombstone.location.clone()));

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use skein_decisions::checking::{CheckTasks, Prepared};
 use skein_decisions::lifecycle::RoundOutcome;
 use skein_decisions::lifecycle::others::JudgedTable;
 use skein_ledger::fold::Fold;
 use skein_model::data_plane::{
-    Failure, FileDelta, ReadRequest, ReadRoundRequest, StageRequest, StageRoundRequest, StagedFile, StagedRound,
-    StagedTable, Survey, TableReading,
+    CheckedFiles, Failure, FileDelta, ReadRequest, ReadRoundRequest, StageRequest, StageRoundRequest, StagedFile,
+    StagedRound, StagedTable, Survey, TableReading, TableView,
 };
 use skein_model::defects::{self, Defect};
 use skein_model::ids::TableUuid;
@@ -32,19 +33,41 @@ pub(super) struct SnapshotDraft<'a> {
     pub(super) last_written: Option<PlanTarget>,
 }
 
-/// The commit of one output, as it was read back.
-#[derive(Default)]
+/// The commit of one output.
+#[derive(Clone, Default)]
 pub(super) struct Staged {
     /// The new table, or the snapshot's manifest list. Absent if the output gets no commit.
     pub(super) table: Option<StagedTable>,
     /// Absent for a new table.
     pub(super) snapshot: Option<StagedRound>,
-    pub(super) reading: TableReading,
+    /// The plan whose target is this output.
+    plan: Option<Arc<Plan>>,
+    added: Arc<Vec<StagedFile>>,
+    removed: Arc<Vec<TargetFile>>,
 }
 
 impl Staged {
     pub(super) fn location(&self) -> &str {
         self.table.as_ref().map_or("", |table| &table.metadata_location)
+    }
+
+    /// The table as it will be. `unchanged` is its state if it gets no commit.
+    pub(super) fn view(&self, unchanged: Option<&TargetHead>) -> TableView {
+        let base = self.snapshot.as_ref().map(|snapshot| &snapshot.base).or(unchanged);
+        TableView {
+            metadata_location: base.map_or(self.location(), |base| &base.metadata_location).to_owned(),
+            updates: self.snapshot.as_ref().map(|snapshot| snapshot.updates.clone()).unwrap_or_default(),
+        }
+    }
+
+    /// Adds the reading of its new files to `tasks`, and its metadata to the work that is kept until they are done.
+    pub(super) fn defer(&self, output: Output, tasks: &mut CheckTasks, prepared: &mut Prepared) {
+        let (Some(plan), Some(table)) = (&self.plan, &self.table) else { return };
+        tasks.read_back(plan, output, &self.view(None), &self.added);
+        match &self.snapshot {
+            Some(snapshot) => prepared.snapshots.push(snapshot.clone()),
+            None => prepared.tables.push((plan.target.name.clone(), table.clone())),
+        }
     }
 }
 
@@ -78,27 +101,29 @@ impl Worker {
         }
     }
 
-    /// Stages a new table with these files.
+    /// Stages a new table with these files, unless the validation has done so before its batches.
     pub(super) async fn stage_table(
         &self,
         plan: &Arc<Plan>,
         files: Vec<StagedFile>,
         uuid: TableUuid,
+        prepared: &Prepared,
     ) -> Result<Staged, Failure> {
         let request = self.stage_request(plan, files, uuid, self.context.staged_at);
-        let files = request.files.clone();
-        let table = self.core.act(|plane| plane.stage(request)).await?;
-        let request =
-            ReadRequest { plan: plan.clone(), table: table.clone(), files, memory_bytes: self.memory_bytes() };
-        let reading = self.core.act(|plane| plane.read_staged(request)).await?;
-        Ok(Staged { table: Some(table), snapshot: None, reading })
+        let added = request.files.clone();
+        let table = match prepared.tables.iter().find(|(name, _)| *name == plan.target.name) {
+            Some((_, table)) => table.clone(),
+            None => self.core.act(|plane| plane.stage(request)).await?,
+        };
+        Ok(Staged { table: Some(table), plan: Some(plan.clone()), added, ..Staged::default() })
     }
 
-    /// Stages a further snapshot of a table.
+    /// Stages a further snapshot of a table, unless the validation has done so on the same state before its batches.
     pub(super) async fn stage_snapshot(
         &self,
         draft: SnapshotDraft<'_>,
-    ) -> Result<(StagedRound, TableReading), Failure> {
+        prepared: &Prepared,
+    ) -> Result<Staged, Failure> {
         let SnapshotDraft { plan, base, delta, round, changes_schema, properties, last_written } = draft;
         let added = self.stage_request(&plan, delta.added.clone(), base.uuid, self.core.now());
         let files = added.files.clone();
@@ -112,27 +137,63 @@ impl Worker {
             properties,
             last_written,
         };
-        let staged = self.core.act(|plane| plane.stage_round(request)).await?;
-        let added = ReadRequest { plan, table: staged.table.clone(), files, memory_bytes: self.memory_bytes() };
-        let reading = self
-            .core
-            .act(|plane| plane.read_round(ReadRoundRequest { added, staged: staged.clone(), removed }))
-            .await?;
-        Ok((staged, reading))
+        let staged = match prepared.snapshots.iter().find(|staged| staged.base == request.base) {
+            Some(staged) => staged.clone(),
+            None => self.core.act(|plane| plane.stage_round(request)).await?,
+        };
+        Ok(Staged {
+            table: Some(staged.table.clone()),
+            snapshot: Some(staged),
+            plan: Some(plan),
+            added: files,
+            removed,
+        })
+    }
+
+    /// Reads a commit back through its metadata, and any data file that `checked` does not cover.
+    pub(super) async fn read_back(&self, staged: &Staged, checked: Arc<CheckedFiles>) -> Result<TableReading, Failure> {
+        let (Some(plan), Some(table)) = (staged.plan.clone(), staged.table.clone()) else {
+            return Ok(TableReading::default());
+        };
+        let added =
+            ReadRequest { plan, table, files: staged.added.clone(), checked, memory_bytes: self.memory_bytes() };
+        let removed = staged.removed.clone();
+        match staged.snapshot.clone() {
+            Some(staged) => self.core.act(|plane| plane.read_round(ReadRoundRequest { added, staged, removed })).await,
+            None => self.core.act(|plane| plane.read_staged(added)).await,
+        }
+    }
+
+    /// The differences in the read-back of a commit that gets no evidence of its own.
+    pub(super) async fn differences(
+        &self,
+        staged: &Staged,
+        checked: Arc<CheckedFiles>,
+    ) -> Result<Vec<String>, Failure> {
+        let mut reading = self.read_back(staged, checked).await?;
+        let mismatch = staged.table.as_ref().and_then(|table| mismatch(table, &reading));
+        reading.file_differences.extend(mismatch);
+        Ok(reading.file_differences)
     }
 
     /// Stages a snapshot outside of a validation. It fails unless it reads back as it was meant.
     pub(super) async fn stage_proved(&self, draft: SnapshotDraft<'_>) -> Result<StagedRound, Failure> {
-        let (staged, mut reading) = self.stage_snapshot(draft).await?;
-        reading.file_differences.extend(miscount(&staged.table, &reading));
-        let Some(why) = reading.file_differences.into_iter().next() else { return Ok(staged) };
+        let staged = self.stage_snapshot(draft, &Prepared::default()).await?;
+        let Some(why) = self.differences(&staged, Arc::default()).await?.into_iter().next() else {
+            return Ok(staged.snapshot.expect("a snapshot was staged"));
+        };
         let next = "the table is as before; find out who writes to its folder";
         Err(Failure::permanent(Problem::new(Code::StagedFileChanged, "the staged snapshot", why, next)))
     }
 
     /// Stages what makes the table of rejects have the index's files, whatever a round that was given up has left there. `None`
     /// if others have changed it since the plan.
-    pub(super) async fn stage_rejects(&self, plan: &Plan, outcome: &RoundOutcome) -> Result<Option<Staged>, Failure> {
+    pub(super) async fn stage_rejects(
+        &self,
+        plan: &Plan,
+        outcome: &RoundOutcome,
+        prepared: &Prepared,
+    ) -> Result<Option<Staged>, Failure> {
         let Some(mut own) = plan.of_rejects() else { return Ok(Some(Staged::default())) };
         let wanted: Vec<&TargetFile> = outcome.index.files(Output::Rejects).collect();
         own.checks.final_checksum &= wanted.iter().all(|file| file.content.is_some());
@@ -147,7 +208,7 @@ impl Worker {
         }
         let Some(base) = head.filter(|head| head.uuid == uuid) else {
             let files = wanted.iter().map(|file| file.to_staged()).collect();
-            return Ok(Some(counted(self.stage_table(&own, files, uuid).await?)));
+            return Ok(Some(self.stage_table(&own, files, uuid, prepared).await?));
         };
         let table = JudgedTable { index: &outcome.index, output: Output::Rejects, guests: &[] };
         let request = table.survey(&base.metadata_location, false).expect("the index has the plan's table of rejects");
@@ -174,13 +235,7 @@ impl Worker {
             properties: BTreeMap::new(),
             last_written: None,
         };
-        Ok(Some(counted(self.stage_snapshot(draft).await?.into())))
-    }
-}
-
-impl From<(StagedRound, TableReading)> for Staged {
-    fn from((snapshot, reading): (StagedRound, TableReading)) -> Self {
-        Self { table: Some(snapshot.table.clone()), snapshot: Some(snapshot), reading }
+        Ok(Some(self.stage_snapshot(draft, prepared).await?))
     }
 }
 
@@ -192,14 +247,11 @@ fn is_as_planned(survey: &Survey, outcome: &RoundOutcome) -> bool {
         && (survey.objection.is_none() || outcome.changes_rejects_schema)
 }
 
-fn miscount(table: &StagedTable, reading: &TableReading) -> Option<String> {
+fn mismatch(table: &StagedTable, reading: &TableReading) -> Option<String> {
+    if reading.metadata_hash != table.metadata_hash {
+        return Some(format!("{}: it has changed since it was written", table.metadata_location));
+    }
     let found = reading.manifest_rows;
     (found != table.rows)
         .then(|| format!("{}: it lists {found} rows in place of {}", table.metadata_location, table.rows))
-}
-
-fn counted(mut staged: Staged) -> Staged {
-    let difference = staged.table.as_ref().and_then(|table| miscount(table, &staged.reading));
-    staged.reading.file_differences.extend(difference);
-    staged
 }

@@ -1,9 +1,11 @@
 //! The validation of every commit: stage each output, read it back, run the checks over the table as it will be, and judge.
+//! A large validation runs twice: it stops after the staging, and begins again when its check batches have read the files.
 //! `checks` runs the checks, and `intent` makes the entry of a run that has passed.
 
 use std::sync::Arc;
 
 use skein_decisions::anomaly;
+use skein_decisions::checking::Prepared;
 use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest};
 use skein_decisions::machine::outcome;
 use skein_ledger::Entry;
@@ -12,22 +14,31 @@ use skein_ledger::fold::Fold;
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
 use skein_model::anomaly::Pattern;
-use skein_model::data_plane::{Failure, RegisterRequest};
+use skein_model::data_plane::{CheckPart, Failure, RegisterRequest, TableView};
 use skein_model::defects::{self, Defect};
 use skein_model::evidence::{RejectsEvidence, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableUuid;
-use skein_model::lifecycle::TargetHead;
+use skein_model::lifecycle::{Output, TargetHead};
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
 
+use super::checks::DoneChecks;
 use super::stage::{SnapshotDraft, Staged};
 use super::witness::Heard;
 use super::{WorkError, Worker, defect};
 use crate::actors::job::{End, JobError};
+use crate::lifecycle::published::pages::with_sections;
 
 impl Worker {
     pub(super) async fn validate(&self) -> Result<End, JobError> {
+        if self
+            .core
+            .ledger
+            .read(|state| state.migration(self.context.id).is_some_and(skein_ledger::Migration::is_inferring))
+        {
+            return self.close(self.replanned("its column types are inferred")).await;
+        }
         let outcome = match &self.context.kind {
             RunKind::Task(Task::Verify { .. }) => match self.load_plan().await {
                 // The verification that begins a cut-over compacts the table first.
@@ -55,7 +66,12 @@ impl Worker {
         }
         // Before anything is written or gathered: it may take long.
         let has_rows = !is_round || !plan.source.files.is_empty();
-        let heard = if has_rows { self.ask_witness(&plan).await? } else { None };
+        let mut prepared = self.prepared().await?;
+        let heard = match prepared.witness.take() {
+            Some(kept) => Some(kept.map_or_else(Heard::Nothing, Heard::Answer)),
+            None if has_rows => self.ask_witness(&plan).await?,
+            None => None,
+        };
         if let Some(Heard::Paused(entry)) = heard {
             return Ok(*entry);
         }
@@ -82,30 +98,52 @@ impl Worker {
 
         // Stage both outputs. A table without rows has had no batch that could have reserved it.
         self.reserve_tables(&plan).await?;
-        let Some(rejects) = self.stage_rejects(&plan, &outcome).await? else {
+        let Some(rejects) = self.stage_rejects(&plan, &outcome, &prepared).await? else {
             return self.overtaken("another writer committed to the table of rejects");
         };
         // The target's marker tells the outcome of a round, so it gets a snapshot even if only its rejects change.
         let commits = outcome.changes_table || rejects.table.is_some();
-        let mut target = match base.clone() {
-            None => self.stage_new_target(&plan, &mut outcome).await?,
-            Some(base) if commits => self.stage_snapshot(self.draft(&plan, &outcome, base)).await?.into(),
+        let target = match base.clone() {
+            None => self.stage_new_target(&plan, &mut outcome, &prepared).await?,
+            Some(base) if commits => self.stage_snapshot(self.draft(&plan, &outcome, base), &prepared).await?,
             Some(_) => Staged::default(),
         };
 
+        let table = target.view(base.as_ref());
+        let checked = outcome.check_parts(&plan);
+        let has_checks = checked.is_some();
+        let (keys, mut parts) = checked.unwrap_or_default();
+        if base.is_none() {
+            outcome.free_groups();
+        }
+        if let Some(entry) =
+            Box::pin(self.spread(&plan, [&target, &rejects], &table, &mut parts, heard.as_ref())).await?
+        {
+            return Ok(entry);
+        }
+
         // Gather the evidence about the staged table, and judge it.
-        let checks = match (self.check(&plan, &mut outcome, base.as_ref(), &target).await, &base) {
-            (Err(failure), Some(base)) => return self.damage(&outcome, base).await?.ok_or_else(|| failure.into()),
-            (checks, _) => checks?,
-        };
-        let reading = std::mem::take(&mut target.reading);
+        let DoneChecks { files, findings } = self.done_checks().await?;
+        let differences_in_rejects = self.differences(&rejects, files.clone()).await?;
+        let reading = self.read_back(&target, files).await?;
+        let mut checks = Vec::new();
+        if has_checks {
+            let answer = match (self.check(&plan, table, parts, &findings).await, &base) {
+                (Err(WorkError::Failed(failure)), Some(base)) => {
+                    return self.damage(&outcome, base, &findings).await?.ok_or_else(|| failure.into());
+                }
+                (answer, _) => answer?,
+            };
+            outcome.keep_aggregates(&keys, answer.aggregates);
+            checks = answer.checks;
+        }
         let mut evidence = outcome.evidence(&plan, target.location(), reading, checks);
         evidence.rejects = plan.rejects.as_ref().map(|planned| RejectsEvidence {
             table: planned.target.name.clone(),
             metadata_location: rejects.location().to_owned(),
             rows: outcome.rejected_rows,
         });
-        evidence.file_differences.extend(rejects.reading.file_differences);
+        evidence.file_differences.extend(differences_in_rejects);
         if let Some(heard) = heard {
             evidence.witness = self.testimony(&plan, heard, &outcome.batches)?;
         }
@@ -126,6 +164,40 @@ impl Worker {
         self.intend_round(&plan, outcome, target, rejects.snapshot, evidence).await
     }
 
+    /// The entry that leaves the reading to batches, unless it is small or they are done. `staged` has the target, then the rejects.
+    async fn spread(
+        &self,
+        plan: &Arc<Plan>,
+        staged: [&Staged; 2],
+        table: &TableView,
+        parts: &mut Vec<CheckPart>,
+        heard: Option<&Heard>,
+    ) -> Result<Option<Entry>, WorkError> {
+        let Some(mut tasks) = self.check_tasks() else { return Ok(None) };
+        let [target, rejects] = staged.map(Staged::clone);
+        let checks = plan.checks.sql.clone();
+        let table = table.clone();
+        let lent = std::mem::take(parts);
+        let divide = move || {
+            let mut prepared = Prepared::default();
+            target.defer(Output::Target, &mut tasks, &mut prepared);
+            rejects.defer(Output::Rejects, &mut tasks, &mut prepared);
+            tasks.aggregate(&checks, &table, &lent);
+            (tasks, prepared, lent)
+        };
+        let (tasks, mut prepared, lent) = self.core.compute(divide).await?;
+        *parts = lent;
+        if !tasks.is_large {
+            return Ok(None);
+        }
+        prepared.witness = match heard {
+            Some(Heard::Answer(answer)) => Some(Ok(answer.clone())),
+            Some(Heard::Nothing(problem)) => Some(Err(problem.clone())),
+            Some(Heard::Paused(_)) | None => None,
+        };
+        self.plan_checks(plan, tasks, prepared).await.map(Some)
+    }
+
     pub(super) fn plan_hash(&self) -> Result<Hash256, Failure> {
         self.context.plan.ok_or_else(|| Failure::permanent(defect("it has no plan")))
     }
@@ -133,7 +205,8 @@ impl Worker {
     /// The changes that the run's batches make to the index that it was planned on.
     pub(super) async fn outcome(&self, plan: &Arc<Plan>) -> Result<RoundOutcome, WorkError> {
         let index = if plan.kind().is_round() {
-            Some(Self::published(&self.migration()?)?.index(&self.core).await?)
+            let index = Self::published(&self.migration()?)?.outlined_index(&self.core).await?;
+            Some(with_sections(&self.core, index, |index| index.sections_to_validate(plan)).await?)
         } else {
             None
         };
@@ -178,10 +251,15 @@ impl Worker {
         }
     }
 
-    async fn stage_new_target(&self, plan: &Arc<Plan>, outcome: &mut RoundOutcome) -> Result<Staged, Failure> {
+    async fn stage_new_target(
+        &self,
+        plan: &Arc<Plan>,
+        outcome: &mut RoundOutcome,
+        prepared: &Prepared,
+    ) -> Result<Staged, Failure> {
         let fence = self.context.fence;
         let uuid = TableUuid::derive(fence.migration, fence.run, &self.plan_hash()?);
-        let staged = self.stage_table(plan, std::mem::take(&mut outcome.target.added), uuid).await?;
+        let staged = self.stage_table(plan, std::mem::take(&mut outcome.target.added), uuid, prepared).await?;
         if defects::is(Defect::PublishBeforeIntent) {
             let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());
             let request =

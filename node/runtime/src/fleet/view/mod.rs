@@ -56,18 +56,14 @@ pub fn view(core: &Core) -> FleetView {
 }
 
 fn rows(core: &Core, state: &State, raft: &RaftView, live: &BTreeMap<NodeId, PeerStatus>) -> Vec<NodeRow> {
-    let mut work: BTreeMap<NodeId, (u32, u32)> = BTreeMap::new();
-    for migration in state.migrations().values().filter(|one| !one.phase.is_end()) {
-        let counts = work.entry(migration.owner).or_default();
-        counts.0 += 1;
-        counts.1 += u32::from(matches!(migration.phase, Phase::Queued | Phase::Ready));
-    }
     let now = core.env.clock.monotonic();
     let row = |member: &Member| {
         let own = member.node == core.node;
         let load =
             if own { Some(*core.fleet.load.borrow()) } else { live.get(&member.node).and_then(|said| said.load) };
-        let (owned, unstarted) = work.get(&member.node).copied().unwrap_or_default();
+        let count = |phase| state.count_owned(member.node, phase);
+        let owned = Phase::ALL.into_iter().filter(|phase| !phase.is_end()).map(count).sum();
+        let unstarted = count(Phase::Queued) + count(Phase::Ready);
         NodeRow {
             node: member.node,
             name: member.name.clone(),

@@ -60,9 +60,10 @@ pub(super) async fn find_tables(core: Arc<Core>) {
                 datasets.retain(|(_, target)| !(record.policy.merges && state.waits_to_join(record, target)));
                 entry(record, &policy, &selected, datasets)
             });
-            if let Some(entry) = found
-                && let Err(error) = core.record(entry).await
-            {
+            let Some(entry) = found else { continue };
+            if let Err(problem) = core.ledger.read(|state| state.has_room_for(&entry)) {
+                tracing::warn!(policy = %name, %problem, "new tables were not recorded");
+            } else if let Err(error) = core.record(entry).await {
                 tracing::warn!(policy = %name, %error, "new tables were not recorded");
             }
         }

@@ -1,18 +1,19 @@
 //! Builds a published table's index from blobs.
 //!
-//! An index is large, so a round usually stores only a record of its changes. The present index is a base with the later records
-//! applied to it.
+//! A small index is one document, with the records of later rounds applied to it. A large one is a root that names pages, and each
+//! round stores a new root.
 
 use skein_decisions::lifecycle::commit::{CommitVerdict, GuestMarker, GuestState, commit_verdict};
 use skein_decisions::lifecycle::{RoundRecord, TableIndex};
 use skein_ledger::following::Following;
 use skein_ledger::migration::Intent;
-use skein_ledger::{BatchState, Migration};
-use skein_model::data_plane::BatchResult;
+use skein_ledger::{Batches, Migration};
 use skein_model::hash::Hash256;
 use skein_model::ids::Run;
 use skein_model::lifecycle::TargetHead;
 
+use super::pages::{INDEX, with_outlines, with_sections};
+use super::reading::condensed_results;
 use super::{Published, documents};
 use crate::core::{Core, DocumentError};
 
@@ -26,7 +27,7 @@ pub(super) struct IndexBlobs {
 
 #[derive(Debug, Clone)]
 enum IndexBase {
-    /// An index that a round has stored.
+    /// A stored index, or its root.
     Stored(Hash256),
     /// Until then, the index follows from the first copy's plan and the results of its last stage.
     FirstCopy { plan: Hash256, run: Run, results: Vec<Hash256> },
@@ -34,7 +35,7 @@ enum IndexBase {
 
 impl IndexBlobs {
     /// `intent` and `stages` are those of the first copy.
-    pub(super) fn of(intent: &Intent, stages: &[Vec<BatchState>], following: Option<&Following>) -> Self {
+    pub(super) fn of(intent: &Intent, stages: &[Batches], following: Option<&Following>) -> Self {
         let base = match following.and_then(|following| following.index) {
             Some(blob) => IndexBase::Stored(blob),
             None => {
@@ -55,21 +56,42 @@ impl IndexBlobs {
 }
 
 impl Published {
-    /// The table's index after the last recorded round.
+    /// The table's whole index after the last recorded round.
     pub async fn index(&self, core: &Core) -> Result<TableIndex, DocumentError> {
+        with_sections(core, self.outlined_index(core).await?, TableIndex::all_sections).await
+    }
+
+    /// The same, but of a paged index only the outlines are loaded. [`with_sections`] adds groups.
+    pub(crate) async fn outlined_index(&self, core: &Core) -> Result<TableIndex, DocumentError> {
+        with_outlines(core, self.index_root(core).await?).await
+    }
+
+    /// The same for a caller that needs nothing about the groups.
+    pub(crate) async fn index_root(&self, core: &Core) -> Result<TableIndex, DocumentError> {
         let IndexBlobs { base, unfolded } = self.index_blobs.clone();
         let mut index = match base {
-            IndexBase::Stored(blob) => core.document("the table's index", blob).await?,
+            IndexBase::Stored(blob) => core.document(INDEX, blob).await?,
             IndexBase::FirstCopy { plan, run, results } => {
                 let plan = core.executable_plan(plan).await?;
-                let results: Vec<BatchResult> = documents(core, "a batch's result", results).await?;
+                let results = condensed_results(core, &plan, results).await?;
                 core.compute(move || TableIndex::of_first(&plan, run, results)).await?
             }
         };
         let records: Vec<RoundRecord> = documents(core, "a round's record", unfolded).await?;
+        if !records.is_empty() {
+            index = with_sections(core, with_outlines(core, index).await?, TableIndex::all_sections).await?;
+        }
         for record in &records {
             record.apply(&mut index);
         }
+        Ok(index)
+    }
+
+    /// The index after a round that is not recorded yet, with the sections that the round changes.
+    pub(crate) async fn index_after(&self, core: &Core, record: &RoundRecord) -> Result<TableIndex, DocumentError> {
+        let index = self.outlined_index(core).await?;
+        let mut index = with_sections(core, index, |index| index.sections_to_record(record)).await?;
+        record.apply(&mut index);
         Ok(index)
     }
 

@@ -5,6 +5,7 @@
 //! the tables that it is kept equal to.
 
 mod index;
+pub(crate) mod pages;
 mod reading;
 mod rounds;
 mod sources;
@@ -20,7 +21,7 @@ use skein_model::problem::Problem;
 use crate::core::Core;
 use index::IndexBlobs;
 pub use reading::documents;
-pub(crate) use reading::read_files;
+pub(crate) use reading::{condensed_results, read_files};
 
 /// The ledger's facts about a published table.
 #[derive(Debug, Clone)]

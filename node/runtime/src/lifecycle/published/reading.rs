@@ -1,10 +1,11 @@
 //! Reads many of a table's data files or blobs in one call.
 
 use futures::stream::{self, StreamExt, TryStreamExt};
-use skein_model::data_plane::{Failure, FileReadings, ReadFilesRequest};
+use skein_decisions::packing::CondensedResults;
+use skein_model::data_plane::{BatchResult, Failure, FileReadings, ReadFilesRequest};
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{TargetFile, TargetHead};
-use skein_model::plan::PlanTarget;
+use skein_model::plan::{Plan, PlanTarget};
 
 use crate::core::{Core, DocumentError};
 
@@ -32,4 +33,19 @@ where
     T: serde::de::DeserializeOwned + Send + 'static,
 {
     stream::iter(blobs).map(|blob| core.document::<T>(what, blob)).buffered(READS_AT_ONCE).try_collect().await
+}
+
+/// Reads the results of the last stage of a plan that commits, and [condenses](CondensedResults) them as they arrive.
+pub(crate) async fn condensed_results(
+    core: &Core,
+    plan: &Plan,
+    blobs: Vec<Hash256>,
+) -> Result<Vec<BatchResult>, DocumentError> {
+    let mut condensed = CondensedResults::new(plan);
+    let read = |blob: Hash256| core.document::<BatchResult>("a batch's result", blob);
+    let mut results = stream::iter(blobs).map(read).buffered(READS_AT_ONCE);
+    while let Some(result) = results.try_next().await? {
+        condensed.push(result);
+    }
+    Ok(condensed.finish())
 }

@@ -46,7 +46,7 @@ impl Published {
 
     /// Lists the whole source for `team`, and counts the partitions that differ from the table.
     pub async fn behind(&self, core: &Core, team: &str) -> Result<usize, FollowError> {
-        let index = self.index(core).await?;
+        let index = self.outlined_index(core).await?;
         let listing = list_all(core, team, &self.sources(core, &index), PartitionScope::All, None).await?;
         Ok(core.compute(move || index.behind(&listing)).await?)
     }

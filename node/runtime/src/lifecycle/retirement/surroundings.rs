@@ -93,7 +93,7 @@ fn migrations_of<'a>(
     name: &TableName,
 ) -> impl Iterator<Item = &'a Migration> + use<'a> {
     let name = original_name(name);
-    state.migrations().values().filter(move |migration| {
+    state.named(&name).filter(move |migration| {
         migration.datasets().any(|dataset| *dataset == name)
             && state.policies().get(&migration.policy).is_some_and(|one| one.policy.source_connection == *connection)
     })

@@ -24,6 +24,8 @@ pub enum Call {
     ListSource,
     /// `run_batch`
     RunBatch,
+    /// `run_check`
+    RunCheck,
     /// `stage`
     Stage,
     /// `read_staged`

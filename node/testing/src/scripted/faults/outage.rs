@@ -49,7 +49,9 @@ impl Outage {
         let writes = commits || matches!(call, Call::RunBatch | Call::Stage | Call::StageTombstone);
         match self {
             Self::SourceDown => matches!(call, Call::Select | Call::Inspect | Call::ListSource | Call::RunBatch),
-            Self::LakeDown => writes || matches!(call, Call::Inspect | Call::ReadStaged | Call::Load | Call::Collect),
+            Self::LakeDown => {
+                writes || matches!(call, Call::Inspect | Call::ReadStaged | Call::RunCheck | Call::Load | Call::Collect)
+            }
             Self::LakeFull => writes,
             Self::LakeReadOnly => writes || call == Call::Collect,
             Self::CatalogReadOnly => commits,

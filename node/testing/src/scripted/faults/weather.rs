@@ -153,10 +153,11 @@ impl Weather {
     #[must_use]
     pub fn calls(self) -> &'static [Call] {
         use Call::{
-            Collect, Inspect, ListSource, Load, ReadStaged, Register, Replace, RunBatch, Stage, StageTombstone,
+            Collect, Inspect, ListSource, Load, ReadStaged, Register, Replace, RunBatch, RunCheck, Stage,
+            StageTombstone,
         };
         match self {
-            Self::StoreSlow | Self::StoreThrottles => &[RunBatch, Stage, ReadStaged, StageTombstone, Collect],
+            Self::StoreSlow | Self::StoreThrottles => &[RunBatch, RunCheck, Stage, ReadStaged, StageTombstone, Collect],
             Self::StoreAnswerLost => &[RunBatch, Stage, StageTombstone, Collect],
             Self::StoreHalfWay | Self::BatchLosesRow | Self::BatchLosesNull => &[RunBatch],
             Self::ReadBackDiffers => &[RunBatch, ReadStaged],
@@ -175,9 +176,19 @@ impl Weather {
             | Self::SparkChangesRow
             | Self::DeathDuringStatement => &[Call::SparkStatement],
             Self::StagingThrottles => &[Call::ListStaging, Call::DropStaging],
-            Self::DataPlanePanic => {
-                &[Inspect, RunBatch, Stage, ReadStaged, ListSource, Register, Load, StageTombstone, Replace, Collect]
-            }
+            Self::DataPlanePanic => &[
+                Inspect,
+                RunBatch,
+                RunCheck,
+                Stage,
+                ReadStaged,
+                ListSource,
+                Register,
+                Load,
+                StageTombstone,
+                Replace,
+                Collect,
+            ],
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use skein_model::data_plane::{Failure, FileMatch, FindRowsRequest, FoundRows, PartitionSum, VerifiedBatch};
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::{PartitionScope, TargetFile};
+use skein_model::lifecycle::PartitionScope;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::{ChangeMode, ExistingTable, TableDefinition, TableLayout};
 use skein_model::plan::comparison::{PlannedComparison, WHOLE_TABLE};
@@ -66,6 +66,7 @@ pub(in crate::scripted) fn inspect(table: &Metadata, scope: &PartitionScope, bla
         rows: Some(file.rows),
         row_groups: vec![file.rows],
         deleted: None,
+        borders: Vec::new(),
     });
     // Rules rename and add only strings.
     let column = |name: &String| {
@@ -83,9 +84,9 @@ pub(in crate::scripted) fn inspect(table: &Metadata, scope: &PartitionScope, bla
 }
 
 /// The rows of a file of an upsert's target, which has the number `file` in its plan.
-pub(in crate::scripted) fn rows_of(inner: &Inner, file: u32, target: &TargetFile) -> Result<Vec<Row>, Failure> {
-    if inner.store.get(&target.location).is_none() {
-        return Err(refuse(Code::SourceChanged, &target.location, "it is gone"));
+pub(in crate::scripted) fn rows_of(inner: &Inner, file: u32, location: &str) -> Result<Vec<Row>, Failure> {
+    if inner.store.get(location).is_none() {
+        return Err(refuse(Code::SourceChanged, location, "it is gone"));
     }
     let row = |(place, cells): (u32, &Vec<Cell>)| Row {
         value: cells::value_of(cells).expect("the rows of an existing table are made of numbers"),
@@ -94,7 +95,7 @@ pub(in crate::scripted) fn rows_of(inner: &Inner, file: u32, target: &TargetFile
         place,
         is_of_owners: cells::is_of_owners(cells),
     };
-    Ok((0..).zip(inner.store.rows(&target.location)).map(row).collect())
+    Ok((0..).zip(inner.store.rows(location)).map(row).collect())
 }
 
 /// The sum of one side's rows in a comparison.
@@ -117,7 +118,7 @@ pub(in crate::scripted) fn compared_rows(
 ) -> Result<Vec<Vec<Cell>>, Failure> {
     let mut rows = Vec::new();
     for input in &batch.inputs {
-        let path = &planned.table.files[input.file as usize - plan.source.files.len()].path;
+        let path = &planned.table.files.at(input.file as usize - plan.source.files.len()).path;
         inner.store.get(path).ok_or_else(|| refuse(Code::SourceChanged, path, "it is gone"))?;
         rows.extend_from_slice(inner.store.rows(path));
     }
@@ -137,7 +138,7 @@ pub(in crate::scripted) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<
     for file in &change.files {
         let mut is_touched = written.contains(&file.partition);
         if change.mode == ChangeMode::Upsert {
-            let matched = rows::matching(plan, &rows_of(inner, 0, file)?, &source)?.len() as u64;
+            let matched = rows::matching(plan, &rows_of(inner, 0, &file.location)?, &source)?.len() as u64;
             touched.matched += matched;
             is_touched = matched > 0;
         }

@@ -13,6 +13,7 @@ use skein_model::lifecycle::{
     TargetHead, TargetVersion, Writer,
 };
 use skein_model::problem::Code;
+use skein_model::source::SourceFiles;
 
 use crate::scripted::data::cells::{self, Cell};
 use crate::scripted::data::rows::{checksum, refuse};
@@ -28,7 +29,7 @@ pub(in crate::scripted) fn list_partitions(inner: &Inner, request: &ListRequest)
     let source =
         inner.source(&request.dataset).ok_or_else(|| refuse(Code::SourceUnreadable, "the table", "there is none"))?;
     source.format(request.reading.spark)?;
-    let (skipped, files): (Vec<_>, _) =
+    let (skipped, files): (SourceFiles, _) =
         list(inner, &request.dataset).into_iter().partition(|file| request.scope.skips(&file.partition));
     let skipped: BTreeSet<Partition> = skipped.into_iter().map(|file| file.partition).collect();
     let writer = |part| Writer { partition: Some(cells::partition(part)), path: None, modified_at: ALWAYS_RECENT };
@@ -89,7 +90,7 @@ fn stamp(inner: &Inner, file: &TargetFile) -> String {
     inner.store.get(&file.location).map(|object| object.content().to_string()).unwrap_or_default()
 }
 
-fn read_file(inner: &Inner, file: &TargetFile) -> FileReading {
+pub(super) fn read_file(inner: &Inner, file: &TargetFile) -> FileReading {
     let Some(found) = inner.store.get(&file.location).map(Object::content) else {
         return FileReading::Damaged("it is missing".to_owned());
     };

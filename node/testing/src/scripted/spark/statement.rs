@@ -129,7 +129,7 @@ fn present_rows(inner: &Inner, plan: &Plan, files: &[u32]) -> Result<Vec<Row>, F
     let mut rows = Vec::new();
     for file in files {
         let (table, position) = plan.table_of(*file).expect("a range has files of its plan");
-        let partition = &table.files[position as usize].partition;
+        let partition = table.files.partition_at(position as usize);
         if seen.insert((&table.dataset, partition)) {
             let present = inner.sources.get(&table.dataset).and_then(Source::files);
             let present = present.ok_or_else(|| failed(format!("there is no table {}", table.dataset)))?;

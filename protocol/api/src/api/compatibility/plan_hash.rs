@@ -22,6 +22,10 @@ static PLAN: LazyLock<Shape> = LazyLock::new(Shape::of::<Plan>);
 pub fn note_true_hash(planned: &mut PlannedDataset, caller: ApiVersion) {
     let (Planned::Ready(plan), Some(hash)) = (&mut planned.planned, planned.hash) else { return };
     if printed_hash(plan, caller) != Some(hash) {
+        if plan.source.files.is_paged() {
+            let size = WorkNote::TrueSize { files: plan.source.files.len(), bytes: plan.source_bytes() };
+            plan.notes.push_front(size);
+        }
         let note = WorkNote::TrueHash { hash: hash.to_string() };
         plan.notes.push_front(note);
     }
@@ -42,7 +46,7 @@ pub fn is_printed_hash(planned: &PlannedDataset, hash: Hash256) -> bool {
 
 /// The hash that the command line of 0.4 computes after getting the values of `caller`.
 fn printed_hash(plan: &Plan, caller: ApiVersion) -> Option<Hash256> {
-    let mut parsed = plan.clone();
+    let mut parsed = plan.without_pages();
     omit_newer_fields(&mut parsed, Format(8));
     if let Some(downgrade) = Downgrade::to(caller)
         && let Some(json) = downgrade.apply(&PLAN, &canonical_json(&parsed).ok()?).ok()?
@@ -96,6 +100,28 @@ mod tests {
         let mut incomplete = plain;
         incomplete.omissions.add(Omission::other("an index"));
         assert!(is_noted(&incomplete, ApiVersion::V0_4));
+    }
+
+    #[test]
+    fn a_released_command_line_learns_the_size_of_a_paged_plan_and_can_approve_it() {
+        use skein_model::pages::Granularity;
+        let mut plan = ready("");
+        plan.paginate(&Granularity { inline_files: 1, ..Granularity::TINY });
+        let planned = as_sent(&plan.into_root());
+        let mut sent = planned.clone();
+        note_true_hash(&mut sent, ApiVersion::V0_4);
+        let mut parsed = serde_json::json!(sent.planned)["ready"].take();
+        assert_eq!(parsed["source"]["files"], serde_json::json!([]));
+        assert!(parsed["notes"][1].as_str().unwrap().contains("it has 2 files"));
+        for (object, field) in [
+            ("", "noteKinds"),
+            ("", "datedPartitions"),
+            ("/source", "filePages"),
+            ("/stages/0/batches/0", "inputCounts"),
+        ] {
+            parsed.pointer_mut(object).unwrap().as_object_mut().unwrap().remove(field).unwrap();
+        }
+        assert!(is_printed_hash(&planned, Hash256::of_document(&parsed).unwrap()));
     }
 
     #[test]

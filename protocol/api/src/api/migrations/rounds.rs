@@ -98,7 +98,9 @@ impl FollowStatus {
                 .or_else(|| following.lag.problem.as_deref().cloned()),
             question: rules.filter(|_| migration.phase == Phase::Approval).and_then(|rules| rules.question.clone()),
             rounds: following.rounds,
-            step: migration.round().map(|round| round.step),
+            step: migration
+                .round()
+                .map(|round| if migration.checking.is_some() { Phase::Validation } else { round.step }),
             rows: following.table.map(|table| table.rows).or(first.map(|intent| intent.table.rows)).unwrap_or(0),
             syncs_requested: following.syncs_requested,
             syncs_answered: following.syncs_answered,
@@ -317,6 +319,10 @@ pub struct PlanQuery {
     pub lag: bool,
     /// Whether to answer with a line for the readiness of the tables for their cut-over.
     pub readiness: bool,
+    /// Whether to plan each table in a folder from a few of its files. Such a plan shows the likely types, and has no hash.
+    pub sample: bool,
+    /// Whether `filePages` includes the encoded pages. They are not stored, so there is no other way to get them.
+    pub pages: bool,
 }
 
 /// A published table that is not known to equal its source.

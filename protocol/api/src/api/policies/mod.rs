@@ -95,6 +95,26 @@ pub struct PlannedDataset {
     pub diff: Option<diff::PlanDiff>,
 }
 
+/// The query for a plan's source files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct PlanFilesQuery {
+    /// How many files to skip.
+    pub offset: u32,
+}
+
+/// Up to 10,000 consecutive source files of a plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlanFiles {
+    /// The plan's hash. If it changes between two requests, the table was planned again.
+    pub plan: Hash256,
+    /// The number of all of its source files.
+    pub total: u64,
+    /// The files from the offset on.
+    pub files: Vec<skein_model::source::SourceFile>,
+}
+
 /// The query of a preview.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_ledger::entry::{Fence, TransferReason};
 use skein_ledger::fold::Fold;
 use skein_ledger::placement::by_time;
-use skein_ledger::{Entry, State};
+use skein_ledger::{Entry, Member, Migration, State};
 use skein_model::ids::{NodeId, SessionNo};
 use skein_wire::Format;
 
@@ -40,7 +40,7 @@ impl Steadiness {
 struct Share {
     slots: u32,
     tables: u64,
-    /// Those that can move now.
+    /// Some that can move now, enough for one step.
     movable: Vec<Fence>,
 }
 
@@ -68,17 +68,12 @@ pub fn transfers(state: &State, nodes: &BTreeSet<NodeId>) -> Vec<Entry> {
 
 fn shares(state: &State, nodes: &BTreeSet<NodeId>) -> BTreeMap<NodeId, Share> {
     let members = state.active().filter(|member| nodes.contains(&member.node) && member.seat.slots > 0);
-    let mut shares: BTreeMap<NodeId, Share> = members
-        .map(|member| (member.node, Share { slots: member.seat.slots, tables: 0, movable: Vec::new() }))
-        .collect();
-    for migration in state.followed() {
-        let Some(share) = shares.get_mut(&migration.owner) else { continue };
-        share.tables += 1;
-        if state.is_between_rounds(migration) {
-            share.movable.push(migration.fence());
-        }
-    }
-    shares
+    let share = |member: &Member| {
+        let resting = state.followed_by(member.node).filter(|migration| state.is_between_rounds(migration));
+        let movable = resting.take(MOST_MOVED).map(Migration::fence).collect();
+        Share { slots: member.seat.slots, tables: state.count_followed_by(member.node) as u64, movable }
+    };
+    members.map(|member| (member.node, share(member))).collect()
 }
 
 /// The fullest node that can give a table and the emptiest node, if they differ by more than is tolerated.

@@ -16,7 +16,7 @@ use skein_ledger::state::State;
 use skein_model::ids::{BatchId, ConnectionName, MigrationId, NodeId};
 
 use super::load::{PeerLoad, UNPLANNED_SECONDS, seconds, unstarted};
-use crate::machine::{self, Step};
+use crate::machine::FreeBatches;
 use crate::schedule::backlog::merged;
 use crate::schedule::usage::Usage;
 use crate::schedule::{Running, Waits};
@@ -181,6 +181,7 @@ pub fn lend(
 /// A migration with batches that nobody runs.
 struct Pool<'a> {
     migration: &'a Migration,
+    /// The last ones, as many as can be wanted.
     batches: Vec<BatchId>,
     /// All of it.
     seconds: u64,
@@ -204,8 +205,10 @@ fn pools<'a>(
         if found >= most && migration.step() == Phase::Ready {
             break;
         }
-        let Step::Batches(mut batches) = machine::next(migration, now) else { continue };
-        batches.retain(|batch| !running.has(migration.id, *batch));
+        let Some(free) = FreeBatches::of(migration, now) else { continue };
+        let mut batches: Vec<BatchId> =
+            free.backwards().filter(|batch| !running.has(migration.id, *batch)).take(most).collect();
+        batches.reverse();
         if batches.is_empty() {
             continue;
         }

@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::*;
 use crate::fleet::load::load;
+use crate::machine::{self, Step};
 
 const THIEF: NodeId = NodeId(8);
 

@@ -51,18 +51,27 @@ impl<'a> Cluster<'a> {
 /// The small files of a partition, each with the position of its group.
 type Pile<'a> = Vec<(usize, &'a TargetFile)>;
 
+/// The fewest small files of a partition that can be worth a compaction. `None` if the policy has turned compaction off.
+pub(in crate::lifecycle) fn smallest_pile(policy: &Policy, occasion: Occasion) -> Option<usize> {
+    match (policy.spec.follow.and_then(|follow| follow.compact_at).unwrap_or(PILE_FILES), occasion) {
+        (0, _) => None,
+        (files, Occasion::Following) => Some(usize::from(files.max(2))),
+        (_, Occasion::Cutover | Occasion::LastRound) => Some(2),
+    }
+}
+
 /// The files to rewrite; none if no compaction is due. Each bin becomes one file, so repeated compactions come to an end.
+///
+/// The index must have the [sections for that](TableIndex::sections_to_compact).
 #[must_use]
 pub fn bins(index: &TableIndex, policy: &Policy, occasion: Occasion) -> Vec<FileBin> {
-    let pile_files = match policy.spec.follow.and_then(|follow| follow.compact_at).unwrap_or(PILE_FILES) {
-        0 => return Vec::new(),
-        files => usize::from(files.max(2)),
-    };
+    let Some(pile_files) = smallest_pile(policy, occasion) else { return Vec::new() };
     let file_bytes = index.rules.target.file_bytes;
     let is_free = |group: &&FileGroup| {
         !group.is_mixed() && !group.sources.iter().any(|source| index.held.contains(&source.partition))
     };
-    let mut groups: Vec<&FileGroup> = index.of_kind(GroupKind::Copied).filter(is_free).collect();
+    let copied = index.groups.loaded().iter().filter(|group| group.kind == GroupKind::Copied);
+    let mut groups: Vec<&FileGroup> = copied.filter(is_free).collect();
     groups.sort_by_key(|group| (group.sources.first().map(|source| &source.partition), group.id));
     let mut piles = piles(&groups, file_bytes);
     piles.retain(|pile| match occasion {
@@ -104,10 +113,15 @@ fn is_small(bytes: u64, file_bytes: u64) -> bool {
 }
 
 /// Only files that Skein wrote are taken: their hashes prove what the compaction reads.
+pub(in crate::lifecycle) fn small_files(group: &FileGroup, file_bytes: u64) -> impl Iterator<Item = &TargetFile> {
+    let files = if group.kind == GroupKind::Copied { group.files.as_slice() } else { &[] };
+    files.iter().filter(move |file| file.content.is_some() && is_small(file.bytes, file_bytes))
+}
+
 fn piles<'a>(groups: &[&'a FileGroup], file_bytes: u64) -> Vec<Pile<'a>> {
     let mut piles: BTreeMap<&String, Pile<'a>> = BTreeMap::new();
     for (position, group) in groups.iter().enumerate() {
-        for file in group.files.iter().filter(|file| file.content.is_some() && is_small(file.bytes, file_bytes)) {
+        for file in small_files(group, file_bytes) {
             piles.entry(&file.partition).or_default().push((position, file));
         }
     }

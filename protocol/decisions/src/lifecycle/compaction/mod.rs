@@ -18,6 +18,7 @@ use super::restore::cut::owners;
 use super::{TableIndex, rules};
 use crate::lifecycle::sets::Sets;
 pub use choice::bins;
+pub(super) use choice::{small_files, smallest_pile};
 
 /// A batch takes further bins up to this size.
 const BATCH_BYTES: u64 = 64 << 20;
@@ -95,7 +96,7 @@ struct SharingGroups<'a> {
 
 impl Compacted {
     pub(super) fn of(index: &TableIndex, work: &[Vec<FileBin>], results: &[BatchResult]) -> Self {
-        let copied = index.of_kind(GroupKind::Copied);
+        let copied = index.groups.loaded().iter().filter(|group| group.kind == GroupKind::Copied);
         let group_of: BTreeMap<&String, GroupId> =
             copied.clone().flat_map(|group| group.files.iter().map(|file| (&file.location, group.id))).collect();
         let rewritten: BTreeSet<&String> = work.iter().flatten().flatten().map(|file| &file.location).collect();

@@ -55,6 +55,7 @@ impl RulesInForce {
         let mut plan = Plan {
             source: PlanSource { files: first.source.files, other_formats: first.source.other_formats, ..rules.source },
             stages: first.stages,
+            dated_partitions: first.dated_partitions,
             merged: first.merged,
             change: first.change,
             notes,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::data_plane::{Aggregates, CheckPart};
+use skein_model::data_plane::{Aggregates, CheckFile, CheckPart};
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{FileGroup, GroupKind};
 
@@ -10,7 +10,7 @@ use crate::lifecycle::TableIndex;
 
 impl TableIndex {
     /// The groups that have rows of the source, each with the key of its aggregates.
-    fn checked_groups(&self) -> impl Iterator<Item = (String, &FileGroup)> {
+    pub(super) fn checked_groups(&self) -> impl Iterator<Item = (String, &FileGroup)> {
         let types: Vec<_> = self.rules.target.columns.iter().map(|column| (&column.name, &column.data_type)).collect();
         let rules = Hash256::of_document(&(&self.rules.checks.sql, types)).expect("a plan always has a JSON form");
         let groups = self.of_kind(GroupKind::Copied).filter(|group| !group.files.is_empty());
@@ -29,11 +29,12 @@ impl TableIndex {
     }
 
     /// The parts of the table by the keys of their aggregates.
-    pub(in crate::lifecycle) fn check_parts(&self) -> (Vec<String>, Vec<CheckPart>) {
+    #[must_use]
+    pub fn check_parts(&self) -> (Vec<String>, Vec<CheckPart>) {
         let part = |(key, group): (String, &FileGroup)| {
-            let files = group.files.iter().map(|file| file.location.clone()).collect();
+            let files = group.files.iter().map(CheckFile::from).collect();
             let known = self.aggregates.get(&key).cloned();
-            (key, CheckPart { files, known })
+            (key, CheckPart { files, known, partial: Vec::new() })
         };
         self.checked_groups().map(part).unzip()
     }
@@ -41,7 +42,7 @@ impl TableIndex {
     /// The whole table as one part, which is read.
     #[must_use]
     pub fn as_one_part(&self) -> Vec<CheckPart> {
-        vec![CheckPart { files: self.copied_files().map(|file| file.location.clone()).collect(), known: None }]
+        vec![CheckPart { files: self.copied_files().map(CheckFile::from).collect(), known: None, partial: Vec::new() }]
     }
 
     /// Forgets the aggregates of files that have left the table, and of earlier checks.

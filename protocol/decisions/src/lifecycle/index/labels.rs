@@ -16,12 +16,14 @@ impl TableIndex {
     /// One label decides: files that were written before the source had a partition field have none.
     pub(super) fn has_labels(&self) -> bool {
         let has_keys = self.rules.source.columns.iter().any(|column| column.partition);
-        self.had_labels || !has_keys && self.known_partitions().any(|partition| !partition.is_empty())
+        // `had_labels` speaks for the sections that are not loaded.
+        let loaded = self.groups.loaded().iter().flat_map(|group| &group.sources).map(|source| &source.partition);
+        self.had_labels || !has_keys && loaded.chain(&self.held).any(|partition| !partition.is_empty())
     }
 
     /// Whether listings of the source keep their labels. `may_label` decides for an index that knows no partition yet.
     pub(in crate::lifecycle) fn keeps_labels(&self, may_label: bool) -> bool {
-        self.has_labels() || may_label && self.known_partitions().next().is_none()
+        self.has_labels() || may_label && !self.has_sources() && self.held.is_empty()
     }
 
     /// The `wanted` partitions of a labelled source that have lost a file since it was copied. The rows of that file may now be in
@@ -31,12 +33,15 @@ impl TableIndex {
         listing: &SourceListing,
         wanted: impl Fn(&Partition) -> bool,
     ) -> BTreeSet<&Partition> {
-        let sources = self.groups.iter().flat_map(|group| &group.sources);
-        let mut sources = sources.filter(|source| wanted(&source.partition)).peekable();
-        if !self.has_labels() || sources.peek().is_none() {
+        if !self.has_labels() {
             return BTreeSet::new();
         }
-        let present: BTreeSet<FileId> = listing.files.iter().map(SourceFile::id).collect();
+        let sources = self.groups.iter().flat_map(|group| &group.sources);
+        let mut sources = sources.filter(|source| wanted(&source.partition)).peekable();
+        if sources.peek().is_none() {
+            return BTreeSet::new();
+        }
+        let present: BTreeSet<FileId> = listing.files.iter().map(|file| file.id()).collect();
         let shrunk = sources.filter(|source| source.files.iter().any(|file| !present.contains(file)));
         shrunk.map(|source| &source.partition).collect()
     }

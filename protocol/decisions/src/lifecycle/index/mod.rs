@@ -3,6 +3,7 @@
 mod checks;
 pub(super) mod hidden_values;
 mod labels;
+pub(super) mod paged;
 pub(super) mod profiles;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,17 +20,17 @@ use skein_model::omission::Omissions;
 use skein_model::plan::Plan;
 use skein_model::sums::RowCounts;
 
-use super::{HiddenValues, groups, rules};
+use super::{Groups, HiddenValues, groups, rules};
 use crate::anomaly::{self, history};
 
-/// The index of a published table.
+/// The index of a published table. Its [groups](Groups) may be loaded only in part.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TableIndex {
     /// The plan of its rows, without files and batches.
     #[serde(rename = "follow", deserialize_with = "skein_planner::format::understood")]
     pub rules: Box<Plan>,
     /// Every live data file is in exactly one of them.
-    pub groups: Vec<FileGroup>,
+    pub groups: Groups,
     /// Partitions that were rolled back. Rounds leave them alone.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub held: BTreeSet<Partition>,
@@ -58,10 +59,13 @@ pub struct TableIndex {
 
 /// What the index knows of a source partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub(super) struct Known {
     pub(super) fingerprint: Fingerprint,
     /// The last run that changed it.
     pub(super) run: Run,
+    /// Whether any of its groups has a row.
+    pub(super) has_rows: bool,
 }
 
 impl TableIndex {
@@ -71,7 +75,7 @@ impl TableIndex {
         let files = plan.change.iter().flat_map(|change| &change.files);
         Self {
             rules: Box::new(rules::of(plan)),
-            groups: groups::one_for_each(GroupId(run, groups::FIRST_OF_OTHERS), GroupKind::Others, files),
+            groups: groups::one_for_each(GroupId(run, groups::FIRST_OF_OTHERS), GroupKind::Others, files).into(),
             held: BTreeSet::new(),
             profiles: Vec::new(),
             replaced_columns: BTreeSet::new(),
@@ -88,7 +92,10 @@ impl TableIndex {
     pub fn of_first(plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
         let mut results = crate::packing::joined(plan, results);
         let mut index = Self::before(plan, run);
-        index.change(&groups::change_by_batches(&index, &BTreeSet::new(), plan, run, &results));
+        let GroupChange { removed, added } = groups::change_by_batches(&index, &BTreeSet::new(), plan, run, &results);
+        // The new groups are the whole table, so they are moved and not copied.
+        index.change(&GroupChange { removed, added: Vec::new() });
+        index.groups.extend(added);
         history::update(&mut index.profiles, &plan.source.columns, &anomaly::take_profiles(&mut results));
         index
     }
@@ -97,11 +104,7 @@ impl TableIndex {
     pub fn change(&mut self, change: &GroupChange) {
         // The change may remove the last group that shows them.
         self.had_labels = self.has_labels();
-        if !change.removed.is_empty() {
-            let removed: BTreeSet<&GroupId> = change.removed.iter().collect();
-            self.groups.retain(|group| !removed.contains(&group.id));
-        }
-        self.groups.extend_from_slice(&change.added);
+        self.groups.apply(change);
     }
 
     /// Applies a change, and returns the one that undoes it.
@@ -126,6 +129,9 @@ impl TableIndex {
 
     /// Takes out of an earlier `survey` of an output what the index has learned since.
     pub fn strike_known(&self, output: Output, survey: &mut skein_model::data_plane::Survey) {
+        if survey.missing.is_empty() && survey.unknown.is_empty() {
+            return;
+        }
         let known: BTreeSet<&String> = self.files(output).map(|file| &file.location).collect();
         survey.missing.retain(|location| known.contains(location));
         survey.unknown.retain(|file| !known.contains(&file.location));
@@ -164,12 +170,13 @@ impl TableIndex {
 
     /// The data files that an output lists.
     pub fn files(&self, output: Output) -> impl Iterator<Item = &TargetFile> {
-        self.groups.iter().flat_map(move |group| group.files_in(output))
+        self.groups.with_output(output).iter().flat_map(move |group| group.files_in(output))
     }
 
     /// The groups of one kind.
     pub fn of_kind(&self, kind: GroupKind) -> impl Iterator<Item = &FileGroup> + Clone {
-        self.groups.iter().filter(move |group| group.kind == kind)
+        let groups = if kind == GroupKind::Copied { self.groups.as_slice() } else { self.groups.with_other_kinds() };
+        groups.iter().filter(move |group| group.kind == kind)
     }
 
     /// The target's files with rows of the source.
@@ -186,27 +193,32 @@ impl TableIndex {
     /// Whether the target is known to have rows of other writers.
     #[must_use]
     pub fn has_rows_of_others(&self) -> bool {
-        self.groups.iter().any(|group| group.kind == GroupKind::Others || group.is_mixed())
+        self.groups.with_other_kinds().iter().any(|group| group.kind == GroupKind::Others || group.is_mixed())
     }
 
     /// Whether any source file was copied.
     #[must_use]
     pub fn has_sources(&self) -> bool {
-        self.groups.iter().any(|group| !group.sources.is_empty())
+        self.groups.loaded().iter().any(|group| !group.sources.is_empty())
+            || self.groups.unloaded().any(|outline| !outline.partitions.is_empty())
     }
 
     /// The counts of the whole table. A group that an earlier release has copied counts as if no rule had removed a row.
     #[must_use]
     pub fn totals(&self) -> RowCounts {
-        let mut totals = RowCounts::default();
-        for group in self.of_kind(GroupKind::Copied) {
-            let mut known = group.sources.iter().filter_map(|source| source.counts.as_ref()).peekable();
-            if known.peek().is_none() {
-                totals.read += group.rows();
-            }
-            known.for_each(|counts| totals.merge(counts));
-        }
+        let mut totals = counts_of(self.groups.loaded());
+        self.groups.unloaded().for_each(|outline| totals.merge(&outline.totals.counts));
         totals
+    }
+
+    /// The rows and the bytes of the whole target.
+    pub(super) fn size(&self) -> (u64, u64) {
+        let (mut rows, mut bytes) = size_of_target(self.groups.loaded());
+        for outline in self.groups.unloaded() {
+            rows += outline.totals.rows;
+            bytes += outline.totals.bytes;
+        }
+        (rows, bytes)
     }
 
     /// Whether a data file is one of the source's, which the table has adopted.
@@ -220,33 +232,67 @@ impl TableIndex {
     /// The groups with these ids.
     pub fn groups_of(&self, ids: &[GroupId]) -> impl Iterator<Item = &FileGroup> + use<'_> {
         let ids: BTreeSet<GroupId> = ids.iter().copied().collect();
-        self.groups.iter().filter(move |group| ids.contains(&group.id))
+        self.groups.with_ids(&ids).iter().filter(move |group| ids.contains(&group.id))
     }
 
     /// The source partitions as they were when they were copied.
     pub(super) fn partitions(&self) -> BTreeMap<Partition, Known> {
-        // A file that was cut between row groups is in several groups, and counts once.
-        let mut parts: BTreeMap<&Partition, (Vec<u64>, Run)> = BTreeMap::new();
-        for group in &self.groups {
-            for source in &group.sources {
-                let (words, run) = parts.entry(&source.partition).or_default();
-                words.extend(source.files.iter().chain([&source.context]));
-                *run = group.id.0.max(*run);
-            }
-        }
-        let known = parts.into_iter().map(|(partition, (mut words, run))| {
-            words.sort_unstable();
-            words.dedup();
-            (partition.clone(), Known { fingerprint: words.into_iter().fold(0, u64::wrapping_add), run })
-        });
-        known.collect()
+        partitions_of(&self.groups)
+    }
+
+    /// The same for the loaded sections.
+    pub(super) fn loaded_partitions(&self) -> BTreeMap<Partition, Known> {
+        partitions_of(self.groups.loaded())
+    }
+
+    /// The number of source partitions in the other sections.
+    pub(super) fn unloaded_partitions(&self) -> usize {
+        self.groups.unloaded().flat_map(|outline| &outline.partitions).map(|chunk| chunk.len()).sum()
     }
 
     /// How many partitions of a complete listing differ from the table.
     #[must_use]
     pub fn behind(&self, listing: &SourceListing) -> usize {
-        differences(&self.partitions(), listing).len()
+        super::CopiedPartitions::of(self).differences(listing).len()
     }
+}
+
+fn counts_of(groups: &[FileGroup]) -> RowCounts {
+    let mut totals = RowCounts::default();
+    for group in groups.iter().filter(|group| group.kind == GroupKind::Copied) {
+        let mut known = group.sources.iter().filter_map(|source| source.counts.as_ref()).peekable();
+        if known.peek().is_none() {
+            totals.read += group.rows();
+        }
+        known.for_each(|counts| totals.merge(counts));
+    }
+    totals
+}
+
+/// The rows and the bytes that some groups have in the target.
+fn size_of_target(groups: &[FileGroup]) -> (u64, u64) {
+    let files = groups.iter().flat_map(|group| group.files_in(Output::Target));
+    (files.clone().map(|file| file.rows).sum(), files.map(|file| file.bytes).sum())
+}
+
+fn partitions_of(groups: &[FileGroup]) -> BTreeMap<Partition, Known> {
+    // A file that was cut between row groups is in several groups, and counts once.
+    let mut parts: BTreeMap<&Partition, (Vec<u64>, Run, bool)> = BTreeMap::new();
+    for group in groups {
+        let rows = group.rows();
+        for source in &group.sources {
+            let (words, run, has_rows) = parts.entry(&source.partition).or_default();
+            words.extend(source.files.iter().chain([&source.context]));
+            *run = group.id.0.max(*run);
+            *has_rows |= rows > 0;
+        }
+    }
+    let known = parts.into_iter().map(|(partition, (mut words, run, has_rows))| {
+        words.sort_unstable();
+        words.dedup();
+        (partition.clone(), Known { fingerprint: words.into_iter().fold(0, u64::wrapping_add), run, has_rows })
+    });
+    known.collect()
 }
 
 /// The partitions that a listing shows otherwise than they were copied, each with its new fingerprint: 0 if it has no files.

@@ -40,7 +40,12 @@ impl JudgedTable<'_> {
     #[must_use]
     pub fn survey(&self, metadata_location: &str, checks_files: bool) -> Option<SurveyRequest> {
         let locations = |of_others: bool| {
-            let groups = self.index.groups.iter().filter(|group| (group.kind == GroupKind::Others) == of_others);
+            let groups = self
+                .index
+                .groups
+                .with_output(self.output)
+                .iter()
+                .filter(|group| (group.kind == GroupKind::Others) == of_others);
             groups.flat_map(|group| group.files_in(self.output)).map(|file| file.location.clone()).collect()
         };
         Some(SurveyRequest {
@@ -111,8 +116,8 @@ impl<'a> Changes<'a> {
         }
         let missing: BTreeSet<&str> = survey.missing.iter().map(String::as_str).collect();
         let is_lost = |file: &&TargetFile| missing.contains(file.location.as_str());
-        let touched =
-            table.index.groups.iter().filter(|group| group.files_in(table.output).iter().any(|file| is_lost(&file)));
+        let groups = table.index.groups.with_output(table.output);
+        let touched = groups.iter().filter(|group| group.files_in(table.output).iter().any(|file| is_lost(&file)));
         let (own, gone): (Vec<&FileGroup>, _) = touched.partition(|group| group.kind.is_of_source());
         let mut unknown: BTreeMap<LocationKey, &TargetFile> =
             survey.unknown.iter().map(|file| (file.key(), file)).collect();

@@ -1,10 +1,11 @@
 //! Polls of one table: which partitions to list, which of them have settled, and how far the table is behind.
 
+mod copied;
 mod packed;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use skein_model::defects::{self, Defect};
@@ -14,9 +15,10 @@ use skein_model::lifecycle::{Fingerprint, Partition, PartitionScope, PlanFollow,
 use skein_model::source::SourceColumn;
 use skein_policy::Follow;
 
-pub use self::packed::Packed;
+pub use self::copied::CopiedPartitions;
+pub(super) use self::copied::PartitionChunk;
+use self::packed::Packed;
 use super::TableIndex;
-use super::index::{Known, differences};
 
 /// A table with at most so many partitions is listed completely at each poll.
 const LISTED_COMPLETELY: usize = 500;
@@ -39,30 +41,6 @@ struct Pending {
     unchanged_since: u64,
     /// The last time at which the table is known to have been equal to it.
     behind_since: u64,
-}
-
-/// The part of a table's index that a poll compares with a listing. It grows with the table, so a node keeps it between
-/// polls only [`Packed`], or reads the index again.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub struct CopiedPartitions {
-    known: BTreeMap<Partition, Known>,
-    held: BTreeSet<Partition>,
-}
-
-impl CopiedPartitions {
-    /// The partitions of an index.
-    #[must_use]
-    pub fn of(index: &TableIndex) -> Self {
-        Self { known: index.partitions(), held: index.left_alone().clone() }
-    }
-
-    /// The partitions that a partial poll skips: all but those that changed last.
-    fn cold(&self) -> impl Iterator<Item = &Partition> {
-        let mut by_age: Vec<_> = self.known.iter().map(|(partition, known)| (known.run, partition)).collect();
-        by_age.sort_unstable();
-        by_age.truncate(by_age.len().saturating_sub(RECENT));
-        by_age.into_iter().map(|(_, partition)| partition)
-    }
 }
 
 /// What the owner remembers between the polls of a table. It names only the partitions that differ from the table.
@@ -113,12 +91,11 @@ impl TableWatch {
     /// The partitions that the next poll lists, and the version at which it may skip all.
     #[must_use]
     pub fn scope(&self, copied: &CopiedPartitions, follow: &Follow, now: u64) -> (PartitionScope, Option<String>) {
-        if copied.known.len() <= LISTED_COMPLETELY || now >= self.scanned_at + follow.rescan.millis() {
+        if copied.count() <= LISTED_COMPLETELY || now >= self.scanned_at + follow.rescan.millis() {
             return (PartitionScope::All, self.version.clone());
         }
         let pending = self.pending.unpack();
-        let cold = copied.cold().filter(|partition| !pending.contains_key(*partition));
-        (PartitionScope::Except(cold.cloned().collect()), self.version.clone())
+        (copied.scope(pending.keys().chain(&copied.recent)), self.version.clone())
     }
 
     /// Judges a listing that began at `began` and ended at `now`. `policy` is [`skein_policy::Revision::key`], and the table was last
@@ -136,16 +113,13 @@ impl TableWatch {
         let last_poll = if self.polled_at > 0 { self.polled_at } else { in_step_at };
         let mut found = Observation { settled: None, behind: 0, as_of: began, waiting: None, again_at: None };
         let (mut settled, mut oldest) = (Settled::default(), u64::MAX);
-        for (partition, fingerprint) in
-            differences(&copied.known, listing).into_iter().filter(|(one, _)| !copied.held.contains(one))
-        {
+        for (partition, both) in copied.differences(listing).into_iter().filter(|(one, _)| !copied.held.contains(one)) {
+            let fingerprint = both.listed;
             let earlier = before.get(&partition);
             let same = earlier.filter(|earlier| earlier.fingerprint == fingerprint);
             let unchanged_since = same.map_or(now, |same| same.unchanged_since);
             // After a round has copied the state that the last poll saw, only the change since then is missing.
-            let is_copied = |earlier: &&Pending| {
-                copied.known.get(&partition).map_or(0, |known| known.fingerprint) == earlier.fingerprint
-            };
+            let is_copied = |earlier: &&Pending| both.copied == earlier.fingerprint;
             let behind_since =
                 earlier.filter(|earlier| !is_copied(earlier)).map_or(last_poll, |earlier| earlier.behind_since);
             let settles_at = unchanged_since + follow.settle.millis();

@@ -8,7 +8,7 @@ use skein_wire::plain;
 
 /// A value in its encoded form. It never leaves the process, so it belongs to no stored format.
 #[derive(Debug)]
-pub struct Packed<T> {
+pub(super) struct Packed<T> {
     bytes: Box<[u8]>,
     value: PhantomData<T>,
 }
@@ -16,7 +16,7 @@ pub struct Packed<T> {
 impl<T: Serialize + DeserializeOwned> Packed<T> {
     /// Packs a value.
     #[must_use]
-    pub fn new(value: &T) -> Self {
+    pub(super) fn new(value: &T) -> Self {
         let mut bytes = Vec::new();
         plain::write(value, &mut bytes).expect("maps of strings and numbers encode");
         // A copy, because shrinking the vector in place would pin the place in the heap to which it has grown.
@@ -25,14 +25,14 @@ impl<T: Serialize + DeserializeOwned> Packed<T> {
 
     /// The value that was packed.
     #[must_use]
-    pub fn unpack(&self) -> T {
+    pub(super) fn unpack(&self) -> T {
         let (value, _) = plain::read(&self.bytes).expect("`new` wrote these bytes");
         value
     }
 
     /// Bytes of memory that it takes.
     #[must_use]
-    pub fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         self.bytes.len()
     }
 }

@@ -103,7 +103,7 @@ impl HandoverFacts {
         }
         let migrated = self.migrated();
         let new = listing.files.iter().filter(|file| !migrated.contains(&file.id()));
-        let new: Vec<String> = new.map(|file| self.index.shown_path(file)).collect();
+        let new: Vec<String> = new.map(|file| self.index.shown_path(&file)).collect();
         if !new.is_empty() {
             let counted =
                 if self.index.rules.source.format.is_opaque() { skein_model::shown::partitions } else { files };
@@ -138,9 +138,10 @@ impl HandoverFacts {
     }
 
     /// The only file of a source that is no folder, and the id that the file keeps when it is renamed.
-    fn single_file(&self) -> Option<(&StoredFile, FileId)> {
-        match (self.contents.folders.as_slice(), self.contents.files.as_slice()) {
-            ([folder], [file]) => Some((file, folder.single_file?)),
+    fn single_file(&self) -> Option<(StoredFile, FileId)> {
+        let mut files = self.contents.files.iter();
+        match self.contents.folders.as_slice() {
+            [folder] if files.len() == 1 => files.next().zip(folder.single_file),
             _ => None,
         }
     }
@@ -162,30 +163,30 @@ impl HandoverFacts {
         self.contents.has_table && (has_same_folders || has_same_files)
     }
 
-    pub(super) fn listed_files(&self) -> impl Iterator<Item = &SourceFile> {
+    pub(super) fn listed_files(&self) -> impl Iterator<Item = SourceFile> {
         self.listing.iter().flat_map(|listing| &listing.files)
     }
 
     /// The stored files that its readers see.
     pub(super) fn listed_ids(&self) -> impl Iterator<Item = FileId> {
         let stored = |id: FileId| self.contents.members.get(&id).cloned().unwrap_or_else(|| vec![id]);
-        self.listed_files().map(SourceFile::id).flat_map(stored)
+        self.listed_files().map(|file| file.id()).flat_map(stored)
     }
 
     /// The files in its folders that may hold rows.
-    fn data_files(&self) -> impl Iterator<Item = &StoredFile> {
+    fn data_files(&self) -> impl Iterator<Item = StoredFile> {
         self.contents.files.iter().filter(|file| file.bytes > 0 && !is_marker(file))
     }
 
     /// The files whose removal loses no row.
-    pub(super) fn accounted_files(&self) -> impl Iterator<Item = &StoredFile> {
+    pub(super) fn accounted_files(&self) -> impl Iterator<Item = StoredFile> {
         let mut accounted = self.migrated();
         accounted.extend(self.auxiliary_files());
         self.data_files().filter(move |file| accounted.contains(&file.id))
     }
 
     /// The data files that were not migrated, and that the source's readers do not see either.
-    pub(super) fn strays(&self) -> Vec<&StoredFile> {
+    pub(super) fn strays(&self) -> Vec<StoredFile> {
         let known: BTreeSet<FileId> = self.accounted_files().map(|file| file.id).chain(self.listed_ids()).collect();
         self.data_files().filter(|file| !known.contains(&file.id)).collect()
     }
@@ -211,14 +212,15 @@ impl HandoverFacts {
             None => file.key.parent(),
         };
         let migrated = self.migrated();
-        let (read, others): (Vec<_>, Vec<_>) = self.data_files().partition(|file| migrated.contains(&file.id));
-        let partitions: BTreeSet<LocationKey> = read.into_iter().map(partition_of).collect();
+        let read = self.data_files().filter(|file| migrated.contains(&file.id));
+        let others = self.data_files().filter(|file| !migrated.contains(&file.id));
+        let partitions: BTreeSet<LocationKey> = read.map(|file| partition_of(&file)).collect();
         let ids = &acid.state.write_ids;
         let has_ended =
             |delta: Folder| *delta.writes.end() <= ids.high_water_mark && ids.open.range(delta.writes).next().is_none();
         let is_settled =
-            |file: &&StoredFile| partitions.contains(&partition_of(file)) && delta_of(file).is_some_and(has_ended);
-        others.into_iter().filter(is_settled).map(|file| file.id).collect()
+            |file: &StoredFile| partitions.contains(&partition_of(file)) && delta_of(file).is_some_and(has_ended);
+        others.filter(is_settled).map(|file| file.id).collect()
     }
 
     /// The number and bytes of the source's data files.

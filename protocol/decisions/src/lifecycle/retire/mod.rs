@@ -121,10 +121,14 @@ fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> 
 
     let folders = facts.contents.folder_keys();
     let mut foreign_folders = surroundings.foreign_folders.clone();
-    let mut migrated_by_others = BTreeSet::new();
+    let mut strays = facts.strays();
+    let mut unmigrated: BTreeSet<LocationKey> = strays.iter().map(|file| file.key.clone()).collect();
     for RetiredNeighbour { label, facts: other } in &surroundings.retired {
-        let migrated: Vec<&LocationKey> = other.accounted_files().map(|file| &file.key).collect();
-        let is_affected = other.contents.has_table || migrated.iter().any(|key| key.is_within(&folders));
+        let mut is_affected = other.contents.has_table;
+        for migrated in other.accounted_files() {
+            is_affected = is_affected || migrated.key.is_within(&folders);
+            unmigrated.remove(&migrated.key);
+        }
         let mut inner = other.contents.folder_keys();
         inner.retain(|key| key.parent().is_within(&folders));
         let has_strays = other.strays().iter().any(|file| file.key.is_within(&inner));
@@ -132,10 +136,8 @@ fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> 
             obstacles.push(format!("{label} uses its folders and is retired, but is not proved to be migrated"));
             foreign_folders.extend(inner);
         }
-        migrated_by_others.extend(migrated);
     }
-    let mut strays = facts.strays();
-    strays.retain(|file| !migrated_by_others.contains(&file.key) && !file.key.is_within(&foreign_folders));
+    strays.retain(|file| unmigrated.contains(&file.key) && !file.key.is_within(&foreign_folders));
     if !strays.is_empty() {
         let paths: Vec<String> = strays.iter().map(|file| file.path.clone()).collect();
         obstacles.push(format!("never migrated: {} in its folders ({})", files(paths.len() as u64), listed(&paths)));

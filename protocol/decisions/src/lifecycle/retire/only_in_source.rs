@@ -57,7 +57,7 @@ fn omitted(facts: &HandoverFacts) -> Vec<String> {
     let stored = &facts.contents.files;
     list.forget_files(|path| {
         let is_outside = path.starts_with('/') || path.contains("://");
-        let is_stored = |file: &StoredFile| file.path == path || path.ends_with('/') && file.path.starts_with(path);
+        let is_stored = |file: StoredFile| file.path == path || path.ends_with('/') && file.path.starts_with(path);
         !is_outside && !stored.iter().any(is_stored)
     });
     list.sentences()

@@ -10,7 +10,7 @@ use super::{HandoverFacts, files, listed, only_in_source};
 /// The data files that came into the source's folders from `since` on, and that its table does not show. Hidden files are
 /// left out: a job that is still writing them has delivered nothing.
 #[must_use]
-pub fn new_strays(facts: &HandoverFacts, since: u64) -> Vec<&StoredFile> {
+pub fn new_strays(facts: &HandoverFacts, since: u64) -> Vec<StoredFile> {
     let is_hidden = |name: &str| name.starts_with('.') || name.starts_with('_') && !name.contains('=');
     let mut strays = facts.strays();
     strays.retain(|file| file.changed_at >= since && !file.path.split('/').any(is_hidden));
@@ -19,7 +19,7 @@ pub fn new_strays(facts: &HandoverFacts, since: u64) -> Vec<&StoredFile> {
 
 /// The problem that pauses a table on probation, and a fingerprint that changes when there is news.
 #[must_use]
-pub fn alert(facts: &HandoverFacts, new_strays: &[&StoredFile]) -> Option<(u64, Problem)> {
+pub fn alert(facts: &HandoverFacts, new_strays: &[StoredFile]) -> Option<(u64, Problem)> {
     let changed = facts.listing.as_ref().map(|listing| facts.index.changed(listing)).unwrap_or_default();
     // Fingerprints are stored. With changed partitions alone, this is the one of earlier releases.
     let mut seen = format!("{changed:?}");

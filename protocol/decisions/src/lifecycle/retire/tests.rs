@@ -29,6 +29,7 @@ fn source_file(path: &str) -> SourceFile {
         rows: None,
         row_groups: Vec::new(),
         deleted: None,
+        borders: Vec::new(),
     }
 }
 
@@ -52,7 +53,7 @@ fn footprint(name: &TableName, folder: &str) -> TableFootprint {
 fn make_iceberg(facts: &mut HandoverFacts) {
     facts.index.rules.source.described_by = DescribedBy::Iceberg { snapshot: None, said: Default::default() };
     facts.entry = SourceEntry::Unregistered;
-    facts.contents.files.clear();
+    facts.contents.files = Default::default();
 }
 
 /// An external table in `location` whose one file, at `path`, was migrated.
@@ -84,7 +85,7 @@ fn migrated(location: &str, path: &str) -> HandoverFacts {
         naming: EntryNaming::Original,
         is_dropped: false,
         contents: SourceContents { has_table: true, folders: vec![folder(location)], ..SourceContents::default() },
-        listing: Some(SourceListing { files: vec![file], ..SourceListing::default() }),
+        listing: Some(SourceListing { files: vec![file].into(), ..SourceListing::default() }),
         unreadable: None,
         auxiliary: BTreeSet::new(),
     };
@@ -149,7 +150,7 @@ fn a_removal_is_advised_only_with_proof() {
         (Some("_spark_metadata/x.parquet"), |facts, _| store(facts, "_spark_metadata/x.parquet")),
         (Some("_spark_metadata/old/0"), |facts, _| store(facts, "_spark_metadata/old/0")),
         (Some("_committed_1.parquet"), |facts, _| store(facts, "_committed_1.parquet")),
-        (Some("after the hand-over (dt=1/a)"), |facts, _| listing(facts).files[0].bytes += 1),
+        (Some("after the hand-over (dt=1/a)"), |facts, _| listing(facts).files.update_at(0, |file| file.bytes += 1)),
         (None, |facts, _| listing(facts).files.clear()),
         (Some("is another table"), |facts, _| facts.is_dropped = true),
         (Some("cannot be listed"), |facts, _| facts.unreadable = Some(Problem::new(Code::Io, "a", "b", "c"))),
@@ -273,7 +274,7 @@ fn records_of_both_releases_are_read_by_both() {
 #[test]
 fn a_pseudo_file_accounts_for_its_members_only_while_it_is_the_migrated_one() {
     let mut facts = migrated(FOLDER, "dt=1");
-    facts.contents.files.clear();
+    facts.contents.files = Default::default();
     store(&mut facts, "dt=1/a");
     let members = vec![source_file("dt=1/a").id()];
     facts.contents.members = [(source_file("dt=1").id(), members.clone())].into();
@@ -287,8 +288,8 @@ fn a_pseudo_file_accounts_for_its_members_only_while_it_is_the_migrated_one() {
     store(&mut dropped, "dt=1/b");
     assert!(withheld(&dropped).contains("dt=1/b"));
 
-    listing(&mut facts).files[0].bytes += 1;
-    facts.contents.members = [(listing(&mut facts).files[0].id(), members)].into();
+    listing(&mut facts).files.update_at(0, |file| file.bytes += 1);
+    facts.contents.members = [(listing(&mut facts).files.at(0).id(), members)].into();
     assert!(withheld(&facts).contains("after the hand-over (dt=1)"));
     assert_eq!(facts.accounted_files().count(), 0);
 }

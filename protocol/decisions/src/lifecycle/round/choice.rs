@@ -45,7 +45,7 @@ impl RoundPlanner {
         all: impl Iterator<Item = &'a Partition> + Clone,
     ) -> BTreeSet<Partition> {
         let coupling = self.coupling();
-        let mut mixed = self.index.groups.iter().filter(|group| group.sources.len() > 1).peekable();
+        let mut mixed = self.index.groups.loaded().iter().filter(|group| group.sources.len() > 1).peekable();
         // Without a rule that ties partitions, late rows are only added, and no shared data file is replaced.
         if coupling.is_none() && (self.is_late || mixed.peek().is_none()) {
             return seeds.cloned().collect();
@@ -82,6 +82,10 @@ impl RoundPlanner {
         let follow = self.policy.spec.follow.unwrap_or_default();
         let held = self.index.left_alone();
         let mut differing = differences(known, listing);
+        assert!(
+            differing.keys().all(|one| self.index.groups.covers(one)),
+            "a listed partition's section is not loaded"
+        );
         differing.retain(|partition, _| !held.contains(partition));
         let is_ready = |partition: &Partition, fingerprint: Fingerprint| {
             let is_settled = self.settled.as_ref().map(|settled| settled.get(partition) == Some(&fingerprint));

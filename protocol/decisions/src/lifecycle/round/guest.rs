@@ -87,7 +87,8 @@ impl RoundPlanner {
         };
         let is_unmixed =
             self.regrouped.added.iter().any(|group| group.kind == GroupKind::Lost && group.files.is_empty());
-        let is_mixed = self.index.groups.iter().any(|group| group.is_mixed() && replaced.contains(&group.id));
+        let is_mixed =
+            self.index.groups.with_other_kinds().iter().any(|group| group.is_mixed() && replaced.contains(&group.id));
         if is_mixed || is_unmixed && is_rewritten {
             return problem(
                 "rows that Skein must replace are in files that others have compacted together with rows of their own",

@@ -4,6 +4,7 @@ mod choice;
 mod guest;
 mod relocation;
 mod replacement;
+mod sections;
 #[cfg(test)]
 mod tests;
 mod verification;
@@ -24,12 +25,12 @@ use skein_model::plan::{Plan, PlanTarget, Planned, Refusal};
 use skein_model::problem::{Code, Problem};
 use skein_policy::{NewColumns, Policy, Recreated, Revision};
 
-use super::TableIndex;
 use super::compaction::{self, Occasion};
 use super::groups::tainted;
 use super::index::Known;
 use super::rules;
 use super::rules_change::{self, Outdated, RulesChange};
+use super::{CopiedPartitions, TableIndex};
 use choice::Choice;
 pub use verification::add_target_batches;
 
@@ -130,11 +131,11 @@ impl RoundPlanner {
 
     /// The partitions that are listed first.
     #[must_use]
-    pub fn listing_scope(&self) -> PartitionScope {
+    pub fn listing_scope(&self, copied: &CopiedPartitions) -> PartitionScope {
         let Some(settled) = &self.settled else { return PartitionScope::All };
-        let known = self.index.partitions();
+        let known = self.index.loaded_partitions();
         let linked = self.linked(settled.keys(), known.keys());
-        PartitionScope::Except(known.into_keys().filter(|partition| !linked.contains(partition)).collect())
+        copied.scope(&linked)
     }
 
     /// Whether the source's definition or the policy has changed, so that every partition must be inspected.
@@ -149,7 +150,7 @@ impl RoundPlanner {
     /// The partitions to inspect; `None` if no file needs to be read.
     #[must_use]
     pub fn inspection_scope(&self, listing: &SourceListing, is_complete: bool) -> Option<PartitionScope> {
-        let choice = self.choose(listing, &self.index.partitions(), &BTreeSet::new());
+        let choice = self.choose(listing, &self.index.loaded_partitions(), &BTreeSet::new());
         if is_complete {
             return Some(super::first::scope(&choice.blocked));
         }
@@ -161,7 +162,11 @@ impl RoundPlanner {
     /// `is_complete`.
     #[must_use]
     pub fn plan(&self, listing: &SourceListing, inspection: Option<Inspection>, is_complete: bool) -> RoundPlanning {
-        let known = self.index.partitions();
+        let is_beyond = inspection.as_ref().is_some_and(|inspection| self.exceeds_sections(inspection));
+        if is_beyond || is_complete && !self.index.groups.is_whole() {
+            return RoundPlanning::NeedsAll;
+        }
+        let known = self.index.loaded_partitions();
         let Some((listing, moved)) = self.reconciled(listing, &known, inspection.as_ref(), is_complete) else {
             return RoundPlanning::NeedsAll;
         };
@@ -209,7 +214,7 @@ impl RoundPlanner {
         let mut plan = match &mut inspection {
             None => self.index.rules.clone(),
             Some(inspection) => {
-                let stays = self.index.groups.iter().filter(|group| !replaced.contains(&group.id));
+                let stays = self.index.groups.loaded().iter().filter(|group| !replaced.contains(&group.id));
                 let sources =
                     stays.flat_map(|group| &group.sources).filter(|one| partitions.contains_key(&one.partition));
                 let copied: BTreeSet<FileId> = sources.flat_map(|source| &source.files).copied().collect();
@@ -243,7 +248,8 @@ impl RoundPlanner {
             held: self.index.held.iter().cloned().collect(),
             ..PlannedRound::empty(self.number, self.base.clone())
         };
-        let question = self.question(&change, round.partitions.dropped.len(), known.len());
+        let copied = known.len() + self.index.unloaded_partitions();
+        let question = self.question(&change, round.partitions.dropped.len(), copied);
         plan.notes.extend(question.clone().map(|question| RoundNote::Question { question }));
         if is_rewritten {
             plan.notes.push(RoundNote::CopiesEveryPartition);
@@ -261,7 +267,8 @@ impl RoundPlanner {
 
     /// The outcome of a round that needs every partition while some are blocked.
     fn postponed_rewrite(&self, choice: &Choice, known: &BTreeMap<Partition, Known>) -> RoundPlanning {
-        let behind = u32::try_from(known.len().max(choice.blocked.len())).unwrap_or(u32::MAX);
+        let copied = known.len() + self.index.unloaded_partitions();
+        let behind = u32::try_from(copied.max(choice.blocked.len())).unwrap_or(u32::MAX);
         let held_back = self.held_back(choice, "the new rules or columns");
         held_back.map_or(RoundPlanning::Nothing(behind), RoundPlanning::Paused)
     }
@@ -323,8 +330,7 @@ impl RoundPlanner {
             let blocked = self.choose(listing, known, &BTreeSet::new()).blocked;
             let unread = listing.files.iter().filter(|file| blocked.contains(&file.partition));
             let read = inspection.files.iter().filter(|file| !blocked.contains(&file.partition));
-            let seen =
-                SourceListing { files: read.chain(unread).cloned().collect(), acid: acid.cloned(), ..listing.clone() };
+            let seen = SourceListing { files: read.chain(unread).collect(), acid: acid.cloned(), ..listing.clone() };
             // The inspection lacks the delete files of blocked partitions, so `seen` can show such a partition as unchanged.
             let stay_blocked = if self.is_late { blocked } else { BTreeSet::new() };
             return Some((seen, stay_blocked));
@@ -400,7 +406,7 @@ impl RoundPlanner {
     /// Gives groups a context that no listing has, so that a later round replaces them.
     fn taint(&self, ids: &BTreeSet<GroupId>, change: &mut GroupChange) {
         change.added.retain(|group| !ids.contains(&group.id));
-        for group in self.index.groups.iter().filter(|group| ids.contains(&group.id)) {
+        for group in self.index.groups.loaded().iter().filter(|group| ids.contains(&group.id)) {
             change.replace(tainted(group));
         }
     }

@@ -13,7 +13,8 @@ impl RoundPlanner {
     /// that was moved together with its files is still the same table.
     pub(super) fn relocation(&self, new: &Plan, listing: &SourceListing) -> Option<String> {
         let has_copied_file = |table: &PlanSource| {
-            let sources = self.index.groups.iter().flat_map(|group| &group.sources);
+            // If the loaded sections have none, the round is planned again on the whole index.
+            let sources = self.index.groups.loaded().iter().flat_map(|group| &group.sources);
             let copied: BTreeSet<&FileId> = sources.flat_map(|source| &source.files).collect();
             let prefix = if new.merged.is_empty() { String::new() } else { format!("{}/", table.dataset) };
             listing.files.iter().any(|file| file.path.starts_with(&prefix) && copied.contains(&file.id()))

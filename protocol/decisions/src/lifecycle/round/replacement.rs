@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{FileGroup, FileId, GroupId, GroupKind, Partition, PartitionFiles};
-use skein_model::source::SourceFile;
+use skein_model::source::{SourceFile, SourceFiles};
 use skein_planner::coupling::Coupling;
 
 use super::RoundPlanner;
@@ -28,7 +28,7 @@ impl RoundPlanner {
         let coupling = self.coupling();
         let (mut replaced, mut tainted) = (BTreeSet::new(), BTreeSet::new());
         let mut open: Vec<&FileGroup> = Vec::new();
-        for group in self.index.groups.iter().filter(|group| group.kind.is_of_source()) {
+        for group in self.index.groups.loaded().iter().filter(|group| group.kind.is_of_source()) {
             let mut files = group.sources.iter().flat_map(|source| &source.files);
             let is_outdated = match outdated {
                 _ if change.outdates_rejects && group.kind == GroupKind::Rejected => true,
@@ -53,7 +53,8 @@ impl RoundPlanner {
         let class = |partition: &Partition| coupling.as_ref().map(|coupling: &Coupling| coupling.class(partition));
         let mut classes: BTreeSet<Partition> = choice.ready.keys().filter_map(class).collect();
         let mut files: BTreeSet<FileId> = BTreeSet::new();
-        let mut new: Vec<&FileGroup> = self.index.groups.iter().filter(|group| replaced.contains(&group.id)).collect();
+        let mut new: Vec<&FileGroup> =
+            self.index.groups.loaded().iter().filter(|group| replaced.contains(&group.id)).collect();
         loop {
             for source in new.iter().flat_map(|group| &group.sources) {
                 classes.extend(class(&source.partition));
@@ -73,13 +74,13 @@ impl RoundPlanner {
     }
 
     /// A listed file whose rows would leave the table with a replaced group, although the plan does not read it.
-    pub(super) fn forgotten_file<'a>(
+    pub(super) fn forgotten_file(
         &self,
         replaced: &BTreeSet<GroupId>,
-        listed: &'a [SourceFile],
-        planned: &[SourceFile],
-    ) -> Option<&'a SourceFile> {
-        let groups = self.index.groups.iter().filter(|group| replaced.contains(&group.id));
+        listed: &SourceFiles,
+        planned: &SourceFiles,
+    ) -> Option<SourceFile> {
+        let groups = self.index.groups.loaded().iter().filter(|group| replaced.contains(&group.id));
         let mut leaving: BTreeSet<FileId> =
             groups.flat_map(|group| &group.sources).flat_map(|source| &source.files).copied().collect();
         for file in planned {
@@ -96,7 +97,7 @@ fn files_without(inspection: &Inspection, columns: &[NewColumn]) -> BTreeSet<Fil
             let is_of_other_table =
                 column.table.as_ref().is_some_and(|table| !file.path.starts_with(&format!("{table}/")));
             let absent = inspection.absent_columns.get(&column.name);
-            is_of_other_table || absent.is_some_and(|files| files.binary_search(&position).is_ok())
+            is_of_other_table || absent.is_some_and(|files| files.contains(position))
         })
     };
     (0..).zip(&inspection.files).filter(|(position, file)| lacks(*position, file)).map(|(_, file)| file.id()).collect()

@@ -54,8 +54,11 @@ fn a_round_may_leave_out_only_those_files_of_a_replaced_group_that_have_left_the
     let (planner, SourceListing { files, .. }) = upsert_with_rejects();
     let replaced: BTreeSet<GroupId> = planner.index.groups.iter().map(|group| group.id).collect();
     assert_eq!(planner.forgotten_file(&replaced, &files, &files), None);
-    assert_eq!(planner.forgotten_file(&replaced, &files[1..], &files[1..]), None);
-    assert_eq!(planner.forgotten_file(&replaced, &files, &files[1..]), files.first());
+    assert_eq!(
+        planner.forgotten_file(&replaced, &files.iter().skip(1).collect(), &files.iter().skip(1).collect()),
+        None
+    );
+    assert_eq!(planner.forgotten_file(&replaced, &files, &files.iter().skip(1).collect()), files.first());
 }
 
 /// A table with the two days of the sample, whose data file has rows of both, and the listing of a source with atomic writes.
@@ -68,7 +71,7 @@ fn copied_from_atomic_source() -> (RoundPlanner, SourceListing) {
 }
 
 fn add_late_file(listing: &mut SourceListing, beside: usize) {
-    let mut file = listing.files[beside].clone();
+    let mut file = listing.files.at(beside);
     file.path.push_str("-late");
     listing.files.push(file);
 }
@@ -76,7 +79,7 @@ fn add_late_file(listing: &mut SourceListing, beside: usize) {
 #[test]
 fn a_late_round_takes_only_the_named_partition_of_a_source_with_atomic_writes() {
     let (mut planner, mut listing) = copied_from_atomic_source();
-    listing.files[0].version = "rewritten by a delete".to_owned();
+    listing.files.update_at(0, |file| file.version = "rewritten by a delete".to_owned());
     add_late_file(&mut listing, 1);
     let named = late::partitions(&planner.index, &listing, &["dt=2024-01-02".to_owned()]).unwrap();
     planner.settled = Some(named.clone());
@@ -90,7 +93,7 @@ fn a_late_round_takes_only_the_named_partition_of_a_source_with_atomic_writes() 
 #[test]
 fn a_late_update_in_a_transactional_table_is_refused_although_no_data_file_is_gone() {
     let (planner, mut listing) = copied_from_atomic_source();
-    let mut delete_file = listing.files[0].clone();
+    let mut delete_file = listing.files.at(0);
     delete_file.path = "dt=2024-01-01/delete_delta_0000002_0000002_0000/bucket_00000".to_owned();
     listing.acid = Some(AcidSnapshot {
         state: Default::default(),
@@ -113,7 +116,7 @@ fn another_folder_under_the_name_needs_an_approval_unless_it_has_the_copied_file
     new.source.described_by = skein_model::source::DescribedBy::Footers;
     new.source.location.push_str("_other");
     assert_eq!(planner.relocation(&new, &listing), None);
-    listing.files.iter_mut().for_each(|file| file.bytes += 1);
+    listing.files.update(|file| file.bytes += 1);
     assert!(planner.relocation(&new, &listing).unwrap().contains("_other"));
     new.source.location.clone_from(&planner.index.rules.source.location);
     assert_eq!(planner.relocation(&new, &listing), None);

@@ -11,7 +11,6 @@ use skein_model::lifecycle::{
     SourceListing, TargetFile,
 };
 use skein_model::plan::{Batch, Plan, PlanKind, PlanTarget};
-use skein_model::source::SourceFile;
 
 use super::RoundPlanner;
 use super::choice::Choice;
@@ -66,7 +65,7 @@ impl RoundPlanner {
             Some(_) => {
                 compared.clone().flat_map(|group| &group.sources).flat_map(|source| &source.files).copied().collect()
             }
-            None => listing.files.iter().map(SourceFile::id).collect(),
+            None => listing.files.iter().map(|file| file.id()).collect(),
         };
         rules::restrict(&mut inspection, |file| wanted.contains(&file.id()));
         let (read, listed) = (
@@ -158,9 +157,12 @@ pub fn add_target_batches(plan: &mut Plan) {
     let PlanKind::Verification { planned, .. } = plan.kind() else { return };
     let batch = |(chunk, files): (u32, &Vec<TargetFile>)| Batch {
         inputs: Vec::new(),
+        input_counts: Vec::new(),
         range: Some(chunk),
         rows: None,
         pack: None,
+        reads: None,
+        sends: None,
         bytes: files
             .iter()
             .chain(planned.outdated_files.get(chunk as usize).into_iter().flatten())

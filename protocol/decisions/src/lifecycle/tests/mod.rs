@@ -31,8 +31,9 @@ fn listing(bytes: u64) -> SourceListing {
         rows: None,
         row_groups: Vec::new(),
         deleted: None,
+        borders: Vec::new(),
     };
-    SourceListing { files: vec![file], ..SourceListing::default() }
+    SourceListing { files: vec![file].into(), ..SourceListing::default() }
 }
 
 /// Whether a poll at this minute hands the partition to a round.

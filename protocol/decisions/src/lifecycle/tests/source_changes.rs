@@ -31,7 +31,7 @@ fn labels(name: &str) -> Partition {
 }
 
 fn source_file(path: &str, partition: &str) -> SourceFile {
-    SourceFile { path: path.to_owned(), partition: labels(partition), ..inspection().files.remove(0) }
+    SourceFile { path: path.to_owned(), partition: labels(partition), ..inspection().files.at(0) }
 }
 
 /// An Iceberg table. Each column has a name, a type, its own id, and the ids of its fields.
@@ -46,7 +46,7 @@ fn iceberg(table: &str, columns: &[(&str, &str, i32, &[i32])]) -> Inspection {
     }
     found.format = Some(SourceFormat::Iceberg(format));
     found.described_by = DescribedBy::Iceberg { snapshot: None, said: Hash256::default() };
-    found.files = vec![source_file("a", "")];
+    found.files = vec![source_file("a", "")].into();
     found
 }
 
@@ -87,7 +87,7 @@ fn index_of(spec: &str, copied: &[SourceFile]) -> TableIndex {
 }
 
 fn listing_of(files: Vec<SourceFile>) -> SourceListing {
-    SourceListing { files, is_atomic: true, has_labels: true, ..SourceListing::default() }
+    SourceListing { files: files.into(), is_atomic: true, has_labels: true, ..SourceListing::default() }
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn a_round_does_not_copy_rows_that_have_moved_out_of_a_held_partition() {
 /// The record of round 1, which has turned `before` into `after`.
 fn record_between(before: &TableIndex, after: &TableIndex) -> RoundRecord {
     let undo =
-        GroupChange { removed: after.groups.iter().map(|group| group.id).collect(), added: before.groups.clone() };
+        GroupChange { removed: after.groups.iter().map(|group| group.id).collect(), added: before.groups.to_vec() };
     let table = StagedTable {
         metadata_location: String::new(),
         metadata_hash: Hash256::default(),

@@ -106,8 +106,8 @@ fn by_partition<'a>(batches: &[&'a VerifiedBatch]) -> PartitionSides<'a> {
 /// Without its folders, whose names may be masked values.
 fn file_name(plan: &Plan, planned: &PlannedComparison, file: u32) -> String {
     let (side, file) = match (file as usize).checked_sub(plan.source.files.len()) {
-        None => ("source", &plan.source.files[file as usize]),
-        Some(position) => ("table", &planned.table.files[position]),
+        None => ("source", plan.source.files.at(file as usize)),
+        Some(position) => ("table", planned.table.files.at(position)),
     };
     format!("the {side}'s file {}", file.path.rsplit('/').next().unwrap_or(&file.path))
 }

@@ -138,7 +138,13 @@ impl Findings {
     fn live_groups(&self, output: Output, survey: &Survey) -> Vec<FileGroup> {
         let missing: BTreeSet<&String> = survey.missing.iter().collect();
         let is_own = |group: &&FileGroup| group.kind.output() == Some(output) && group.kind != GroupKind::Others;
-        let mut groups: Vec<FileGroup> = self.index.groups.iter().filter(is_own).cloned().collect();
+        // Their sources and parts are most of a large index, and only the findings about rejects name sources.
+        let files_of = |group: &FileGroup| FileGroup {
+            sum: group.sum,
+            sources: if output == Output::Rejects { group.sources.clone() } else { Vec::new() },
+            ..FileGroup::new(group.id, group.kind, group.files.clone())
+        };
+        let mut groups: Vec<FileGroup> = self.index.groups.iter().filter(is_own).map(files_of).collect();
         for group in &mut groups {
             if group.files.extract_if(.., |file| missing.contains(&file.location)).count() > 0 {
                 group.sum = None;
@@ -153,7 +159,9 @@ impl Findings {
         if defects::is(Defect::UnreadFilesTrusted) {
             return Vec::new();
         }
-        [integrity::files_to_read(&self.live_groups(output, survey)), survey.unknown.clone()].concat()
+        let mut files = integrity::files_to_read(&self.live_groups(output, survey));
+        files.extend_from_slice(&survey.unknown);
+        files
     }
 
     /// The first comparison: notes each live file that the readings do not prove.

@@ -225,9 +225,11 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::RoundClosed { .. }
         | Entry::SyncRequested { .. }
         | Entry::LagChanged { .. }
+        | Entry::IndexStored(..)
         | Entry::Outage(..)
         | Entry::Replanned { .. }
         | Entry::Postponed { .. }
+        | Entry::ChecksPlanned(..)
         | Entry::TablesFound { .. }
         | Entry::ViewSaved { .. }
         | Entry::ViewDeleted { .. }

@@ -8,8 +8,9 @@ use std::collections::BTreeSet;
 use skein_model::ids::MigrationId;
 use skein_model::problem::Problem;
 
-use super::progress::{batch_mut, stale_attempt};
+use super::progress::stale_attempt;
 use super::{Stamp, wrong_phase};
+use crate::BatchState;
 use crate::entry::{Answer, Fence};
 use crate::migration::Migration;
 use crate::migration::history::HistoryEvent;
@@ -58,14 +59,16 @@ fn postpone(migration: &mut Migration, stamp: Stamp<'_>, job: BlockedJob, cause:
     match job {
         BlockedJob::Batch(id, _) => {
             migration.uncollected = true;
-            let batch = batch_mut(migration, id);
-            batch.close();
-            batch.ended_at = stamp.at_millis;
-            batch.problem = Some(Box::new(cause.problem.clone()));
-            // The other batches would meet the same outage, and a table can have thousands.
-            for batch in migration.stages.iter_mut().flatten().filter(|batch| batch.done.is_none()) {
-                batch.not_before = batch.not_before.max(retry_at);
-            }
+            let wait = |batch: &mut BatchState| batch.not_before = batch.not_before.max(retry_at);
+            migration.update_batch(id, |batch| {
+                batch.close();
+                batch.ended_at = stamp.at_millis;
+                batch.problem = Some(Box::new(cause.problem.clone()));
+                wait(batch);
+            });
+            // The other batches would meet the same outage, and a table can have thousands. Those that wait already are left
+            // alone, so that only the first of many batches that fail together pays for this.
+            migration.update_batches(|counts| counts.has_free(stamp.at_millis), wait);
         }
         BlockedJob::Work(_) => {
             migration.uncollected = true;

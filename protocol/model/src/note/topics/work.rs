@@ -84,6 +84,10 @@ sentences! {
         TrueHash { hash: String } => (
             "this `skein` is older than the node and prints a wrong hash; the plan's hash is {hash}",
         ),
+        TrueSize { files: usize, bytes: u64 } => (
+            "this `skein` is older than the node and shows the source as empty; it has {files} files with {}",
+            shown::bytes(*bytes),
+        ),
     }
 }
 

@@ -18,6 +18,11 @@ use crate::lifecycle::{FileBin, FileGroup, PlannedRound, PlannedVerification};
 pub enum PlanKind<'a> {
     /// Round 0, which creates the target or makes the first change to an existing table.
     FirstCopy,
+    /// Reads a large text table for its column types, and is then replaced by the real plan.
+    Inference {
+        /// The engine's settings.
+        settings: &'a str,
+    },
     /// Compares the source with a table that any tool has made, and commits nothing.
     Comparison(&'a PlannedComparison),
     /// Copies source partitions into the published table. Syncs, repairs, detachments and copies of late writes are all planned
@@ -51,16 +56,16 @@ impl PlanKind<'_> {
     #[must_use]
     pub fn is_round(self) -> bool {
         match self {
-            Self::FirstCopy | Self::Comparison(_) => false,
+            Self::FirstCopy | Self::Inference { .. } | Self::Comparison(_) => false,
             Self::Update(_) | Self::Rollback { .. } | Self::Compaction { .. } | Self::Verification { .. } => true,
         }
     }
 
-    /// Whether its batches only sum rows, so that it ends in a verdict instead of a commit.
+    /// Whether its batches only read rows, so that it ends without a commit.
     #[must_use]
     pub fn is_read_only(self) -> bool {
         match self {
-            Self::Comparison(_) | Self::Verification { .. } => true,
+            Self::Inference { .. } | Self::Comparison(_) | Self::Verification { .. } => true,
             Self::FirstCopy | Self::Update(_) | Self::Rollback { .. } | Self::Compaction { .. } => false,
         }
     }
@@ -71,6 +76,11 @@ impl PlanKind<'_> {
 /// This is finer than [`StageKind`]: the batches of a writing stage may write, adopt, rewrite, verify or compare.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BatchKind<'a> {
+    /// Summarises the values of text files, for the inference of types.
+    Infer {
+        /// The engine's settings.
+        settings: &'a str,
+    },
     /// Writes the identities of source rows, so that duplicates can be found across batches.
     Identify {
         /// The number of key ranges that the identities are divided into.
@@ -83,6 +93,10 @@ pub enum BatchKind<'a> {
     },
     /// Decides which rows of one key range are duplicates.
     Resolve,
+    /// Passes one section of some files of a shuffle on, in finer sections.
+    Shuffle,
+    /// Merges one range of keys of sorted runs into a single run.
+    Merge,
     /// Copies source rows into new data files.
     Write,
     /// Reads source files to prove that they can become data files where they are. If one cannot, the batch is copied.
@@ -150,6 +164,9 @@ impl Plan {
     /// The plan's purpose. The planners never set more than one of the parts that decide it.
     #[must_use]
     pub fn kind(&self) -> PlanKind<'_> {
+        if let Some(settings) = &self.inference {
+            return PlanKind::Inference { settings };
+        }
         if let Some(planned) = &self.comparison {
             return PlanKind::Comparison(planned);
         }
@@ -184,6 +201,8 @@ impl Plan {
             StageKind::Identify { ranges } => BatchKind::Identify { ranges },
             StageKind::Match { ranges } => BatchKind::Match { ranges },
             StageKind::Resolve => BatchKind::Resolve,
+            StageKind::Shuffle => BatchKind::Shuffle,
+            StageKind::Merge => BatchKind::Merge,
             StageKind::Pack => BatchKind::Pack,
             StageKind::Compact => BatchKind::Compact,
             StageKind::Write => self.kind_in_writing_stage(number, batch),
@@ -192,6 +211,7 @@ impl Plan {
 
     fn kind_in_writing_stage(&self, number: BatchNo, batch: &Batch) -> BatchKind<'_> {
         match self.kind() {
+            PlanKind::Inference { settings } => BatchKind::Infer { settings },
             PlanKind::Comparison(planned) => {
                 let side = match batch.range {
                     Some(_) => ComparedSide::Checks,

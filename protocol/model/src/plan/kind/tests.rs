@@ -24,6 +24,7 @@ fn source() -> PlanSource {
         rows: Some(1),
         row_groups: Vec::new(),
         deleted: None,
+        borders: Vec::new(),
     };
     PlanSource {
         connection: "legacy".into(),
@@ -32,7 +33,7 @@ fn source() -> PlanSource {
         format: SourceFormat::Parquet(Default::default()),
         described_by: DescribedBy::Description,
         columns: Vec::new(),
-        files: vec![file("a"), file("b")],
+        files: vec![file("a"), file("b")].into(),
         other_formats: Vec::new(),
         reading: Default::default(),
     }

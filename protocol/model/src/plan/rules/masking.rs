@@ -102,7 +102,11 @@ impl Plan {
         if let SourceFormat::Iceberg(format) = &mut comparison.table.format {
             format.partition_values.clear();
         }
-        for file in &mut comparison.table.files {
+        // The root of a paged plan has no paths.
+        if !comparison.table.files.is_loaded() {
+            return;
+        }
+        comparison.table.files.update(|file| {
             file.path = shown::without_folder_values(&file.path);
             // Delete files are stored in the same folders.
             file.deleted = None;
@@ -110,7 +114,7 @@ impl Plan {
                 let (field, value) = split_label(label);
                 *label = format!("{field}={}", shown::form(value));
             }
-        }
+        });
     }
 
     /// Whether a malformed line can put a masked value into a column without a mask.

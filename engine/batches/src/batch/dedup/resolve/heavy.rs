@@ -44,6 +44,8 @@ pub(super) fn resolve(range: &Range<'_>, part: Part, outcome: &mut Outcome) -> R
     let exact = range.question.exact.filter(|_| range.question.exact_first());
     let groups = match exact {
         None => 1,
+        // Whole rows are the keys, and `best` has shown that those fit.
+        Some(_) if range.question.key.is_none() => 1,
         Some(_) => rows.saturating_mul(FIRST_BYTES).div_ceil(range.work.memory().max(1)).next_power_of_two(),
     };
     for group in 0..groups {
@@ -67,7 +69,7 @@ pub(super) fn resolve(range: &Range<'_>, part: Part, outcome: &mut Outcome) -> R
             let repeats = exact.filter(|_| firsts.get(&identity.row128) != Some(&(identity.file, identity.row)));
             let wins = best.get(&identity.key).is_some_and(|best| best.is(&identity));
             match repeats.or(range.question.keyed.filter(|_| !wins)) {
-                Some(rule) => losing.push(identity.file, identity.row, rule),
+                Some(rule) => losing.push(identity.writer, identity.file, identity.row, rule),
                 None => winners.push(identity.key),
             }
             if losing.len() == LOSERS_AT_ONCE {
@@ -93,7 +95,7 @@ fn best(range: &Range<'_>, part: Part) -> Result<(HashMap<u128, Best>, usize), F
         if all.get(&identity.key).is_some_and(|best| best.is_before(&identity)) {
             return Ok(());
         }
-        let Identity { key, order, row128, file, row } = identity;
+        let Identity { key, order, row128, file, row, .. } = identity;
         bytes += BEST_BYTES + order.len();
         if let Some(before) = all.insert(key, Best { order: order.to_vec(), row128, file, row }) {
             bytes -= BEST_BYTES + before.order.len();

@@ -6,56 +6,53 @@
 //! Whole rows are taken for equal if their `row128` is: here no row is at hand to compare values with. Among 10^9 rows
 //! that no adversary made, two different ones share a hash with a chance of about 10^-21.
 
-use std::sync::Arc;
-
-use arrow::array::{ArrayRef, AsArray, FixedSizeBinaryArray, RecordBatch, UInt32Array, UInt64Array};
-use arrow::datatypes::{SchemaRef, UInt32Type, UInt64Type};
 use skein_engine_storage::failure::internal;
-use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
+use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::evidence::{BatchEvidence, RuleCheck};
 use skein_model::problem::{Code, Problem};
 
 use super::distinct::distinct;
-use super::identity::KeyColumns;
-use super::scratch::{self, ScratchWriter};
+use super::identity::{Identity, KeyColumns};
+use super::matching::{KEY_BYTES, KeySet};
 use crate::batch::work::Work;
+use files::{DuplicatesFile, FoundDuplicates, RangeInput};
 
+mod files;
 mod heavy;
 
-/// Memory that an identity takes here beside its order, bytes: two hashes, file, row, where its order ends, its position, the
+/// Memory that an identity takes here beside its order, bytes: two hashes, file, row, writer, where its order ends, its position, the
 /// check's copies, the duplicate row.
-const IDENTITY_BYTES: usize = 16 + 16 + 4 + 8 + 8 + 4 + 2 * 16 + 24;
+const IDENTITY_BYTES: usize = 16 + 16 + 4 + 8 + 4 + 8 + 4 + 2 * 16 + 24;
 /// Most parts of a range that are looked at one after the other. Whatever does not fit then has few keys with many rows.
 pub(crate) const MOST_PARTS: u32 = 1 << 12;
+/// A shuffled range is planned with half as many rows at most. Any more are mostly those of a frequent key, which halving finds in
+/// fewer readings than dividing the range evenly.
+const MAX_EVEN_ROWS: u64 = 16 << 20;
 
 /// Runs a resolving batch.
 pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let question = KeyColumns::of(work.plan())?;
-    let range = work.batch()?.range.ok_or_else(|| internal("resolving a range", "the batch has no range"))?;
-    let of_range = |file: &&StagedFile| file.kind == StagedKind::Identities { range };
-    let files: Vec<&StagedFile> = work.request.prior.iter().filter(of_range).collect();
-    let (schema, rows) = (question.schema(), files.iter().map(|file| file.rows).sum::<u64>());
-    let range = Range { work, question, files, schema };
-    let mut outcome = Outcome { keys: Keys::default(), duplicates: DuplicatesFile::default() };
-    let mut parts = Part::all_of(rows, work.memory());
-    if range.question.is_upsert {
-        parts.iter().try_for_each(|part| range.check_target_keys(*part))?;
-    }
-    while let Some(part) = parts.pop() {
-        work.cancel.check()?;
-        match range.gather(part)? {
-            Some(identities) => {
-                let sorted = identities.sorted();
-                let mut losing = FoundDuplicates::default();
-                outcome.keys.add(&identities.judge(&range.question, &sorted, &mut losing));
-                outcome.duplicates.write(work, losing)?;
-            }
-            None if part.of < MOST_PARTS => parts.extend(part.halves()),
-            None => heavy::resolve(&range, part, &mut outcome)?,
+    let number = work.batch()?.range.ok_or_else(|| internal("resolving a range", "the batch has no range"))?;
+    let input = RangeInput::open(work, number)?;
+    let is_shuffled = matches!(input, RangeInput::Shuffled(_));
+    let matches_keys = is_shuffled && question.is_upsert;
+    // The set of an upsert's keys is made before any halving, so its parts must be small enough at once.
+    let rows = if is_shuffled && !matches_keys { input.rows().min(MAX_EVEN_ROWS) } else { input.rows() };
+    let row_bytes = if matches_keys { IDENTITY_BYTES + KEY_BYTES as usize } else { IDENTITY_BYTES };
+    let mut range = Range { work, question, input, source_keys: None };
+    let mut outcome = Outcome { keys: Keys::default(), duplicates: DuplicatesFile::new(work)? };
+    for part in Part::all_of(rows, row_bytes, work.memory()) {
+        if matches_keys {
+            range.keep_source_keys(part)?;
         }
+        if range.question.is_upsert {
+            range.check_target_keys(part)?;
+        }
+        range.resolve(part, &mut outcome)?;
     }
-    let check = outcome.keys.check(work, &range.question);
-    let file = outcome.duplicates.finish(work, work.batch()?.range.unwrap_or_default())?;
+    let mut check = outcome.keys.check(work, &range.question);
+    let file = outcome.duplicates.finish(work, number)?;
+    check.holds &= file.as_ref().map_or(0, |file| file.rows) == outcome.keys.duplicates as u64;
     Ok(BatchResult {
         follow: work.plan().follow.as_ref().map(|_| Vec::new()),
         files: file.into_iter().collect(),
@@ -68,14 +65,15 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
 pub(crate) struct Range<'a> {
     pub(crate) work: &'a Work<'a>,
     pub(crate) question: KeyColumns<'a>,
-    files: Vec<&'a StagedFile>,
-    schema: SchemaRef,
+    input: RangeInput<'a>,
+    /// If present, rows with other keys are passed over: they are of an upsert's target, and stay as they are.
+    source_keys: Option<KeySet>,
 }
 
 /// What became of a range so far.
 pub(crate) struct Outcome {
     pub(crate) keys: Keys,
-    pub(crate) duplicates: DuplicatesFile,
+    duplicates: DuplicatesFile,
 }
 
 /// The keys of a range whose hashes end alike: a range that does not fit into memory is looked at part by part, and each part
@@ -89,10 +87,10 @@ pub(crate) struct Part {
 
 impl Part {
     /// The parts of a range of `rows` rows, if their orders take little memory.
-    fn all_of(rows: u64, memory: usize) -> Vec<Self> {
-        let needed = usize::try_from(rows).unwrap_or(usize::MAX).saturating_mul(IDENTITY_BYTES).div_ceil(memory.max(1));
+    fn all_of(rows: u64, row_bytes: usize, memory: usize) -> Vec<Self> {
+        let needed = usize::try_from(rows).unwrap_or(usize::MAX).saturating_mul(row_bytes).div_ceil(memory.max(1));
         let of = u32::try_from(needed).unwrap_or(MOST_PARTS).clamp(1, MOST_PARTS).next_power_of_two();
-        (0..of).rev().map(|number| Self { of, number }).collect()
+        (0..of).map(|number| Self { of, number }).collect()
     }
 
     fn halves(self) -> [Self; 2] {
@@ -106,29 +104,56 @@ impl Part {
     }
 }
 
-/// One identity.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Identity<'a> {
-    pub(crate) key: u128,
-    pub(crate) order: &'a [u8],
-    pub(crate) row128: u128,
-    pub(crate) file: u32,
-    pub(crate) row: u64,
-}
-
 impl Range<'_> {
+    /// Finds the duplicates of a part, which is halved until it fits into memory.
+    fn resolve(&self, part: Part, outcome: &mut Outcome) -> Result<(), Failure> {
+        let mut parts = vec![part];
+        while let Some(part) = parts.pop() {
+            self.work.cancel.check()?;
+            match self.gather(part)? {
+                Some(identities) => {
+                    let sorted = identities.sorted();
+                    let mut losing = FoundDuplicates::default();
+                    outcome.keys.add(&identities.judge(&self.question, &sorted, &mut losing));
+                    drop(identities);
+                    outcome.duplicates.write(self.work, losing)?;
+                }
+                None if part.of < MOST_PARTS => parts.extend(part.halves()),
+                None => heavy::resolve(self, part, outcome)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Narrows the range to the keys that an upsert's source has in `part`.
+    fn keep_source_keys(&mut self, part: Part) -> Result<(), Failure> {
+        self.source_keys = None;
+        let source_files = self.work.plan().source.files.len();
+        let mut keys = KeySet::default();
+        self.each(part, |identity| {
+            if (identity.file as usize) < source_files {
+                keys.insert(identity.key);
+            }
+            Ok(())
+        })?;
+        self.source_keys = Some(keys);
+        Ok(())
+    }
+
     /// Refuses an upsert whose target has one of the source's keys twice: one of those rows would be lost.
     fn check_target_keys(&self, part: Part) -> Result<(), Failure> {
-        let (plan, mut keys) = (self.work.plan(), super::matching::KeySet::default());
+        let (plan, mut keys) = (self.work.plan(), KeySet::default());
         self.each(part, |identity| {
-            let position = (identity.file as usize).checked_sub(plan.source.files.len());
-            let Some(file) = position.and_then(|position| plan.change.as_ref()?.files.get(position)) else {
-                return Ok(());
-            };
+            let Some(position) = (identity.file as usize).checked_sub(plan.source.files.len()) else { return Ok(()) };
             if keys.insert(identity.key) {
                 return Ok(());
             }
-            let why = format!("row {} of {} has the key of another row of the table", identity.row + 1, file.location);
+            // The batch's plan lists the files of a small target only.
+            let file = match plan.change.as_ref().and_then(|change| change.files.get(position)) {
+                Some(file) => file.location.clone(),
+                None => format!("the data file at change.files[{position}] in the plan"),
+            };
+            let why = format!("row {} of {file} has the key of another row of the table", identity.row + 1);
             let next = "Name a key that is unique in the table, or remove its duplicates; then retry";
             Err(Failure::permanent(Problem::new(Code::CheckFailed, "The upsert", why, next).of(&plan.source.dataset)))
         })
@@ -137,18 +162,13 @@ impl Range<'_> {
     /// All identities of a part; nothing if they do not fit into memory.
     fn gather(&self, part: Part) -> Result<Option<Gathered>, Failure> {
         let (mut identities, mut fits) = (Gathered::default(), true);
-        for file in &self.files {
-            if !fits {
-                break;
+        self.input.scan(|identity| {
+            if self.has(part, identity.key) {
+                identities.add(identity);
+                fits = identities.bytes() <= self.work.memory() && identities.file.len() < u32::MAX as usize;
             }
-            self.scan(file, part, |identity| {
-                if fits {
-                    identities.add(identity);
-                    fits = identities.bytes() <= self.work.memory() && identities.file.len() < u32::MAX as usize;
-                }
-                Ok(())
-            })?;
-        }
+            Ok(fits)
+        })?;
         Ok(fits.then_some(identities))
     }
 
@@ -158,36 +178,17 @@ impl Range<'_> {
         part: Part,
         mut take: impl FnMut(Identity<'_>) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
-        self.files.iter().try_for_each(|file| self.scan(file, part, &mut take))
-    }
-
-    fn scan(
-        &self,
-        file: &StagedFile,
-        part: Part,
-        mut take: impl FnMut(Identity<'_>) -> Result<(), Failure>,
-    ) -> Result<(), Failure> {
-        scratch::read(self.work, file, &self.schema, |batch| {
-            let row128: &FixedSizeBinaryArray = batch.column(0).as_fixed_size_binary();
-            let files = batch.column(1).as_primitive::<UInt32Type>().values();
-            let rows = batch.column(2).as_primitive::<UInt64Type>().values();
-            let keyed = (batch.num_columns() > 3)
-                .then(|| (batch.column(3).as_fixed_size_binary(), batch.column(4).as_binary::<i32>()));
-            for at in 0..batch.num_rows() {
-                let hash = hash_at(row128, at);
-                let (key, order) =
-                    keyed.map_or((hash, &[][..]), |(keys, orders)| (hash_at(keys, at), orders.value(at)));
-                if part.has(key) {
-                    take(Identity { key, order, row128: hash, file: files[at], row: rows[at] })?;
-                }
+        self.input.scan(|identity| {
+            if self.has(part, identity.key) {
+                take(identity)?;
             }
-            Ok(())
+            Ok(true)
         })
     }
-}
 
-fn hash_at(column: &FixedSizeBinaryArray, at: usize) -> u128 {
-    u128::from_be_bytes(column.value(at).try_into().expect("the schema says sixteen bytes"))
+    fn has(&self, part: Part, key: u128) -> bool {
+        part.has(key) && self.source_keys.as_ref().is_none_or(|keys| keys.has(key))
+    }
 }
 
 /// All identities of a part.
@@ -196,6 +197,7 @@ struct Gathered {
     row128: Vec<u128>,
     file: Vec<u32>,
     row: Vec<u64>,
+    writer: Vec<u32>,
     key: Vec<u128>,
     orders: Vec<u8>,
     order_ends: Vec<usize>,
@@ -206,6 +208,7 @@ impl Gathered {
         self.row128.push(identity.row128);
         self.file.push(identity.file);
         self.row.push(identity.row);
+        self.writer.push(identity.writer);
         self.key.push(identity.key);
         self.orders.extend_from_slice(identity.order);
         self.order_ends.push(self.orders.len());
@@ -264,7 +267,7 @@ impl Gathered {
         // Identities come nearly in the order of files and rows, in which the duplicates are written.
         for (at, reason) in reasons.into_iter().enumerate() {
             if let Some(rule) = reason {
-                losing.push(self.file[at], self.row[at], rule as usize);
+                losing.push(self.writer[at], self.file[at], self.row[at], rule as usize);
             }
         }
         Keys {
@@ -272,7 +275,7 @@ impl Gathered {
             keys: distinct(&self.key),
             winning_keys: distinct(&winners),
             winners: winners.len(),
-            duplicates: losing.row.len(),
+            duplicates: losing.len(),
         }
     }
 }
@@ -316,57 +319,5 @@ impl Keys {
                 self.winners, self.winning_keys, self.duplicates
             ),
         }
-    }
-}
-
-/// Duplicate rows with the number of the rule.
-#[derive(Default)]
-pub(crate) struct FoundDuplicates {
-    file: Vec<u32>,
-    row: Vec<u64>,
-    rule: Vec<u32>,
-}
-
-impl FoundDuplicates {
-    pub(crate) fn push(&mut self, file: u32, row: u64, rule: usize) {
-        self.file.push(file);
-        self.row.push(row);
-        self.rule.push(u32::try_from(rule).expect("a plan has few rules"));
-    }
-
-    pub(crate) fn len(&self) -> usize {
-        self.file.len()
-    }
-}
-
-/// The file of duplicate rows, if there are any.
-#[derive(Default)]
-pub(crate) struct DuplicatesFile(Option<ScratchWriter>);
-
-impl DuplicatesFile {
-    /// Writes some of them, in the order of files and rows.
-    pub(crate) fn write(&mut self, work: &Work<'_>, losing: FoundDuplicates) -> Result<(), Failure> {
-        if losing.file.is_empty() {
-            return Ok(());
-        }
-        let mut sorted: Vec<u32> = (0..losing.file.len() as u32).collect();
-        sorted.sort_by_key(|at| (losing.file[*at as usize], losing.row[*at as usize]));
-        let schema = scratch::duplicates_schema();
-        let columns: Vec<ArrayRef> = vec![
-            Arc::new(UInt32Array::from_iter_values(sorted.iter().map(|at| losing.file[*at as usize]))),
-            Arc::new(UInt64Array::from_iter_values(sorted.iter().map(|at| losing.row[*at as usize]))),
-            Arc::new(UInt32Array::from_iter_values(sorted.iter().map(|at| losing.rule[*at as usize]))),
-        ];
-        let batch = RecordBatch::try_new(Arc::clone(&schema), columns)
-            .map_err(|error| internal("writing duplicate rows", error.to_string()))?;
-        let writer = match &mut self.0 {
-            Some(writer) => writer,
-            none => none.insert(ScratchWriter::new(work, 0, &schema)?),
-        };
-        writer.write(&batch)
-    }
-
-    fn finish(self, work: &Work<'_>, range: u32) -> Result<Option<StagedFile>, Failure> {
-        self.0.map(|writer| writer.finish(work, StagedKind::Losers { range })).transpose()
     }
 }

@@ -1,8 +1,10 @@
 //! Chooses for each column a type that holds every one of its values.
 
 mod known;
+mod stored;
 
 use hashbrown::HashMap;
+use serde::{Deserialize, Serialize};
 use skein_model::note::{StringReason, TextNote};
 use skein_model::shown::form;
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH, StructField};
@@ -36,29 +38,40 @@ const POINT: u8 = 1;
 const COMMA: u8 = 1 << 1;
 
 /// A summary of the values of one column or field.
-#[derive(Debug, Default, Clone)]
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub(super) struct SeenValues {
     kinds: u16,
+    #[serde(skip_serializing_if = "stored::is_default")]
     whole_digits: usize,
+    #[serde(skip_serializing_if = "stored::is_default")]
     fraction_digits: usize,
     /// The most digits of a fraction without the zeros at its end.
+    #[serde(skip_serializing_if = "stored::is_default")]
     needed_scale: usize,
+    #[serde(skip_serializing_if = "stored::is_default")]
     exceeds_double: bool,
+    #[serde(skip_serializing_if = "stored::is_default")]
     exceeds_float: bool,
     /// The marks that certainly begin a fraction in some value.
+    #[serde(skip_serializing_if = "stored::is_default")]
     decimal_marks: u8,
     /// The marks in values such as 1.234, in a file whose writer may group thousands.
+    #[serde(skip_serializing_if = "stored::is_default")]
     doubtful_marks: u8,
     /// The form of the first string. Notes never show values.
+    #[serde(skip_serializing_if = "Option::is_none")]
     string_form: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     items: Option<Box<Self>>,
     fields: SeenFields,
     /// The members of objects that have too many keys for `fields`.
+    #[serde(skip_serializing_if = "Option::is_none")]
     entries: Option<Box<SeenEntries>>,
 }
 
 /// The same for the keys and values of objects that are taken as maps.
-#[derive(Debug, Default, Clone)]
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
 struct SeenEntries {
     keys: SeenValues,
     values: SeenValues,

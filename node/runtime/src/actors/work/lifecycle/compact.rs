@@ -9,6 +9,7 @@ use skein_model::plan::Planned;
 
 use super::others::Others;
 use crate::actors::work::{WorkError, Worker};
+use crate::lifecycle::published::pages::with_sections;
 
 impl Worker {
     /// `None` if the table must not be compacted now.
@@ -47,9 +48,10 @@ impl Worker {
         if record.staged.is_none() || self.occasion(migration) != Some(Occasion::LastRound) {
             return Ok(false);
         }
-        let mut index = Self::published(migration)?.index(&self.core).await?;
-        record.apply(&mut index);
-        let policy = self.core.ledger.read(|state| self.core.policy_of(migration, state));
-        Ok(policy.is_some_and(|policy| !compaction::bins(&index, &policy, Occasion::LastRound).is_empty()))
+        let core = &self.core;
+        let Some(policy) = core.ledger.read(|state| core.policy_of(migration, state)) else { return Ok(false) };
+        let index = Self::published(migration)?.index_after(core, record).await?;
+        let index = with_sections(core, index, |index| index.sections_to_compact(&policy, Occasion::LastRound)).await?;
+        Ok(!compaction::bins(&index, &policy, Occasion::LastRound).is_empty())
     }
 }

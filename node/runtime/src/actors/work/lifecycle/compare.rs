@@ -81,6 +81,7 @@ impl Worker {
                     run: Run(run),
                     up_to: fence.epoch,
                     keep: Vec::new(),
+                    scratch: Vec::new(),
                 };
                 match self.core.act(|plane| plane.collect(request)).await {
                     Ok(one) => all = Collected { files: all.files + one.files, bytes: all.bytes + one.bytes },

@@ -73,7 +73,7 @@ impl Worker {
         migration: &Migration,
         published: &Published,
     ) -> Result<ConnectionName, DocumentError> {
-        match published.index(&self.core).await {
+        match published.index_root(&self.core).await {
             Ok(index) => Ok(index.rules.source.connection.clone()),
             Err(error @ DocumentError::Bad(_)) => self.core.ledger.read(|state| {
                 let record = state.policies().get(&migration.policy);

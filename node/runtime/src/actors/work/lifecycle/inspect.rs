@@ -24,7 +24,10 @@ impl Worker {
         let (core, policy, context) = (&self.core, &planner.policy, &self.context);
         let merged = if sources.is_merge() { sources.datasets().cloned().collect() } else { Vec::new() };
         let dataset = if context.has_swapped_names { backup_name(&context.dataset) } else { context.dataset.clone() };
-        let subject = Subject { id: context.id, dataset, merged, target: planner.index.rules.target.name.clone() };
+        let migration = self.migration()?;
+        let inferred = (migration.step() == skein_ledger::Phase::Preparation).then_some(migration.inferred);
+        let subject =
+            Subject { id: context.id, dataset, merged, target: planner.index.rules.target.name.clone(), inferred };
         let reach = Reach::Scope(sources.scope(scope));
         let known = Known::Published(planner.index.rules.sources(), purpose);
         let mut inspection = subject.inspect_sources(core, policy, reach, known).await?;

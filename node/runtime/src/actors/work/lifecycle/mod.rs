@@ -28,6 +28,7 @@ use skein_model::problem::Problem;
 use super::{WorkError, Worker, defect};
 use crate::core::DocumentError;
 use crate::lifecycle::discovery;
+use crate::lifecycle::published::pages::store_index;
 
 impl Worker {
     pub(super) async fn prepare_round(&self, migration: &Migration, task: Option<&Task>) -> Result<Entry, WorkError> {
@@ -64,10 +65,8 @@ impl Worker {
         let following = migration.following.as_deref();
         let mut index = None;
         if following.is_none_or(|following| following.index.is_none() || record.is_folded(following.unfolded)) {
-            let mut folded = Self::published(&migration)?.index(&self.core).await?;
-            record.apply(&mut folded);
-            folded.prune_aggregates();
-            index = Some(self.core.store(folded).await?.0);
+            let folded = Self::published(&migration)?.index_after(&self.core, record).await?;
+            index = Some(store_index(&self.core, folded).await?);
         }
         let recorded =
             RecordedRound { record: blob, index, table: record.table, is_committed: record.staged.is_some() };

@@ -14,6 +14,7 @@ use skein_model::problem::Problem;
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::lifecycle::others::{Judgement, RejectsTable};
 use crate::lifecycle::published::Published;
+use crate::lifecycle::published::pages::with_sections;
 
 /// The changes of others. The surveys have only those that were not accepted.
 pub(super) struct Others {
@@ -45,7 +46,7 @@ impl Worker {
         else {
             return Err(Failure::permanent(defect("its policy or its round is not there")).into());
         };
-        let index = published.index(core).await?;
+        let index = published.outlined_index(core).await?;
         let (existing, base) = match index.rules.change_mode() {
             None => (None, published.head(core).await?),
             Some(mode) => {
@@ -68,7 +69,7 @@ impl Worker {
             }
             None => None,
         };
-        Ok(Ok(RoundPlanner {
+        let mut planner = RoundPlanner {
             policy,
             generation: migration.stands_for,
             number: following.rounds + 1,
@@ -83,7 +84,17 @@ impl Worker {
             behind: following.lag.behind,
             broken: BTreeSet::new(),
             now: core.now(),
-        }))
+        };
+        // Tasks are about the whole table, and commits of others may have changed any file.
+        let mut wanted = planner.index.all_sections();
+        if migration.open_task().is_none() && published.is_as_recorded(&planner.base) {
+            wanted = planner.sections_to_begin();
+            if let Some(occasion) = self.occasion(migration) {
+                wanted = wanted.and(planner.index.sections_to_compact(&planner.policy, occasion));
+            }
+        }
+        planner.index = with_sections(core, planner.index, |_| wanted).await?;
+        Ok(Ok(planner))
     }
 
     /// Judges both outputs. A verification, which has a `depth`, does not trust a table for having its recorded version.

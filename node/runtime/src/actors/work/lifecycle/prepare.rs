@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use skein_decisions::lifecycle::{RoundPlanner, RoundPlanning};
+use skein_decisions::lifecycle::{CopiedPartitions, RoundPlanner, RoundPlanning};
 use skein_ledger::following::Lag;
 use skein_ledger::migration::RoundTrigger;
 use skein_ledger::tasks::Task;
@@ -16,6 +16,7 @@ use skein_model::source::InspectionPurpose;
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
 use crate::lifecycle::published::Published;
+use crate::lifecycle::published::pages::with_sections;
 
 impl Worker {
     pub(super) async fn plan_round(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
@@ -121,7 +122,11 @@ impl Worker {
             Err(refusal) => return Ok(RoundPlanning::Refused(refusal)),
         };
         let mut planner = Arc::new(planner);
-        let scope = self.with(&planner, RoundPlanner::listing_scope).await?;
+        let begin = |planner: &RoundPlanner| {
+            let copied = CopiedPartitions::of(&planner.index);
+            (planner.listing_scope(&copied), Arc::new(copied))
+        };
+        let (scope, copied) = self.with(&planner, begin).await?;
         let mut listing = self.list(&planner, sources, scope).await?;
         let mut is_complete = planner.needs_all(&listing);
         loop {
@@ -131,7 +136,9 @@ impl Worker {
             if planner.is_upsert() {
                 Arc::make_mut(&mut planner).unmix(&listing, self.context.fence.run);
             }
-            let listed = listing.clone();
+            let narrowed;
+            (planner, narrowed) = self.focus(planner, &copied, &listing, is_complete).await?;
+            let listed = narrowed.clone();
             let inspected = self.with(&planner, move |planner| planner.inspection_scope(&listed, is_complete)).await?;
             // Only all its files tell the columns of a merge.
             if inspected.is_some() && sources.is_merge() && !is_complete {
@@ -149,12 +156,37 @@ impl Worker {
                 }
                 inspection = Some(found);
             }
-            let listed = listing.clone();
-            match self.with(&planner, move |planner| planner.plan(&listed, inspection, is_complete)).await? {
+            match self.with(&planner, move |planner| planner.plan(&narrowed, inspection, is_complete)).await? {
                 RoundPlanning::NeedsAll if !is_complete => is_complete = true,
                 planning => return Ok(planning),
             }
         }
+    }
+
+    /// Loads the sections whose partitions have changed, or all if `is_complete`. Also returns their part of the listing.
+    async fn focus(
+        &self,
+        planner: Arc<RoundPlanner>,
+        copied: &Arc<CopiedPartitions>,
+        listing: &Arc<SourceListing>,
+        is_complete: bool,
+    ) -> Result<(Arc<RoundPlanner>, Arc<SourceListing>), WorkError> {
+        if planner.index.groups.is_whole() {
+            return Ok((planner, listing.clone()));
+        }
+        let wanted = if is_complete {
+            planner.index.all_sections()
+        } else {
+            let copied = copied.clone();
+            let listed = listing.clone();
+            self.with(&planner, move |planner| planner.index.sections_of(&copied.changed(&listed))).await?
+        };
+        let mut planner = Arc::unwrap_or_clone(planner);
+        planner.index = with_sections(&self.core, planner.index, |_| wanted).await?;
+        let planner = Arc::new(planner);
+        let listed = listing.clone();
+        let narrowed = self.with(&planner, move |planner| planner.narrowed(&listed)).await?;
+        Ok((planner, Arc::new(narrowed)))
     }
 }
 

@@ -76,10 +76,11 @@ impl Worker {
         planned.for_each(|planned| planned.probe = Some(probe.clone()));
         plan.comparison.iter_mut().for_each(|planned| planned.probe = Some(probe.clone()));
         let (stage, plan) = (StageNo(u32::try_from(plan.stages.len() - 1).unwrap_or(0)), Arc::new(plan));
-        let (fence, prior) = (self.context.fence, self.load_prior(stage).await?);
+        let fence = self.context.fence;
         for batch in batches.iter().map(|number| BatchId { stage, batch: BatchNo(*number) }) {
             let side = usize::from(plan.batch_kind(batch).is_some_and(BatchKind::is_table_side));
-            let (plan, prior, memory_bytes) = (plan.clone(), prior.clone(), self.memory_bytes());
+            let prior = self.load_prior(&plan, batch).await?;
+            let (plan, memory_bytes) = (plan.clone(), self.memory_bytes());
             let request = BatchRequest {
                 plan,
                 run: fence.run,

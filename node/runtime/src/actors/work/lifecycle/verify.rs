@@ -10,10 +10,8 @@ use skein_decisions::lifecycle::verify::{self, Findings};
 use skein_decisions::lifecycle::{RoundPlanner, TableIndex};
 use skein_ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::{CheckRequest, Failure, FileReadings, Survey};
-use skein_model::evidence::RuleCheck;
-use skein_model::lifecycle::{Output, PartitionScope, TargetHead, TargetVersion};
-use skein_model::plan::Plan;
+use skein_model::data_plane::{Failure, FileReadings, Survey};
+use skein_model::lifecycle::{Output, PartitionScope, TargetVersion};
 
 use super::verify_source::unreadable_source;
 use crate::actors::work::{WorkError, Worker};
@@ -138,25 +136,6 @@ impl Worker {
             _ => {}
         }
         Ok(())
-    }
-
-    pub(super) async fn run_checks(
-        &self,
-        index: &TableIndex,
-        plan: Arc<Plan>,
-        head: &TargetHead,
-    ) -> Result<Vec<RuleCheck>, Failure> {
-        if plan.checks.sql.is_empty() {
-            return Ok(Vec::new());
-        }
-        let request = CheckRequest {
-            plan,
-            metadata_location: head.metadata_location.clone(),
-            updates: Vec::new(),
-            parts: index.as_one_part(),
-            memory_bytes: self.memory_bytes(),
-        };
-        Ok(self.core.act(|plane| plane.check_table(request)).await?.checks)
     }
 
     /// Stores the findings, and returns the entry that ends the verification.

@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
-use skein_decisions::lifecycle::RoundPlanner;
+use skein_decisions::checking::earlier_verdicts;
 use skein_decisions::lifecycle::verify::{Findings, Verification};
+use skein_decisions::lifecycle::{RoundPlanner, RoundRecord};
 use skein_ledger::Migration;
 use skein_ledger::tasks::Comparison;
-use skein_model::data_plane::{Failure, FileReadings};
+use skein_model::data_plane::{Failure, FileReadings, TableView};
+use skein_model::evidence::RuleCheck;
 use skein_model::lifecycle::{EntryChange, SourceListing};
 use skein_model::problem::Code;
 
@@ -21,6 +23,50 @@ impl Worker {
         Ok(last.readings)
     }
 
+    /// The policy's checks over a table whose files are proved unchanged. A large table is not read again while its writers wait.
+    async fn final_checks(&self, migration: &Migration, planner: &RoundPlanner) -> Result<Vec<RuleCheck>, WorkError> {
+        let plan = Arc::new((*planner.index.rules).clone());
+        if plan.checks.sql.is_empty() {
+            return Ok(Vec::new());
+        }
+        let table = TableView { metadata_location: planner.base.metadata_location.clone(), updates: Vec::new() };
+        let mut parts = planner.index.as_one_part();
+        if let Some(mut tasks) = self.check_tasks() {
+            tasks.aggregate(&plan.checks.sql, &table, &parts);
+            if tasks.is_large {
+                if let Some(verdicts) = self.verdicts_of_cutover(migration, planner).await? {
+                    return Ok(verdicts);
+                }
+                (_, parts) = planner.index.check_parts();
+            }
+        }
+        Ok(self.check(&plan, table, parts, &Arc::default()).await?.checks)
+    }
+
+    /// The verdicts that the cut-over's verification, or one of its rounds, has reached on this very version of the table.
+    async fn verdicts_of_cutover(
+        &self,
+        migration: &Migration,
+        planner: &RoundPlanner,
+    ) -> Result<Option<Vec<RuleCheck>>, WorkError> {
+        let (Some(verified), Some(following)) = (migration.verified(), &migration.following) else { return Ok(None) };
+        let checks = &planner.index.rules.checks.sql;
+        for (blob, _) in following.records.iter().rev().zip(verified.rounds..following.rounds) {
+            let record: RoundRecord = self.core.document("a round's record", *blob).await?;
+            if record.table.version != planner.base.version {
+                return Ok(None);
+            }
+            if let Some(verdicts) = earlier_verdicts(checks, &record.evidence.checks) {
+                return Ok(Some(verdicts));
+            }
+        }
+        if verified.version != planner.base.version {
+            return Ok(None);
+        }
+        let last: Verification = self.core.document("the last verification", verified.document).await?;
+        Ok(earlier_verdicts(checks, &last.report.checks))
+    }
+
     /// Notes jobs that may still write, checks of the policy that fail, and obstacles to swapping the names.
     pub(super) async fn prove(
         &self,
@@ -31,8 +77,7 @@ impl Worker {
         findings: &mut Findings,
     ) -> Result<(), WorkError> {
         findings.writers(listing, &planner.policy.spec.follow.unwrap_or_default(), self.core.now());
-        let plan = Arc::new((*planner.index.rules).clone());
-        findings.checked(self.run_checks(&planner.index, plan, &planner.base).await?, None);
+        findings.checked(self.final_checks(migration, planner).await?, None);
         let renames = self.cutover(migration).is_some_and(|cutover| cutover.settings.rename);
         if renames && (planner.index.is_guest() || !migration.merged.is_empty()) {
             findings

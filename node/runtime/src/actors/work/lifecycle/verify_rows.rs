@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use skein_decisions::checking::Prepared;
 use skein_decisions::lifecycle::verify::Findings;
 use skein_decisions::lifecycle::{RoundPlanner, SourceTables};
 use skein_ledger::tasks::{Comparison, Depth};
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::{Class, Failure, FileReadings, Survey};
+use skein_model::data_plane::{Class, Failure, FileReadings, Survey, TableView};
 use skein_model::ids::StageNo;
 use skein_model::lifecycle::{Output, PartitionScope, SourceListing};
 use skein_model::plan::change::ChangeMode;
@@ -80,7 +81,7 @@ impl Worker {
         let PlanKind::Verification { round, planned } = plan.kind() else {
             return Err(Failure::permanent(defect("its plan is not of a verification")).into());
         };
-        let results = self.load_last_results(&plan).await?;
+        let mut results = self.load_last_results(&plan).await?;
         let mut index = published.index(core).await?;
         index.change(&round.regrouped);
         let survey = if planned.foreign.is_empty() {
@@ -91,8 +92,9 @@ impl Worker {
         let mut findings = Findings::new(index.clone(), round.base.version);
 
         // First, the data files against the index.
+        let verified = results.iter_mut().filter_map(|result| result.verified.as_deref_mut());
+        let mut readings: FileReadings = verified.flat_map(|batch| std::mem::take(&mut batch.readings)).collect();
         let batches: Vec<_> = results.iter().filter_map(|result| result.verified.as_deref()).collect();
-        let mut readings: FileReadings = batches.iter().flat_map(|batch| batch.readings.clone()).collect();
         // A node of format 7 plans fewer files, and its batches return no readings.
         let mut unread = findings.files_to_read(Output::Target, &survey);
         unread.retain(|file| !readings.contains_key(&file.location));
@@ -100,7 +102,8 @@ impl Worker {
         findings.compare_with_index(&survey, readings);
         // Files that others have removed may be gone.
         let may_check = !findings.has_difference() && survey.missing.is_empty();
-        let checks = if may_check { self.run_checks(&index, plan.clone(), &round.base).await? } else { Vec::new() };
+        let parts = if may_check && !plan.checks.sql.is_empty() { index.as_one_part() } else { Vec::new() };
+        let table = TableView { metadata_location: round.base.metadata_location.clone(), updates: Vec::new() };
         let mut rejects = published.judge_rejects(core, &index, false).await?;
         // A compaction since the plan is not in the index, so only its verdict counts.
         if let RejectsTable::Judged(_, judged) = &mut rejects
@@ -108,7 +111,22 @@ impl Worker {
         {
             judged.survey.unknown.clear();
         }
-        self.compare_rejects(&index, &rejects, Some(FileReadings::new()), &mut findings).await?;
+        if let Some(mut tasks) = self.check_tasks() {
+            tasks.aggregate(&plan.checks.sql, &table, &parts);
+            if let RejectsTable::Judged(head, judged) = &rejects
+                && judged.survey.objection.is_none()
+            {
+                let files = findings.files_to_read(Output::Rejects, &judged.survey);
+                tasks.read(Output::Rejects, &head.metadata_location, files);
+            }
+            if tasks.is_large {
+                return self.plan_checks(&plan, tasks, Prepared::default()).await;
+            }
+        }
+        let done = self.done_checks().await?;
+        let checks =
+            if parts.is_empty() { Vec::new() } else { self.check(&plan, table, parts, &done.findings).await?.checks };
+        self.compare_rejects(&index, &rejects, Some(done.files.readings.clone()), &mut findings).await?;
 
         // Then the source against the table.
         self.compare_tables(migration, &published.sources(core, &index), &mut findings).await?;

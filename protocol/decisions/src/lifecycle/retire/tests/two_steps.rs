@@ -144,8 +144,9 @@ fn a_single_file_stays_migrated_when_a_rename_changes_its_id() {
     assert_eq!(record.advice.commands, ["rm '/w/t.csv'"]);
 
     facts.auxiliary = record.auxiliary;
-    listing(&mut facts).files[0].version = "renamed".to_owned();
-    facts.contents.files[0].id = listing(&mut facts).files[0].id();
+    listing(&mut facts).files.update_at(0, |file| file.version = "renamed".to_owned());
+    let id = listing(&mut facts).files.at(0).id();
+    facts.contents.files = facts.contents.files.iter().map(|file| StoredFile { id, ..file }).collect();
     assert_eq!(advice_of(&facts).withheld, Vec::<String>::new());
     facts.contents.folders[0].single_file = Some(8);
     assert!(advice_of(&facts).withheld.concat().contains("never migrated"));

@@ -1,3 +1,5 @@
+mod check_batches;
+
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::sync::Arc;
@@ -109,20 +111,16 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         is_draft: false,
     };
     let table = engine.stage(stage).await.unwrap();
-    let read =
-        ReadRequest { plan: Arc::clone(&plan), table: table.clone(), files: Arc::clone(&files), memory_bytes: MEMORY };
-    let reading = engine.read_staged(read).await.unwrap();
-    assert_eq!((reading.manifest_rows, reading.files_compared, reading.file_differences.len()), (200, 2, 0));
-    let check = skein_model::data_plane::CheckRequest {
+    let read = ReadRequest {
         plan: Arc::clone(&plan),
-        metadata_location: table.metadata_location.clone(),
-        updates: Vec::new(),
-        parts: vec![skein_model::data_plane::CheckPart {
-            files: files.iter().map(|file| file.location.clone()).collect(),
-            known: None,
-        }],
+        table: table.clone(),
+        files: Arc::clone(&files),
+        checked: Arc::default(),
         memory_bytes: MEMORY,
     };
+    let reading = engine.read_staged(read).await.unwrap();
+    assert_eq!((reading.manifest_rows, reading.files_compared, reading.file_differences.len()), (200, 2, 0));
+    let check = check_batches::check_request(&plan, &table, &files);
     let checks = engine.check_table(check).await.unwrap().checks;
     assert_eq!(checks.iter().map(|check| check.holds).collect::<Vec<_>>(), [true, false]);
     let register = RegisterRequest {
@@ -166,6 +164,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         run,
         up_to: epoch,
         keep: vec![files[0].location.clone()],
+        scratch: Vec::new(),
         name: plan.target.name.clone(),
     };
     assert_eq!(engine.collect(collect).await.unwrap().files, 1);

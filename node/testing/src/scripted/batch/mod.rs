@@ -3,6 +3,9 @@
 //! In: a request, what goes wrong. Out: a result, or a failure; files, some of them even if it fails. Holds: nothing. Time
 //! passes between the steps, so whoever runs it can die between two files. Not here: what becomes of rows (`rows`).
 
+mod merge;
+mod shuffle;
+
 use std::collections::BTreeMap;
 
 use serde_json::Value;
@@ -13,7 +16,7 @@ use skein_model::lifecycle::{FileBin, FileShare, Partition};
 use skein_model::plan::pack::Pack;
 use skein_model::plan::{Batch, BatchKind, ComparedSide, Plan, PlanKind, SparkRole, TargetColumn, source_changes};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceFile;
+use skein_model::source::{BatchSurvey, SourceFile};
 
 use super::data::cells::{self, Cell};
 use super::data::rows::{self, Made, Moved, Row, refuse};
@@ -47,6 +50,12 @@ struct Unwritten {
     rejected_of: Option<Partition>,
 }
 
+impl Unwritten {
+    fn scratch(kind: StagedKind, object: Object) -> Self {
+        Self { kind, object, partition: Vec::new(), rejected_of: None }
+    }
+}
+
 fn strikes(strike: Option<&Strike>, wanted: impl Fn(&Effect) -> bool) -> Option<&'static str> {
     strike.filter(|strike| wanted(&strike.effect)).map(|strike| strike.name)
 }
@@ -58,9 +67,10 @@ pub(super) fn source_file<'a>(
     file: u32,
 ) -> Result<(&'a TableName, &'a SourceTable), Failure> {
     let (source, position) = plan.table_of(file).expect("a batch reads files of its plan");
-    let planned = &source.files[position as usize];
-    let is_planned =
-        |table: &&SourceTable| table.file.path == planned.path && (plan.follow.is_none() || table.file == *planned);
+    let planned = &source.files.at(position as usize);
+    let is_planned = |table: &&SourceTable| {
+        table.file.path == planned.path && (plan.follow.is_none() && source.files.is_loaded() || table.file == *planned)
+    };
     // Files are read by their paths, whatever their table is called.
     let files = inner.sources.get(&source.dataset).and_then(Source::files).unwrap_or_default();
     Ok((&source.dataset, files.iter().find(is_planned).ok_or_else(|| changed(plan, planned))?))
@@ -70,6 +80,8 @@ pub(super) fn source_file<'a>(
 pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&Strike>) -> Result<Running, Failure> {
     let plan = &request.plan;
     if plan.follow.is_none()
+        && plan.inference.is_none()
+        && plan.source.files.is_loaded()
         && let Some(problem) = source_changes::changes(plan, &list(inner, &plan.source.dataset))
     {
         return Err(Failure::permanent(problem));
@@ -78,14 +90,19 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
     let batch = plan.batch(request.batch).ok_or_else(absent)?;
     let kind = plan.batch_kind(request.batch).ok_or_else(absent)?;
     match kind {
+        BatchKind::Infer { .. } => {
+            let survey = BatchSurvey { dataset: plan.source.dataset.clone(), content: request.batch.to_string() };
+            let result = BatchResult { inference: Some(Box::new(survey)), ..BatchResult::default() };
+            Ok(Running { result, ..Running::default() })
+        }
         BatchKind::Pack => pack_files(inner, request, batch.pack.ok_or_else(absent)?, strike),
+        BatchKind::Merge => merge::merge_runs(inner, request, batch.pack.ok_or_else(absent)?, strike),
+        BatchKind::Shuffle => shuffle::pass_on(inner, request, batch, batch.sends.ok_or_else(absent)?),
         BatchKind::Compact => {
             let PlanKind::Compaction { bins, .. } = plan.kind() else { return Err(absent()) };
             Ok(compact_files(inner, request, &bins[request.batch.batch.0 as usize], strike))
         }
         BatchKind::Compare { planned, side: ComparedSide::Table } => {
-            // It uses no scratch file, but fails like every batch of its stage if one is missing.
-            prior(inner, request, batch)?;
             let verified = Some(existing::compared(&existing::compared_rows(inner, plan, planned, batch)?, false));
             Ok(Running { result: BatchResult { verified, ..BatchResult::default() }, ..Running::default() })
         }
@@ -111,24 +128,26 @@ fn apply_rules(
     strike: Option<&Strike>,
 ) -> Result<Running, Failure> {
     let plan = &request.plan;
-    let prior = prior(inner, request, batch)?;
+    let mut prior = prior(inner, request, batch)?;
     let stage = plan.stage(request.batch.stage).map(|stage| stage.kind);
     let mut running = Running::default();
     let (mut tables, mut rows) = (Vec::new(), Vec::new());
     let mut rewrite = None;
-    if let Some(change) = plan.change.as_ref().filter(|_| plan.reads_target(batch)) {
+    if let Some(target) =
+        plan.change.as_ref().and_then(|change| change.table.as_ref()).filter(|_| plan.reads_target(batch))
+    {
         let first = u32::try_from(plan.source.files.len()).expect("a handful of files");
         let mut inputs = batch.inputs.clone();
         if kind == BatchKind::Rewrite {
             inputs.retain(|input| prior.iter().any(|loser| loser.file == input.file));
             running.result.replaced = Some(inputs.iter().map(|input| input.file - first).collect());
             rewrite = plan.of_target(request.batch, inputs.clone(), |_| true);
-        } else if request.batch.batch.0 == 0 {
+        } else if batch.sends.is_none() && request.batch.batch.0 == 0 {
             // The next stage needs the source's identities too.
             running.result.files = request.prior.to_vec();
         }
         for input in inputs {
-            rows.extend(existing::rows_of(inner, input.file, &change.files[(input.file - first) as usize])?);
+            rows.extend(existing::rows_of(inner, input.file, &target.files.at((input.file - first) as usize).path)?);
         }
     } else {
         for input in &batch.inputs {
@@ -142,15 +161,21 @@ fn apply_rules(
             tables.push(table.clone());
         }
     }
+    // If an upsert's source is large, all of its target's keys are sent, and the resolving batches match them.
+    if matches!(kind, BatchKind::Match { .. }) && batch.sends.is_some() && batch.reads.is_none() {
+        prior.clone_from(&rows);
+    } else if kind == BatchKind::Resolve && batch.sends.is_some() {
+        let is_of_source = |row: &Row| (row.file as usize) < plan.source.files.len();
+        let source: Vec<Row> = prior.iter().copied().filter(is_of_source).collect();
+        prior = rows::matching(plan, &prior, &source)?;
+    }
     let (mut moved, rejected) = match rows::make(rewrite.as_ref().unwrap_or(plan), stage, batch.range, &rows, &prior)? {
         Made::Scratch(files, evidence) => {
-            let scratch = |(kind, rows)| Unwritten {
-                kind,
-                object: Object::Scratch(rows),
-                partition: Vec::new(),
-                rejected_of: None,
+            let files = match batch.sends {
+                Some(sends) => vec![shuffle::sent(sends, files, &shuffle::received(inner, request, batch)?)],
+                None => files.into_iter().map(|(kind, rows)| Unwritten::scratch(kind, Object::Scratch(rows))).collect(),
             };
-            running.left = named(request, files.into_iter().map(scratch).collect());
+            running.left = named(request, files);
             running.result.evidence = *evidence;
             return Ok(running);
         }
@@ -196,19 +221,12 @@ fn pack_files(
     pack: Pack,
     strike: Option<&Strike>,
 ) -> Result<Running, Failure> {
-    let is_of_unit = |file: &&StagedFile| {
-        let mut batches = pack.written_by().map(|batch| format!("-{}.{batch}-", request.batch.stage.0 - 1));
-        batches.any(|batch| file.location.rsplit('/').next().is_some_and(|name| name.contains(&batch)))
-    };
-    let mut partitions: BTreeMap<String, (Vec<Value>, Vec<Vec<Cell>>)> = BTreeMap::new();
-    for file in request.prior.iter().filter(is_of_unit) {
-        let Some(Object::Data(rows)) = inner.store.get(&file.location) else {
-            return Err(refuse(Code::StagedFileChanged, &file.location, "it is missing"));
-        };
-        let packed = partitions.entry(format!("{:?}", file.partition)).or_insert((file.partition.clone(), Vec::new()));
-        packed.1.extend(rows.iter().cloned());
+    let mut partitions = BTreeMap::new();
+    for (partition, row) in merge::ordered_rows(inner, request, pack)? {
+        partitions.entry(merge::key_of(&partition)).or_insert((partition, Vec::new())).1.push(row);
     }
-    let mut own: Vec<_> = partitions.into_values().skip(pack.part as usize).step_by(pack.parts as usize).collect();
+    let (part, parts) = merge::part_of(pack);
+    let mut own: Vec<_> = partitions.into_values().skip(part as usize).step_by(parts as usize).collect();
     if let Some(name) = strikes(strike, |effect| matches!(effect, Effect::LoseRow))
         && own.iter_mut().find(|(_, rows)| rows.len() > 1).and_then(|(_, rows)| rows.pop()).is_some()
     {
@@ -304,6 +322,9 @@ fn spoil(inner: &mut Inner, moved: &mut Vec<Moved>, strike: Option<&Strike>) {
 
 /// The rows of an earlier stage's files; those of one range, if the batch is about one.
 fn prior(inner: &Inner, request: &BatchRequest, batch: &Batch) -> Result<Vec<Row>, Failure> {
+    if batch.reads.is_some() {
+        return Ok(shuffle::received(inner, request, batch)?.into_iter().map(|sent| sent.row).collect());
+    }
     let mut rows = Vec::new();
     for file in request.prior.iter() {
         if let (Some(range), StagedKind::Identities { range: of }) = (batch.range, file.kind)
@@ -407,7 +428,9 @@ pub(super) fn finish(
 ) -> Result<BatchResult, Failure> {
     let Running { inputs, mut result, .. } = running;
     let BatchResult { files: written, evidence, .. } = &mut result;
-    if let Some((_, file)) = inputs.iter().find(|(dataset, file)| !list(inner, dataset).contains(file)) {
+    if let Some((_, file)) =
+        inputs.iter().find(|(dataset, file)| !list(inner, dataset).iter().any(|listed| listed == *file))
+    {
         return Err(changed(&request.plan, file));
     }
     let mut shares = Vec::new();

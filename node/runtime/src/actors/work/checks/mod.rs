@@ -1,48 +1,58 @@
 //! Runs the policy's checks on a staged commit, and handles the damaged data files that a validation meets.
 
+mod batch;
+mod spread;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use skein_decisions::checking::CheckFindings;
 use skein_decisions::lifecycle::RoundOutcome;
 use skein_ledger::Entry;
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
-use skein_model::data_plane::{CheckRequest, Failure, FileReading, FileReadings};
-use skein_model::evidence::RuleCheck;
+use skein_model::data_plane::{CheckAnswer, CheckPart, CheckRequest, FileReading, FileReadings, TableView};
 use skein_model::lifecycle::TargetHead;
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 
-use super::stage::Staged;
 use super::{WorkError, Worker};
 use crate::lifecycle::published::read_files;
+pub(super) use spread::DoneChecks;
 
 impl Worker {
-    /// Runs the policy's checks over Skein's rows as they will be.
+    /// Runs the policy's checks over `parts`. It reads only the files that no batch has covered.
     pub(super) async fn check(
         &self,
         plan: &Arc<Plan>,
-        outcome: &mut RoundOutcome,
-        base: Option<&TargetHead>,
-        staged: &Staged,
-    ) -> Result<Vec<RuleCheck>, Failure> {
-        let Some((keys, parts)) = outcome.check_parts(plan) else { return Ok(Vec::new()) };
-        let request = CheckRequest {
-            plan: plan.clone(),
-            metadata_location: base.map_or(staged.location(), |base| &base.metadata_location).to_owned(),
-            updates: staged.snapshot.as_ref().map(|snapshot| snapshot.updates.clone()).unwrap_or_default(),
-            parts,
-            memory_bytes: self.memory_bytes(),
-        };
-        let answer = self.core.act(|plane| plane.check_table(request)).await?;
-        outcome.keep_aggregates(&keys, answer.aggregates);
-        Ok(answer.checks)
+        table: TableView,
+        mut parts: Vec<CheckPart>,
+        findings: &Arc<CheckFindings>,
+    ) -> Result<CheckAnswer, WorkError> {
+        let findings = findings.clone();
+        let (distinct, parts) = self.core.compute(move || (findings.apply(&mut parts), parts)).await?;
+        let unread: usize = parts.iter().filter(|part| part.known.is_none()).map(|part| part.files.len()).sum();
+        if unread > 0 && self.context.checking.is_some() {
+            tracing::warn!(dataset = %self.context.dataset, unread, "the owner checks files that have no valid batch result");
+        }
+        let request = CheckRequest { plan: plan.clone(), table, parts, distinct, memory_bytes: self.memory_bytes() };
+        Ok(self.core.act(|plane| plane.check_table(request)).await?)
     }
 
     /// The entry for a round whose checks cannot read the table because a published file is damaged. `None` if none is.
-    pub(super) async fn damage(&self, outcome: &RoundOutcome, base: &TargetHead) -> Result<Option<Entry>, WorkError> {
+    pub(super) async fn damage(
+        &self,
+        outcome: &RoundOutcome,
+        base: &TargetHead,
+        findings: &CheckFindings,
+    ) -> Result<Option<Entry>, WorkError> {
         let added: BTreeSet<&String> = outcome.target.added.iter().map(|file| &file.location).collect();
-        let files = outcome.index.copied_files().filter(|file| !added.contains(&file.location)).cloned().collect();
+        let mut files: Vec<_> =
+            outcome.index.copied_files().filter(|file| !added.contains(&file.location)).cloned().collect();
+        // Batches have read the other files without an error.
+        if self.context.checking.is_some() {
+            files.retain(|file| findings.suspects.contains(&file.location));
+        }
         let readings = read_files(&self.core, &outcome.last_written, base, files, FileReadings::new()).await?;
         let damaged = readings.into_iter().find_map(|(location, reading)| match reading {
             FileReading::Damaged(why) => Some(format!("{location}: {why}")),

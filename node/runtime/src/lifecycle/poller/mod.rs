@@ -1,36 +1,27 @@
 //! Polls the followed tables that this node owns. A poll that finds nothing new records nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::Duration;
+mod queue;
 
-use futures::stream::{FuturesUnordered, StreamExt};
+use std::sync::Arc;
+
 use skein_decisions::lifecycle::compaction::{self, Occasion};
-use skein_decisions::lifecycle::{CopiedPartitions, Observation, Packed, Settled, SourceTables, TableWatch, next_slot};
+use skein_decisions::lifecycle::{
+    CopiedPartitions, Observation, Settled, SourceTables, TableIndex, TableWatch, next_slot,
+};
 use skein_ledger::entry::Fence;
 use skein_ledger::following::Lag;
-use skein_ledger::{Entry, Migration, Phase, State};
+use skein_ledger::{Entry, Migration, State};
 use skein_model::ids::{Generation, MigrationId, TableName, TableUuid};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::partitions;
 use skein_policy::{Follow, Policy, Revision};
 use skein_protocol::rpc::calls::PollTime;
-use tokio::time::{Instant, sleep, sleep_until};
 
 use super::FollowError;
 use super::published::Published;
+use super::published::pages::{page_size, store_index, with_sections};
 use crate::core::Core;
-
-/// Polls at once for each slot. They mostly wait for metastores and stores.
-const POLLS_PER_SLOT: usize = 4;
-/// The followed tables are scanned for due ones at most this often.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
-/// Wall clocks jump, and a node's session can begin without an entry.
-const LONGEST_PAUSE_MILLIS: u64 = 60_000;
-/// The first polls of a new owner are spread over this time.
-const FIRST_POLL_MILLIS: u64 = 60_000;
-/// A table that was published or resumed within this time is polled at once.
-const RECENT_MILLIS: u64 = 10_000;
+pub(super) use queue::poll_all;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct KnownState {
@@ -46,7 +37,7 @@ struct Memory {
     /// The state of the table that `watch` knows, and its sources.
     learned: Option<(KnownState, SourceTables)>,
     /// The partitions of that state, while the node has room for them. Otherwise each poll reads the index.
-    copied: Option<Packed<CopiedPartitions>>,
+    copied: Option<Arc<CopiedPartitions>>,
     next_at: u64,
     /// The policy's generation by which `next_at` was set.
     generation: Generation,
@@ -58,12 +49,8 @@ struct Memory {
 }
 
 impl Memory {
-    /// Takes the room for the table's partitions from `room`, or forgets them if they do not fit.
-    fn fit_into(&mut self, room: &mut usize) {
-        match room.checked_sub(self.copied.as_ref().map_or(0, Packed::bytes)) {
-            Some(left) => *room = left,
-            None => self.copied = None,
-        }
+    fn cached_bytes(&self) -> usize {
+        self.copied.as_ref().map_or(0, |copied| copied.bytes())
     }
 }
 
@@ -164,27 +151,38 @@ impl Poll {
         let sources = match memory.learned.as_ref().filter(|(state, _)| *state == self.state) {
             Some((_, sources)) => sources.clone(),
             None => {
-                let index = self.published.index(core).await?;
-                memory.copied = Some(Packed::new(&CopiedPartitions::of(&index)));
+                let mut index = self.published.outlined_index(core).await?;
+                if core.may_pack() {
+                    let wanted = index.sections_to_compact(&self.policy, Occasion::Following);
+                    index = with_sections(core, index, |_| wanted).await?;
+                    has_piles = !compaction::bins(&index, &self.policy, Occasion::Following).is_empty();
+                }
+                memory.copied = Some(Arc::new(CopiedPartitions::of(&index)));
                 memory.watch.learn(&index);
-                has_piles = core.may_pack() && !compaction::bins(&index, &self.policy, Occasion::Following).is_empty();
                 let known = self.published.sources(core, &index);
                 let migration = core.ledger.read(|state| state.migration(self.fence.migration).cloned());
-                match migration.filter(|_| !known.joining().is_empty()) {
+                let sources = match migration.filter(|_| !known.joining().is_empty()) {
                     // The partitions of a joining table must settle too. The round that this poll opens reports a refusal.
                     Some(merge) => {
                         self.published.all_sources(core, &merge, &self.policy, &index).await?.unwrap_or(known)
                     }
                     None => memory.learned.insert((self.state, known)).1.clone(),
+                };
+                // Otherwise the next round would read the first copy's plan and results, or one large document.
+                if !index.groups.is_paged()
+                    && page_size(core, &index).is_some()
+                    && let Err(error) = self.store_in_pages(core, index).await
+                {
+                    tracing::warn!(dataset = %self.dataset, %error, "a later round must store the index in pages");
                 }
+                sources
             }
         };
         let copied = match &memory.copied {
-            Some(packed) => packed.unpack(),
+            Some(copied) => copied.clone(),
             None => {
-                let copied = CopiedPartitions::of(&self.published.index(core).await?);
-                memory.copied = Some(Packed::new(&copied));
-                copied
+                let index = self.published.outlined_index(core).await?;
+                memory.copied.insert(Arc::new(CopiedPartitions::of(&index))).clone()
             }
         };
         let (scope, known_version) = memory.watch.scope(&copied, &self.follow, began);
@@ -207,6 +205,13 @@ impl Poll {
             found.as_of = found.as_of.min(in_step_at);
         }
         Ok(found)
+    }
+
+    async fn store_in_pages(&self, core: &Core, index: TableIndex) -> Result<(), crate::core::DocumentError> {
+        let root = store_index(core, index).await?;
+        // If a round has begun meanwhile, the entry is refused, and that round stores the index.
+        core.record(Entry::IndexStored(self.fence, root)).await?;
+        Ok(())
     }
 
     fn judge_age(&self, lag: &mut Lag, polled_since: u64, waiting: Option<String>, now: u64) {
@@ -242,106 +247,5 @@ impl Poll {
         // If it comes too late, the next poll sees what has happened.
         core.record(entry).await?;
         Ok(())
-    }
-}
-
-/// The tables of this node. A table whose poll runs has no memory here.
-#[derive(Default)]
-struct Tables(BTreeMap<MigrationId, Option<Box<Memory>>>);
-
-impl Tables {
-    /// Keeps the partitions of as many tables as fit. The same tables win each time: polls come in a cycle, so a cache that
-    /// dropped its oldest entry would never have the next one.
-    fn fit_into(&mut self, mut room: usize) {
-        self.0.values_mut().flatten().for_each(|memory| memory.fit_into(&mut room));
-    }
-
-    /// Takes up to `room` polls that are due. Also returns when the next one is.
-    fn due(&mut self, core: &Core, state: &State, room: usize) -> (Vec<(Poll, Box<Memory>)>, u64) {
-        let now = core.now();
-        let (mut waiting, mut wake_at, mut owned) = (Vec::new(), now + LONGEST_PAUSE_MILLIS, BTreeSet::new());
-        for migration in state.followed().filter(|one| one.owner == core.node && one.phase == Phase::Committed) {
-            owned.insert(migration.id);
-            let memory = self.0.entry(migration.id).or_insert_with(|| {
-                let every = Poll::of(core, state, migration).map_or(u64::MAX, |poll| poll.follow.every.millis());
-                let is_recent = now < migration.changed_at + RECENT_MILLIS;
-                let next_at = if is_recent { now } else { next_slot(migration.id, every.min(FIRST_POLL_MILLIS), now) };
-                Some(Box::new(Memory { next_at, generation: migration.stands_for, since: now, ..Memory::default() }))
-            });
-            if let Some(memory) = memory.as_mut().filter(|memory| memory.generation != migration.stands_for) {
-                memory.generation = migration.stands_for;
-                let next_at = Poll::of(core, state, migration)
-                    .map(|poll| next_slot(migration.id, poll.follow.every.millis(), now));
-                memory.next_at = memory.next_at.min(next_at.unwrap_or(u64::MAX));
-            }
-            match memory.as_ref().map(|memory| memory.next_at) {
-                // The collection after a run takes a moment, and its entry wakes the poller.
-                Some(at) if at <= now && migration.round().is_none() && migration.collects() => {}
-                Some(at) if at <= now => waiting.push((at, migration)),
-                at => wake_at = wake_at.min(at.unwrap_or(u64::MAX)),
-            }
-        }
-        self.0.retain(|id, memory| owned.contains(id) || memory.is_none());
-        self.fit_into(core.config.poll_cache_bytes);
-        waiting.sort_by_key(|(at, _)| *at);
-        let polls = waiting.into_iter().filter_map(|(_, migration)| {
-            let poll = Poll::of(core, state, migration)?;
-            Some((poll, self.0.get_mut(&migration.id)?.take()?))
-        });
-        (polls.take(room).collect(), wake_at)
-    }
-}
-
-/// Polls for as long as the node runs.
-pub(super) async fn poll_all(core: Arc<Core>) {
-    let (mut tables, mut running, mut changes) = (Tables::default(), FuturesUnordered::new(), core.ledger.watch());
-    let most = (core.config.slots * POLLS_PER_SLOT).max(1);
-    loop {
-        if running.is_empty() && tables.0.is_empty() {
-            super::until_followed(&core).await;
-        }
-        changes.mark_unchanged();
-        let room = if core.may_act() { most - running.len() } else { 0 };
-        let (polls, wake_at) = core.ledger.read(|state| tables.due(&core, state, room));
-        let is_full = polls.len() == room;
-        running.extend(polls.into_iter().map(|(poll, memory)| poll.run(&core, memory)));
-        let earliest = Instant::now() + SHORTEST_PAUSE;
-        let pause = Duration::from_millis(if is_full { 1_000 } else { wake_at.saturating_sub(core.now()) });
-        let mut wake = earliest.max(Instant::now() + pause);
-        loop {
-            tokio::select! {
-                biased;
-                Some((id, memory)) = running.next() => {
-                    let pause = Duration::from_millis(memory.next_at.saturating_sub(core.now()));
-                    wake = wake.min(earliest.max(Instant::now() + pause));
-                    tables.0.insert(id, Some(memory));
-                    if is_full && running.len() <= most / 2 {
-                        break;
-                    }
-                }
-                () = sleep_until(wake) => break,
-                Ok(()) = changes.changed(), if wake > earliest => wake = earliest,
-            }
-        }
-        if tables.0.is_empty() {
-            sleep(SHORTEST_PAUSE).await;
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_as_many_tables_keep_their_partitions_as_fit() {
-        let table = |number: u32| {
-            let id = MigrationId::derive(&"p".into(), Generation(1), &TableName::new("d", format!("t{number}")));
-            (id, Some(Box::new(Memory { copied: Some(Packed::default()), ..Memory::default() })))
-        };
-        let mut tables = Tables((0..5).map(table).collect());
-        tables.fit_into(3 * Packed::<CopiedPartitions>::default().bytes());
-        let kept: Vec<bool> = tables.0.values().flatten().map(|memory| memory.copied.is_some()).collect();
-        assert_eq!(kept, [true, true, true, false, false]);
     }
 }

@@ -1,5 +1,8 @@
 //! Puts the results of a [packed](skein_model::plan::pack) unit together, so that it is judged and recorded like one batch.
 
+mod condensed;
+mod windows;
+
 use std::collections::BTreeMap;
 
 use skein_model::data_plane::BatchResult;
@@ -11,9 +14,11 @@ use skein_model::sums::RowCounts;
 use skein_model::witness::Scope;
 
 use crate::judge;
+pub use condensed::CondensedResults;
+pub use windows::MergedFiles;
 
-/// The result to record for a packing batch. `own` has its files and their read-back; `written` are the results of its unit's
-/// writing batches, which only the first part needs.
+/// The result to record for a packing batch. `own` has its files and their read-back; `written` are the results of the
+/// writing batches that it [carries](Pack::carried).
 #[must_use]
 pub fn completed(plan: &Plan, pack: Pack, own: BatchResult, mut written: Vec<BatchResult>) -> BatchResult {
     if pack.mode == PackMode::Keep {
@@ -21,19 +26,14 @@ pub fn completed(plan: &Plan, pack: Pack, own: BatchResult, mut written: Vec<Bat
     }
     let profiles = plan.anomalies.map(|_| Vec::new());
     let mut result = BatchResult { is_packed: true, profiles, ..BatchResult::default() };
-    let mut counts: BTreeMap<Partition, RowCounts> = BTreeMap::new();
     result.evidence.footer_rows = Some(0);
     result.evidence.summed = own.evidence.summed;
-    for batch in written {
-        add_written(&mut result.evidence, &batch.evidence, Scope::of(plan).as_ref());
-        batch.counts.into_iter().for_each(|(partition, own)| counts.entry(partition).or_default().merge(&own));
-        result.rejects.extend(batch.rejects);
-        result.reject_shares.extend(batch.reject_shares);
-        if let Some((all, own)) = result.profiles.as_mut().zip(batch.profiles) {
-            all.extend(own);
-        }
+    let scope = Scope::of(plan);
+    for mut batch in written {
+        add_written(&mut result, &mut batch, scope.as_ref());
+        judge::merge_columns(&mut result.evidence.columns, &batch.evidence.columns);
     }
-    result.counts = counts.into_iter().collect();
+    add_up_counts(&mut result);
     result.evidence.columns.iter_mut().for_each(|column| column.nulls_found = 0);
     add_part(&mut result, own);
     result
@@ -43,22 +43,29 @@ pub fn completed(plan: &Plan, pack: Pack, own: BatchResult, mut written: Vec<Bat
 #[must_use]
 pub fn joined(plan: &Plan, results: Vec<BatchResult>) -> Vec<BatchResult> {
     let mut batches = plan.stages.last().into_iter().flat_map(|stage| &stage.batches);
-    let mut joined: Vec<BatchResult> = Vec::new();
+    let mut joined: Vec<Vec<BatchResult>> = Vec::new();
     for result in results {
         match (batches.next().is_some_and(Batch::continues_unit), joined.last_mut()) {
-            (true, Some(unit)) => add_part(unit, result),
-            _ => joined.push(result),
+            (true, Some(unit)) => unit.push(result),
+            _ => joined.push(vec![result]),
         }
     }
-    joined
+    let scope = Scope::of(plan);
+    joined.into_iter().map(|parts| unit_of(parts, scope.as_ref())).collect()
 }
 
-/// The result of one unit, from those of all its parts.
+/// The result of one unit, from those of all its parts. `scope` is that of the plan's witness.
 #[must_use]
-pub fn unit_of(parts: Vec<BatchResult>) -> BatchResult {
+pub fn unit_of(parts: Vec<BatchResult>, scope: Option<&Scope<'_>>) -> BatchResult {
     let mut parts = parts.into_iter();
     let mut unit = parts.next().unwrap_or_default();
-    parts.for_each(|part| add_part(&mut unit, part));
+    for mut part in parts {
+        add_written(&mut unit, &mut part, scope);
+        add_part(&mut unit, part);
+    }
+    if unit.is_packed {
+        add_up_counts(&mut unit);
+    }
     unit
 }
 
@@ -75,15 +82,33 @@ pub fn differences(plan: &Plan, joined: &[BatchResult]) -> Vec<String> {
     found.map(|difference| format!("after packing, {difference}")).collect()
 }
 
-/// Adds everything but a read-back.
-fn add_written(all: &mut BatchEvidence, batch: &BatchEvidence, scope: Option<&Scope<'_>>) {
+/// Takes over everything but files, their read-back, and the figures of columns.
+fn add_written(unit: &mut BatchResult, batch: &mut BatchResult, scope: Option<&Scope<'_>>) {
+    add_evidence(&mut unit.evidence, &batch.evidence, scope);
+    unit.counts.append(&mut batch.counts);
+    unit.rejects.append(&mut batch.rejects);
+    unit.reject_shares.append(&mut batch.reject_shares);
+    if let Some((all, own)) = unit.profiles.as_mut().zip(batch.profiles.as_mut()) {
+        all.append(own);
+    }
+}
+
+/// Leaves one entry for each source partition.
+fn add_up_counts(unit: &mut BatchResult) {
+    let mut counts: BTreeMap<Partition, RowCounts> = BTreeMap::new();
+    for (partition, own) in unit.counts.drain(..) {
+        counts.entry(partition).or_default().merge(&own);
+    }
+    unit.counts.extend(counts);
+}
+
+fn add_evidence(all: &mut BatchEvidence, batch: &BatchEvidence, scope: Option<&Scope<'_>>) {
     all.footer_rows = all.footer_rows.zip(batch.footer_rows).map(|(all, own)| all + own);
     all.source.merge(&batch.source);
     all.kept.merge(&batch.kept);
     all.lossless_source.merge(&batch.lossless_source);
     all.expected.merge(&batch.expected);
     judge::merge_removed(&mut all.removed, &batch.removed);
-    judge::merge_columns(&mut all.columns, &batch.columns);
     judge::merge_sources(&mut all.sources, &batch.sources);
     all.rules.extend_from_slice(&batch.rules);
     if let Some(spark) = &batch.spark {

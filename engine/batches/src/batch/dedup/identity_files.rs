@@ -1,0 +1,88 @@
+//! Writes identities by the range of their key's hash: into a file for each range, or into the one file of a shuffle.
+
+use arrow::datatypes::SchemaRef;
+use skein_engine_storage::failure::internal;
+use skein_model::data_plane::{Failure, StagedFile, StagedKind};
+
+use super::identity::{Identities, Identity, KeyColumns, range_of};
+use super::scratch::ScratchWriter;
+use super::shuffle::SectionWriter;
+use crate::batch::work::Work;
+
+/// Most bytes of waiting identities, whatever memory there is.
+const MAX_WAITING_BYTES: usize = 16 << 20;
+/// Part of a batch's memory that waiting identities may take before they are written.
+const WAITING_SHARE: usize = 4;
+
+pub(super) enum IdentityFiles {
+    ByRange { schema: SchemaRef, ranges: Vec<(Identities, Option<ScratchWriter>)> },
+    Shuffled { sections: Box<SectionWriter>, ranges: u32, writer: u32 },
+}
+
+impl IdentityFiles {
+    pub(super) fn new(work: &Work<'_>, ranges: u32) -> Result<Self, Failure> {
+        let Some(sends) = work.batch()?.sends else {
+            let ranges = (0..ranges.max(1)).map(|_| (Identities::default(), None)).collect();
+            return Ok(Self::ByRange { schema: KeyColumns::of(work.plan())?.schema(), ranges });
+        };
+        let writer = sends.writer.ok_or_else(|| internal("identifying rows", "the plan names no writing batch"))?;
+        Ok(Self::Shuffled { sections: Box::new(SectionWriter::of_sender(work, sends)?), ranges, writer })
+    }
+
+    /// Adds a row; `keyed` is its key with its order, if the rule has a key.
+    pub(super) fn add(
+        &mut self,
+        row128: u128,
+        file: u32,
+        row: u64,
+        keyed: Option<(u128, &[u8])>,
+    ) -> Result<(), Failure> {
+        let (key, order) = keyed.unwrap_or((row128, &[]));
+        match self {
+            Self::ByRange { ranges, .. } => {
+                let range = range_of(key, u32::try_from(ranges.len()).expect("made from a u32"));
+                ranges[range as usize].0.push(row128, file, row, keyed);
+                Ok(())
+            }
+            Self::Shuffled { sections, ranges, writer } => {
+                let identity = Identity { key, order, row128, file, row, writer: *writer };
+                sections.send(range_of(key, *ranges), |content| identity.encode(content))
+            }
+        }
+    }
+
+    /// Writes the waiting identities if they take too much memory.
+    pub(super) fn limit_memory(&mut self, work: &Work<'_>) -> Result<(), Failure> {
+        self.write_above(work, (work.memory() / WAITING_SHARE).min(MAX_WAITING_BYTES))
+    }
+
+    pub(super) fn finish(mut self, work: &Work<'_>) -> Result<Vec<StagedFile>, Failure> {
+        self.write_above(work, 0)?;
+        match self {
+            Self::ByRange { ranges, .. } => {
+                let written = (0..).zip(ranges).filter_map(|(range, (_, writer))| Some((range, writer?)));
+                written.map(|(range, writer)| writer.finish(work, StagedKind::Identities { range })).collect()
+            }
+            Self::Shuffled { sections, .. } => Ok(vec![sections.finish(work)?.0]),
+        }
+    }
+
+    fn write_above(&mut self, work: &Work<'_>, max_bytes: usize) -> Result<(), Failure> {
+        let Self::ByRange { schema, ranges } = self else { return Ok(()) };
+        if ranges.iter().map(|(waiting, _)| waiting.bytes()).sum::<usize>() <= max_bytes {
+            return Ok(());
+        }
+        for (number, (waiting, writer)) in (0_u32..).zip(ranges) {
+            if waiting.len() == 0 {
+                continue;
+            }
+            let writer = match writer {
+                Some(writer) => writer,
+                None => writer.insert(ScratchWriter::new(work, number, schema)?),
+            };
+            let batch = waiting.take(schema).map_err(|error| internal("writing identities", error.to_string()))?;
+            writer.write(&batch)?;
+        }
+        Ok(())
+    }
+}

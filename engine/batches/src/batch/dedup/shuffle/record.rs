@@ -1,0 +1,99 @@
+//! The bytes of the records in a shuffle. Numbers have seven bits in each byte, the lowest first.
+//!
+//! ```text
+//! record:    receiver | length of the content | content
+//! identity:  writer | file | row | row128 (16 bytes) | key (16 bytes) and order, if the rule has a key
+//! duplicate: file | row | rule
+//! ```
+
+use crate::batch::dedup::identity::{Identity, Loser};
+
+fn put_number(mut number: u64, out: &mut Vec<u8>) {
+    while number >= 0x80 {
+        out.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    out.push(number as u8);
+}
+
+fn take_number<T: TryFrom<u64>>(bytes: &mut &[u8]) -> Option<T> {
+    let mut number = 0;
+    let mut shift = 0;
+    loop {
+        let byte = *bytes.split_off_first()?;
+        number |= u64::from(byte & 0x7f).checked_shl(shift)?;
+        if byte < 0x80 {
+            return T::try_from(number).ok();
+        }
+        shift += 7;
+    }
+}
+
+fn take_hash(bytes: &mut &[u8]) -> Option<u128> {
+    let (hash, rest) = bytes.split_first_chunk()?;
+    *bytes = rest;
+    Some(u128::from_le_bytes(*hash))
+}
+
+/// An identity or a duplicate, with the number of the batch that it is meant for.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Record<'a> {
+    pub(crate) receiver: u32,
+    pub(crate) content: &'a [u8],
+}
+
+impl<'a> Record<'a> {
+    pub(super) fn encode(self, out: &mut Vec<u8>) {
+        put_number(self.receiver.into(), out);
+        put_number(self.content.len() as u64, out);
+        out.extend_from_slice(self.content);
+    }
+
+    /// Takes a record from the front of `bytes`.
+    pub(super) fn take(bytes: &mut &'a [u8]) -> Option<Self> {
+        let receiver = take_number(bytes)?;
+        let length: usize = take_number(bytes)?;
+        Some(Self { receiver, content: bytes.split_off(..length)? })
+    }
+
+    pub(super) fn hash(self) -> u64 {
+        xxhash_rust::xxh3::xxh3_64_with_seed(self.content, self.receiver.into())
+    }
+}
+
+impl<'a> Identity<'a> {
+    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        put_number(self.writer.into(), out);
+        put_number(self.file.into(), out);
+        put_number(self.row, out);
+        out.extend_from_slice(&self.row128.to_le_bytes());
+        if self.key != self.row128 || !self.order.is_empty() {
+            out.extend_from_slice(&self.key.to_le_bytes());
+            out.extend_from_slice(self.order);
+        }
+    }
+
+    pub(crate) fn decode(mut content: &'a [u8]) -> Option<Self> {
+        let writer = take_number(&mut content)?;
+        let file = take_number(&mut content)?;
+        let row = take_number(&mut content)?;
+        let row128 = take_hash(&mut content)?;
+        let key = if content.is_empty() { row128 } else { take_hash(&mut content)? };
+        Some(Self { key, order: content, row128, file, row, writer })
+    }
+}
+
+impl Loser {
+    pub(crate) fn encode(self, out: &mut Vec<u8>) {
+        put_number(self.file.into(), out);
+        put_number(self.row, out);
+        put_number(self.rule.into(), out);
+    }
+
+    pub(crate) fn decode(mut content: &[u8]) -> Option<Self> {
+        let file = take_number(&mut content)?;
+        let row = take_number(&mut content)?;
+        let rule = take_number(&mut content)?;
+        Some(Self { file, row, rule })
+    }
+}

@@ -1,0 +1,100 @@
+//! A scratch file that is read in parts, which an index at its end describes.
+//!
+//! ```text
+//! part … | index | length of the index (8 bytes) | XXH3-64 of the index (8 bytes)
+//! ```
+
+use std::io::Write;
+use std::ops::Range;
+
+use bytes::Bytes;
+use skein_engine_storage::failure::of_io;
+use skein_engine_storage::files::{Opened, StagedWriter, Unsynced};
+use skein_model::data_plane::{Failure, StagedFile, StagedKind};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::failures::changed;
+use super::work::{Counters, Work};
+
+const TRAILER_BYTES: u64 = 16;
+
+pub(super) struct IndexedWriter {
+    sink: StagedWriter,
+    place: String,
+    position: u64,
+}
+
+impl IndexedWriter {
+    /// Begins file `number` of the hand-out.
+    pub(super) fn new(work: &Work<'_>, number: u32) -> Result<Self, Failure> {
+        let place = work.path(number)?;
+        let sink = work.files.create_new(&place).map_err(|error| of_io("writing a scratch file", &place, &error))?;
+        Ok(Self { sink, place, position: 0 })
+    }
+
+    /// Appends a part, and returns its place.
+    pub(super) fn write(&mut self, bytes: &[u8]) -> Result<Range<u64>, Failure> {
+        self.sink.write_all(bytes).map_err(|error| of_io("writing a scratch file", &self.place, &error))?;
+        let start = self.position;
+        self.position += bytes.len() as u64;
+        Ok(start..self.position)
+    }
+
+    /// Ends the file. It is durable at once, unless that is left to `unsynced`.
+    pub(super) fn finish(
+        mut self,
+        work: &Work<'_>,
+        index: &[u8],
+        kind: StagedKind,
+        rows: u64,
+        unsynced: Option<&mut Unsynced>,
+    ) -> Result<StagedFile, Failure> {
+        self.write(index)?;
+        self.write(&[(index.len() as u64).to_le_bytes(), xxh3_64(index).to_le_bytes()].concat())?;
+        let finished = match unsynced {
+            Some(unsynced) => self.sink.finish_into(unsynced),
+            None => self.sink.finish(),
+        };
+        let (bytes, content) = finished.map_err(|error| of_io("writing a scratch file", &self.place, &error))?;
+        Counters::add(&work.counters.bytes_written, bytes);
+        let location = self.place;
+        Ok(StagedFile { location, kind, rows, bytes, content, partition: Vec::new(), adopted: None, layout: None })
+    }
+}
+
+pub(super) struct IndexedFile<'a> {
+    pub(super) work: &'a Work<'a>,
+    file: &'a StagedFile,
+    opened: Opened,
+}
+
+impl<'a> IndexedFile<'a> {
+    pub(super) fn open(work: &'a Work<'a>, file: &'a StagedFile) -> Result<Self, Failure> {
+        let opened = work.files.open(&file.location).map_err(|error| match error.kind() {
+            std::io::ErrorKind::NotFound => changed(work.plan(), &file.location, &error.to_string()),
+            _ => of_io("reading a scratch file", &file.location, &error),
+        })?;
+        Ok(Self { work, file, opened })
+    }
+
+    pub(super) fn index<T>(&self, decode: impl FnOnce(&[u8]) -> Option<T>) -> Result<T, Failure> {
+        if self.opened.length() != self.file.bytes || self.file.bytes < TRAILER_BYTES {
+            return Err(self.damaged("it has another length"));
+        }
+        let end = self.file.bytes - TRAILER_BYTES;
+        let trailer = self.fetch(end..self.file.bytes)?;
+        let [length, hash] = [0, 1].map(|word| u64::from_le_bytes(trailer.as_chunks().0[word]));
+        let start = end.checked_sub(length).ok_or_else(|| self.damaged("its index is damaged"))?;
+        let index = Some(self.fetch(start..end)?).filter(|index| xxh3_64(index) == hash);
+        index.and_then(|index| decode(&index)).ok_or_else(|| self.damaged("its index is damaged"))
+    }
+
+    pub(super) fn fetch(&self, bytes: Range<u64>) -> Result<Bytes, Failure> {
+        self.work.cancel.check()?;
+        self.opened.range(bytes).map_err(|error| of_io("reading a scratch file", &self.file.location, &error))
+    }
+
+    pub(super) fn damaged(&self, why: &str) -> Failure {
+        changed(self.work.plan(), &self.file.location, why)
+    }
+}

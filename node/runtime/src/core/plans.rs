@@ -1,0 +1,118 @@
+//! Admits, stores and loads plans. A large plan is stored as a root and pages, and readers load only the pages that they need.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use skein_model::hash::Hash256;
+use skein_model::ids::BatchId;
+use skein_model::pages::{Page, PageRef};
+use skein_model::plan::{Plan, Planned};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::{LoadedPages, SourceFile, SourceFiles};
+
+use super::{Core, DocumentError, bad};
+
+/// Pages that are in memory at once in their stored form: about 10 MB.
+const PAGES_AT_ONCE: usize = 128;
+const PAGE: &str = "a page of the plan";
+
+impl Core {
+    /// Gives a plan its layout and its pages. It is refused if it is too large, if some node of the fleet would not understand it,
+    /// or if the guard would refuse its commit for its locations.
+    pub(crate) async fn admit_plan(&self, mut planned: Planned) -> Result<Planned, DocumentError> {
+        let surroundings = match &planned {
+            Planned::Ready(plan) => Some(self.surroundings(plan)),
+            Planned::Refused(_) => None,
+        };
+        let may_pack = self.may_pack();
+        let sizes = self.granularity();
+        let format = self.ledger.read(skein_ledger::fold::Fold::format);
+        let admit = move || {
+            if let Some(surroundings) = surroundings {
+                planned = skein_decisions::guard::admit(planned, &surroundings);
+            }
+            match &mut planned {
+                Planned::Ready(plan) => {
+                    if may_pack {
+                        skein_planner::layout::arrange(plan, sizes.as_ref());
+                    }
+                    if let Some(sizes) = &sizes {
+                        plan.paginate(sizes);
+                    }
+                }
+                Planned::Refused(refusal) => refusal.problems.iter_mut().for_each(Problem::shorten),
+            }
+            skein_planner::format::admit(planned, format)
+        };
+        self.compute(admit).await
+    }
+
+    /// Stores a whole plan, and returns its hash and its root.
+    pub(crate) async fn store_plan(&self, plan: Box<Plan>) -> Result<(Hash256, Box<Plan>), DocumentError> {
+        if !plan.is_paged() {
+            return self.store(plan).await;
+        }
+        for pages in plan.pages().chunks(PAGES_AT_ONCE) {
+            let pages = pages.to_vec();
+            let encode = move || pages.iter().map(|page| page.document()).collect::<Vec<Page>>();
+            self.store_pages(self.compute(encode).await?).await?;
+        }
+        self.store(self.compute(move || Box::new(plan.into_root())).await?).await
+    }
+
+    /// Reads a plan without its pages, to work by it. Unlike [`Self::document`], it refuses what this build does not know.
+    pub(crate) async fn executable_root(&self, hash: Hash256) -> Result<Plan, DocumentError> {
+        self.parsed("the plan", hash, |bytes| skein_planner::format::read(bytes).map_err(DocumentError::Bad)).await
+    }
+
+    /// The same with all of its pages.
+    pub(crate) async fn executable_plan(&self, hash: Hash256) -> Result<Plan, DocumentError> {
+        self.whole_plan(self.executable_root(hash).await?).await
+    }
+
+    /// Loads all pages of a plan's root.
+    pub async fn whole_plan(&self, root: Plan) -> Result<Plan, DocumentError> {
+        if !root.is_paged() {
+            return Ok(root);
+        }
+        let pages = self.file_pages(&root.missing_pages()).await?;
+        self.compute(move || root.into_whole(&pages)).await?.map_err(misfit)
+    }
+
+    /// Some files of a list in a plan's root.
+    pub async fn planned_files(
+        &self,
+        all: &SourceFiles,
+        positions: Range<usize>,
+    ) -> Result<Vec<SourceFile>, DocumentError> {
+        let mut files = all.excerpt(positions.clone());
+        let missing: Vec<PageRef> = files.missing_pages().collect();
+        files.load(&self.file_pages(&missing).await?).map_err(misfit)?;
+        Ok(files.range(positions).collect())
+    }
+
+    /// The plan as one batch needs it.
+    pub(super) async fn plan_for_batch(&self, plan: Arc<Plan>, batch: BatchId) -> Result<Arc<Plan>, DocumentError> {
+        if !plan.has_excerpts() {
+            return Ok(plan);
+        }
+        let pages = self.file_pages(&plan.missing_pages_of(batch)).await?;
+        self.compute(move || plan.for_batch(batch, &pages)).await?.map(Arc::new).map_err(misfit)
+    }
+
+    async fn file_pages(&self, names: &[PageRef]) -> Result<LoadedPages, DocumentError> {
+        let mut loaded = LoadedPages::new();
+        for names in names.chunks(PAGES_AT_ONCE) {
+            let pages = self.pages(PAGE, names).await?;
+            let decode = move || -> Result<LoadedPages, serde_json::Error> {
+                pages.iter().map(|page| Ok((page.reference(), Arc::new(page.parse()?)))).collect()
+            };
+            loaded.extend(self.compute(decode).await?.map_err(|error| bad(PAGE, &error))?);
+        }
+        Ok(loaded)
+    }
+}
+
+fn misfit(why: &str) -> DocumentError {
+    DocumentError::Bad(Problem::new(Code::Internal, "the plan", why, "report this bug with the node's log"))
+}

@@ -1,0 +1,72 @@
+//! Divides the reading of a large validation into check batches, and combines their results.
+//!
+//! A result only ever saves the owner from reading the files that it names. The owner still walks the staged metadata, and reads
+//! any file without a valid result itself, so a mistake in the division costs time and never proof.
+
+mod findings;
+mod tasks;
+#[cfg(test)]
+mod tests;
+
+use serde::{Deserialize, Serialize};
+use skein_model::data_plane::{CheckResult, StagedRound, StagedTable};
+use skein_model::expr::typed::AggregateFunction;
+use skein_model::expr::{Expression, Kind};
+use skein_model::ids::{Attempt, Run, TableName};
+use skein_model::pages::PageRef;
+use skein_model::plan::{Plan, SqlCheck};
+use skein_model::problem::Problem;
+use skein_model::witness::Answer;
+
+pub use findings::{CheckFindings, earlier_verdicts};
+pub use tasks::CheckTasks;
+
+/// The document of a validation with check batches.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CheckPlan {
+    /// The hand-out that made it, so that no two validations share a document. The key marks the document as
+    /// [transient](crate::lifecycle::is_transient_document).
+    #[serde(rename = "follow")]
+    pub made_by: (Run, Attempt),
+    /// The run's plan without its files.
+    pub rules: Plan,
+    /// One page with the task of each batch of the first stage.
+    pub tasks: Vec<PageRef>,
+    /// The number of batches in the second stage, which counts distinct values.
+    pub ranges: u32,
+    /// The work that the validation need not repeat after the batches.
+    pub prepared: Prepared,
+}
+
+/// The results of a validation's steps before its batches.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Prepared {
+    /// The witness's answer, or the reason for going on without one.
+    pub witness: Option<Result<Answer, Problem>>,
+    /// The new tables that were staged.
+    pub tables: Vec<(TableName, StagedTable)>,
+    /// The snapshots that were staged.
+    pub snapshots: Vec<StagedRound>,
+}
+
+/// The document of a finished check batch.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CheckRecord {
+    /// The key marks the document as [transient](crate::lifecycle::is_transient_document).
+    #[serde(rename = "follow")]
+    pub result: CheckResult,
+}
+
+/// The part of a plan that its check batches need.
+#[must_use]
+pub fn rules_of(plan: &Plan) -> Plan {
+    crate::lifecycle::rules::of(plan)
+}
+
+/// The number of `count(distinct …)` in the checks. One that does not parse has none, and is reported when it is evaluated.
+#[must_use]
+pub fn distinct_counts(checks: &[SqlCheck]) -> usize {
+    let parsed = checks.iter().filter_map(|check| Expression::of_plan(&check.sql, Kind::Aggregate).ok());
+    let aggregates = parsed.flat_map(|check| check.parts().aggregates);
+    aggregates.filter(|aggregate| aggregate.function == AggregateFunction::CountDistinct).count()
+}

@@ -1,0 +1,56 @@
+//! Lets a round be planned on some sections of the index. The planner then sees the same partitions of the source, and no others.
+
+use skein_model::inspection::Inspection;
+use skein_model::lifecycle::SourceListing;
+
+use super::RoundPlanner;
+use crate::lifecycle::WantedSections;
+
+impl RoundPlanner {
+    /// The sections that a poll's round or a sync needs before it lists the source.
+    #[must_use]
+    pub fn sections_to_begin(&self) -> WantedSections {
+        let index = &self.index;
+        let source = &index.rules.source;
+        // Merges, Iceberg tables and Delta tables are inspected as a whole, and rows can move between labels.
+        let is_inspected_in_part = source.columns.iter().any(|column| column.partition)
+            && !source.described_by.is_table_format()
+            && !index.had_labels
+            && index.rules.merged.is_empty();
+        // The policy may tie more partitions than the rules did when the sections were made.
+        let keeps_ties = self.coupling().is_none_or(|coupling| index.groups.keeps_together(coupling.leading_values()));
+        if !is_inspected_in_part || !keeps_ties || index.is_guest() {
+            return index.all_sections();
+        }
+        let settled = self.settled.iter().flat_map(|settled| settled.keys());
+        index.sections_of(settled.chain(&index.held)).and(index.sections_of_other_kinds())
+    }
+
+    /// A listing without the partitions of unloaded sections. The sections of all changed partitions must be loaded.
+    #[must_use]
+    pub fn narrowed(&self, listing: &SourceListing) -> SourceListing {
+        let groups = &self.index.groups;
+        if groups.is_whole() {
+            return listing.clone();
+        }
+        let skipped = listing.skipped.iter().filter(|partition| partition.is_empty() || groups.covers(partition));
+        SourceListing {
+            files: listing.files.iter().filter(|file| groups.covers(&file.partition)).collect(),
+            // One name always stays, to show that the listing is partial.
+            skipped: skipped.chain(listing.skipped.first()).cloned().collect(),
+            identity: listing.identity.clone(),
+            version: listing.version.clone(),
+            acid: listing.acid.clone(),
+            formats: listing.formats.clone(),
+            emptied: listing.emptied.clone(),
+            writers: listing.writers.clone(),
+            ..*listing
+        }
+    }
+
+    /// Whether an inspection has files that would pass for new because their sections are not loaded.
+    pub(super) fn exceeds_sections(&self, inspection: &Inspection) -> bool {
+        let groups = &self.index.groups;
+        !groups.is_whole() && inspection.files.iter().any(|file| !groups.covers(&file.partition))
+    }
+}
