@@ -12,7 +12,7 @@ use skein_model::plan::{
 };
 use skein_model::source::{SourceFiles, SourceFormat};
 
-use super::{coupling, layout, script, spark, stages};
+use super::{coupling, layout, script, stages};
 
 /// Cuts `plan` again so that its last stage ends with the batches of `earlier` that are still right, and returns those.
 /// `results` are of the earlier plan's last stage. The other batches are [arranged](layout::arrange) if the plan `may_pack`.
@@ -60,7 +60,7 @@ pub fn keep_batches(
     }
     stages.last_mut().expect("every plan has a stage that writes").batches.extend(pieces);
     plan.stages = stages;
-    spark::cut_ranges(plan);
+    layout::cut_ranges(plan);
     if may_pack {
         layout::arrange(plan, sizes);
     }

@@ -29,6 +29,10 @@ static EVENTS: LazyLock<Arc<AnswerType>> = LazyLock::new(|| AnswerType::new(Sche
 #[derive(Debug, Clone, Copy)]
 pub struct HashingClient(pub(crate) ApiVersion);
 
+/// Marks a request of a caller that does not announce 0.5, and so expects a plan to list its files itself.
+#[derive(Debug, Clone, Copy)]
+pub struct InlineClient;
+
 /// The type of a route's documents. Its schema is generated when the first of them has to be changed.
 pub(crate) struct AnswerType {
     schema_of: fn(&mut SchemaGenerator) -> Schema,
@@ -72,6 +76,9 @@ pub(crate) async fn adapt(
     };
     if command_line(&request).is_some_and(|named| named < ApiVersion::V0_5) {
         request.extensions_mut().insert(HashingClient(version));
+    }
+    if version < ApiVersion::V0_5 {
+        request.extensions_mut().insert(InlineClient);
     }
     let response = next.run(request).await;
     let Some(downgrade) = Downgrade::to(version) else { return response };

@@ -296,6 +296,37 @@ fn a_paged_plan_is_shown_as_its_root_and_its_files_can_be_listed() {
 }
 
 #[test]
+fn a_released_caller_gets_the_files_of_a_paged_plan_inline_with_the_true_hash() {
+    async fn ask(site: &Site, agent: &str, method: Method, path: &str, body: String) -> String {
+        let request = Request::builder().method(method).uri(path).header("user-agent", agent);
+        let request = request.header("authorization", format!("Bearer {}", site.token));
+        let (status, text) = site.send(request.body(Body::from(body)).unwrap()).await;
+        assert_eq!(status, StatusCode::OK, "{path}: {text}");
+        text
+    }
+
+    simulate(async {
+        let site = Site::with_tables(&["a"], 5, 4).await;
+        let fresh = ask(&site, "curl", Method::POST, "/v1/plan", policy("")).await;
+        assert_eq!(fresh.matches("modifiedNanos").count(), 5, "{fresh}");
+        site.apply(&policy("")).await;
+        site.until_committed().await;
+        let listed = site.get("/v1/migrations/db.a/files").await;
+        let hash = listed["plan"].as_str().unwrap();
+        assert!(fresh.contains(hash), "{fresh}");
+
+        for (agent, hashes_plans) in [("curl", false), ("skein/0.2.0", true)] {
+            let text = ask(&site, agent, Method::GET, "/v1/migrations/db.a/plan", String::new()).await;
+            assert!(!text.contains("filePages") && !text.contains("inputCounts"), "{text}");
+            assert_eq!(text.contains(&format!("the plan's hash is {hash}")), hashes_plans, "{text}");
+            let answer: Value = serde_json::from_str(&text).unwrap();
+            assert_eq!(answer["hash"], hash);
+            assert_eq!(answer["planned"]["ready"]["source"]["files"], listed["files"]);
+        }
+    });
+}
+
+#[test]
 fn a_migration_is_shown_with_its_plan_script_evidence_and_report() {
     simulate(async {
         let site = Site::with_tables(&["a"], 2, 4).await;

@@ -7,6 +7,7 @@ mod classes;
 mod merges;
 pub mod prediction;
 mod shuffles;
+mod spark_ranges;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ use skein_model::source::SourceFormat;
 use super::stages::batch_bytes;
 use classes::{AsPiece, Classes, Piece};
 use merges::MergeStages;
+pub(super) use spark_ranges::cut_ranges;
 
 /// A class up to this size is regrouped in the memory of one batch.
 const IN_MEMORY_BYTES: u64 = 4 << 20;
@@ -188,7 +190,7 @@ fn bytes_of(pieces: &[impl AsPiece]) -> u64 {
     pieces.iter().map(|piece| piece.as_piece().bytes).sum()
 }
 
-pub(super) fn united(pieces: &[impl AsPiece]) -> Batch {
+fn united(pieces: &[impl AsPiece]) -> Batch {
     Batch {
         inputs: pieces.iter().map(|piece| piece.as_piece().inputs).collect::<Vec<_>>().concat(),
         rows: pieces.iter().map(|piece| piece.as_piece().rows).sum(),

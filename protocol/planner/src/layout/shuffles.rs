@@ -9,7 +9,7 @@ use skein_model::pages::Granularity;
 use skein_model::plan::{Batch, Plan, Reads, Sends, Stage, StageKind};
 
 use super::number;
-use crate::spark;
+use super::spark_ranges::exported_ranges;
 use crate::stages::{BYTES_PER_UNCOUNTED_ROW, ranges_for};
 
 pub(super) fn is_shuffled(plan: &Plan) -> bool {
@@ -80,7 +80,7 @@ fn identifying(plan: &Plan, writing: &[Batch]) -> Vec<Sender> {
     let mut senders = Vec::new();
     for (writer, batch) in (0..).zip(writing) {
         if !batch.inputs.is_empty() && !plan.reads_target(batch) {
-            senders.extend(spark::exported_ranges(plan, batch).into_iter().map(|batch| Sender { batch, writer }));
+            senders.extend(exported_ranges(plan, batch).into_iter().map(|batch| Sender { batch, writer }));
         }
     }
     senders

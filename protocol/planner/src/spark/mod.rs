@@ -3,23 +3,21 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use skein_model::data_plane::{BatchRequest, SparkRequest, StagingId};
 use skein_model::ids::BatchId;
-use skein_model::lifecycle::{Partition, PartitionScope, SourceListing};
+use skein_model::lifecycle::{PartitionScope, SourceListing};
 use skein_model::note::{Warning, WorkNote};
-use skein_model::plan::{Batch, Plan, PlanSource, PlannedSpark, Rule, SparkRole, StrategyKind};
+use skein_model::plan::{Plan, PlanSource, PlannedSpark, Rule, SparkRole, StrategyKind};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceFiles;
 use skein_model::types::DataType;
 use skein_policy::{Policy, Strategy};
 
-use super::layout::united;
-use super::script::exports::{MAX_PARTITIONS, files_for_spark, is_opaque};
+use super::layout::cut_ranges;
+use super::script::exports::{files_for_spark, is_opaque};
 use super::script::ranges;
-use super::stages::batch_of;
-use crate::coupling::Coupling;
 
 /// Gives Spark its part of a plan, or says why it gets none.
 pub(super) fn assign(plan: &mut Plan, policy: &Policy, is_round: bool) {
@@ -70,45 +68,6 @@ fn obstacle(plan: &Plan) -> Option<String> {
     ];
     let reason = reasons.into_iter().find_map(|(holds, why)| holds.then(|| why.to_owned()));
     reason.or_else(|| ranges::reading_obstacle(plan))
-}
-
-/// Cuts Spark's stage into ranges. Batches that read an export are only divided, since their size bounds their memory.
-pub(super) fn cut_ranges(plan: &mut Plan) {
-    let Some(spark) = &plan.strategy.spark else { return };
-    let cut = |batch: &Batch| in_ranges(&plan.source, batch, spark.range_bytes);
-    match (spark.role, plan.stages.as_mut_slice()) {
-        (SparkRole::Writes, [.., stage]) => stage.batches = cut(&united(&stage.batches)),
-        (SparkRole::Reads, [stage, ..]) => stage.batches = stage.batches.iter().flat_map(cut).collect(),
-        (_, []) => {}
-    }
-}
-
-/// A batch of the first stage, divided into ranges if Spark exports its rows.
-pub(super) fn exported_ranges(plan: &Plan, batch: &Batch) -> Vec<Batch> {
-    match &plan.strategy.spark {
-        Some(spark) if spark.role == SparkRole::Reads => in_ranges(&plan.source, batch, spark.range_bytes),
-        _ => vec![batch.clone()],
-    }
-}
-
-fn in_ranges(source: &PlanSource, batch: &Batch, range_bytes: u64) -> Vec<Batch> {
-    let whole = Coupling::whole_partitions(&source.columns);
-    let mut partitions: BTreeMap<Partition, Vec<Batch>> = BTreeMap::new();
-    for input in &batch.inputs {
-        let file = &source.files.at(input.file as usize);
-        partitions.entry(whole.class(&file.partition)).or_default().push(batch_of(*input, file));
-    }
-    let mut ranges = Vec::new();
-    let mut open: Vec<Batch> = Vec::new();
-    for partition in partitions.values().map(|pieces| united(pieces)) {
-        let bytes = open.iter().map(|batch| batch.bytes).sum::<u64>() + partition.bytes;
-        if !open.is_empty() && (bytes > range_bytes || open.len() == MAX_PARTITIONS) {
-            ranges.push(united(&std::mem::take(&mut open)));
-        }
-        open.push(partition);
-    }
-    ranges.extend((!open.is_empty()).then(|| united(&open)));
-    ranges
 }
 
 /// Spark's part of a hand-out, if it has one. After a cut-over has swapped names, the source `is_renamed` to its backup name.

@@ -12,7 +12,7 @@ use super::{Folders, WITH_COMPARISONS, get};
 /// Values of today, and what a later release says instead.
 const LATER: [(&str, &str); 4] = [
     (r#""committed""#, r#""archived""#),
-    (r#"{"kind":"write"}"#, r#"{"kind":"shuffle"}"#),
+    (r#"{"kind":"write"}"#, r#"{"kind":"cluster"}"#),
     (r#""FILE_DAMAGED""#, r#""FILE_MELTED""#),
     (r#""plans_approved""#, r#""plans_blessed""#),
 ];
@@ -85,7 +85,7 @@ fn earlier_callers_get_no_newer_values_and_the_command_line_bears_later_ones() {
     let shown = later.run(&["show", "waits.t0", "--plan"]).ended_with(0);
     assert!(shown.stdout.contains(hash.as_str().unwrap()), "{shown:?}");
     let refused = later.run(&["approve", "waits.t0", "--yes"]).ended_with(1);
-    assert!(refused.stderr.contains("nothing was approved") && refused.stderr.contains("shuffle"), "{refused:?}");
+    assert!(refused.stderr.contains("nothing was approved") && refused.stderr.contains("cluster"), "{refused:?}");
     later.run(&["reject", "waits.t0", "--yes"]).ended_with(0);
     node.stop();
 }

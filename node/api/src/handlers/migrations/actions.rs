@@ -12,7 +12,6 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Answer, Entry, Migration};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
-use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::fleet::view::source;
 use skein_policy::Approval;
@@ -118,7 +117,8 @@ async fn meant_plan(api: &Api, caller: &Caller, item: &PlanDecision) -> Result<H
     if present == item.plan {
         return Ok(present);
     }
-    let planned = super::shown(Planned::Ready(api.core.document("the plan", present).await?));
+    let root = api.core.document("the plan", present).await?;
+    let planned = super::stored_inline(&api.core, root).await?;
     Ok(if is_printed_hash(&planned, item.plan) { present } else { item.plan })
 }
 

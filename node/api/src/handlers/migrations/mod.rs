@@ -31,13 +31,13 @@ use skein_protocol::api::{
 };
 use skein_protocol::next_step;
 
-use super::plans::shown;
+use super::plans::{shown, stored_inline};
 use crate::Api;
 use crate::error::ApiError;
 use crate::lists::listing::Wanted;
 use crate::report::report;
 use crate::request::auth::Caller;
-use crate::request::compatibility::HashingClient;
+use crate::request::compatibility::{HashingClient, InlineClient};
 use crate::request::extract::Params;
 use crate::request::visibility::sees;
 use crate::rows::{migration_detail, migration_row};
@@ -90,6 +90,7 @@ pub async fn plan(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     hashing: Option<Extension<HashingClient>>,
+    inline: Option<Extension<InlineClient>>,
     Path(name): Path<String>,
 ) -> Result<Json<PlannedDataset>, ApiError> {
     let (plan, refusal) = documents(&api, &caller.rights, &name)?;
@@ -98,7 +99,10 @@ pub async fn plan(
         (None, Some(hash)) => Planned::Refused(api.core.document::<Refusal>("the refusal", hash).await?),
         (None, None) => return Err(unplanned(&name)),
     };
-    let mut planned = shown(planned);
+    let mut planned = match planned {
+        Planned::Ready(root) if inline.is_some() => stored_inline(&api.core, *root).await?,
+        other => shown(other),
+    };
     if let Some(Extension(HashingClient(release))) = hashing {
         note_true_hash(&mut planned, release);
     }

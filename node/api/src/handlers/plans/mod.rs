@@ -24,10 +24,11 @@ use super::policies::document;
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::compatibility::HashingClient;
+use crate::request::compatibility::{HashingClient, InlineClient};
 use crate::request::extract::Params;
 use crate::request::headers::JSON_LINES;
-pub(crate) use dataset::shown;
+use dataset::PlanForm;
+pub(crate) use dataset::{shown, stored_inline};
 pub use lines::add;
 pub use planning::Planning;
 
@@ -35,13 +36,18 @@ pub(crate) async fn plan(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     hashing: Option<Extension<HashingClient>>,
+    inline: Option<Extension<InlineClient>>,
     Params(query): Params<PlanQuery>,
     body: Body,
 ) -> Result<Response, ApiError> {
     let (policy, _) = document(body).await?;
     let mut planning = Planning::of(&api.core, &caller, policy).await?;
     planning.is_sampled = query.sample;
-    planning.includes_pages = query.pages;
+    if query.pages {
+        planning.form = PlanForm::WithPages;
+    } else if inline.is_some() {
+        planning.form = PlanForm::Inline;
+    }
     let published = planning.published().await;
     // The command line of 0.4 asks for readiness only for its table of all plans, which has the node's hashes.
     let hashing = if query.readiness { None } else { hashing };

@@ -17,7 +17,7 @@ use skein_policy::Policy;
 use skein_protocol::api::{BehindTable, PlannedDataset};
 use skein_protocol::readiness::{ReadinessItem, ReadinessTable};
 
-use super::dataset;
+use super::dataset::{self, PlanForm};
 use crate::error::ApiError;
 use crate::handlers::policies::{may_apply, select};
 use crate::request::auth::Caller;
@@ -42,8 +42,8 @@ pub struct Planning {
     pub unchanged: u32,
     /// Whether each plan is made from a few files.
     pub(super) is_sampled: bool,
-    /// Whether large plans come with their pages.
-    pub(super) includes_pages: bool,
+    /// The form of large plans.
+    pub(super) form: PlanForm,
 }
 
 impl Planning {
@@ -74,7 +74,7 @@ impl Planning {
             settled: kept_as(Kept::Settled),
             unchanged: kept_as(Kept::Unchanged),
             is_sampled: false,
-            includes_pages: false,
+            form: PlanForm::Root,
         })
     }
 
@@ -96,11 +96,9 @@ impl Planning {
         let policy = self.policy.clone();
         let generation = self.generation;
         let is_sampled = self.is_sampled;
-        let includes_pages = self.includes_pages;
+        let form = self.form;
         stream::iter(subjects)
-            .map(move |subject| {
-                dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, includes_pages)
-            })
+            .map(move |subject| dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, form))
             .buffered(self.inspections_at_once())
     }
 

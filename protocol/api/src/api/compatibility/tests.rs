@@ -87,7 +87,7 @@ fn a_release_gets_the_values_that_it_knows() {
 fn unknown_values_are_replaced_or_left_out_and_are_named() {
     let later = json!({
         "code": "MELTED",
-        "stages": [{ "kind": "shuffle", "by": ["id"] }],
+        "stages": [{ "kind": "cluster", "by": ["id"] }],
         "formats": [{ "kind": "rcFile", "serde": "thrift" }],
         "described": { "paimon": { "snapshot": 3 } },
         "types": ["array<variant>"],
@@ -109,7 +109,7 @@ fn unknown_values_are_replaced_or_left_out_and_are_named() {
     let expected: Sample = serde_json::from_value(with(sample(), &stand_ins)).unwrap();
     assert_eq!(json!(document), json!(expected));
     let values: Vec<&str> = unknown.iter().map(|one| one.value.as_str()).collect();
-    let expected = ["freeze", "MELTED", "sign", "party", "array<variant>", "paimon", "archived", "thrift", "shuffle"];
+    let expected = ["freeze", "MELTED", "sign", "party", "array<variant>", "paimon", "archived", "thrift", "cluster"];
     assert_eq!(values, expected);
 }
 
