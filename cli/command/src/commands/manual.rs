@@ -94,6 +94,7 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("simulation", include_str!("../../../../docs/internals/simulation.md")),
     ("spark", include_str!("../../../../docs/operations/spark.md")),
     ("sizing", include_str!("../../../../docs/operations/sizing.md")),
+    ("large-tables", include_str!("../../../../docs/operations/large-tables.md")),
     ("table-description", include_str!("../../../../docs/sources/table-description.md")),
     ("tested-services", include_str!("../../../../docs/clouds/tested-services.md")),
     ("csv", include_str!("../../../../docs/sources/csv.md")),
