@@ -7,8 +7,8 @@ import sys
 from pathlib import Path
 
 import duckdb
-from paced import Programs
 from measured_fleet import COST_HEAD, TABLE, MeasuredFleet
+from paced import Programs
 
 TARGET = {"connection": "lake", "partitioning": [{"column": "l_shipdate", "transform": "month"}], "sortBy": [{"column": "l_partkey"}]}
 

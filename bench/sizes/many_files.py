@@ -10,8 +10,8 @@ from functools import partial
 from pathlib import Path
 
 import duckdb
-from paced import Programs, until
 from measured_fleet import COST_HEAD, PATIENCE_SECONDS, TABLE, MeasuredFleet
+from paced import Programs, until
 
 FILES_PER_PARTITION = 100
 ROWS_PER_FILE = 10
