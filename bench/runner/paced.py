@@ -18,7 +18,7 @@ import urllib.request
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
+from typing import Self, TypeVar
 
 from documents import Json
 
@@ -157,7 +157,7 @@ class Fleet:
             "lake": {"kind": "iceberg", "catalogFile": str(self.root / "catalog"), "warehouse": str(self.root / "lake")},
         }
 
-    def __enter__(self) -> "Fleet":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
