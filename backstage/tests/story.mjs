@@ -183,6 +183,9 @@ step('an approver is notified, approves on the entity page, rejects one, and app
   site.spoil({ location: planned.ready.source.location.split(site.warehouse)[1] }, 'changed');
   await paul.press('All migrations', 'link');
   await paul.inspect('bulk', async () => {
+    // A forced click does not wait for the layout, which moves while the page loads.
+    await paul.page.getByRole('checkbox', { name: /select all/i }).waitFor({ state: 'attached' });
+    await paul.page.getByRole('status', { name: 'Loading' }).first().waitFor({ state: 'detached' });
     await paul.page.getByRole('checkbox', { name: /select all/i }).check({ force: true });
     await paul.press('Approve');
     await paul.sees('Skein leaves');
