@@ -39,6 +39,27 @@ fn inference_needs_no_approval_and_gives_none_to_the_copy() {
 }
 
 #[test]
+fn a_table_gets_its_plan_while_its_policy_waits_for_another() {
+    simulate(async {
+        let site = start().await;
+        site.apply(&policy(&format!("{APPROVAL}\n  run: {{ after: [other] }}"))).await;
+        site.until_phase("a", Phase::Approval).await;
+        assert_eq!(site.world.calls(Call::RunBatch), 0);
+    });
+}
+
+#[test]
+fn no_summary_of_a_dropped_column_is_stored() {
+    simulate(async {
+        let site = start().await;
+        let rules = "  schema: { drop: [{ column: contacts, ifMissing: skip }] }";
+        site.apply(&policy(&format!("{APPROVAL}\n{rules}"))).await;
+        site.until_phase("a", Phase::Approval).await;
+        assert_eq!(inferences(&site), 0);
+    });
+}
+
+#[test]
 fn an_inference_continues_after_a_pause_and_a_change_of_its_source() {
     simulate(async {
         let site = start().await;

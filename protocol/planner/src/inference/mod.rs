@@ -14,10 +14,11 @@ use crate::stages;
 const MAX_BATCHES: u64 = 2048;
 
 /// Whether a table's types may be inferred in batches. Their plan and results are stored, and have paths and the keys of JSON
-/// objects, either of which may be masked values.
+/// objects, either of which may be values of a column that is masked or dropped.
 #[must_use]
 pub fn is_allowed(policy: &Policy, dataset: &TableName) -> bool {
-    crate::masked_paths::masked_columns(&policy.spec.schema_of(dataset)).is_empty()
+    let schema = policy.spec.schema_of(dataset);
+    schema.mask.is_empty() && schema.drop.is_empty()
 }
 
 /// The plan for an inspection that was [deferred](Inspection::deferred); `None` for any other.

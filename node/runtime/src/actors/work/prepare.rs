@@ -1,6 +1,7 @@
 //! Preparation: inspect the dataset, plan it, store the plan.
 
 use skein_decisions::machine::outcome;
+use skein_decisions::schedule::waits_for;
 use skein_ledger::entry::{RulesApproval, Work};
 use skein_ledger::migration::RunKind;
 use skein_ledger::{Entry, Migration};
@@ -59,7 +60,12 @@ impl Worker {
         });
         let unknown = || Failure::permanent(defect("its policy is not there, or does not read back"));
         let (policy, generation) = known.ok_or_else(unknown)?;
-        let subject = Subject { inferred: Some(migration.inferred.clone()), ..Subject::of(migration) };
+        let mut subject = Subject::of(migration);
+        // No batch runs while the policy waits for another one, but its plans must be ready for review.
+        let must_wait = self.core.ledger.read(|state| waits_for(state, migration).is_some());
+        if !must_wait || !migration.inferred.is_empty() {
+            subject.inferred = Some(migration.inferred.clone());
+        }
         match first::plan(&self.core, policy, (&subject, generation), Some(migration.changed_at)).await? {
             FirstPlan::Made(planned, approval, _) => self.planned(migration, planned, approval).await,
             FirstPlan::Wait(until, why) => Ok(Entry::Postponed { fence: self.context.fence, until, why }),
