@@ -140,10 +140,12 @@ class MeasuredFleet(Fleet):
             row = self.migration()
             self.phase_seconds[row["phase"]] += time.monotonic() - last_seen
             last_seen = time.monotonic()
+            if holds(row):
+                return row
             if row["phase"] in STOPPED_PHASES:
                 problem = self.get(f"/v1/migrations/{row['id']}").get("problem")
                 raise RuntimeError(f"the table is in phase {row['phase']}: {json.dumps(problem)}")
-            return row if holds(row) else None
+            return None
 
         return until(what, check, PATIENCE_SECONDS, SAMPLE_SECONDS)
 
