@@ -4,7 +4,7 @@ use arrow::array::{Array, ArrayRef, RecordBatch};
 use parquet::file::metadata::ParquetMetaData;
 
 /// Most bytes of a record batch that is read from Parquet, as far as the footer tells.
-const BATCH_BYTES: u64 = 16 << 20;
+const BATCH_BYTES: u64 = 4 << 20;
 
 /// The rows of a record batch of this file: `most`, or fewer if they are large.
 pub fn rows_at_once(file: &ParquetMetaData, most: usize) -> usize {

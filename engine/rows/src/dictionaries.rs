@@ -1,29 +1,29 @@
-//! Text columns that keep the dictionary of their Parquet file, so that a text is copied and looked up once, not once a row.
+//! Text columns that keep the dictionary of their file, so that a text is copied and looked up once, not once a row.
 //!
-//! A batch with such a column has `Dictionary(Int32, Utf8)` where its plan says `Utf8`. The checksums and the encoder read it as it
-//! is. All other code calls [`unpack`] first.
+//! A batch with such a column has `Dictionary(Int32, Utf8)` where its plan says `Utf8`, also within structs, lists and maps. The
+//! checksums and the encoder read it as it is. All other code calls [`unpack`] first.
 
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, AsArray, DictionaryArray, Int32Array, RecordBatch, RecordBatchOptions, StringArray,
+    Array, ArrayRef, AsArray, DictionaryArray, Int32Array, ListArray, MapArray, RecordBatch, RecordBatchOptions,
+    StringArray, StructArray,
 };
+use arrow::buffer::OffsetBuffer;
 use arrow::compute::take;
 use arrow::datatypes::{DataType, Field, FieldRef, Fields, Int32Type, Schema, SchemaRef};
 use arrow::error::ArrowError;
-use parquet::basic::{ConvertedType, Encoding};
-use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData};
 
 /// The form in which a reader gives text columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TextForm {
     /// Always `Utf8`.
     Plain,
-    /// With a dictionary where the file has one for all rows.
+    /// With a dictionary where the file has one for all rows of a row group or stripe.
     Dictionary,
 }
 
-fn dictionary_type() -> DataType {
+pub(crate) fn dictionary_type() -> DataType {
     DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8))
 }
 
@@ -42,11 +42,83 @@ pub fn repeated(one: &ArrayRef, rows: usize) -> Option<ArrayRef> {
     Some(Arc::new(DictionaryArray::new(Int32Array::from(vec![0; rows]), Arc::clone(one))))
 }
 
-/// `array` without a dictionary.
+/// Whether a type is a dictionary, or has one at any depth.
+pub fn has_dictionary(data_type: &DataType) -> bool {
+    match data_type {
+        DataType::Dictionary(..) => true,
+        DataType::List(part) | DataType::Map(part, _) => has_dictionary(part.data_type()),
+        DataType::Struct(fields) => fields.iter().any(|field| has_dictionary(field.data_type())),
+        _ => false,
+    }
+}
+
+/// `array` without dictionaries, at any depth.
 pub fn unpack(array: &ArrayRef) -> Result<ArrayRef, ArrowError> {
-    match array.as_dictionary_opt::<Int32Type>() {
-        Some(dictionary) => take(dictionary.values(), dictionary.keys(), None),
-        None => Ok(Arc::clone(array)),
+    if let Some(dictionary) = array.as_dictionary_opt::<Int32Type>() {
+        return take(dictionary.values(), dictionary.keys(), None);
+    }
+    if !has_dictionary(array.data_type()) {
+        return Ok(Arc::clone(array));
+    }
+    let nulls = array.nulls().cloned();
+    Ok(match array.data_type() {
+        DataType::Struct(fields) => {
+            let columns = array.as_struct().columns().iter().map(unpack).collect::<Result<Vec<_>, _>>()?;
+            Arc::new(StructArray::try_new(fitted_all(fields, &columns), columns, nulls)?)
+        }
+        DataType::List(element) => {
+            let list = array.as_list::<i32>();
+            let (offsets, items) = unpack_items(list.offsets(), list.values())?;
+            Arc::new(ListArray::try_new(fitted(element, &items), offsets, items, nulls)?)
+        }
+        DataType::Map(entry, is_sorted) => {
+            let (offsets, items) = unpack_items(array.as_map().offsets(), array.as_map().entries())?;
+            Arc::new(MapArray::try_new(fitted(entry, &items), offsets, items.as_struct().clone(), nulls, *is_sorted)?)
+        }
+        _ => Arc::clone(array),
+    })
+}
+
+/// A slice of a list still holds the items of the rows around it, which are left out here.
+fn unpack_items(offsets: &[i32], items: &dyn Array) -> Result<(OffsetBuffer<i32>, ArrayRef), ArrowError> {
+    let first = offsets[0];
+    let count = offsets[offsets.len() - 1] - first;
+    let used = items.slice(first.cast_unsigned() as usize, count.cast_unsigned() as usize);
+    Ok((OffsetBuffer::new(offsets.iter().map(|offset| offset - first).collect()), unpack(&used)?))
+}
+
+/// `field` with the type of `values`, if only dictionaries tell the two apart. Any other difference is left for Arrow to refuse.
+pub fn fitted(field: &FieldRef, values: &dyn Array) -> FieldRef {
+    if field.data_type() != values.data_type() && is_alike(field.data_type(), values.data_type()) {
+        Arc::new(Field::clone(field).with_data_type(values.data_type().clone()))
+    } else {
+        Arc::clone(field)
+    }
+}
+
+/// Each field [`fitted`] to its column.
+pub fn fitted_all(fields: &Fields, columns: &[ArrayRef]) -> Fields {
+    let mut fields = fields.to_vec();
+    for (field, column) in fields.iter_mut().zip(columns) {
+        *field = fitted(field, column);
+    }
+    fields.into()
+}
+
+fn is_alike(one: &DataType, other: &DataType) -> bool {
+    use DataType::{Dictionary, Int32, List, Map, Struct, Utf8};
+    let are_alike = |one: &FieldRef, other: &FieldRef| {
+        one.name() == other.name()
+            && one.is_nullable() == other.is_nullable()
+            && is_alike(one.data_type(), other.data_type())
+    };
+    match (one, other) {
+        (Dictionary(keys, values), Utf8) | (Utf8, Dictionary(keys, values)) => **keys == Int32 && **values == Utf8,
+        (List(one), List(other)) | (Map(one, _), Map(other, _)) => are_alike(one, other),
+        (Struct(one), Struct(other)) => {
+            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| are_alike(one, other))
+        }
+        _ => one == other,
     }
 }
 
@@ -58,51 +130,9 @@ pub fn unpack_batch(rows: &RecordBatch) -> Result<RecordBatch, ArrowError> {
 
 /// A batch of `schema`, whose text columns may come with or without a dictionary.
 pub fn batch(schema: &SchemaRef, columns: Vec<ArrayRef>, rows: usize) -> Result<RecordBatch, ArrowError> {
-    let dictionary = dictionary_type();
-    let is_text = |kind: &DataType| *kind == DataType::Utf8 || *kind == dictionary;
-    let mut fields: Vec<FieldRef> = schema.fields().to_vec();
-    for (field, column) in fields.iter_mut().zip(&columns) {
-        if field.data_type() != column.data_type() && is_text(field.data_type()) && is_text(column.data_type()) {
-            *field = Arc::new(Field::clone(field).with_data_type(column.data_type().clone()));
-        }
-    }
+    let fields = fitted_all(schema.fields(), &columns);
     let schema = Arc::new(Schema::new_with_metadata(fields, schema.metadata().clone()));
     RecordBatch::try_new_with_options(schema, columns, &RecordBatchOptions::new().with_row_count(Some(rows)))
-}
-
-/// The `fields` of a Parquet file, with a dictionary for each text column that is `wanted` and has one for all rows of `groups`.
-pub fn parquet_fields(
-    fields: &Fields,
-    metadata: &ParquetMetaData,
-    groups: &[usize],
-    batch_rows: usize,
-    wanted: impl Fn(usize) -> bool,
-) -> Fields {
-    let groups: Vec<_> = groups.iter().map(|group| metadata.row_group(*group)).collect();
-    // For a batch that spans row groups the decoder builds a new dictionary, which costs more than it saves.
-    let is_small = |rows: i64| usize::try_from(rows).is_ok_and(|rows| rows < 4 * batch_rows);
-    if groups.iter().rev().skip(1).any(|group| is_small(group.num_rows())) {
-        return fields.clone();
-    }
-    let leaves = metadata.file_metadata().schema_descr();
-    let mut fields = fields.to_vec();
-    for leaf in 0..leaves.num_columns() {
-        let position = leaves.get_column_root_idx(leaf);
-        let Some(field) = fields.get_mut(position) else { continue };
-        if *field.data_type() == DataType::Utf8
-            && leaves.column(leaf).converted_type() == ConvertedType::UTF8
-            && wanted(position)
-            && groups.iter().all(|group| group.columns().get(leaf).is_some_and(has_only_keys))
-        {
-            *field = Arc::new(Field::clone(field).with_data_type(dictionary_type()));
-        }
-    }
-    fields.into()
-}
-
-fn has_only_keys(chunk: &ColumnChunkMetaData) -> bool {
-    let encodings = chunk.page_encoding_stats_mask();
-    encodings.is_some_and(|mask| mask.is_only(Encoding::RLE_DICTIONARY) || mask.is_only(Encoding::PLAIN_DICTIONARY))
 }
 
 /// Whether two dictionaries are the same memory.
@@ -112,12 +142,24 @@ pub(crate) fn is_same(one: &StringArray, other: &StringArray) -> bool {
 
 /// Bytes that `rows` holds beyond the dictionaries that it shares with `before`.
 pub fn added_bytes(rows: &RecordBatch, before: Option<&RecordBatch>) -> usize {
-    let bytes = rows.columns().iter().enumerate().map(|(position, column)| {
-        let before = before.and_then(|before| parts(before.columns().get(position)?));
-        match parts(column).zip(before) {
-            Some(((keys, texts), (_, shared))) if is_same(texts, shared) => keys.get_array_memory_size(),
-            _ => column.get_array_memory_size(),
-        }
-    });
-    bytes.sum()
+    let shared = before.map_or(0, |before| shared_bytes(rows.columns(), before.columns()));
+    rows.get_array_memory_size() - shared
+}
+
+/// The size of the dictionaries, at any depth, that `columns` have in common with the same columns of another batch.
+fn shared_bytes(columns: &[ArrayRef], others: &[ArrayRef]) -> usize {
+    let of_column = |(column, other): (&ArrayRef, &ArrayRef)| match parts(column).zip(parts(other)) {
+        Some(((_, strings), (_, shared))) if is_same(strings, shared) => strings.get_array_memory_size(),
+        _ => shared_bytes(children(column), children(other)),
+    };
+    columns.iter().zip(others).map(of_column).sum()
+}
+
+fn children(array: &ArrayRef) -> &[ArrayRef] {
+    match array.data_type() {
+        DataType::Struct(_) => array.as_struct().columns(),
+        DataType::List(_) => std::slice::from_ref(array.as_list::<i32>().values()),
+        DataType::Map(..) => array.as_map().entries().columns(),
+        _ => &[],
+    }
 }

@@ -29,6 +29,7 @@ impl Extremes {
     pub fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
         let new = match dictionaries::parts(array) {
             Some((keys, texts)) => bounds_by_keys(keys, texts),
+            None if array.data_type().is_nested() => None,
             None => bounds(&dictionaries::unpack(array)?),
         };
         let Some(new) = new else { return Ok(()) };

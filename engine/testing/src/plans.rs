@@ -139,7 +139,16 @@ pub fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
 /// A request for the first attempt at `batch`, which gets the files `prior` from the stage before it.
 pub fn request(plan: &Arc<Plan>, batch: BatchId, prior: &Arc<Vec<StagedFile>>) -> BatchRequest {
     let (plan, prior) = (Arc::clone(plan), Arc::clone(prior));
-    BatchRequest { plan, run: Run(1), epoch: Epoch(1), batch, attempt: Attempt(1), prior, memory_bytes: MEMORY }
+    BatchRequest {
+        plan,
+        run: Run(1),
+        epoch: Epoch(1),
+        batch,
+        attempt: Attempt(1),
+        prior,
+        memory_bytes: MEMORY,
+        effort: Default::default(),
+    }
 }
 
 /// The first batch of the first stage.

@@ -116,6 +116,7 @@ impl Lake {
             attempt: Attempt(attempt),
             prior: Arc::default(),
             memory_bytes: MEMORY_BYTES,
+            effort: Default::default(),
         };
         done(self.runtime.block_on(self.engine.run_batch(request))).files
     }

@@ -331,3 +331,24 @@ fn a_line_break_in_an_argument_begins_no_line_of_an_error() {
         assert!(said.contains("a forged") && !said.contains("\nforged"), "{command}: {said}");
     }
 }
+
+/// 2,500 pseudo-random rows with nulls at every level of nesting; 500 of them occur twice.
+const RANDOM_ROWS: &str = "SELECT if(r[1] % 9 = 0, NULL, r[1]) AS id, (r[2] / 8)::DECIMAL(12, 3) AS price,
+    if(r[3] % 4 > 0, NULL, repeat('é', r[3] % 99)) AS note, 'c' || r[4] % 12 AS country,
+    if(r[5] % 5 = 0, NULL, {live: r[5] % 2 = 0, place: {city: 'c' || r[6] % 900, lat: r[6] / 4}}) AS device,
+    [if(n % 7 = 0, NULL, {sku: repeat('s', n % 40), sizes: range(n % 3)}) FOR n IN r[:r[7] % 6]] AS items,
+    map_from_entries([(r[n + 1] % 200 || '_' || n, nullif(r[n + 2] % 3, 0)) FOR n IN range(r[8] % 5)]) AS tags
+    FROM (SELECT [('0x' || md5(i % 2500 || '/' || n)[:6])::BIGINT FOR n IN range(8)] AS r FROM range(3000) t(i))";
+
+#[test]
+fn the_checksum_of_random_nested_rows_agrees_with_independent_hashes() {
+    let world = World::with(&[("shop.db/visits/a", RANDOM_ROWS)]);
+    let node = world.start();
+    node.cli.migrate(&policy("visits", "shop.visits", "clean: [{ dropDuplicates: exact }]"));
+    let report = node.cli.document(&["report", "shop.visits"]);
+    // The sum that `engine/rows/tests/data/row128/row128.py` prints for the source file.
+    assert_eq!(report["table"]["source"]["sum"], "1906977e94aac173622b7603945260ff", "{report:#}");
+    // `rowhash.py` uses DuckDB's hash, so its sums differ from `row128`. Both must find the same rows equal.
+    assert_eq!(report["table"]["found"]["rows"], 2500, "{report:#}");
+    world.agrees(&["shop.visits"], &["--distinct"]);
+}

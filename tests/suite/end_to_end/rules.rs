@@ -133,6 +133,37 @@ fn a_sorted_table_of_format_version_3_with_properties_is_what_independent_reader
     node.cli.expect("music.plays", "rolled_back", "");
 }
 
+/// For each page of a table's data files, whether it has the bytes that zstd's level 3 gives.
+fn pages_at_level_3(world: &World, table: &str) -> Vec<bool> {
+    let mut pages = Vec::new();
+    for file in skein_tests::contents(&world.lake().join(table).join("data")).values() {
+        let mut rest = file.as_slice();
+        while let Some(start) = rest.windows(4).position(|bytes| bytes == zstd::zstd_safe::MAGICNUMBER.to_le_bytes()) {
+            let length = zstd::zstd_safe::find_frame_compressed_size(&rest[start..]).expect("a page is one frame");
+            let page = &rest[start..start + length];
+            let plain = zstd::decode_all(page).expect("the page is valid");
+            pages.push(zstd::bulk::compress(&plain, 3).expect("the level exists") == page);
+            rest = &rest[start + length..];
+        }
+    }
+    pages
+}
+
+#[test]
+fn a_named_compression_level_applies_to_every_page_even_if_it_is_the_default() {
+    let rows = "SELECT (hash(i) % 3000000)::BIGINT AS id FROM range(200000) t(i)";
+    let world = World::with(&[("music.db/named/a", rows), ("music.db/unnamed/a", rows)]);
+    let node = world.start();
+    let target = "target: { connection: lake, zstdLevel: 3 }";
+    node.cli.migrate(&policy("named", "music.named", target).replacen("  target: { connection: lake }\n", "", 1));
+    node.cli.migrate(&policy("unnamed", "music.unnamed", ""));
+    node.cli.expect("music.named", "committed", "");
+    node.cli.expect("music.unnamed", "committed", "");
+    assert_eq!(pages_at_level_3(&world, "music/named"), [true, true]);
+    assert_eq!(pages_at_level_3(&world, "music/unnamed"), [false, false]);
+    world.agrees(&["music.named", "music.unnamed"], &[]);
+}
+
 #[test]
 fn a_table_with_other_partitions_and_an_order_gets_one_file_for_each_and_leaves_no_scratch_file() {
     let rows = "SELECT i AS id, i % 12 AS month, md5(i::text) AS title, [i, NULL] AS tags FROM range(150000) t(i)";

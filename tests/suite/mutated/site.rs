@@ -199,5 +199,6 @@ fn request(plan: &Plan, attempt: u32) -> BatchRequest {
         attempt: Attempt(attempt),
         prior: Arc::default(),
         memory_bytes: MEMORY_BYTES,
+        effort: Default::default(),
     }
 }

@@ -112,7 +112,9 @@ impl Warehouse {
         let config = HiveFiles { description, ..HiveFiles::at(self.legacy().display().to_string()) };
         let location = self.folder.path().join("lake/db/t").display().to_string();
         let source = HiveSource::new("legacy".into(), config, Files::new(Arc::default()));
-        let inspection = source.inspect(&dataset, TargetState { location, occupied_by: None }).unwrap();
+        let rejects = TargetState { location: format!("{location}_rejects"), occupied_by: None };
+        let mut inspection = source.inspect(&dataset, TargetState { location, occupied_by: None }).unwrap();
+        inspection.inputs.rejects = policy.spec.rejects.is_some().then_some(rejects);
         skein_planner::plan(
             &policy,
             MigrationId::derive(&policy.metadata.name, Generation(1), &dataset),

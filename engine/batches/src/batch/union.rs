@@ -6,7 +6,7 @@ use arrow::array::{Array, ArrayRef, AsArray, ListArray, MapArray, RecordBatch, S
 use arrow::compute::{CastOptions, cast_with_options};
 use arrow::datatypes::{DataType as ArrowType, Fields};
 use arrow::error::ArrowError;
-use skein_engine_rows::dictionaries;
+use skein_engine_rows::dictionaries::{self, fitted, fitted_all};
 use skein_engine_rows::types::{is_same_name, source_schema};
 use skein_engine_storage::failure::of_error;
 use skein_model::data_plane::Failure;
@@ -44,16 +44,17 @@ fn widened(array: &ArrayRef, to: &ArrowType) -> Result<ArrayRef, ArrowError> {
         (ArrowType::Dictionary(..), ArrowType::Utf8) => array.clone(),
         (ArrowType::Struct(own), ArrowType::Struct(fields)) => {
             let columns = by_name(own, array.as_struct().columns(), fields, array.len())?;
-            Arc::new(StructArray::try_new(fields.clone(), columns, array.nulls().cloned())?)
+            Arc::new(StructArray::try_new(fitted_all(fields, &columns), columns, array.nulls().cloned())?)
         }
         (ArrowType::List(_), ArrowType::List(element)) => {
             let (_, offsets, values, nulls) = array.as_list::<i32>().clone().into_parts();
-            Arc::new(ListArray::try_new(element.clone(), offsets, widened(&values, element.data_type())?, nulls)?)
+            let values = widened(&values, element.data_type())?;
+            Arc::new(ListArray::try_new(fitted(element, &values), offsets, values, nulls)?)
         }
         (ArrowType::Map(..), ArrowType::Map(field, sorted)) => {
             let (_, offsets, entries, nulls, _) = array.as_map().clone().into_parts();
             let entries = widened(&(Arc::new(entries) as ArrayRef), field.data_type())?.as_struct().clone();
-            Arc::new(MapArray::try_new(field.clone(), offsets, entries, nulls, *sorted)?)
+            Arc::new(MapArray::try_new(fitted(field, &entries), offsets, entries, nulls, *sorted)?)
         }
         _ => cast_with_options(array, to, &CastOptions { safe: false, ..CastOptions::default() })?,
     })

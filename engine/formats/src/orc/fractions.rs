@@ -3,15 +3,11 @@
 //!
 //! In: a stream of fractions, unpacked. Out: whether all of them are fractions of a second.
 
+use super::decoder::runs::{Sign, decode_run};
 use super::message::number;
 
 /// A fraction is a number of nanoseconds, behind it three bits that count the zeros which were cut off.
 const FRACTIONS: std::ops::Range<i64> = 0..1_000_000_000 << 3;
-/// Bits of a number, by the code in the head of a run.
-const WIDTHS: [usize; 32] = [
-    1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 26, 28, 30, 32, 40, 48, 56,
-    64,
-];
 
 /// How numbers are packed in runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,51 +54,9 @@ fn first_run(stream: &mut &[u8]) -> Option<bool> {
 }
 
 fn second_run(stream: &mut &[u8]) -> Option<bool> {
-    let head = take(stream, 1)?[0];
-    let code = usize::from(head >> 1 & 31);
-    let kind = head >> 6;
-    if kind == 0 {
-        let bytes = usize::from(head >> 3 & 7) + 1;
-        return Some(is_fraction(numbers(stream, 8 * bytes, 1)?[0]));
-    }
-    let count = (usize::from(head & 1) << 8 | usize::from(take(stream, 1)?[0])) + 1;
-    match kind {
-        1 => Some(numbers(stream, WIDTHS[code], count)?.into_iter().all(is_fraction)),
-        // The base is the least number of the run, and its first bit the sign.
-        2 => {
-            let heads = take(stream, 2)?;
-            let (bytes, of_patch) = (usize::from(heads[0] >> 5) + 1, WIDTHS[usize::from(heads[0] & 31)]);
-            let (of_gap, patches) = (usize::from(heads[1] >> 5) + 1, usize::from(heads[1] & 31));
-            let is_negative = take(stream, bytes)?[0] & 0x80 != 0;
-            take(stream, (WIDTHS[code] * count).div_ceil(8))?;
-            let width = WIDTHS.into_iter().find(|width| *width >= of_gap + of_patch)?;
-            take(stream, (width * patches).div_ceil(8))?;
-            Some(!is_negative)
-        }
-        _ => {
-            let first = number(stream)?;
-            let step = number(stream)?;
-            let step = (step >> 1).cast_signed() ^ -(step & 1).cast_signed();
-            let further = count.saturating_sub(2);
-            // The code of one bit stands for steps that are all alike.
-            let steps = if code == 0 {
-                step.wrapping_mul(i64::try_from(count).ok()? - 1)
-            } else {
-                let steps = numbers(stream, WIDTHS[code], further)?;
-                let sum = steps.into_iter().fold(0_u64, u64::wrapping_add).cast_signed();
-                step.wrapping_add(if step < 0 { sum.wrapping_neg() } else { sum })
-            };
-            Some(stays_within(first, steps))
-        }
-    }
-}
-
-/// `count` numbers of `width` bits each, the highest bit first.
-fn numbers(stream: &mut &[u8], width: usize, count: usize) -> Option<Vec<u64>> {
-    let bytes = take(stream, (width * count).div_ceil(8))?;
-    let bit = |at: usize| u64::from(bytes[at / 8] >> (7 - at % 8) & 1);
-    let one = |index: usize| (index * width..(index + 1) * width).fold(0, |number, at| number << 1 | bit(at));
-    Some((0..count).map(one).collect())
+    let mut values = Vec::new();
+    decode_run(stream, Sign::Unsigned, &mut values)?;
+    Some(values.iter().all(|value| FRACTIONS.contains(value)))
 }
 
 fn take<'a>(stream: &mut &'a [u8], length: usize) -> Option<&'a [u8]> {

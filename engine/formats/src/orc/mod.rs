@@ -3,11 +3,12 @@
 //! In: files, described columns. Out: tails, record batches. Not here: partition columns and checks for changed files
 //! (`read`), what is made of differences between files (`columns`), how columns become the described ones (`adapter`).
 //!
-//! Values are decoded by `orc-rust`. What it takes on trust is looked at before: sizes, the tree of types.
+//! Values are decoded by `decoder` and `orc-rust`. What the library takes on trust is looked at before: sizes, the tree of types.
 
 mod blocks;
 mod chunks;
 mod clock;
+mod decoder;
 mod early;
 mod events;
 mod fractions;

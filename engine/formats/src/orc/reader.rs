@@ -6,11 +6,11 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
+use arrow::array::{ArrayRef, RecordBatch};
 use arrow::datatypes::{Field, FieldRef, Fields, Schema, SchemaRef};
 use orc_rust::projection::ProjectionMask;
 use orc_rust::schema::DataType as OrcType;
-use orc_rust::{ArrowReader, ArrowReaderBuilder};
+use skein_engine_rows::dictionaries::{self, TextForm};
 use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{OrcFormat, SourceColumn};
@@ -18,6 +18,7 @@ use skein_model::time::zone::Zone;
 
 use super::chunks::Chunks;
 use super::clock::Clock;
+use super::decoder::{OrcBatches, OrcSelection};
 use super::padding::Padding;
 use super::shown::ShownRows;
 use super::stray_strings::{self, StringBits};
@@ -31,10 +32,10 @@ use crate::watched::Watched;
 
 /// Reads batches of an ORC file.
 pub struct OrcReader {
-    batches: ArrowReader<Chunks>,
+    batches: OrcBatches<Chunks>,
     chunks: Chunks,
     /// The high bits of strings, once one was not UTF-8; `batches` has the low bits from then on.
-    high_bits: Option<ArrowReader<Chunks>>,
+    high_bits: Option<OrcBatches<Chunks>>,
     selection: OrcSelection,
     /// Batches that were decoded so far.
     done: usize,
@@ -54,25 +55,6 @@ pub struct OrcReader {
     of_row: Option<Vec<usize>>,
 }
 
-/// The part of a file that is decoded.
-struct OrcSelection {
-    mask: ProjectionMask,
-    schema: SchemaRef,
-    bytes: Range<usize>,
-    batch_rows: usize,
-}
-
-impl OrcSelection {
-    fn batches(&self, builder: ArrowReaderBuilder<Chunks>) -> Result<ArrowReader<Chunks>, DecodeFailure> {
-        guarded(|| {
-            let builder = builder.with_projection(self.mask.clone()).with_schema(Arc::clone(&self.schema));
-            Ok::<_, DecodeFailure>(
-                builder.with_batch_size(self.batch_rows).with_file_byte_range(self.bytes.clone()).build(),
-            )
-        })
-    }
-}
-
 impl OrcReader {
     /// A reader of `columns` in `stripes` (first and number; all by default) of `file`, and of all rows unless `shown` says which.
     pub fn open(
@@ -81,6 +63,7 @@ impl OrcReader {
         format: &OrcFormat,
         stripes: Option<(u32, u32)>,
         batch_rows: usize,
+        texts: TextForm,
         mut shown: Option<ShownRows>,
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
@@ -92,17 +75,12 @@ impl OrcReader {
         let reading = Reading::of_orc(format).of_file(&opened.schema);
         let (adapted, positions) =
             Adapted::find(columns, &opened.schema.as_found(&names, reading), &opened.calendar, reading)?;
-        let selected = selected(&opened.stripes, stripes)?;
-        let mut rows = selected.iter().map(|stripe| stripe.rows).sum();
+        let stripes = selected(&opened.stripes, stripes)?;
+        let mut rows = opened.stripes[stripes.clone()].iter().map(|stripe| stripe.rows).sum();
         if let Some(shown) = &mut shown {
-            let before = opened.stripes.iter().take(stripes.map_or(0, |(first, _)| first as usize));
-            shown.skip(before.map(|stripe| stripe.rows).sum());
+            shown.skip(opened.stripes[..stripes.start].iter().map(|stripe| stripe.rows).sum());
             rows = shown.left;
         }
-        let bytes = match selected {
-            [] => 0..0,
-            [first, ..] => offset(first)?..offset(&selected[selected.len() - 1])?.saturating_add(1),
-        };
         let schema: Fields = positions.iter().map(|position| Arc::clone(&opened.schema.fields[*position])).collect();
         let with_unions: Fields = positions.iter().map(|position| Arc::clone(&opened.stored[*position])).collect();
         let as_decoded: Fields = opened
@@ -122,12 +100,18 @@ impl OrcReader {
             Some(_) => Padding::of(stored[*position].data_type()),
             None => Padding::None,
         });
-        let paddings = paddings.collect();
+        let paddings: Vec<Padding> = paddings.collect();
+        let keeps_strings = |index: &usize| matches!(paddings[*index], Padding::None) && adapted.keeps_strings(*index);
+        let keyed = match (texts, &opened.events) {
+            (TextForm::Dictionary, None) => (0..positions.len()).filter(keeps_strings).collect(),
+            _ => Vec::new(),
+        };
         // The decoder cannot leave out parts of a struct.
         let mask = if opened.events.is_some() { ProjectionMask::all() } else { ProjectionMask::roots(root, indices) };
-        let selection = OrcSelection { mask, schema: Arc::new(Schema::new(as_decoded)), bytes, batch_rows };
+        let metadata = Arc::new(opened.builder.file_metadata().clone());
+        let selection = OrcSelection { metadata, mask, fields: as_decoded, keyed, stripes, batch_rows };
         Ok(Self {
-            batches: selection.batches(opened.builder)?,
+            batches: OrcBatches::new(opened.chunks.clone(), selection.clone()),
             high_bits: None,
             selection,
             done: 0,
@@ -178,6 +162,9 @@ impl OrcReader {
             .zip(&self.paddings)
             .enumerate()
             .map(|(index, ((array, field), padding))| {
+                if dictionaries::parts(array).is_some() {
+                    return Ok(Arc::clone(array));
+                }
                 let mut settled = settled(array, field.data_type(), &self.clock)?;
                 if self.high_bits.is_some() {
                     let mut count = 0;
@@ -188,15 +175,15 @@ impl OrcReader {
                 padding.trim(settled).map_err(|error| DecodeFailure::Damaged(plain(error)))
             })
             .collect::<Result<_, _>>()?;
-        let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
-        let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options)
+        let batch = dictionaries::batch(&self.schema, arrays, batch.num_rows())
             .map_err(|error| DecodeFailure::Damaged(plain(error)))?;
         self.adapted.apply(&batch).map(Some)
     }
 
     fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
         let next = guarded(|| {
-            let (low, high) = (self.batches.next(), self.high_bits.as_mut().and_then(Iterator::next));
+            let low = self.batches.next_batch().transpose();
+            let high = self.high_bits.as_mut().and_then(|high| high.next_batch().transpose());
             let batch = match (low, high) {
                 (Some(low), Some(high)) => Some(low.and_then(|low| stray_strings::joined(&low, &high?))),
                 (all, _) => all,
@@ -208,20 +195,45 @@ impl OrcReader {
 
     /// Goes on from the current batch with two decoders (see `stray_strings`).
     fn turn_to_bits(&mut self) -> Result<(), DecodeFailure> {
-        let low = open(self.watched.clone(), StringBits::Low)?;
-        (self.batches, self.chunks) = (self.selection.batches(low.builder)?, low.chunks);
-        self.high_bits = Some(self.selection.batches(open(self.watched.clone(), StringBits::High)?.builder)?);
+        self.selection.keyed.clear();
+        self.chunks = open(self.watched.clone(), StringBits::Low)?.chunks;
+        self.batches = OrcBatches::new(self.chunks.clone(), self.selection.clone());
+        let high = open(self.watched.clone(), StringBits::High)?.chunks;
+        self.high_bits = Some(OrcBatches::new(high, self.selection.clone()));
         (0..self.done).try_for_each(|_| self.decode().map(drop))
     }
 }
 
-fn offset(stripe: &StripeRows) -> Result<usize, DecodeFailure> {
-    usize::try_from(stripe.offset).map_err(|_| DecodeFailure::Damaged("a stripe's offset is out of range".to_owned()))
+fn selected(all: &[StripeRows], stripes: Option<(u32, u32)>) -> Result<Range<usize>, DecodeFailure> {
+    let Some((first, number)) = stripes else { return Ok(0..all.len()) };
+    let (first, end) = (first as usize, first as usize + number as usize);
+    if end > all.len() {
+        return Err(DecodeFailure::Damaged(format!("it has {} stripes, and {end} were planned", all.len())));
+    }
+    Ok(first..end)
 }
 
-fn selected(all: &[StripeRows], stripes: Option<(u32, u32)>) -> Result<&[StripeRows], DecodeFailure> {
-    let Some((first, number)) = stripes else { return Ok(all) };
-    let (first, end) = (first as usize, first as usize + number as usize);
-    all.get(first..end)
-        .ok_or_else(|| DecodeFailure::Damaged(format!("it has {} stripes, and {end} were planned", all.len())))
+#[cfg(test)]
+mod tests {
+    use arrow::array::AsArray;
+    use skein_model::types::DataType;
+
+    use super::*;
+
+    #[test]
+    fn invalid_utf8_in_a_later_stripes_dictionary_is_replaced_and_counted() {
+        let file = std::fs::File::open(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/stray.orc")).unwrap();
+        let file = Opened::local(file).unwrap();
+        let columns = [SourceColumn { name: "word".to_owned(), data_type: DataType::String, partition: false }];
+        let format = OrcFormat::default();
+        let mut reader = OrcReader::open(file, &columns, &format, None, 16, TextForm::Dictionary, None).unwrap();
+        for (word, is_keyed) in [("tea", true), ("caf\u{fffd}", false)] {
+            let batch = reader.next_batch().unwrap().unwrap();
+            assert_eq!(dictionaries::parts(batch.column(0)).is_some(), is_keyed);
+            let words = dictionaries::unpack(batch.column(0)).unwrap();
+            assert_eq!(words.as_string::<i32>().iter().collect::<Vec<_>>(), [Some(word); 4]);
+        }
+        assert!(reader.next_batch().unwrap().is_none());
+        assert_eq!(reader.unparsable()[0].replaced, 4);
+    }
 }

@@ -7,12 +7,11 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::{FieldRef, Fields, Schema};
-use parquet::arrow::ProjectionMask;
-use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
 use parquet::file::metadata::ParquetMetaData;
 use parquet::schema::types::SchemaDescriptor;
 use roaring::RoaringTreemap;
-use skein_engine_rows::dictionaries::{self, TextForm};
+use skein_engine_rows::decode::{ParquetBatches, ParquetSelection};
+use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{DeltaFormat, IcebergFormat, ParquetFormat, SourceColumn};
@@ -33,11 +32,11 @@ use crate::watched::Watched;
 
 /// Reads batches of a Parquet file.
 pub struct ParquetReader {
-    batches: ParquetRecordBatchReader,
+    batches: ParquetBatches<Watched>,
     watched: Watched,
     adapted: Adapted,
     rows: u64,
-    selection: Selection,
+    selection: ParquetSelection,
     /// Rows that were read so far.
     done: usize,
     /// The types of the columns that are read, once a string was not UTF-8. From then on strings are decoded as bytes.
@@ -48,34 +47,6 @@ pub struct ParquetReader {
     int96: Vec<usize>,
     /// Present if the file has deleted rows.
     live: Option<LiveRows>,
-}
-
-/// The part of a file that is read.
-struct Selection {
-    metadata: Arc<ParquetMetaData>,
-    groups: Vec<usize>,
-    positions: Vec<usize>,
-    batch_rows: usize,
-}
-
-impl Selection {
-    /// Its rows after the first `skipped`, in the types of `schema`.
-    fn batches(
-        &self,
-        file: &Watched,
-        schema: &FileSchema,
-        skipped: usize,
-    ) -> Result<ParquetRecordBatchReader, DecodeFailure> {
-        let mask = ProjectionMask::roots(self.metadata.file_metadata().schema_descr(), self.positions.clone());
-        guarded(|| {
-            let metadata = schema.reader_metadata(Arc::clone(&self.metadata))?;
-            let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(file.clone(), metadata)
-                .with_projection(mask)
-                .with_row_groups(self.groups.clone())
-                .with_batch_size(self.batch_rows);
-            if skipped == 0 { builder } else { builder.with_offset(skipped) }.build()
-        })
-    }
 }
 
 impl ParquetReader {
@@ -152,14 +123,12 @@ impl ParquetReader {
         let groups = selected(&metadata, row_groups)?;
         let batch_rows = skein_engine_rows::batch_size::rows_at_once(&metadata, batch_rows);
         let rows = groups.iter().map(|group| u64::try_from(metadata.row_group(*group).num_rows()).unwrap_or(0)).sum();
-        let wanted = |position: usize| {
-            texts == TextForm::Dictionary && positions.binary_search(&position).is_ok_and(|at| adapted.is_unchanged(at))
-        };
-        let fields = dictionaries::parquet_fields(&file_schema.fields, &metadata, &groups, batch_rows, wanted);
-        let file_schema = FileSchema { fields, ..file_schema.clone() };
+        let is_keyed = |index: &usize| texts == TextForm::Dictionary && adapted.keeps_strings(*index);
+        let keyed = (0..positions.len()).filter(is_keyed).map(|index| positions[index]).collect();
         let int96 = (0..positions.len()).filter(|index| file_schema.has_int96[positions[*index]]).collect();
-        let selection = Selection { metadata, groups, positions, batch_rows };
-        let batches = selection.batches(&watched, &file_schema, 0)?;
+        let fields = file_schema.fields.clone();
+        let selection = ParquetSelection { metadata, fields, groups, positions, keyed, batch_rows };
+        let batches = ParquetBatches::new(watched.clone(), selection.clone(), 0);
         Ok(Self { batches, watched, adapted, rows, selection, done: 0, repaired: None, audit: None, int96, live: None })
     }
 
@@ -186,6 +155,9 @@ impl ParquetReader {
 
     /// Begins to compare the values that it gives with those that are stored, and these with the file's statistics.
     pub fn begin_audit(&mut self) -> Result<(), DecodeFailure> {
+        // Nested values are compared with the stored ones, which is slow through dictionaries.
+        self.selection.keyed.retain(|position| !self.selection.fields[*position].data_type().is_nested());
+        self.batches = ParquetBatches::new(self.watched.clone(), self.selection.clone(), self.done);
         self.adapted.is_as_stored = Some(true);
         self.audit = Some(Audit::begin(&self.watched, Arc::clone(&self.selection.metadata)));
         self.watched.take_failure().map_or(Ok(()), |error| Err(error.into()))
@@ -243,7 +215,7 @@ impl ParquetReader {
 
     /// Counts the INT96 values that lost nanoseconds, and fails the audit if readers disagree on any.
     fn survey_int96(&mut self) -> Result<(), DecodeFailure> {
-        let Selection { metadata, groups, positions, .. } = &self.selection;
+        let ParquetSelection { metadata, groups, positions, .. } = &self.selection;
         let about = metadata.file_metadata();
         // Spark has no nanoseconds, so a copy need not decode its columns twice.
         if self.audit.is_none() && WriterCalendar::of_footer(about).is_spark {
@@ -264,8 +236,7 @@ impl ParquetReader {
     }
 
     fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
-        let next =
-            guarded(|| self.batches.next().transpose().map_err(|error| DecodeFailure::Damaged(error.to_string())));
+        let next = guarded(|| self.batches.next_batch().map_err(|error| DecodeFailure::Damaged(error.to_string())));
         next.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
     }
 
@@ -276,7 +247,8 @@ impl ParquetReader {
         self.repaired = Some(self.selection.positions.iter().map(|position| Arc::clone(&stored[*position])).collect());
         let bytes = Arc::new(SchemaDescriptor::new(without_strings(&descriptor.root_schema_ptr())?));
         self.selection.metadata = Arc::new(with_schema(&self.selection.metadata, Arc::clone(&bytes)));
-        self.batches = self.selection.batches(&self.watched, &FileSchema::of(&bytes)?, self.done)?;
+        self.selection.fields = FileSchema::of(&bytes)?.fields;
+        self.batches = ParquetBatches::new(self.watched.clone(), self.selection.clone(), self.done);
         Ok(())
     }
 }

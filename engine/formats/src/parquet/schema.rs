@@ -4,12 +4,10 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Schema, SchemaRef, TimeUnit};
-use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
+use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, TimeUnit};
 use parquet::arrow::parquet_to_arrow_schema;
 use parquet::basic::{ConvertedType, LogicalType, Type as PhysicalType};
 use parquet::errors::ParquetError;
-use parquet::file::metadata::ParquetMetaData;
 use parquet::schema::types::{SchemaDescriptor, Type, TypePtr};
 
 use crate::schema::file_schema::{FileSchema, INT96_MARK, UUID_MARK, map_leaves};
@@ -44,12 +42,6 @@ impl FileSchema {
         };
         let fields = self.fields.iter().map(|field| map_leaves(field, &mut mark)).collect();
         Self { fields, ..self }
-    }
-
-    /// Metadata for a reader that gives these columns.
-    pub(super) fn reader_metadata(&self, metadata: Arc<ParquetMetaData>) -> Result<ArrowReaderMetadata, ParquetError> {
-        let schema: SchemaRef = Arc::new(Schema::new(self.fields.clone()));
-        ArrowReaderMetadata::try_new(metadata, ArrowReaderOptions::new().with_schema(schema))
     }
 }
 

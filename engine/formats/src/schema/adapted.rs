@@ -123,10 +123,10 @@ impl Adapted {
         found.into_iter().for_each(|column| self.unparsable[column].merge(changed));
     }
 
-    /// Whether the column at `index` of those that are read is passed on as it is.
-    pub(crate) fn is_unchanged(&self, index: usize) -> bool {
+    /// Whether all strings in the column at `index` of those that are read are passed on as they are.
+    pub(crate) fn keeps_strings(&self, index: usize) -> bool {
         let mut found = self.columns.iter().filter_map(|column| column.found.as_ref());
-        found.all(|(at, adapter)| *at != index || matches!(adapter, Adapter::Same))
+        found.all(|(at, adapter)| *at != index || adapter.keeps_strings())
     }
 
     /// The described columns of `batch`, which has the file's columns at the positions that were asked for.

@@ -2,6 +2,7 @@
 //! reading are refused.
 
 use std::cmp::Ordering;
+use std::collections::HashSet;
 use std::ops::Range;
 
 use arrow::array::{Array, ArrayRef, AsArray, MapArray, StructArray, UInt32Array, make_comparator};
@@ -9,6 +10,7 @@ use arrow::buffer::OffsetBuffer;
 use arrow::compute::{SortOptions, take};
 use arrow::datatypes::{DataType as ArrowType, Float32Type, Float64Type};
 use arrow::error::ArrowError;
+use skein_engine_rows::dictionaries;
 
 /// `converted`, which has the entries of `stored` in the column's type, with each key once. Adds the entries that it leaves out to
 /// `dropped`.
@@ -24,7 +26,7 @@ pub(crate) fn without_repeats(
     }
     // The decoders have already cut the nanoseconds of INT96 and replaced invalid bytes, so such keys may differ in the file.
     let may_differ =
-        matches!(stored.key_type(), ArrowType::Timestamp(..)) || replaced(&kept_keys) < replaced(&all_keys);
+        matches!(stored.key_type(), ArrowType::Timestamp(..)) || replaced(&kept_keys)? < replaced(&all_keys)?;
     if may_differ || kept_keys.len() < keys_in_use(&unique(stored)?).len() {
         let why = "two keys of a map are equal in the column's type, and a map of Iceberg has each key once; \
                    rewrite the files with keys that stay different, for example as strings";
@@ -42,13 +44,31 @@ fn keys_in_use(map: &MapArray) -> ArrayRef {
 }
 
 /// The number of keys with U+FFFD.
-fn replaced(keys: &ArrayRef) -> usize {
-    let Some(strings) = keys.as_string_opt::<i32>() else { return 0 };
-    strings.iter().flatten().filter(|key| key.contains(char::REPLACEMENT_CHARACTER)).count()
+fn replaced(keys: &ArrayRef) -> Result<usize, ArrowError> {
+    let keys = dictionaries::unpack(keys)?;
+    let Some(strings) = keys.as_string_opt::<i32>() else { return Ok(0) };
+    Ok(strings.iter().flatten().filter(|key| key.contains(char::REPLACEMENT_CHARACTER)).count())
+}
+
+/// Whether the positions of the keys in their dictionary prove that no row has a key twice.
+fn is_unique_by_dictionary(map: &MapArray) -> bool {
+    let Some((positions, strings)) = dictionaries::parts(map.keys()) else { return false };
+    // Nothing forbids a dictionary to have a string twice.
+    if strings.len() > positions.len() || strings.iter().collect::<HashSet<_>>().len() < strings.len() {
+        return false;
+    }
+    let mut last_rows = vec![usize::MAX; strings.len()];
+    map.offsets().windows(2).enumerate().all(|(row, ends)| {
+        let of_row = &positions.values()[index(ends[0])..index(ends[1])];
+        of_row.iter().all(|position| std::mem::replace(&mut last_rows[index(*position)], row) != row)
+    })
 }
 
 /// `map` with each key once.
 fn unique(map: &MapArray) -> Result<MapArray, ArrowError> {
+    if is_unique_by_dictionary(map) {
+        return Ok(map.clone());
+    }
     let by_value = make_comparator(map.keys(), map.keys(), SortOptions::default())?;
     let (floats, doubles) =
         (map.keys().as_primitive_opt::<Float32Type>(), map.keys().as_primitive_opt::<Float64Type>());
@@ -101,8 +121,12 @@ fn index(offset: i32) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use arrow::array::{Float64Builder, Int32Builder, MapBuilder, StringBuilder};
-    use arrow::datatypes::Int32Type;
+    use std::sync::Arc;
+
+    use arrow::array::{
+        DictionaryArray, Float64Builder, Int32Array, Int32Builder, MapBuilder, StringArray, StringBuilder,
+    };
+    use arrow::datatypes::{Field, Int32Type};
 
     use super::*;
 
@@ -116,6 +140,25 @@ mod tests {
             builder.append(row.is_some()).unwrap();
         }
         builder.finish()
+    }
+
+    #[test]
+    fn keys_in_a_dictionary_repeat_as_plain_ones_do() {
+        for strings in [["a", "b", "c"], ["a", "b", "a"]] {
+            // Every choice of five keys, in rows of two and three.
+            for choice in 0..3_i32.pow(5) {
+                let positions = Int32Array::from_iter_values((0..5).map(|entry| choice / 3_i32.pow(entry) % 3));
+                let keys = DictionaryArray::new(positions, Arc::new(StringArray::from(strings.to_vec())));
+                let values: ArrayRef = Arc::new(Int32Array::from_iter_values(0..5));
+                let entries =
+                    StructArray::try_from(vec![("key", Arc::new(keys) as ArrayRef), ("value", values)]).unwrap();
+                let entry = Arc::new(Field::new("entries", entries.data_type().clone(), false));
+                let keyed = MapArray::new(entry, OffsetBuffer::from_lengths([2, 3]), entries, None, false);
+                let plain =
+                    |map: MapArray| dictionaries::unpack(&(Arc::new(map) as ArrayRef)).unwrap().as_map().clone();
+                assert_eq!(plain(unique(&keyed).unwrap()), unique(&plain(keyed)).unwrap());
+            }
+        }
     }
 
     #[test]

@@ -6,8 +6,7 @@
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 
 use bzip2::read::MultiBzDecoder;
-use flate2::bufread::ZlibDecoder;
-use flate2::read::MultiGzDecoder;
+use flate2::bufread::{MultiGzDecoder, ZlibDecoder};
 use skein_engine_storage::files::Opened;
 
 use crate::magic::{Packing, first_bytes, packing};

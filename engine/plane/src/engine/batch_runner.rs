@@ -127,7 +127,16 @@ impl BatchRunner for Engine {
         // Nothing is written, so the hand-out needs no name of its own.
         let (run, epoch, batch, attempt) =
             (Run(0), Epoch(0), BatchId { stage: StageNo(0), batch: BatchNo(0) }, Attempt(0));
-        let mut request = BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::default(), memory_bytes };
+        let mut request = BatchRequest {
+            plan,
+            run,
+            epoch,
+            batch,
+            attempt,
+            prior: Arc::default(),
+            memory_bytes,
+            effort: Default::default(),
+        };
         if let Some(workers) = &self.workers {
             let vended = if trial == Trial::Touched { self.credentials(&request.plan).await? } else { Vec::new() };
             return workers.try_plan(&request, trial, vended).await;

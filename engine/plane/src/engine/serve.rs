@@ -166,8 +166,8 @@ impl Worker {
         let request = |order: BatchOrder, has_tables: bool| -> Result<BatchRequest, Failure> {
             let plan = self.plan.clone().ok_or_else(|| untold("the batch's plan"))?;
             engine.note_tables(&plan.target.connection, has_tables);
-            let BatchOrder { run, epoch, batch, attempt, memory_bytes, .. } = order;
-            Ok(BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::clone(&self.prior), memory_bytes })
+            let BatchOrder { run, epoch, batch, attempt, memory_bytes, effort, .. } = order;
+            Ok(BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::clone(&self.prior), memory_bytes, effort })
         };
         match order {
             Order::Inspect { connection, dataset, target, part, .. } => {

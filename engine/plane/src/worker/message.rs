@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_storage::files::Vended;
 use skein_model::connection::Connections;
-use skein_model::data_plane::{BatchResult, CheckResult, CheckTask, Failure, StagedFile};
+use skein_model::data_plane::{
+    BatchRequest, BatchResult, CheckResult, CheckTask, CompressionEffort, Failure, StagedFile,
+};
 use skein_model::ids::{Attempt, BatchId, ConnectionName, Epoch, Run, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::Plan;
@@ -59,6 +61,15 @@ pub(crate) struct BatchOrder {
     pub(crate) memory_bytes: u64,
     /// Memory that the worker cannot go beyond.
     pub(crate) limit_bytes: u64,
+    pub(crate) effort: CompressionEffort,
+}
+
+impl BatchOrder {
+    pub(super) fn of(request: &BatchRequest) -> Self {
+        let BatchRequest { run, epoch, batch, attempt, memory_bytes, effort, .. } = *request;
+        let limit_bytes = super::limits::limit_of_batch(memory_bytes);
+        Self { run, epoch, batch, attempt, memory_bytes, limit_bytes, effort }
+    }
 }
 
 /// From a worker to the engine.

@@ -22,7 +22,7 @@ use skein_model::plan::trial::{Trial, TrialResult};
 use tokio::time::Instant;
 
 use super::frame;
-use super::limits::{LIMIT_OF_INSPECTION, limit_of_batch};
+use super::limits::LIMIT_OF_INSPECTION;
 use super::message::{Answer, BatchOrder, Done, Order};
 use super::process::WorkerProcess;
 use super::program::WorkerProgram;
@@ -81,10 +81,9 @@ impl Workers {
         vended: Vec<(String, Vended)>,
         has_tables: bool,
     ) -> (Result<BatchResult, Failure>, EngineMetrics) {
-        let BatchRequest { run, epoch, batch, attempt, memory_bytes, .. } = *request;
-        let limit_bytes = limit_of_batch(memory_bytes);
-        let order =
-            Order::RunBatch { order: BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes }, has_tables };
+        let order = BatchOrder::of(request);
+        let limit_bytes = order.limit_bytes;
+        let order = Order::RunBatch { order, has_tables };
         let dataset = &request.plan.source.dataset;
         let (outcome, moved) = self.work(dataset, &order, Some((request, vended)), limit_bytes).await;
         let result = outcome.and_then(|answer| match answer {
@@ -102,9 +101,8 @@ impl Workers {
         vended: Vec<(String, Vended)>,
         has_tables: bool,
     ) -> Result<CheckResult, Failure> {
-        let BatchRequest { run, epoch, batch, attempt, memory_bytes, .. } = *request;
-        let limit_bytes = limit_of_batch(memory_bytes);
-        let order = BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes };
+        let order = BatchOrder::of(request);
+        let limit_bytes = order.limit_bytes;
         let order = Order::Check { order, task, has_tables };
         match self.work(&request.plan.source.dataset, &order, Some((request, vended)), limit_bytes).await.0? {
             Answer::Check(result) => Ok(*result),
@@ -119,9 +117,9 @@ impl Workers {
         trial: Trial,
         vended: Vec<(String, Vended)>,
     ) -> Result<TrialResult, Failure> {
-        let BatchRequest { run, epoch, batch, attempt, memory_bytes, .. } = *request;
-        let limit_bytes = limit_of_batch(memory_bytes);
-        let order = Order::Try(BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes }, trial);
+        let order = BatchOrder::of(request);
+        let limit_bytes = order.limit_bytes;
+        let order = Order::Try(order, trial);
         match self.work(&request.plan.source.dataset, &order, Some((request, vended)), limit_bytes).await.0? {
             Answer::Trial(result) => Ok(*result),
             _ => Err(internal("trying the rules", "the worker answered another question")),

@@ -15,6 +15,7 @@ mod facts;
 mod hive_text;
 mod row128;
 mod row_bytes;
+mod row_encoder;
 mod selection;
 mod slots;
 mod spark64;

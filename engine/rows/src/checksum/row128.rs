@@ -1,21 +1,33 @@
 //! `row128`: XXH3-128 of each row's encoding. It decides whether source and target are equal.
 //!
 //! In: batches. Out: a hash a row, or their sum. Holds: [`RowHasher`]. Not here: the encoding
-//! itself (`row_bytes`), the walk over a batch (`slots`).
+//! itself (`row_bytes`), the walk over a batch (`row_encoder`).
 
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::datatypes::Schema;
 use skein_model::sums::RowSum;
+use twox_hash::XxHash3_128;
 
 use super::error::ChecksumError;
+use super::row_encoder::{Codes, RowEncoder, Scratch};
 use super::selection::Selection;
-use super::slots::SlotBuffer;
+use super::slots::{Buffer, Position, ROWS_AT_ONCE, set_bits};
+use super::values::Values;
+
+/// A row with more columns is encoded in pieces of [`COLUMNS_AT_ONCE`].
+const MAX_NARROW_COLUMNS: usize = 128;
+const COLUMNS_AT_ONCE: usize = 32;
+/// So many rows of a narrow table fit into the second-level cache.
+const PREFETCHED_ROWS: usize = 256;
+
+/// Takes the hashes of some rows, with the number of the part that they end with.
+type Found<'a> = dyn FnMut(usize, &[u128]) + 'a;
 
 /// Computes `row128` over some columns of batches of one schema. Reuse it: it keeps its buffers.
 #[derive(Debug, Clone)]
 pub struct RowHasher {
     selection: Selection,
-    buffer: SlotBuffer,
+    scratch: Scratch,
 }
 
 impl RowHasher {
@@ -24,7 +36,7 @@ impl RowHasher {
     /// # Errors
     /// A column has a type without a checksum, or does not exist.
     pub fn new(schema: &Schema, columns: &[usize]) -> Result<Self, ChecksumError> {
-        Ok(Self { selection: Selection::new(schema, columns)?, buffer: SlotBuffer::default() })
+        Ok(Self { selection: Selection::new(schema, columns)?, scratch: Scratch::default() })
     }
 
     /// Replaces `out` with the hash of each row of `batch`.
@@ -50,7 +62,7 @@ impl RowHasher {
         out.clear();
         out.reserve(rows);
         let values = self.selection.values(columns, rows)?;
-        self.buffer.hash(&values, rows, |hashes| out.extend_from_slice(hashes));
+        hash_rows(&mut self.scratch, &values, rows, |hashes| out.extend_from_slice(hashes));
         Ok(())
     }
 
@@ -61,7 +73,7 @@ impl RowHasher {
     pub fn add(&mut self, batch: &RecordBatch, sum: &mut RowSum) -> Result<(), ChecksumError> {
         let arrays = self.selection.arrays(batch)?;
         let values = self.selection.values(&arrays, batch.num_rows())?;
-        self.buffer.hash(&values, batch.num_rows(), |hashes| add_all(sum, hashes));
+        hash_rows(&mut self.scratch, &values, batch.num_rows(), |hashes| add_all(sum, hashes));
         Ok(())
     }
 
@@ -82,10 +94,10 @@ impl RowHasher {
         let (first, rest) = values.split_at_checked(first).ok_or(shape)?;
         out.clear();
         if rest.is_empty() {
-            self.buffer.hash(first, batch.num_rows(), |hashes| out.extend_from_slice(hashes));
+            hash_rows(&mut self.scratch, first, batch.num_rows(), |hashes| out.extend_from_slice(hashes));
             add_all(sum, out);
         } else {
-            self.buffer.hash_parts(&[first, rest], batch.num_rows(), &mut |part, hashes| match part {
+            hash_parts(&mut self.scratch, &[first, rest], batch.num_rows(), &mut |part, hashes| match part {
                 0 => out.extend_from_slice(hashes),
                 _ => add_all(sum, hashes),
             });
@@ -105,9 +117,82 @@ impl RowHasher {
         }
         for (position, array) in self.selection.arrays(batch)?.iter().enumerate() {
             let values = self.selection.one(position, array, batch.num_rows())?;
-            self.buffer.hash(&[values], batch.num_rows(), |hashes| add_all(&mut sums[position], hashes));
+            hash_rows(&mut self.scratch, &[values], batch.num_rows(), |hashes| add_all(&mut sums[position], hashes));
         }
         Ok(())
+    }
+}
+
+/// Gives the hashes of `rows` rows of `columns` to `found`, in their order.
+fn hash_rows(scratch: &mut Scratch, columns: &[Values], rows: usize, mut found: impl FnMut(&[u128])) {
+    hash_parts(scratch, &[columns], rows, &mut |_, hashes| found(hashes));
+}
+
+/// Hashes each of `rows` rows after each of `parts`: the columns of that part and of all before it.
+fn hash_parts(scratch: &mut Scratch, parts: &[&[Values]], rows: usize, found: &mut Found<'_>) {
+    let mut columns: Vec<&Values> = Vec::new();
+    let mut stops = Vec::new();
+    for part in parts {
+        columns.extend(*part);
+        stops.push(columns.len());
+    }
+    if columns.len() > MAX_NARROW_COLUMNS {
+        return hash_wide(scratch, parts, rows, found);
+    }
+    columns.iter().for_each(|column| column.prefetch());
+    let encoder = RowEncoder::new(columns.iter().copied(), &(0..rows));
+    let mut hashes = [0; ROWS_AT_ONCE];
+    for first in (0..rows).step_by(PREFETCHED_ROWS) {
+        let block = first..rows.min(first + PREFETCHED_ROWS);
+        columns.iter().for_each(|column| column.prefetch_rows(block.clone()));
+        encoder.encode(block, &stops, scratch, &mut |part, codes| match codes {
+            Codes::Slots { buffer, starts, ends } => {
+                hash_slots(buffer, starts, ends, &mut hashes);
+                found(part, &hashes[..starts.len()]);
+            }
+            Codes::Long(code) => found(part, &[XxHash3_128::oneshot(code)]),
+        });
+    }
+}
+
+/// XXH3 takes a step for each 32 bytes, and most rows of a table differ by one step at most. Rows with an odd and with an even
+/// number of steps are hashed apart, so the processor predicts that number.
+fn hash_slots(buffer: &Buffer, starts: &[Position], ends: &[Position], hashes: &mut [u128; ROWS_AT_ONCE]) {
+    let lengths = starts.iter().zip(ends).map(|(from, to)| to.wrapping_sub(*from));
+    let odd = lengths.rev().fold(0, |odd, length| odd << 1 | u64::from(length / 32 % 2));
+    let all = u64::MAX >> (ROWS_AT_ONCE - starts.len());
+    for rows in [odd, all & !odd] {
+        for row in set_bits(rows) {
+            hashes[row] = XxHash3_128::oneshot(&buffer[starts[row].into()..ends[row].into()]);
+        }
+    }
+}
+
+/// Where few whole rows fit into the buffer, some columns at a time are encoded and appended to their rows.
+fn hash_wide(scratch: &mut Scratch, parts: &[&[Values]], rows: usize, found: &mut Found<'_>) {
+    let pieces = parts.iter().map(|part| {
+        Vec::from_iter(part.chunks(COLUMNS_AT_ONCE).map(|columns| (columns, RowEncoder::new(columns, &(0..rows)))))
+    });
+    let pieces: Vec<_> = pieces.collect();
+    let mut whole: Vec<Vec<u8>> = vec![Vec::new(); ROWS_AT_ONCE];
+    for first in (0..rows).step_by(ROWS_AT_ONCE) {
+        whole.truncate(rows - first);
+        whole.iter_mut().for_each(Vec::clear);
+        let block = first..first + whole.len();
+        for (part, pieces) in pieces.iter().enumerate() {
+            for (columns, encoder) in pieces {
+                columns.iter().for_each(|column| column.prefetch_rows(block.clone()));
+                let mut unfilled = whole.iter_mut();
+                let mut append = |code: &[u8]| unfilled.next().expect("each row has one code").extend_from_slice(code);
+                encoder.encode(block.clone(), &[columns.len()], scratch, &mut |_, codes| match codes {
+                    Codes::Slots { buffer, starts, ends } => {
+                        starts.iter().zip(ends).for_each(|(from, to)| append(&buffer[(*from).into()..(*to).into()]));
+                    }
+                    Codes::Long(code) => append(code),
+                });
+            }
+            found(part, &Vec::from_iter(whole.iter().map(|code| XxHash3_128::oneshot(code))));
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The injective encoding of values that `row128` hashes.
 //!
 //! In: [`Values`]. Out: bytes. Holds: the tags, the layout of each type, an upper bound of each length.
-//! Not here: how a batch is walked (`row128`).
+//! Not here: how a batch is walked (`row_encoder`).
 //!
 //! Every code tells its own length from its beginning (a tag, then a fixed number of bytes, or a count and
 //! what it counts), so no code is a prefix of another and a row, its columns' codes one after the other,
@@ -17,15 +17,15 @@ use super::values::{Data, Store, Values};
 pub(super) const NULL: u8 = 0;
 const FALSE: u8 = 1;
 const TRUE: u8 = 2;
-const INTEGER: u8 = 3;
-const FLOAT: u8 = 4;
-const DECIMAL: u8 = 5;
+pub(super) const INTEGER: u8 = 3;
+pub(super) const FLOAT: u8 = 4;
+pub(super) const DECIMAL: u8 = 5;
 const TEXT: u8 = 6;
 const BINARY: u8 = 7;
-const DATE: u8 = 8;
-const TIMESTAMP: u8 = 9;
-const LIST: u8 = 10;
-const MAP: u8 = 11;
+pub(super) const DATE: u8 = 8;
+pub(super) const TIMESTAMP: u8 = 9;
+pub(super) const LIST: u8 = 10;
+pub(super) const MAP: u8 = 11;
 pub(super) const STRUCT: u8 = 12;
 
 /// The one NaN that stands for all: its payload is no part of a value.
@@ -38,44 +38,49 @@ const MAX_HEAD: usize = 1 + 10;
 pub(super) const SHORT: usize = 0x80;
 
 /// Bytes of the code of an integer, float or timestamp: the tag and one word.
-pub(super) const WORD: usize = 9;
+const WORD: usize = 9;
 /// Bytes of the code of a date.
-pub(super) const DAY: usize = 5;
+const DAY: usize = 5;
 /// Bytes of the code of a boolean.
 pub(super) const FLAG: usize = 1;
 /// Bytes of the code of a decimal: tag, scale, value.
-pub(super) const NUMBER: usize = 18;
+const NUMBER: usize = 18;
 
 /// Bytes behind the end of a code that writing it may change: see [`Code`].
 pub(super) const CODE_SLACK: usize = size_of::<Code>();
 
 /// A code of at most 16 bytes, as the little-endian number that these bytes are: numbers travel in registers, and one
 /// write of 16 bytes is cheaper than two of the right sizes.
-pub(super) type Code = u128;
+type Code = u128;
 
 #[inline(always)]
-pub(super) fn integer(value: i64) -> Code {
+fn integer(value: i64) -> Code {
     tagged(INTEGER, value.cast_unsigned())
 }
 
 #[inline(always)]
-pub(super) fn float(value: f64) -> Code {
-    tagged(FLOAT, if value.is_nan() { NAN } else { value.to_bits() })
+fn float(value: f64) -> Code {
+    tagged(FLOAT, float_bits(value))
 }
 
 #[inline(always)]
-pub(super) fn timestamp(micros: i64) -> Code {
+pub(super) fn float_bits(value: f64) -> u64 {
+    if value.is_nan() { NAN } else { value.to_bits() }
+}
+
+#[inline(always)]
+fn timestamp(micros: i64) -> Code {
     tagged(TIMESTAMP, micros.cast_unsigned())
 }
 
 #[inline(always)]
-pub(super) fn date(days: i32) -> Code {
+fn date(days: i32) -> Code {
     tagged(DATE, days.cast_unsigned().into())
 }
 
 #[inline(always)]
-pub(super) fn boolean(value: bool) -> Code {
-    if value { TRUE.into() } else { FALSE.into() }
+pub(super) fn boolean(value: bool) -> u8 {
+    if value { TRUE } else { FALSE }
 }
 
 #[inline(always)]
@@ -98,7 +103,7 @@ pub(super) fn two_bytes(first: u8, second: u8) -> [u8; 2] {
 
 /// Writes the code of a decimal into the first bytes of `out`.
 #[inline(always)]
-pub(super) fn put_decimal(unscaled: i128, scale: i8, out: &mut [u8; NUMBER]) {
+fn put_decimal(unscaled: i128, scale: i8, out: &mut [u8; NUMBER]) {
     write_array(out, 0, two_bytes(DECIMAL, scale.cast_unsigned()));
     write_array(out, 2, unscaled.to_le_bytes());
 }
@@ -123,7 +128,9 @@ pub(super) fn put_head(tag: u8, count: usize, out: &mut [u8], at: usize) -> usiz
     at + 1
 }
 
-fn put(bytes: &[u8], out: &mut [u8], at: usize) -> usize {
+/// Writes `bytes` at `at`; returns where they end.
+#[inline]
+pub(super) fn put(bytes: &[u8], out: &mut [u8], at: usize) -> usize {
     let end = at + bytes.len();
     out[at..end].copy_from_slice(bytes);
     end
@@ -173,11 +180,6 @@ impl Values {
         }
     }
 
-    /// Whether all values have the same bound.
-    pub(super) fn is_fixed(&self) -> bool {
-        !matches!(self.data, Data::Bytes(_) | Data::List { .. } | Data::Map { .. } | Data::Struct(_))
-    }
-
     /// Writes the code of value `i` at `at`; returns where it ends. Up to `CODE_SLACK` bytes behind it are written too.
     pub(super) fn encode(&self, i: usize, out: &mut [u8], at: usize) -> usize {
         if self.is_null(i) {
@@ -185,7 +187,7 @@ impl Values {
         }
         match &self.data {
             Data::Null => put(&[NULL], out, at),
-            Data::Bool(values) => put_code(boolean(values.value(i)), FLAG, out, at),
+            Data::Bool(values) => put(&[boolean(values.value(i))], out, at),
             Data::Int8(values) => put_code(integer(values[i].into()), WORD, out, at),
             Data::Int16(values) => put_code(integer(values[i].into()), WORD, out, at),
             Data::Int32(values) => put_code(integer(values[i].into()), WORD, out, at),

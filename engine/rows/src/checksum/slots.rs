@@ -1,294 +1,220 @@
-//! Encodes rows column by column into the slots of a small buffer, and hashes them there.
+//! The loops that append one column's codes to the slots of some rows.
 //!
-//! The buffer stays in the processor's cache, each loop knows its type, and no branch depends on a value where it can be helped.
 //! A slot has room for the longest code that its row could have, and some slack, so that writes of a fixed size may run past the
 //! end of a value: what comes after it in the row overwrites the rest. Positions have 16 bits and the buffer is longer than
 //! they reach, so the compiler needs no bounds checks.
 
 use std::hint::select_unpredictable;
-use std::iter::repeat;
-use std::ops::Range;
 
-use xxhash_rust::xxh3::xxh3_128;
-
-use super::row_bytes::{self, CODE_SLACK, Code, DAY, FLAG, NULL, NUMBER, STRUCT, WORD, write_array};
-use super::values::{Bytes, Data, Store, Values, spans};
+use super::row_bytes::{self, CODE_SLACK, NULL, SHORT, two_bytes, write_array};
 
 /// Rows that are encoded together: one word holds their validity.
-const ROWS_AT_ONCE: usize = u64::BITS as usize;
-/// A row with more columns is encoded in pieces of [`COLUMNS_AT_ONCE`].
-const MAX_NARROW_COLUMNS: usize = 128;
-const COLUMNS_AT_ONCE: usize = 32;
-/// Texts up to this long are copied in one write of this size, whatever their length: a branch on the length
-/// would be mispredicted for every second value. Most keys, names and codes are this short.
-const QUICK: usize = 32;
+pub(super) const ROWS_AT_ONCE: usize = u64::BITS as usize;
 /// Bytes behind each slot that writes of a fixed size may run into.
-const SLACK: usize = QUICK;
+pub(super) const SLACK: usize = 64;
 const _: () = assert!(SLACK >= CODE_SLACK, "single values write past their end too");
+const _: () = assert!(SLACK < SHORT, "the count of a quick copy has one byte");
 
 /// A place in the buffer.
-type Position = u16;
-const BUFFER_BYTES: usize = Position::MAX as usize + 2 * QUICK;
-type Buffer = [u8; BUFFER_BYTES];
+pub(super) type Position = u16;
+const BUFFER_BYTES: usize = Position::MAX as usize + 2 * SLACK;
+pub(super) type Buffer = [u8; BUFFER_BYTES];
 
-/// Takes the hashes of some rows, with the number of the part that they end with.
-type Found<'a> = dyn FnMut(usize, &[u128]) + 'a;
-/// The same for their codes.
-type Encoded<'a> = dyn FnMut(usize, &[&[u8]]) + 'a;
-
-/// Room for encoded rows.
-#[derive(Debug, Clone, Default)]
-pub(super) struct SlotBuffer {
-    bytes: Vec<u8>,
+/// `bytes` as a buffer; allocates at the first call.
+pub(super) fn as_buffer(bytes: &mut Vec<u8>) -> &mut Buffer {
+    bytes.resize(BUFFER_BYTES, 0);
+    bytes.first_chunk_mut().expect("the buffer was resized")
 }
 
-impl SlotBuffer {
-    /// Gives the hashes of `rows` rows of `columns` to `found`, in their order.
-    pub(super) fn hash(&mut self, columns: &[Values], rows: usize, mut found: impl FnMut(&[u128])) {
-        self.hash_parts(&[columns], rows, &mut |_, hashes| found(hashes));
-    }
+/// The code of a short string.
+pub(super) struct ShortCode {
+    bytes: [u8; 2 + Self::MAX_BYTES],
+    length: usize,
+}
 
-    /// Hashes each of `rows` rows after each of `parts`: the columns of that part and of all before it.
-    pub(super) fn hash_parts(&mut self, parts: &[&[Values]], rows: usize, found: &mut Found<'_>) {
-        if parts.iter().map(|columns| columns.len()).sum::<usize>() > MAX_NARROW_COLUMNS {
-            return self.hash_wide(parts, rows, found);
-        }
-        parts.iter().copied().flatten().filter(|column| !column.is_fixed()).for_each(Values::prefetch);
-        let mut hashes = Vec::with_capacity(ROWS_AT_ONCE);
-        self.encode(parts, 0..rows, &mut |part, codes| {
-            hashes.clear();
-            hashes.extend(codes.iter().map(|code| xxh3_128(code)));
-            found(part, &hashes);
-        });
-    }
+impl ShortCode {
+    /// The longest string that fits into a vector register with its tag and its count.
+    pub(super) const MAX_BYTES: usize = 30;
 
-    /// The same where few whole rows fit into the buffer: some columns at a time are encoded, and appended to their rows.
-    fn hash_wide(&mut self, parts: &[&[Values]], rows: usize, found: &mut Found<'_>) {
-        let mut whole: Vec<Vec<u8>> = vec![Vec::new(); ROWS_AT_ONCE];
-        for first in (0..rows).step_by(ROWS_AT_ONCE) {
-            whole.truncate(rows - first);
-            whole.iter_mut().for_each(Vec::clear);
-            let range = first..first + whole.len();
-            for (part, columns) in parts.iter().enumerate() {
-                for columns in columns.chunks(COLUMNS_AT_ONCE) {
-                    let mut unfilled = whole.iter_mut();
-                    self.encode(&[columns], range.clone(), &mut |_, codes| {
-                        codes.iter().zip(&mut unfilled).for_each(|(code, row)| row.extend_from_slice(code));
-                    });
-                }
-                found(part, &Vec::from_iter(whole.iter().map(|code| xxh3_128(code))));
-            }
-        }
-    }
-
-    /// Gives the codes of `rows` to `take`, some rows at a time, after each of `parts`.
-    fn encode(&mut self, parts: &[&[Values]], rows: Range<usize>, take: &mut Encoded<'_>) {
-        self.bytes.resize(BUFFER_BYTES, 0);
-        let out: &mut Buffer = self.bytes.first_chunk_mut().expect("the buffer was resized");
-        let columns = || parts.iter().copied().flatten();
-        let fixed = SLACK + columns().map(Values::fixed_bound).sum::<usize>();
-        let varying: Vec<&Values> = columns().filter(|column| !column.is_fixed()).collect();
-        let mut starts = [0; ROWS_AT_ONCE + 1];
-        let (mut first, mut most) = (rows.start, ROWS_AT_ONCE);
-        while first < rows.end {
-            let lengths = &mut [fixed; ROWS_AT_ONCE][..most.min(rows.end - first)];
-            varying.iter().for_each(|column| column.add_lengths(first, lengths));
-            let count = lay_out(lengths, &mut starts);
-            // Where few rows fit, few are measured next time.
-            most = (2 * count).clamp(1, ROWS_AT_ONCE);
-            if count == 0 {
-                encode_long_row(parts, first, lengths[0], take);
-                first += 1;
-                continue;
-            }
-            let mut ends = starts;
-            let ends = &mut ends[..count];
-            for (part, columns) in parts.iter().enumerate() {
-                columns.iter().for_each(|column| column.fill(first, out, ends));
-                let mut codes: [&[u8]; ROWS_AT_ONCE] = [&[]; ROWS_AT_ONCE];
-                for ((code, end), slot) in codes.iter_mut().zip(&*ends).zip(starts.windows(2)) {
-                    assert!(usize::from(*end) + SLACK <= slot[1].into(), "a row's code lies within its slot");
-                    *code = &out[slot[0].into()..usize::from(*end)];
-                }
-                take(part, &codes[..count]);
-            }
-            first += count;
-        }
+    pub(super) fn new(tag: u8, value: &[u8]) -> Self {
+        let mut bytes = [0; _];
+        let begin = row_bytes::put_head(tag, value.len(), &mut bytes, 0);
+        let length = row_bytes::put(value, &mut bytes, begin);
+        Self { bytes, length }
     }
 }
 
-/// Sets where slots of `lengths` begin, and where the last one ends; returns how many fit into the buffer.
-fn lay_out(lengths: &[usize], starts: &mut [Position; ROWS_AT_ONCE + 1]) -> usize {
-    let mut next = 0;
-    for (row, (length, end)) in lengths.iter().zip(&mut starts[1..]).enumerate() {
-        next += length;
-        let Ok(position) = Position::try_from(next) else { return row };
-        *end = position;
-    }
-    lengths.len()
+/// A value whose code is a tag, `count`, and the bytes `from..to` of some buffer.
+pub(super) struct Counted {
+    pub(super) count: usize,
+    pub(super) from: usize,
+    pub(super) to: usize,
 }
 
-/// Encodes a row that needs `length` bytes, more than the buffer has.
-fn encode_long_row(parts: &[&[Values]], row: usize, length: usize, take: &mut Encoded<'_>) {
-    let (mut out, mut end) = (vec![0; length], 0);
-    for (part, columns) in parts.iter().enumerate() {
-        end = columns.iter().fold(end, |at, column| column.encode(row, &mut out, at));
-        take(part, &[&out[..end]]);
-    }
-}
-
-impl Values {
-    /// Adds what each value from `first` on may need beyond its fixed bound to its row's length.
-    fn add_lengths(&self, first: usize, lengths: &mut [usize]) {
-        let add = |(length, (from, to)): (&mut usize, (usize, usize))| *length += to - from;
-        match &self.data {
-            Data::Bytes(Bytes { store: Store::Small { offsets, .. }, .. }) => {
-                lengths.iter_mut().zip(spans(offsets, first)).for_each(add);
-            }
-            Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) => match keyed.only_span() {
-                Some(span) => lengths.iter_mut().zip(repeat(span)).for_each(add),
-                None => lengths.iter_mut().zip(keyed.spans(first)).for_each(add),
-            },
-            Data::Struct(fields) => {
-                let fixed: usize = fields.iter().map(Self::fixed_bound).sum();
-                lengths.iter_mut().for_each(|length| *length += fixed);
-                fields.iter().filter(|field| !field.is_fixed()).for_each(|field| field.add_lengths(first, lengths));
-            }
-            _ => {
-                for (row, length) in (first..).zip(lengths) {
-                    *length += self.bound(row, row + 1) - self.fixed_bound();
-                }
-            }
-        }
-    }
-
-    /// Appends the codes of the values from `first` on to the rows whose codes end at `ends` in `out`.
-    fn fill(&self, first: usize, out: &mut Buffer, ends: &mut [Position]) {
-        let slots = Slots { out, ends, validity: self.validity(first) };
-        match &self.data {
-            Data::Bool(values) => {
-                slots.put_codes::<FLAG>((first..values.len()).map(|row| row_bytes::boolean(values.value(row))));
-            }
-            Data::Int8(values) => slots.put_integers(&values[first..]),
-            Data::Int16(values) => slots.put_integers(&values[first..]),
-            Data::Int32(values) => slots.put_integers(&values[first..]),
-            Data::Int64(values) => slots.put_integers(&values[first..]),
-            Data::Float32(values) => slots.put_floats(&values[first..]),
-            Data::Float64(values) => slots.put_floats(&values[first..]),
-            Data::Date(values) => slots.put_codes::<DAY>(values[first..].iter().map(|day| row_bytes::date(*day))),
-            Data::Timestamp(values) => {
-                slots.put_codes::<WORD>(values[first..].iter().map(|micros| row_bytes::timestamp(*micros)));
-            }
-            Data::Decimal { unscaled, scale, .. } => slots.put_decimals(&unscaled[first..], *scale),
-            Data::Bytes(Bytes { text, store: Store::Small { offsets, data } }) => {
-                slots.put_bytes(row_bytes::tag(*text), spans(offsets, first), data);
-            }
-            Data::Bytes(Bytes { text, store: Store::Keyed(keyed) }) => match keyed.only_span() {
-                Some(span) => slots.put_bytes(row_bytes::tag(*text), repeat(span), &keyed.data),
-                None => slots.put_bytes(row_bytes::tag(*text), keyed.spans(first), &keyed.data),
-            },
-            Data::Struct(fields) if slots.validity == u64::MAX => {
-                for end in ends.iter_mut() {
-                    *end = row_bytes::put_head(STRUCT, fields.len(), out, (*end).into()) as Position;
-                }
-                fields.iter().for_each(|field| field.fill(first, out, ends));
-            }
-            Data::Null | Data::Bytes(_) | Data::List { .. } | Data::Map { .. } | Data::Struct(_) => {
-                for (row, end) in (first..).zip(slots.ends) {
-                    *end = self.encode(row, slots.out, (*end).into()) as Position;
-                }
-            }
-        }
-    }
-}
-
-/// The rows that one column's codes are appended to. No position wraps: all slots end within a position's reach.
-struct Slots<'a> {
+/// The rows that codes are appended to. No position wraps: all slots end within a position's reach.
+///
+/// Each `validity` has a bit for each row, lowest first, which is set unless the value is null.
+pub(super) struct Slots<'a> {
     out: &'a mut Buffer,
+    /// Where each row's code ends, less `shared`.
     ends: &'a mut [Position],
-    /// A bit for each row, lowest first; it is set unless the value is null.
-    validity: u64,
+    /// Bytes by which all rows have grown alike. Counting them once saves a write for each value.
+    shared: Position,
 }
 
-impl Slots<'_> {
-    /// Calls `put` with each row's value, its validity and its end; `put` returns how many bytes count.
+impl<'a> Slots<'a> {
+    pub(super) fn new(out: &'a mut Buffer, ends: &'a mut [Position]) -> Self {
+        Self { out, ends, shared: 0 }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.ends.len()
+    }
+
+    /// Brings the ends up to date; the caller of [`Slots::new`] must not read them before.
+    pub(super) fn settle(&mut self) {
+        let shared = std::mem::take(&mut self.shared);
+        self.ends.iter_mut().for_each(|end| *end = end.wrapping_add(shared));
+    }
+
+    /// Calls `put` with each row's value, validity and end; `put` returns how many bytes count. Only the first byte of a null
+    /// counts, so `put` may write it like a value, with [`tag_or_null`] and without a branch.
     #[inline(always)]
-    fn put_each<T>(self, values: impl Iterator<Item = T>, put: impl Fn(T, bool, &mut Buffer, usize) -> usize) {
-        let Self { out, ends, mut validity } = self;
+    pub(super) fn put_each<T>(
+        &mut self,
+        mut validity: u64,
+        values: impl Iterator<Item = T>,
+        mut put: impl FnMut(T, bool, &mut Buffer, usize) -> usize,
+    ) {
+        let out = &mut *self.out;
+        let shared = self.shared;
         if validity == u64::MAX {
-            for (end, value) in ends.iter_mut().zip(values) {
-                *end = end.wrapping_add(put(value, true, out, (*end).into()) as Position);
+            for (end, value) in self.ends.iter_mut().zip(values) {
+                *end = end.wrapping_add(put(value, true, out, end.wrapping_add(shared).into()) as Position);
             }
             return;
         }
-        for (end, value) in ends.iter_mut().zip(values) {
-            *end = end.wrapping_add(put(value, validity & 1 == 1, out, (*end).into()) as Position);
+        for (end, value) in self.ends.iter_mut().zip(values) {
+            let valid = validity & 1 == 1;
+            let length = put(value, valid, out, end.wrapping_add(shared).into());
+            *end = end.wrapping_add(select_unpredictable(valid, length as Position, 1));
             validity >>= 1;
         }
     }
 
-    /// Codes of `LENGTH` bytes. Sixteen bytes are written: see [`SLACK`].
-    fn put_codes<const LENGTH: usize>(self, codes: impl Iterator<Item = Code>) {
-        const { assert!(NULL == 0, "the code of null is the number 0") };
+    /// Codes of one length: `head`, and the `body` of each value.
+    #[inline(always)]
+    pub(super) fn put_fixed<T: Copy, const HEAD: usize, const BODY: usize>(
+        &mut self,
+        validity: u64,
+        head: [u8; HEAD],
+        values: &[T],
+        body: impl Fn(T) -> [u8; BODY],
+    ) {
+        let put = |value: &T, valid: bool, out: &mut Buffer, at: usize| {
+            write_array(out, at, head.map(|byte| tag_or_null(valid, byte)));
+            write_array(out, at + HEAD, body(*value));
+            HEAD + BODY
+        };
+        if validity != u64::MAX {
+            return self.put_each(validity, values.iter(), put);
+        }
+        let out = &mut *self.out;
+        let shared = self.shared;
+        for (end, value) in self.ends.iter().zip(values) {
+            put(value, true, out, end.wrapping_add(shared).into());
+        }
+        self.shared += (HEAD + BODY) as Position;
+    }
+
+    /// The code of each of `keys`. The key of a null may be any number.
+    #[inline(always)]
+    pub(super) fn put_coded(&mut self, validity: u64, tag: u8, keys: &[i32], codes: &[ShortCode]) {
+        let last = codes.len() - 1;
+        self.put_each(validity, keys.iter(), |key, valid, out, at| {
+            let code = &codes[(key.cast_unsigned() as usize).min(last)];
+            write_array(out, at, code.bytes);
+            if validity != u64::MAX {
+                out[at] = tag_or_null(valid, tag);
+            }
+            code.length
+        });
+    }
+
+    /// Strings or lists whose contents are in `data`. Up to `QUICK` bytes are copied in one write of that size, whatever
+    /// their number: a branch on it would be mispredicted for every second value.
+    #[inline(always)]
+    pub(super) fn put_counted<const QUICK: usize>(
+        &mut self,
+        validity: u64,
+        tag: u8,
+        values: impl Iterator<Item = Counted>,
+        data: &[u8],
+    ) {
+        const { assert!(QUICK <= SLACK, "a quick copy stays in its slot") };
         self.put_each(
-            codes,
+            validity,
+            values,
             #[inline(always)]
-            |code, valid, out, at| {
-                write_array(out, at, select_unpredictable(valid, code, 0).to_le_bytes());
-                select_unpredictable(valid, LENGTH, 1)
-            },
-        );
-    }
-
-    fn put_integers<T: Copy + Into<i64>>(self, values: &[T]) {
-        self.put_codes::<WORD>(values.iter().map(|value| row_bytes::integer((*value).into())));
-    }
-
-    fn put_floats<T: Copy + Into<f64>>(self, values: &[T]) {
-        self.put_codes::<WORD>(values.iter().map(|value| row_bytes::float((*value).into())));
-    }
-
-    fn put_decimals(self, values: &[i128], scale: i8) {
-        self.put_each(
-            values.iter(),
-            #[inline(always)]
-            |value, valid, out, at| {
-                let room = out[at..].first_chunk_mut().expect("the slot has room for the column's longest code");
-                row_bytes::put_decimal(*value, scale, room);
-                room[0] = select_unpredictable(valid, room[0], NULL);
-                select_unpredictable(valid, NUMBER, 1)
-            },
-        );
-    }
-
-    fn put_bytes(self, tag: u8, spans: impl Iterator<Item = (usize, usize)>, data: &[u8]) {
-        self.put_each(
-            spans,
-            #[inline(always)]
-            |(from, to), valid, out, at| {
-                let length = to - from;
-                match data.get(from..).and_then(<[u8]>::first_chunk::<QUICK>) {
+            |Counted { count, from, to }, valid, out, at| {
+                let length = to.wrapping_sub(from);
+                match data.get(from..from.wrapping_add(QUICK)).and_then(<[u8]>::first_chunk::<QUICK>) {
                     Some(quick) if length <= QUICK => {
-                        // What is written of a null after its tag lies beyond its end.
-                        write_array(
-                            out,
-                            at,
-                            row_bytes::two_bytes(select_unpredictable(valid, tag, NULL), length as u8),
-                        );
+                        write_array(out, at, two_bytes(tag_or_null(valid, tag), count as u8));
                         write_array(out, at + 2, *quick);
-                        select_unpredictable(valid, 2 + length, 1)
+                        2 + length
                     }
-                    _ if valid => {
-                        let begin = row_bytes::put_head(tag, length, out, at);
-                        out[begin..begin + length].copy_from_slice(&data[from..to]);
-                        begin + length - at
-                    }
+                    // The key of a null may point at a long string.
+                    _ if !valid => row_bytes::put(&[NULL], out, at) - at,
                     _ => {
-                        out[at] = NULL;
-                        1
+                        let begin = row_bytes::put_head(tag, count, out, at);
+                        row_bytes::put(&data[from..to], out, begin) - at
                     }
                 }
             },
         );
     }
+
+    /// Lets `put` append to all rows, and then replaces what the null rows were given with their tag.
+    pub(super) fn put_nullable(&mut self, validity: u64, put: impl FnOnce(&mut Self)) {
+        if validity == u64::MAX {
+            return put(self);
+        }
+        self.settle();
+        let before = &mut [0; ROWS_AT_ONCE][..self.len()];
+        before.copy_from_slice(self.ends);
+        put(self);
+        self.settle();
+        for row in set_bits(!validity).take_while(|row| *row < before.len()) {
+            self.out[usize::from(before[row])] = NULL;
+            self.ends[row] = before[row] + 1;
+        }
+    }
+}
+
+#[inline(always)]
+pub(super) fn tag_or_null(valid: bool, tag: u8) -> u8 {
+    select_unpredictable(valid, tag, NULL)
+}
+
+/// The numbers of the bits that are set, lowest first.
+#[inline(always)]
+pub(super) fn set_bits(mut bits: u64) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let lowest = (bits != 0).then_some(bits.trailing_zeros() as usize);
+        bits &= bits.wrapping_sub(1);
+        lowest
+    })
+}
+
+/// Copies the code `from..to` of `codes` to `at`, perhaps with some bytes behind it; returns where it ends.
+#[inline(always)]
+pub(super) fn copy_code(codes: &Buffer, from: Position, to: Position, out: &mut Buffer, at: Position) -> Position {
+    const QUICK: usize = 32;
+    let length = to - from;
+    match codes[from.into()..].first_chunk::<QUICK>() {
+        Some(quick) if usize::from(length) <= QUICK => write_array(out, at.into(), *quick),
+        _ => out[at.into()..][..length.into()].copy_from_slice(&codes[from.into()..to.into()]),
+    }
+    at + length
 }

@@ -5,25 +5,33 @@
 //! Each value is hashed with the hash of what came before it as the seed, 42 at first. A null changes
 //! nothing. Spark refuses to hash maps; both sides hash `sort_array(map_entries(m))` in their place.
 
-use std::hint::select_unpredictable;
+use std::ops::Range;
 
 use arrow::array::{ArrayRef, RecordBatch};
-use arrow::buffer::{BooleanBuffer, NullBuffer};
-use arrow::datatypes::Schema;
+use arrow::buffer::NullBuffer;
+use arrow::datatypes::{ArrowNativeType, Schema};
 use multiversion::multiversion;
 use skein_model::evidence::SparkSum;
 
 use super::error::ChecksumError;
 use super::selection::Selection;
-use super::spark_order::entries_in_order;
-use super::values::{Bytes, Data, Store, Values, spans};
-use super::xxh64;
+use super::spark_order::{entries_in_order, sort_entries};
+use super::values::{Bytes, Data, Store, Values, spans, touch};
+use super::xxh64::{self, STRINGS_AT_ONCE};
 
 /// The seed that Spark's `xxhash64` begins with.
 pub(super) const SEED: u64 = 42;
 
 /// Most digits of a decimal that Spark keeps in 64 bits, and hashes as such.
 const MAX_LONG_DIGITS: u8 = 18;
+
+/// Fewer values than this are hashed one by one.
+const MIN_PICKS: usize = 16;
+/// So are maps with more entries, whose order would take much memory.
+const MAX_SORTED_ENTRIES: usize = 64;
+
+/// More bytes of strings than this would not stay in the second-level cache.
+const MAX_PREFETCHED_BYTES: usize = 256 << 10;
 
 /// Computes `spark64` over some columns of batches of one schema.
 #[derive(Debug, Clone)]
@@ -156,7 +164,10 @@ impl Values {
     /// Hashes one value a row into `hashes`, which hold what came before in the row.
     pub(super) fn chain(&self, hashes: &mut [u64], padded: bool) {
         let nulls = self.nulls.as_ref();
+        // The loops over all rows hash nulls too.
+        let is_sparse = nulls.is_some_and(|nulls| nulls.null_count() > nulls.len() / 2);
         match &self.data {
+            _ if is_sparse && !padded => self.chain_by_picks(hashes),
             Data::Int8(values) => chain_all(values, nulls, hashes, |v, hash| xxh64::of_int(v.into(), hash)),
             Data::Int16(values) => chain_all(values, nulls, hashes, |v, hash| xxh64::of_int(v.into(), hash)),
             Data::Int32(values) | Data::Date(values) => chain_all(values, nulls, hashes, xxh64::of_int),
@@ -167,36 +178,110 @@ impl Values {
                 chain_all(unscaled, nulls, hashes, small_decimal);
             }
             Data::Decimal { unscaled, .. } => chain_all(unscaled, nulls, hashes, large_decimal),
-            Data::Bytes(bytes) if padded => {
-                for (row, hash) in hashes.iter_mut().enumerate() {
-                    if !self.is_null(row) {
-                        *hash = xxh64::of_bytes(trimmed(bytes.get(row)), *hash);
-                    }
-                }
-            }
-            Data::Bytes(Bytes { store: Store::Small { offsets, data }, .. }) => {
-                chain_bytes(spans(offsets, 0), data, nulls, hashes);
-            }
-            Data::Bytes(Bytes { store: Store::Large { offsets, data }, .. }) => {
-                chain_bytes(spans(offsets, 0), data, nulls, hashes);
-            }
+            Data::Bytes(bytes) if padded => chain_bytes(nulls, hashes, |rows| {
+                rows.map(|row| if self.is_null(row) { &[] } else { trimmed(bytes.get(row)) })
+            }),
+            Data::Bytes(Bytes { store: Store::Small { offsets, data }, .. }) => chain_bytes(nulls, hashes, |rows| {
+                let data: &[u8] = data;
+                // The strings are hashed out of order, so the processor cannot fetch them ahead.
+                let block = &data[offsets[rows.start].as_usize()..offsets[rows.end].as_usize()];
+                touch(&block[..block.len().min(MAX_PREFETCHED_BYTES)]);
+                spans(offsets, rows.start).map(move |(from, to)| &data[from..to])
+            }),
             Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) => {
                 if let Some((from, to)) = keyed.only_span().filter(|_| nulls.is_none()) {
                     return xxh64::chain_constant(&keyed.data[from..to], hashes);
                 }
                 self.prefetch();
-                chain_bytes(keyed.spans(0), &keyed.data, nulls, hashes);
+                chain_bytes(nulls, hashes, |rows| rows.map(keyed.strings()));
             }
+            Data::Struct(fields) if nulls.is_none() => fields.iter().for_each(|field| field.chain(hashes, false)),
             Data::Null | Data::Bool(_) | Data::Bytes(_) | Data::List { .. } | Data::Map { .. } | Data::Struct(_) => {
-                for (row, hash) in hashes.iter_mut().enumerate() {
-                    *hash = self.chain_one(row, *hash);
+                self.chain_by_picks(hashes);
+            }
+        }
+    }
+
+    fn chain_by_picks(&self, hashes: &mut [u64]) {
+        self.prefetch();
+        for first in (0..hashes.len()).step_by(STRINGS_AT_ONCE) {
+            let count = STRINGS_AT_ONCE.min(hashes.len() - first);
+            let pick = |i: usize| Pick { row: first + i, value: first + i };
+            let picks: Vec<Pick> = match &self.nulls {
+                Some(nulls) => nulls.inner().slice(first, count).set_indices().map(pick).collect(),
+                None => (0..count).map(pick).collect(),
+            };
+            self.chain_picks(&picks, hashes);
+        }
+    }
+
+    /// Hashes at most [`STRINGS_AT_ONCE`] values, which belong to different rows.
+    fn chain_picks(&self, picks: &[Pick], hashes: &mut [u64]) {
+        fn each(picks: &[Pick], hashes: &mut [u64], next: impl Fn(usize, u64) -> u64) {
+            for pick in picks {
+                hashes[pick.row] = next(pick.value, hashes[pick.row]);
+            }
+        }
+        if picks.len() < MIN_PICKS {
+            return each(picks, hashes, |i, seed| self.chain_one(i, seed));
+        }
+        let valid = self.nulls.as_ref().map(|nulls| {
+            let mut valid = picks.to_vec();
+            keep(&mut valid, |pick| nulls.is_valid(pick.value));
+            valid
+        });
+        let picks = valid.as_deref().unwrap_or(picks);
+        match &self.data {
+            Data::Bool(values) => each(picks, hashes, |i, seed| xxh64::of_int(values.value(i).into(), seed)),
+            Data::Int32(values) | Data::Date(values) => each(picks, hashes, |i, seed| xxh64::of_int(values[i], seed)),
+            Data::Int64(values) | Data::Timestamp(values) => {
+                each(picks, hashes, |i, seed| xxh64::of_long(values[i], seed));
+            }
+            Data::Float32(values) => each(picks, hashes, |i, seed| float(values[i], seed)),
+            Data::Float64(values) => each(picks, hashes, |i, seed| double(values[i], seed)),
+            Data::Bytes(bytes) => {
+                let values = picks.iter().map(|pick| pick.value);
+                let strings: Vec<&[u8]> = match &bytes.store {
+                    Store::Keyed(keyed) => values.map(keyed.strings()).collect(),
+                    _ => values.map(|i| bytes.get(i)).collect(),
+                };
+                let mut picked = Vec::from_iter(picks.iter().map(|pick| hashes[pick.row]));
+                xxh64::chain_strings(&strings, &mut picked);
+                picks.iter().zip(picked).for_each(|(pick, hash)| hashes[pick.row] = hash);
+            }
+            Data::Struct(fields) => fields.iter().for_each(|field| field.chain_picks(picks, hashes)),
+            Data::List { offsets, items } => {
+                let lists = picks.iter().map(|pick| RowItems::new(pick.row, offsets.items(pick.value..pick.value + 1)));
+                in_rounds(lists.collect(), |item| item, |picks| items.chain_picks(picks, hashes));
+            }
+            Data::Map { offsets, keys, values } => {
+                let mut order = Vec::new();
+                let mut maps = Vec::with_capacity(picks.len());
+                for pick in picks {
+                    let entries = offsets.items(pick.value..pick.value + 1);
+                    if entries.len() > MAX_SORTED_ENTRIES {
+                        hashes[pick.row] = self.chain_one(pick.value, hashes[pick.row]);
+                        continue;
+                    }
+                    let first = order.len();
+                    order.extend(entries);
+                    sort_entries(&mut order[first..], keys, values);
+                    maps.push(RowItems::new(pick.row, first..order.len()));
                 }
+                let chain_entries = |picks: &[Pick]| {
+                    keys.chain_picks(picks, hashes);
+                    values.chain_picks(picks, hashes);
+                };
+                in_rounds(maps, |item| order[item], chain_entries);
+            }
+            Data::Null | Data::Int8(_) | Data::Int16(_) | Data::Decimal { .. } => {
+                each(picks, hashes, |i, seed| self.chain_one(i, seed));
             }
         }
     }
 
     /// The hash of value `i` with `seed`.
-    fn chain_one(&self, i: usize, seed: u64) -> u64 {
+    pub(super) fn chain_one(&self, i: usize, seed: u64) -> u64 {
         if self.is_null(i) {
             return seed;
         }
@@ -235,9 +320,7 @@ impl Values {
 /// With AVX2, four rows are multiplied at once. So nulls are hashed too, and their rows are put back afterwards.
 #[multiversion(targets("x86_64+avx2+bmi2"))]
 fn chain_all<T: Copy, F: Fn(T, u64) -> u64>(values: &[T], nulls: Option<&NullBuffer>, hashes: &mut [u64], next: F) {
-    let null_rows = nulls.map(|nulls| !nulls.inner());
-    let null_rows = null_rows.iter().flat_map(BooleanBuffer::set_indices);
-    let kept: Vec<(usize, u64)> = null_rows.filter_map(|row| Some((row, *hashes.get(row)?))).collect();
+    let kept = hashes_of_nulls(nulls, hashes);
     let values = &values[..hashes.len()];
     for (hash, value) in hashes.iter_mut().zip(values) {
         *hash = next(*value, *hash);
@@ -245,18 +328,71 @@ fn chain_all<T: Copy, F: Fn(T, u64) -> u64>(values: &[T], nulls: Option<&NullBuf
     kept.into_iter().for_each(|(row, hash)| hashes[row] = hash);
 }
 
-fn chain_bytes(
-    spans: impl Iterator<Item = (usize, usize)>,
-    data: &[u8],
+fn hashes_of_nulls(nulls: Option<&NullBuffer>, hashes: &[u64]) -> Vec<(usize, u64)> {
+    let Some(nulls) = nulls else { return Vec::new() };
+    let mut kept = Vec::with_capacity(nulls.null_count());
+    kept.extend((!nulls.inner()).set_indices().filter_map(|row| Some((row, *hashes.get(row)?))));
+    kept
+}
+
+/// Hashes a string into each row that is not null. `strings_of` gives those of some rows, and may give more.
+fn chain_bytes<'a, I: Iterator<Item = &'a [u8]>>(
     nulls: Option<&NullBuffer>,
     hashes: &mut [u64],
+    strings_of: impl Fn(Range<usize>) -> I,
 ) {
-    for (row, (hash, (from, to))) in hashes.iter_mut().zip(spans).enumerate() {
-        let valid = nulls.is_none_or(|nulls| nulls.is_valid(row));
-        let hashed = match data[from..].first_chunk() {
-            Some(window) if to - from < xxh64::WINDOW => xxh64::of_words(xxh64::words(window), to - from, *hash),
-            _ => xxh64::of_bytes(&data[from..to], *hash),
-        };
-        *hash = select_unpredictable(valid, hashed, *hash);
+    let kept = hashes_of_nulls(nulls, hashes);
+    let mut strings = Vec::new();
+    for (block, hashes) in hashes.chunks_mut(STRINGS_AT_ONCE).enumerate() {
+        let first = block * STRINGS_AT_ONCE;
+        strings.clear();
+        strings.extend(strings_of(first..first + hashes.len()).take(hashes.len()));
+        xxh64::chain_strings(&strings, hashes);
     }
+    kept.into_iter().for_each(|(row, hash)| hashes[row] = hash);
+}
+
+/// A value of a column or of a nested field, and the row whose hash it goes into.
+#[derive(Clone, Copy)]
+struct Pick {
+    row: usize,
+    value: usize,
+}
+
+/// The items of one row's list or map.
+#[derive(Clone, Copy)]
+struct RowItems {
+    row: usize,
+    first: usize,
+    count: usize,
+}
+
+impl RowItems {
+    fn new(row: usize, items: Range<usize>) -> Self {
+        Self { row, first: items.start, count: items.len() }
+    }
+}
+
+/// Gives `chain` the first item of all lists, then the second, and so on. The hashes of one list wait for each other, whereas
+/// those of one round are independent. `value` tells where an item is stored.
+fn in_rounds(mut lists: Vec<RowItems>, value: impl Fn(usize) -> usize, mut chain: impl FnMut(&[Pick])) {
+    let mut picks = Vec::with_capacity(lists.len());
+    let rounds = lists.iter().map(|list| list.count).max().unwrap_or(0);
+    for round in 0..rounds {
+        keep(&mut lists, |list| list.count > round);
+        picks.clear();
+        picks.extend(lists.iter().map(|list| Pick { row: list.row, value: value(list.first + round) }));
+        chain(&picks);
+    }
+}
+
+/// `Vec::retain` without a branch on the outcome.
+fn keep<T: Copy>(all: &mut Vec<T>, wanted: impl Fn(T) -> bool) {
+    let mut kept = 0;
+    for i in 0..all.len() {
+        let one = all[i];
+        all[kept] = one;
+        kept += usize::from(wanted(one));
+    }
+    all.truncate(kept);
 }

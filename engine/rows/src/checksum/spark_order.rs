@@ -12,8 +12,21 @@ use super::values::{Data, Values};
 /// itself does not write, need the order of values.
 pub(super) fn entries_in_order(entries: Range<usize>, keys: &Values, values: &Values) -> Vec<usize> {
     let mut order: Vec<usize> = entries.collect();
-    order.sort_by(|a, b| compare(keys, *a, *b).then_with(|| compare(values, *a, *b)));
+    sort_entries(&mut order, keys, values);
     order
+}
+
+/// Brings the `entries` of one map into that order.
+#[inline]
+pub(super) fn sort_entries(entries: &mut [usize], keys: &Values, values: &Values) {
+    let by_value = |a: &usize, b: &usize| compare(values, *a, *b);
+    match &keys.data {
+        // Keys differ early, so a loop is quicker than a call of `memcmp`.
+        Data::Bytes(bytes) if keys.nulls.is_none() => {
+            entries.sort_by(|a, b| bytes.get(*a).iter().cmp(bytes.get(*b)).then_with(|| by_value(a, b)));
+        }
+        _ => entries.sort_by(|a, b| compare(keys, *a, *b).then_with(|| by_value(a, b))),
+    }
 }
 
 /// Compares values `a` and `b` of one array.

@@ -4,6 +4,7 @@
 //! dates in days, decimals in 128 bits, lists of one kind. What is left is what both sums hash.
 
 use std::hint::black_box;
+use std::ops::Range;
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BinaryViewArray, Date32Array, FixedSizeBinaryArray, GenericByteArray,
@@ -26,7 +27,7 @@ const MILLIS_A_DAY: i64 = 86_400_000;
 /// Dictionaries of up to so many bytes are copied with [`PADDING`] behind them.
 const PADDED_DICTIONARY_BYTES: usize = 4096;
 /// The hashers' quick loops read this many bytes of a text, whatever its length. In a small dictionary most texts are nearer to the end.
-const PADDING: usize = 32;
+const PADDING: usize = 64;
 /// Bytes that a processor fetches at once.
 const CACHE_LINE: usize = 64;
 
@@ -75,7 +76,7 @@ pub(super) enum Store {
 /// Texts by their keys in a dictionary that is not empty.
 pub(super) struct Keyed {
     pub(super) keys: ScalarBuffer<i32>,
-    offsets: OffsetBuffer<i32>,
+    pub(super) offsets: OffsetBuffer<i32>,
     pub(super) data: Buffer,
 }
 
@@ -99,10 +100,28 @@ impl Keyed {
     #[inline(always)]
     pub(super) fn spans(&self, first: usize) -> impl Iterator<Item = (usize, usize)> {
         let offsets: &[i32] = &self.offsets;
-        self.keys[first..].iter().map(move |key| {
-            let key = (key.cast_unsigned() as usize).min(offsets.len().wrapping_sub(2));
-            (offsets[key].cast_unsigned() as usize, offsets[key + 1].cast_unsigned() as usize)
-        })
+        self.keys[first..].iter().map(move |key| span_of_key(offsets, *key))
+    }
+
+    /// Looks up the string of a row; that of a null is any string.
+    #[inline(always)]
+    pub(super) fn strings<'a>(&'a self) -> impl Fn(usize) -> &'a [u8] + Copy {
+        let keys: &[i32] = &self.keys;
+        let offsets: &[i32] = &self.offsets;
+        let data: &[u8] = &self.data;
+        move |row| {
+            let (from, to) = span_of_key(offsets, keys[row]);
+            &data[from..to]
+        }
+    }
+}
+
+#[inline(always)]
+fn span_of_key(offsets: &[i32], key: i32) -> (usize, usize) {
+    let key = key.cast_unsigned() as usize;
+    match offsets.get(key..key + 2) {
+        Some([from, to]) => (from.cast_unsigned() as usize, to.cast_unsigned() as usize),
+        _ => (0, 0),
     }
 }
 
@@ -122,6 +141,12 @@ pub(super) enum Offsets {
 }
 
 impl Offsets {
+    /// The items of consecutive `lists`.
+    #[inline]
+    pub(super) fn items(&self, lists: Range<usize>) -> Range<usize> {
+        self.at(lists.start)..self.at(lists.end)
+    }
+
     /// Begin of list `i`; the end of the one before.
     pub(super) fn at(&self, i: usize) -> usize {
         match self {
@@ -147,12 +172,12 @@ impl Bytes {
     }
 
     /// The bytes of value `i`; those of a null are unspecified.
-    #[inline]
+    #[inline(always)]
     pub(super) fn get(&self, i: usize) -> &[u8] {
         match &self.store {
             Store::Small { offsets, data } => &data[offsets[i].as_usize()..offsets[i + 1].as_usize()],
             Store::Large { offsets, data } => &data[offsets[i].as_usize()..offsets[i + 1].as_usize()],
-            Store::Keyed(keyed) => keyed.spans(i).next().map_or(&[], |(from, to)| &keyed.data[from..to]),
+            Store::Keyed(keyed) => keyed.strings()(i),
             Store::View(array) => array.value(i),
             Store::Fixed(array) => array.value(i),
         }
@@ -262,14 +287,34 @@ impl Values {
 
     /// Reads a dictionary from end to end, if its rows will touch most of it: that is quicker than a cache miss for each row.
     pub(super) fn prefetch(&self) {
-        let Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) = &self.data else { return };
-        if keyed.data.len() > keyed.keys.len() * CACHE_LINE {
-            return;
-        }
-        for bytes in [keyed.offsets.inner().inner(), &keyed.data] {
-            for line in bytes.as_chunks::<CACHE_LINE>().0 {
-                black_box(line[0]);
+        match &self.data {
+            Data::Bytes(Bytes { store: Store::Keyed(keyed), .. })
+                if keyed.data.len() <= keyed.keys.len() * CACHE_LINE =>
+            {
+                touch(&keyed.offsets);
+                touch(&keyed.data);
             }
+            Data::List { items, .. } => items.prefetch(),
+            Data::Map { values, .. } => values.prefetch(),
+            Data::Struct(fields) => fields.iter().for_each(Self::prefetch),
+            _ => {}
+        }
+    }
+
+    /// Brings `rows` into the cache. A processor does so by itself only while few columns are read side by side.
+    pub(super) fn prefetch_rows(&self, rows: Range<usize>) {
+        match &self.data {
+            Data::Int8(values) => touch(&values[rows]),
+            Data::Int16(values) => touch(&values[rows]),
+            Data::Int32(values) | Data::Date(values) => touch(&values[rows]),
+            Data::Int64(values) | Data::Timestamp(values) => touch(&values[rows]),
+            Data::Float32(values) => touch(&values[rows]),
+            Data::Float64(values) => touch(&values[rows]),
+            Data::Decimal { unscaled, .. } => touch(&unscaled[rows]),
+            Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) => touch(&keyed.keys[rows]),
+            Data::Bytes(Bytes { store: Store::Small { offsets, .. }, .. }) => touch(&offsets[rows]),
+            Data::Struct(fields) => fields.iter().for_each(|field| field.prefetch_rows(rows.clone())),
+            Data::Null | Data::Bool(_) | Data::Bytes(_) | Data::List { .. } | Data::Map { .. } => {}
         }
     }
 
@@ -285,6 +330,13 @@ impl Values {
     #[inline]
     pub(super) fn is_null(&self, i: usize) -> bool {
         self.nulls.as_ref().is_some_and(|nulls| nulls.is_null(i))
+    }
+}
+
+/// Reads one value of each cache line.
+pub(super) fn touch<T: Copy>(values: &[T]) {
+    for value in values.iter().step_by(CACHE_LINE / size_of::<T>()) {
+        black_box(*value);
     }
 }
 

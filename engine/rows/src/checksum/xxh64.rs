@@ -1,7 +1,6 @@
 //! XXH64 as Spark applies it to single values, with the previous hash as the seed.
 //!
-//! Four and eight bytes are written out, and texts below 32 bytes too: they are nearly all that tables hold,
-//! and a call for each value costs more than the arithmetic. The rest goes to the library.
+//! It is written out here to be inlined: a call for each value costs more than the arithmetic.
 
 use std::hint::select_unpredictable;
 
@@ -14,7 +13,12 @@ const PRIME_4: u64 = 0x85EB_CA77_C2B2_AE63;
 const PRIME_5: u64 = 0x27D4_EB2F_1656_67C5;
 
 /// Inputs from this length on are hashed in four lanes.
-pub(super) const WINDOW: usize = 32;
+const WINDOW: usize = 32;
+
+/// Strings that are grouped by length together.
+pub(super) const STRINGS_AT_ONCE: usize = 1024;
+/// Longer strings share the list of shorter ones that end with the same steps.
+const LENGTH_LISTS: usize = 4 * WINDOW;
 
 /// XXH64 of the four bytes of `value`, little-endian.
 #[inline(always)]
@@ -31,14 +35,76 @@ pub(super) fn of_long(value: i64, seed: u64) -> u64 {
 }
 
 /// XXH64 of `bytes`.
-#[inline]
 pub(super) fn of_bytes(bytes: &[u8], seed: u64) -> u64 {
-    if bytes.len() >= WINDOW {
-        return xxhash_rust::xxh64::xxh64(bytes, seed);
+    avalanche(absorb(bytes, seed))
+}
+
+/// All of XXH64 but its last step.
+#[inline(always)]
+fn absorb(bytes: &[u8], seed: u64) -> u64 {
+    let (stripes, rest) = bytes.as_chunks();
+    let hash = if stripes.is_empty() { seed.wrapping_add(PRIME_5) } else { of_stripes(stripes, seed) };
+    let mut hash = hash.wrapping_add(bytes.len() as u64);
+    let (words, rest) = rest.as_chunks();
+    for word in words {
+        hash = eight_bytes(hash, u64::from_le_bytes(*word));
     }
-    let mut window = [0; WINDOW];
-    window[..bytes.len()].copy_from_slice(bytes);
-    of_words(words(&window), bytes.len(), seed)
+    let (halves, rest) = rest.as_chunks();
+    for half in halves {
+        hash = four_bytes(hash, u32::from_le_bytes(*half));
+    }
+    for byte in rest {
+        hash = one_byte(hash, *byte);
+    }
+    hash
+}
+
+#[inline(always)]
+fn of_stripes(stripes: &[[u8; WINDOW]], seed: u64) -> u64 {
+    let mut lanes =
+        [PRIME_1.wrapping_add(PRIME_2), PRIME_2, 0, PRIME_1.wrapping_neg()].map(|lane| seed.wrapping_add(lane));
+    for stripe in stripes {
+        for (lane, word) in lanes.iter_mut().zip(words(stripe)) {
+            *lane = round(*lane, word);
+        }
+    }
+    let [a, b, c, d] = lanes;
+    let hash =
+        a.rotate_left(1).wrapping_add(b.rotate_left(7)).wrapping_add(c.rotate_left(12)).wrapping_add(d.rotate_left(18));
+    lanes.iter().fold(hash, |hash, lane| (hash ^ round(0, *lane)).wrapping_mul(PRIME_1).wrapping_add(PRIME_4))
+}
+
+/// Replaces each of at most [`STRINGS_AT_ONCE`] `hashes` with the XXH64 of the string at its place, with it as the seed.
+///
+/// All of XXH64's branches depend on the length, and mispredicting them costs more than the arithmetic. So strings whose
+/// lengths vary are first linked into one list for each length.
+#[multiversion(targets("x86_64+avx2+bmi2"))]
+pub(super) fn chain_strings(strings: &[&[u8]], hashes: &mut [u64]) {
+    const END: u16 = u16::MAX;
+    const SAMPLE: usize = 64;
+    let strings = &strings[..hashes.len()];
+    let changes = strings.windows(2).take(SAMPLE).filter(|pair| pair[0].len() != pair[1].len()).count();
+    if changes <= SAMPLE / 4 {
+        for (hash, string) in hashes.iter_mut().zip(strings) {
+            *hash = absorb(string, *hash);
+        }
+    } else {
+        let mut heads = [END; LENGTH_LISTS];
+        let links = &mut [END; STRINGS_AT_ONCE][..strings.len()];
+        for (place, (link, string)) in links.iter_mut().zip(strings).enumerate() {
+            *link = std::mem::replace(&mut heads[string.len() % LENGTH_LISTS], place as u16);
+        }
+        for head in heads {
+            let mut place = usize::from(head);
+            while let Some(next) = links.get(place) {
+                hashes[place] = absorb(strings[place], hashes[place]);
+                place = usize::from(*next);
+            }
+        }
+    }
+    for hash in hashes {
+        *hash = avalanche(*hash);
+    }
 }
 
 /// Replaces each of `hashes` with the XXH64 of `bytes` that has it as the seed. Each step is taken for all rows at once.
@@ -70,7 +136,7 @@ pub(super) fn chain_constant(bytes: &[u8], hashes: &mut [u64]) {
 
 /// The bytes of `window` as little-endian words.
 #[inline(always)]
-pub(super) fn words(window: &[u8; WINDOW]) -> [u64; WINDOW / 8] {
+fn words(window: &[u8; WINDOW]) -> [u64; WINDOW / 8] {
     let (words, _) = window.as_chunks::<8>();
     std::array::from_fn(|i| u64::from_le_bytes(words[i]))
 }
@@ -114,8 +180,12 @@ fn four_bytes(hash: u64, half: u32) -> u64 {
 
 #[inline(always)]
 fn eight_bytes(hash: u64, word: u64) -> u64 {
-    let lane = word.wrapping_mul(PRIME_2).rotate_left(31).wrapping_mul(PRIME_1);
-    (hash ^ lane).rotate_left(27).wrapping_mul(PRIME_1).wrapping_add(PRIME_4)
+    (hash ^ round(0, word)).rotate_left(27).wrapping_mul(PRIME_1).wrapping_add(PRIME_4)
+}
+
+#[inline(always)]
+fn round(lane: u64, word: u64) -> u64 {
+    lane.wrapping_add(word.wrapping_mul(PRIME_2)).rotate_left(31).wrapping_mul(PRIME_1)
 }
 
 #[inline(always)]

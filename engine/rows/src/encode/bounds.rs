@@ -97,6 +97,17 @@ pub(super) enum Bounds {
 }
 
 impl Bounds {
+    /// Takes in numbers of four or eight bytes, given by their bits. Other kinds of column have no such values.
+    pub(super) fn add_words(&mut self, words: impl Iterator<Item = u64>) {
+        match self {
+            Self::Int32(range) => range.add(words.map(|word| word as i32)),
+            Self::Int64(range) => range.add(words.map(u64::cast_signed)),
+            Self::Float(range) => range.add(words.map(|word| f32::from_bits(word as u32))),
+            Self::Double(range) => range.add(words.map(f64::from_bits)),
+            Self::Bool(_) | Self::Wide(..) | Self::Bytes(..) => {}
+        }
+    }
+
     /// The chunk's statistics.
     pub(super) fn statistics(&self, nulls: u64, column: &ColumnDescriptor) -> Statistics {
         // The old form of the bounds is kept for readers that know no other, where its order is the same.

@@ -1,4 +1,4 @@
-//! One column chunk of a column without parts: values become pages, pages become a chunk.
+//! One column chunk: values become pages, pages become a chunk.
 //!
 //! In: arrays, slice after slice. Out: the chunk's bytes and its metadata. Holds: when a page is full, and whether a
 //! dictionary pays. Not here: what values and pages look like (`values`, `page`), the file round the chunk (`file`).
@@ -6,6 +6,7 @@
 use std::io::{Chain, Cursor, Read};
 
 use arrow::array::{Array, ArrayRef};
+use arrow::buffer::NullBuffer;
 use arrow::datatypes::{ArrowNativeType, DataType as ArrowType};
 use bytes::Bytes;
 use parquet::basic::{Encoding, PageType};
@@ -19,21 +20,36 @@ use parquet::file::writer::{SerializedPageWriter, TrackedWrite};
 use parquet::schema::types::ColumnDescPtr;
 
 use super::bounds::Bounds;
-use super::dictionary::expected_distinct;
+use super::choice::{Sample, dictionary_limit, dictionary_pays, is_judged_early};
+use super::codec::Content;
+use super::levels::Leaf;
 use super::page::OpenPage;
-use super::values::{self, Dictionary, Physical};
-use super::{Codec, DICTIONARY_BYTES, PAGE_BYTES, PAGE_VALUES, hybrid};
+use super::values::{Dictionary, LENGTH_BYTES, Physical, ValueWriter, byte_parts};
+use super::{Codec, PAGE_BYTES, PAGE_VALUES};
 use crate::dictionaries;
 
-/// Values after which a dictionary is judged: fewer tell nothing about a chunk, more are lost if it is given up.
-const JUDGED_AFTER: usize = 16 * 1024;
-/// A chunk that ends before that is judged at its end, if it has this many values.
-const JUDGED_AT_END: usize = 2 * 1024;
-/// A dictionary stays if it makes values smaller than this part of their plain form, in percent; zstd finds some
-/// repetition without it.
-const WORTH_PERCENT: usize = 75;
-/// Fewer distinct values tell nothing about the rate at which more will come.
-const LEAST_GROWING: usize = 1024;
+/// Most values that are appended between two checks of the limits.
+const VALUES_AT_ONCE: usize = 16 * 1024;
+/// A judgement on fewer values tells nothing about the next chunk.
+const TELLING_VALUES: usize = 256;
+/// A page with fewer values may have twice [`PAGE_BYTES`], so that zstd finds the repetitions among long strings.
+const FEW_VALUES: usize = 16 * 1024;
+/// With fewer it may have four times as much: very long values can compress so well that page headers count.
+const VERY_FEW_VALUES: usize = 256;
+/// The largest page that indexes are turned back into.
+const UNFOLDED_BYTES: usize = 4 * PAGE_BYTES;
+/// With fewer bytes a row, a whole batch of a column takes a few MiB.
+const LONG_ROW_BYTES: usize = 256;
+
+/// What a chunk is told about its place in the file.
+pub(super) struct ChunkOptions {
+    /// The column's position among the leaves of the schema.
+    pub(super) leaf: usize,
+    pub(super) tries_dictionary: bool,
+    pub(super) expected_rows: usize,
+    /// Rows at which a page is closed.
+    pub(super) page_rows: usize,
+}
 
 /// Encodes one chunk.
 pub(super) struct Chunk {
@@ -43,104 +59,139 @@ pub(super) struct Chunk {
     dictionary: Option<Dictionary>,
     /// The dictionary of earlier pages, after it was given up.
     former: Option<Dictionary>,
-    gave_up: bool,
+    is_refused: bool,
     judged: bool,
     bounds: Bounds,
     pages: TrackedWrite<Vec<u8>>,
     plain_pages: i32,
     dictionary_pages: i32,
     uncompressed: usize,
+    /// The total length of all strings or binaries. A dictionary hides it from readers that size their batches.
+    unencoded: Option<usize>,
     values: usize,
     nulls: usize,
-    /// Rows that the chunk is expected to have.
-    expected: usize,
-    /// Rows at which a page is closed.
-    page_rows: usize,
+    options: ChunkOptions,
     /// The rows and the length of each data page.
     page_sizes: Vec<(usize, usize)>,
 }
 
 impl Chunk {
-    /// A chunk of `column`, whose arrays have type `arrow`, of about `expected` rows. Nothing for types that are not
-    /// encoded here.
-    pub(super) fn new(
-        column: &ColumnDescPtr,
-        arrow: &ArrowType,
-        dictionary: bool,
-        expected: usize,
-        page_rows: usize,
-    ) -> Option<Self> {
-        if column.max_rep_level() > 0 || column.max_def_level() > 1 {
-            return None;
-        }
+    /// A chunk of `column`, whose arrays have type `arrow`. Nothing for types that are not encoded here.
+    pub(super) fn new(column: &ColumnDescPtr, arrow: &ArrowType, options: ChunkOptions) -> Option<Self> {
         let (physical, bounds) = Physical::of(column, arrow)?;
         Some(Self {
             column: ColumnDescPtr::clone(column),
             physical,
-            page: OpenPage::new(),
-            dictionary: physical.dictionary().filter(|_| dictionary),
+            page: OpenPage::new(column.max_rep_level().try_into().ok()?, column.max_def_level().try_into().ok()?),
+            dictionary: if options.tries_dictionary { physical.dictionary() } else { None },
             former: None,
-            gave_up: false,
+            is_refused: false,
             judged: false,
             bounds,
             pages: TrackedWrite::new(Vec::new()),
             plain_pages: 0,
             dictionary_pages: 0,
             uncompressed: 0,
+            unencoded: (physical == Physical::Bytes).then_some(0),
             values: 0,
             nulls: 0,
-            expected,
-            page_rows,
+            options,
             page_sizes: Vec::new(),
         })
     }
 
-    /// At the chunk's end: whether it began with a dictionary and gave it up. The next one had better not try.
-    pub(super) fn gives_up(&mut self) -> bool {
-        self.judge(JUDGED_AT_END);
-        self.gave_up
+    pub(super) fn leaf(&self) -> usize {
+        self.options.leaf
+    }
+
+    /// At the chunk's end: whether a dictionary was tried and did not pay, so that the next chunk had better not try.
+    pub(super) fn refuses_dictionary(&mut self, codec: &mut Codec) -> Result<bool> {
+        self.judge(self.page.rows, codec)?;
+        Ok(self.is_refused)
     }
 
     /// Bytes that the chunk has so far, about.
     pub(super) fn bytes(&self) -> usize {
         let dictionaries = self.dictionary.iter().chain(&self.former);
         let dictionaries: usize = dictionaries.map(|dictionary| dictionary.bytes(self.physical)).sum();
-        self.pages.bytes_written() + self.page.plain_bytes() + self.page.indexes.len() * 2 + dictionaries
+        let page = self.page.plain_bytes() + self.page.level_bytes() + self.page.indexes.len() * 2;
+        self.pages.bytes_written() + page + dictionaries
     }
 
-    /// Appends all values of `array`.
-    pub(super) fn append(&mut self, array: &ArrayRef, codec: &mut Codec) -> Result<()> {
-        if array.null_count() > 0 && self.column.max_def_level() == 0 {
-            return Err(ParquetError::General(format!("column {} is required but has nulls", self.column.name())));
-        }
+    /// Appends all rows of `leaf`.
+    pub(super) fn append(&mut self, leaf: &Leaf<'_>, codec: &mut Codec) -> Result<()> {
         let mut from = 0;
-        while from < array.len() {
-            let part = array.slice(from, self.fitting(array, from));
-            self.page.add_rows(part.len(), part.nulls().filter(|nulls| nulls.null_count() > 0));
-            if !values::append(self.physical, &part, &mut self.page, self.dictionary.as_mut(), &mut self.bounds) {
-                return Err(ParquetError::General(format!(
-                    "column {} cannot be {}",
-                    self.column.name(),
-                    array.data_type()
-                )));
+        let Some(levels) = leaf.levels else {
+            while from < leaf.array.len() {
+                let count = Self::fitting(leaf.array, from);
+                let nulls = self.append_values(leaf, from, count)?;
+                self.page.add_rows(count, nulls.as_ref());
+                self.check_limits(codec)?;
+                from += count;
             }
-            from += part.len();
-            self.judge(JUDGED_AFTER);
-            if self.page_is_full() {
-                self.end_page(codec)?;
-            }
-            if self.dictionary.as_ref().is_some_and(|dictionary| dictionary.bytes(self.physical) > DICTIONARY_BYTES) {
-                self.end_page(codec)?;
-                self.former = self.dictionary.take();
-                self.gave_up = true;
-            }
+            return Ok(());
+        };
+        let mut first_level = 0;
+        while first_level < levels.len() {
+            // Each item has a pair of levels, so that many pairs fit too. A page ends with a row, as its index demands.
+            let fitting = Self::fitting(leaf.array, from);
+            let end =
+                if from + fitting == leaf.array.len() { levels.len() } else { levels.next_row(first_level + fitting) };
+            let count = levels.items_in(first_level..end);
+            let nulls = self.append_values(leaf, from, count)?;
+            self.page.add_levels(levels, first_level..end, count - nulls.map_or(0, |nulls| nulls.null_count()));
+            self.check_limits(codec)?;
+            from += count;
+            first_level = end;
         }
         Ok(())
     }
 
+    /// Appends the values among `count` items, and returns the nulls among them.
+    fn append_values(&mut self, leaf: &Leaf<'_>, from: usize, count: usize) -> Result<Option<NullBuffer>> {
+        let nulls = leaf.nulls.map(|nulls| nulls.slice(from, count)).filter(|nulls| nulls.null_count() > 0);
+        let writer = ValueWriter {
+            physical: self.physical,
+            page: &mut self.page,
+            dictionary: self.dictionary.as_mut(),
+            bounds: &mut self.bounds,
+        };
+        if !writer.append(&leaf.array.slice(from, count), nulls.as_ref()) {
+            let given = leaf.array.data_type();
+            return Err(ParquetError::General(format!("column {} cannot be {given}", self.column.name())));
+        }
+        Ok(nulls)
+    }
+
+    /// Judges the dictionary, closes the page and ends the dictionary, each when it is due.
+    fn check_limits(&mut self, codec: &mut Codec) -> Result<()> {
+        let has_sample = is_judged_early(self.dictionary.as_ref().map_or(0, Dictionary::len), self.dictionary_bytes());
+        if (has_sample && !self.judged) || self.page_is_full() {
+            self.judge(self.options.expected_rows, codec)?;
+        }
+        if self.page_is_full() {
+            self.end_page(codec)?;
+        }
+        if self.dictionary_bytes() > dictionary_limit(self.physical.content()) {
+            self.end_dictionary(codec)?;
+        }
+        Ok(())
+    }
+
+    fn dictionary_bytes(&self) -> usize {
+        self.dictionary.as_ref().map_or(0, |dictionary| dictionary.bytes(self.physical))
+    }
+
+    /// Keeps the dictionary for the rows so far. Later rows are plain.
+    fn end_dictionary(&mut self, codec: &mut Codec) -> Result<()> {
+        self.end_page(codec)?;
+        self.former = self.dictionary.take();
+        Ok(())
+    }
+
     /// How many values from `from` on may be appended before the page is looked at again.
-    fn fitting(&self, array: &ArrayRef, from: usize) -> usize {
-        let mut count = (array.len() - from).min(JUDGED_AFTER);
+    fn fitting(array: &ArrayRef, from: usize) -> usize {
+        let mut count = (array.len() - from).min(VALUES_AT_ONCE);
         if let Some((keys, texts)) = dictionaries::parts(array) {
             let offsets = texts.value_offsets();
             let longest = || offsets.windows(2).map(|ends| ends[1].wrapping_sub(ends[0])).max().unwrap_or(0).as_usize();
@@ -156,9 +207,7 @@ impl Chunk {
             while count > 1 && keys.values()[from..from + count].iter().map(length).sum::<usize>() > PAGE_BYTES {
                 count /= 2;
             }
-        } else if self.physical == Physical::Bytes {
-            let data = array.to_data();
-            let offsets = data.buffer::<i32>(0);
+        } else if let Some((offsets, _)) = byte_parts(array) {
             while count > 1 && offsets[from + count].as_usize() - offsets[from].as_usize() > PAGE_BYTES {
                 count /= 2;
             }
@@ -167,39 +216,46 @@ impl Chunk {
     }
 
     fn page_is_full(&self) -> bool {
-        let indexed = self.dictionary.is_some() || self.physical == Physical::Bool;
-        self.page.plain_bytes() >= PAGE_BYTES
-            || self.page.rows >= self.page_rows
-            || (indexed && self.page.rows >= PAGE_VALUES)
+        let page = &self.page;
+        let is_counted = self.dictionary.is_some() || self.physical == Physical::Bool || page.level_bytes() > 0;
+        let most_bytes = match page.values {
+            ..VERY_FEW_VALUES => 4 * PAGE_BYTES,
+            VERY_FEW_VALUES..FEW_VALUES => 2 * PAGE_BYTES,
+            _ => PAGE_BYTES,
+        };
+        page.plain_bytes() >= most_bytes
+            || page.rows >= self.options.page_rows
+            || (is_counted && page.values >= PAGE_VALUES)
     }
 
-    /// Looks once, after `least` values, whether the dictionary will pay. If not, the page is made plain as if there had been none.
-    fn judge(&mut self, least: usize) {
+    /// While the first page is open, asks whether the dictionary pays in a chunk of so many `rows`. If not, the page is made
+    /// plain as if there had been none.
+    fn judge(&mut self, rows: usize, codec: &mut Codec) -> Result<()> {
+        let Some(dictionary) = &self.dictionary else { return Ok(()) };
         let seen = self.page.indexes.len();
-        if self.judged || seen < least || self.dictionary_pages > 0 {
-            return;
+        if seen == 0 || self.dictionary_pages > 0 {
+            return Ok(());
         }
-        let Some(dictionary) = &self.dictionary else { return };
         self.judged = true;
-        let mean = dictionary.bytes(self.physical) / dictionary.len().max(1);
-        let rows = self.expected.max(seen);
-        // Indexes count values in the order of their first rows. Those of ordered rows go on coming at the same rate.
-        let in_first_half = self.page.indexes[..seen / 2].iter().max().map_or(0, |last| *last as usize + 1);
-        let keeps_growing = dictionary.len() >= LEAST_GROWING && 10 * dictionary.len() >= 19 * in_first_half;
-        let distinct = if keeps_growing {
-            dictionary.len() * rows / seen
-        } else {
-            expected_distinct(dictionary.len(), seen, rows)
+        let sample = Sample {
+            indexes: &self.page.indexes,
+            distinct: dictionary.len(),
+            dictionary_bytes: dictionary.bytes(self.physical),
+            expected_values: (seen.saturating_mul(rows) / self.page.rows).max(seen),
+            content: self.physical.content(),
         };
-        let of_dictionary = distinct.saturating_mul(mean);
-        let with = of_dictionary.saturating_add(rows * usize::from(hybrid::width(distinct)) / 8);
-        if of_dictionary > DICTIONARY_BYTES || with > rows * mean / 100 * WORTH_PERCENT {
-            let indexes = std::mem::take(&mut self.page.indexes);
-            dictionary.unfold(&indexes, self.physical, self.page.plain());
-            dictionary.add_to(&mut self.bounds);
-            self.dictionary = None;
-            self.gave_up = true;
+        if dictionary_pays(&sample) {
+            return Ok(());
         }
+        self.is_refused = seen >= TELLING_VALUES;
+        let indexes = std::mem::take(&mut self.page.indexes);
+        if !dictionary.unfold(&indexes, self.physical, UNFOLDED_BYTES, self.page.plain()) {
+            self.page.indexes = indexes;
+            return self.end_dictionary(codec);
+        }
+        dictionary.add_to(&mut self.bounds);
+        self.dictionary = None;
+        Ok(())
     }
 
     fn end_page(&mut self, codec: &mut Codec) -> Result<()> {
@@ -207,18 +263,24 @@ impl Chunk {
         if rows == 0 {
             return Ok(());
         }
-        self.values += rows;
+        let values = self.page.values;
+        self.values += values;
         self.nulls += self.page.nulls;
+        if let Some(unencoded) = &mut self.unencoded {
+            *unencoded += match &self.dictionary {
+                Some(Dictionary::Texts(texts)) => texts.bytes_of(&self.page.indexes),
+                _ => self.page.plain_bytes() - LENGTH_BYTES * (values - self.page.nulls),
+            };
+        }
         let distinct = self.dictionary.as_ref().map(Dictionary::len);
-        let optional = self.column.max_def_level() > 0;
-        let has_words = distinct.is_none() && self.physical == Physical::Word64;
-        let compress = if has_words { Codec::compress_words } else { Codec::compress };
-        let (compressed, size) = self.page.close(optional, distinct, |bytes| (compress(codec, bytes), bytes.len()));
+        let content = if distinct.is_some() { Content::Indexes } else { self.physical.content() };
+        let (compressed, size) =
+            self.page.close(distinct, |bytes| (codec.compress(bytes, self.options.leaf, content), bytes.len()));
         let encoding = if distinct.is_some() { Encoding::RLE_DICTIONARY } else { Encoding::PLAIN };
         let page = Page::DataPage {
             buf: Bytes::from(compressed?),
-            num_values: u32::try_from(rows)
-                .map_err(|_| ParquetError::General("a page has too many rows".to_owned()))?,
+            num_values: u32::try_from(values)
+                .map_err(|_| ParquetError::General("a page has too many values".to_owned()))?,
             encoding,
             def_level_encoding: Encoding::RLE,
             rep_level_encoding: Encoding::RLE,
@@ -242,9 +304,8 @@ impl Chunk {
         if let Some(dictionary) = self.former.take().or(self.dictionary.take()) {
             dictionary.add_to(&mut self.bounds);
             let plain = dictionary.page(self.physical);
-            let compress = if self.physical == Physical::Word64 { Codec::compress_words } else { Codec::compress };
             let page = Page::DictionaryPage {
-                buf: Bytes::from(compress(codec, &plain)?),
+                buf: Bytes::from(codec.compress(&plain, self.options.leaf, self.physical.content())?),
                 num_values: u32::try_from(dictionary.len())
                     .map_err(|_| ParquetError::General("a dictionary is too long".to_owned()))?,
                 encoding: Encoding::PLAIN,
@@ -258,11 +319,11 @@ impl Chunk {
         let metadata = self.metadata(head.len(), head.len() + pages.len(), codec)?;
         let close = ColumnCloseResult {
             bytes_written: (head.len() + pages.len()) as u64,
-            rows_written: self.values as u64,
+            rows_written: self.rows() as u64,
             metadata,
             bloom_filter: None,
             column_index: None,
-            offset_index: (self.page_rows != usize::MAX).then(|| self.offset_index(head.len())).transpose()?,
+            offset_index: (self.options.page_rows != usize::MAX).then(|| self.offset_index(head.len())).transpose()?,
         };
         Ok((ChunkBytes { head: Bytes::from(head), pages: Bytes::from(pages) }, close))
     }
@@ -277,6 +338,16 @@ impl Chunk {
             offset += bytes;
         }
         Ok(index.build())
+    }
+
+    fn rows(&self) -> usize {
+        self.page_sizes.iter().map(|(rows, _)| rows).sum()
+    }
+
+    /// The length of all strings, if a reader would otherwise take far too many rows at once. It is not stated for other chunks,
+    /// because pyarrow 19.0.0 refuses size statistics without histograms of levels.
+    fn hidden_bytes(&self) -> Option<usize> {
+        self.unencoded.filter(|bytes| *bytes > 2 * self.uncompressed && *bytes >= LONG_ROW_BYTES * self.rows())
     }
 
     fn metadata(&self, head: usize, bytes: usize, codec: &Codec) -> Result<ColumnChunkMetaData> {
@@ -305,6 +376,7 @@ impl Chunk {
             .set_page_encoding_stats(stats)
             .set_total_compressed_size(long(bytes)?)
             .set_total_uncompressed_size(long(self.uncompressed)?)
+            .set_unencoded_byte_array_data_bytes(self.hidden_bytes().map(long).transpose()?)
             .set_num_values(long(self.values)?)
             .set_dictionary_page_offset((head > 0).then_some(0))
             .set_data_page_offset(long(head)?)

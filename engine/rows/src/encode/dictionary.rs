@@ -1,12 +1,12 @@
-//! Dictionaries: each distinct value of a column chunk once, and which of them a row has.
-//!
-//! In: values. Out: indexes, the dictionary page's bytes. Holds: open-addressing tables of keys. A key is the value itself
-//! where it has up to sixteen bytes; longer ones are compared with the page's bytes.
+//! Dictionaries: each distinct value of a column chunk once, numbered in the order of their first rows.
 //!
 //! These tables are for speed only and never for judgement: a wrong index would show in the read-back.
 
+use std::ops::Range;
+
 use arrow::array::{Array, StringArray};
-use xxhash_rust::xxh3::xxh3_128;
+use arrow::datatypes::ArrowNativeType;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::dictionaries;
 
@@ -16,45 +16,125 @@ const FIRST_SLOTS: usize = 1024;
 const SPARSE_SLOTS: usize = 16 * 1024;
 /// An odd number without pattern (2^64 divided by the golden ratio): spreads keys that count up.
 const SPREAD: u64 = 0x9E37_79B9_7F4A_7C15;
-/// Bytes of a value that its key holds.
-const KEY_BYTES: usize = 16;
+/// One such number for each word of a window.
+const WORD_FACTORS: [u64; 4] = [SPREAD, 0xC2B2_AE3D_27D4_EB4F, 0xBF58_476D_1CE4_E5B9, 0x94D0_49BB_1331_11EB];
 /// No entry.
 const EMPTY: u32 = u32::MAX;
-/// A key whose text is about to be looked up.
-const PENDING: u32 = EMPTY - 1;
-/// Values that are looked up together. Their slots are fetched before any of them is compared: a comparison that is
-/// guessed wrong would throw away fetches that others have begun, and large tables do not lie in the nearest cache.
-const TOGETHER: usize = 32;
+/// Strings that are looked up together. All are loaded, then all their slots are fetched, and then they are compared: the processor
+/// overlaps the turns of a short loop, and a mispredicted comparison throws no fetches away.
+const TOGETHER: usize = 64;
+/// Strings up to this length are hashed and compared as a window of fixed size, since branches on their lengths are mispredicted.
+const WINDOW: usize = 32;
+/// The window that begins `n` bytes before the middle keeps `n` bytes.
+static MASKS: [[u8; WINDOW]; 2] = [[u8::MAX; WINDOW], [0; WINDOW]];
 
-/// The slot of a key in a table of `1 << (64 - shift)` slots, for the key's `hash`.
-fn slot_of(hash: u64, shift: u32) -> usize {
-    (hash.wrapping_mul(SPREAD) >> shift) as usize
+/// An open-addressing table of indexes. The high bits of a hash choose the slot.
+#[derive(Debug)]
+struct IndexTable {
+    slots: Vec<u32>,
+    shift: u32,
 }
 
-/// The slots of the table that replaces one of `slots` slots with `entries` entries, if that is too full.
-fn grown(entries: usize, slots: usize) -> Option<usize> {
-    if slots < SPARSE_SLOTS {
-        (entries * 8 > slots).then_some(slots * 4)
-    } else {
-        (entries * 2 > slots).then_some(slots * 2)
+impl IndexTable {
+    fn new(slots: usize) -> Self {
+        Self { slots: vec![EMPTY; slots], shift: u32::BITS - slots.ilog2() }
+    }
+
+    /// The index in the first slot for `hash`.
+    fn guess(&self, hash: u32) -> u32 {
+        self.slots[hash.wrapping_shr(self.shift) as usize]
+    }
+
+    /// The index of the entry that `is_wanted`, or else the free slot for it.
+    #[inline(always)]
+    fn find<E>(&self, hash: u32, entries: &[E], is_wanted: impl Fn(&E) -> bool) -> Result<u32, usize> {
+        let mut slot = hash.wrapping_shr(self.shift) as usize;
+        loop {
+            let index = self.slots[slot];
+            match entries.get(index as usize) {
+                Some(entry) if is_wanted(entry) => return Ok(index),
+                Some(_) => slot = self.after(slot),
+                None => return Err(slot),
+            }
+        }
+    }
+
+    fn after(&self, slot: usize) -> usize {
+        (slot + 1) & (self.slots.len() - 1)
+    }
+
+    /// Gives the free `slot` to the last of the entries that have these `hashes`, and returns its index.
+    fn insert(&mut self, slot: usize, hashes: impl ExactSizeIterator<Item = u32>) -> u32 {
+        let index = u32::try_from(hashes.len() - 1).expect("dictionaries are given up long before");
+        self.slots[slot] = index;
+        let slots = self.slots.len();
+        if slots < SPARSE_SLOTS && hashes.len() * 8 > slots {
+            self.rebuild(slots * 4, hashes);
+        } else if hashes.len() * 2 > slots {
+            self.rebuild(slots * 2, hashes);
+        }
+        index
+    }
+
+    #[cold]
+    fn rebuild(&mut self, slots: usize, hashes: impl Iterator<Item = u32>) {
+        *self = Self::new(slots);
+        for (index, hash) in (0..).zip(hashes) {
+            let mut slot = (hash >> self.shift) as usize;
+            while self.slots[slot] != EMPTY {
+                slot = self.after(slot);
+            }
+            self.slots[slot] = index;
+        }
     }
 }
 
-fn fold(word: u64) -> u64 {
-    word ^ (word >> 32)
+fn hash_word(word: u64) -> u32 {
+    ((word ^ (word >> 32)).wrapping_mul(SPREAD) >> 32) as u32
 }
 
 /// Distinct words of four or eight bytes.
 #[derive(Debug)]
 pub(super) struct Words {
-    slots: Vec<u32>,
-    shift: u32,
+    table: IndexTable,
     words: Vec<u64>,
+    dense: DenseIndexes,
+}
+
+/// Indexes by value, for words that are close together, such as dates, codes and foreign keys. A lookup here takes one load from a
+/// small array, where the hash table takes two from larger ones.
+#[derive(Debug, Default)]
+struct DenseIndexes {
+    least: u64,
+    /// Empty if the words are far apart.
+    indexes: Vec<u32>,
+    /// The number of words that it was made from.
+    made_from: usize,
+}
+
+impl DenseIndexes {
+    fn of(words: &[u64]) -> Self {
+        let least = words.iter().copied().min().unwrap_or(0);
+        let span = words.iter().map(|word| word - least).max().unwrap_or(0);
+        let mut indexes = Vec::new();
+        if span < (FIRST_SLOTS + 4 * words.len()) as u64 {
+            indexes.resize(span as usize + 1, EMPTY);
+            for (index, word) in (0..).zip(words) {
+                indexes[(word - least) as usize] = index;
+            }
+        }
+        Self { least, indexes, made_from: words.len() }
+    }
+
+    #[inline]
+    fn entry(&mut self, word: u64) -> Option<&mut u32> {
+        self.indexes.get_mut(usize::try_from(word.wrapping_sub(self.least)).ok()?)
+    }
 }
 
 impl Words {
     pub(super) fn new() -> Self {
-        Self { slots: vec![EMPTY; FIRST_SLOTS], shift: 64 - FIRST_SLOTS.ilog2(), words: Vec::new() }
+        Self { table: IndexTable::new(FIRST_SLOTS), words: Vec::new(), dense: DenseIndexes::default() }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -66,254 +146,238 @@ impl Words {
         &self.words
     }
 
-    /// Appends the indexes of `values` to `out`.
-    pub(super) fn extend<W: Copy + Into<u64>>(&mut self, values: &[W], out: &mut Vec<u32>) {
-        out.reserve(values.len());
-        let mut found = [EMPTY; TOGETHER];
-        let mut there = [0; TOGETHER];
-        for values in values.chunks(TOGETHER) {
-            let mask = self.slots.len() - 1;
-            for (found, value) in found.iter_mut().zip(values) {
-                *found = self.slots[slot_of(fold((*value).into()), self.shift) & mask];
-            }
-            for (there, found) in there.iter_mut().zip(&found[..values.len()]) {
-                *there = self.words.get(*found as usize).copied().unwrap_or(0);
-            }
-            for ((value, found), there) in values.iter().zip(found).zip(there) {
-                let value = (*value).into();
-                // Entries stay where they are, so what was found before an insertion is right after it.
-                let hit = there == value && found != EMPTY;
-                out.push(if hit { found } else { self.index(value) });
-            }
+    /// Appends the indexes of `words` to `out`.
+    pub(super) fn extend(&mut self, words: impl Iterator<Item = u64>, out: &mut Vec<u32>) {
+        if self.words.len() > 2 * self.dense.made_from {
+            self.dense = DenseIndexes::of(&self.words);
+        }
+        if self.dense.indexes.is_empty() {
+            out.extend(words.map(|word| self.index(word)));
+        } else {
+            out.extend(words.map(|word| match self.dense.entry(word) {
+                Some(&mut index) if index != EMPTY => index,
+                _ => self.index_of_missed(word),
+            }));
         }
     }
 
-    /// The index of `word`, which is new or was there.
-    fn index(&mut self, word: u64) -> u32 {
-        let mask = self.slots.len() - 1;
-        let mut slot = slot_of(fold(word), self.shift);
-        loop {
-            let index = self.slots[slot & mask];
-            if index == EMPTY {
-                return self.insert(slot & mask, word);
-            }
-            if self.words[index as usize] == word {
-                return index;
-            }
-            slot = slot.wrapping_add(1);
-        }
-    }
-
-    fn insert(&mut self, slot: usize, word: u64) -> u32 {
-        let index = u32::try_from(self.words.len()).expect("dictionaries are given up long before");
-        self.slots[slot] = index;
-        self.words.push(word);
-        if let Some(slots) = grown(self.words.len(), self.slots.len()) {
-            self.shift = 64 - slots.ilog2();
-            let words = &self.words;
-            self.slots = rehashed(slots, words.iter().map(|word| slot_of(fold(*word), self.shift)));
+    #[inline(never)]
+    fn index_of_missed(&mut self, word: u64) -> u32 {
+        let index = self.index(word);
+        if let Some(entry) = self.dense.entry(word) {
+            *entry = index;
         }
         index
     }
+
+    /// The index of `word`, which is added if it is new.
+    #[inline(always)]
+    fn index(&mut self, word: u64) -> u32 {
+        let found = self.table.find(hash_word(word), &self.words, |known| *known == word);
+        found.unwrap_or_else(|slot| self.insert(slot, word))
+    }
+
+    #[cold]
+    fn insert(&mut self, slot: usize, word: u64) -> u32 {
+        self.words.push(word);
+        self.table.insert(slot, self.words.iter().copied().map(hash_word))
+    }
 }
 
-/// Distinct texts or binaries.
+/// Strings or binaries, in the order in which `data` has them.
+#[derive(Clone, Copy)]
+pub(super) struct ByteValues<'a> {
+    pub(super) starts: &'a [i32],
+    pub(super) ends: &'a [i32],
+    pub(super) data: &'a [u8],
+}
+
+impl ByteValues<'_> {
+    pub(super) fn ranges(self) -> impl Iterator<Item = Range<usize>> {
+        let position = |offset: &i32| offset.cast_unsigned() as usize;
+        self.starts.iter().zip(self.ends).map(move |(start, end)| position(start)..position(end))
+    }
+}
+
+/// Distinct strings or binaries.
 #[derive(Debug)]
 pub(super) struct Texts {
-    slots: Vec<u32>,
-    shift: u32,
-    keys: Vec<Key>,
-    /// The dictionary page: each value behind its length.
+    table: IndexTable,
+    entries: Vec<TextEntry>,
+    /// The dictionary page, which has each value behind its length, and then [`WINDOW`] spare bytes.
     page: Vec<u8>,
     /// The dictionary that values came with last, and the index here of each of its keys that was met.
     source: Option<(StringArray, Vec<u32>)>,
 }
 
-/// Equal for equal values; for values of up to [`KEY_BYTES`], for these only.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-struct Key {
-    first: u64,
-    last: u64,
-    length: u32,
-    /// Where the value begins in the page; zero in keys that are looked for.
+#[derive(Debug)]
+struct TextEntry {
+    hash: u32,
+    /// Where the value begins in the page.
     start: u32,
+    length: u32,
 }
 
-impl Key {
-    #[inline]
-    fn of(value: &[u8]) -> Self {
-        let word = |at: usize| u64::from_le_bytes(value[at..at + 8].try_into().expect("eight bytes"));
-        let half = |at: usize| u64::from(u32::from_le_bytes(value[at..at + 4].try_into().expect("four bytes")));
-        let length = value.len();
-        let (first, last) = match length {
-            0 => (0, 0),
-            1..4 => (u64::from(value[0]), u64::from(value[length / 2]) << 8 | u64::from(value[length - 1])),
-            4..8 => (half(0), half(length - 4)),
-            8..=KEY_BYTES => (word(0), word(length - 8)),
-            _ => {
-                let hash = xxh3_128(value);
-                (hash as u64, (hash >> 64) as u64)
-            }
-        };
-        Self { first, last, length: u32::try_from(length).expect("Arrow's texts have 32-bit offsets"), start: 0 }
+/// The `length` bytes at `start`, filled up with zeros. `bytes` must have `SIZE` bytes there.
+#[inline(always)]
+fn window<const SIZE: usize>(bytes: &[u8], start: usize, length: usize) -> [u8; SIZE] {
+    let words = bytes[start..start + SIZE].as_chunks().0;
+    let masks = MASKS.as_flattened()[WINDOW - length..][..SIZE].as_chunks().0;
+    let mut window = [0; SIZE];
+    for ((masked, word), mask) in window.as_chunks_mut().0.iter_mut().zip(words).zip(masks) {
+        *masked = (u64::from_ne_bytes(*word) & u64::from_ne_bytes(*mask)).to_ne_bytes();
     }
+    window
+}
 
-    #[inline]
-    fn hash(&self) -> u64 {
-        let mixed = (self.first ^ u64::from(self.length)).wrapping_mul(SPREAD);
-        fold(mixed ^ self.last.rotate_left(29))
+#[inline(always)]
+fn hash_window(window: &[u8]) -> u32 {
+    // A word of zeros adds nothing, so the hash does not depend on how many words were read.
+    let mut hash = 0;
+    for (word, factor) in window.as_chunks().0.iter().zip(WORD_FACTORS) {
+        let product = u128::from(u64::from_le_bytes(*word)) * u128::from(factor);
+        hash ^= (product >> 64) as u64 ^ product as u64;
     }
+    (hash >> 32) as u32
+}
 
-    #[inline]
-    fn matches(&self, other: &Self) -> bool {
-        self.first == other.first && self.last == other.last && self.length == other.length
+/// The hash of the value at `range` in `data`.
+fn hash_text(data: &[u8], range: Range<usize>) -> u32 {
+    let length = range.len();
+    if length > WINDOW {
+        xxh3_64(&data[range]) as u32
+    } else if range.start + WINDOW <= data.len() {
+        hash_window(&window::<WINDOW>(data, range.start, length))
+    } else {
+        let mut padded = [0; WINDOW];
+        padded[..length].copy_from_slice(&data[range]);
+        hash_window(&padded)
     }
 }
 
 impl Texts {
     pub(super) fn new() -> Self {
-        let shift = 64 - FIRST_SLOTS.ilog2();
-        Self { slots: vec![EMPTY; FIRST_SLOTS], shift, keys: Vec::new(), page: Vec::new(), source: None }
+        Self { table: IndexTable::new(FIRST_SLOTS), entries: Vec::new(), page: vec![0; WINDOW], source: None }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.keys.len()
+        self.entries.len()
     }
 
     /// The dictionary page.
     pub(super) fn page(&self) -> &[u8] {
-        &self.page
+        &self.page[..self.page.len() - WINDOW]
     }
 
     /// The values, in the order of their indexes.
     pub(super) fn values(&self) -> impl Iterator<Item = &[u8]> {
-        self.keys.iter().map(|key| self.value(key))
+        self.entries.iter().map(|entry| self.value(entry))
     }
 
-    fn value(&self, key: &Key) -> &[u8] {
-        &self.page[key.start as usize..][..key.length as usize]
+    pub(super) fn get(&self, index: u32) -> &[u8] {
+        self.value(&self.entries[index as usize])
+    }
+
+    /// The total length of the values that `indexes` mean.
+    pub(super) fn bytes_of(&self, indexes: &[u32]) -> usize {
+        indexes.iter().map(|index| self.entries[*index as usize].length as usize).sum()
+    }
+
+    fn value(&self, entry: &TextEntry) -> &[u8] {
+        &self.page[entry.start as usize..][..entry.length as usize]
     }
 
     /// Appends the indexes of the texts of `keys` in `source` to `out`. Each text is looked up once, and only if a key names it.
     pub(super) fn extend_by_keys(&mut self, keys: &[i32], source: &StringArray, out: &mut Vec<u32>) {
         let known = self.source.take().filter(|(known, _)| dictionaries::is_same(known, source));
         let mut indexes = known.map_or_else(|| vec![EMPTY; source.len()], |(_, indexes)| indexes);
-        // Without a branch: whether a key is new is chance.
-        let (mut new, mut count) = (vec![0; keys.len()], 0);
-        for key in keys {
-            let index = &mut indexes[*key as usize];
-            new[count] = *key;
-            count += usize::from(*index == EMPTY);
-            *index = PENDING.min(*index);
+        for (out, key) in appended(out, keys.len()).iter_mut().zip(keys) {
+            let index = &mut indexes[key.as_usize()];
+            if *index == EMPTY {
+                *index = self.index_of_key(source, key.as_usize());
+            }
+            *out = *index;
         }
-        let mut found = Vec::new();
-        self.extend(count, |at| source.value(new[at] as usize).as_bytes(), &mut found);
-        for (key, index) in new.iter().zip(found) {
-            indexes[*key as usize] = index;
-        }
-        out.extend(keys.iter().map(|key| indexes[*key as usize]));
         self.source = Some((source.clone(), indexes));
     }
 
-    /// Appends the indexes of `rows` values to `out`.
-    pub(super) fn extend<'a>(&mut self, rows: usize, value: impl Fn(usize) -> &'a [u8], out: &mut Vec<u32>) {
-        out.reserve(rows);
-        let mut keys = [Key::default(); TOGETHER];
-        let mut found = [EMPTY; TOGETHER];
-        let mut hits = [false; TOGETHER];
-        for from in (0..rows).step_by(TOGETHER) {
-            let count = TOGETHER.min(rows - from);
-            let mask = self.slots.len() - 1;
-            for (at, (key, found)) in keys.iter_mut().zip(&mut found).take(count).enumerate() {
-                *key = Key::of(value(from + at));
-                *found = self.slots[slot_of(key.hash(), self.shift) & mask];
-            }
-            for ((hit, key), found) in hits.iter_mut().zip(&keys).zip(&found).take(count) {
-                *hit = self.keys.get(*found as usize).is_some_and(|there| there.matches(key));
-            }
-            for at in 0..count {
-                let value = value(from + at);
-                let hit = hits[at] && (value.len() <= KEY_BYTES || self.value(&self.keys[found[at] as usize]) == value);
-                out.push(if hit { found[at] } else { self.index(keys[at], value) });
+    #[cold]
+    fn index_of_key(&mut self, source: &StringArray, key: usize) -> u32 {
+        let offsets = source.value_offsets();
+        let hash = hash_text(source.value_data(), offsets[key].as_usize()..offsets[key + 1].as_usize());
+        self.index(hash, source.value(key).as_bytes())
+    }
+
+    /// Appends the indexes of `values` to `out`.
+    pub(super) fn extend(&mut self, values: ByteValues<'_>, out: &mut Vec<u32>) {
+        let blocks = values.starts.chunks(TOGETHER).zip(values.ends.chunks(TOGETHER));
+        for (out, (starts, ends)) in appended(out, values.starts.len()).chunks_mut(TOGETHER).zip(blocks) {
+            let block = ByteValues { starts, ends, ..values };
+            let longest = ends.iter().zip(starts).map(|(end, start)| end.wrapping_sub(*start)).fold(0, i32::max);
+            let has_room = starts.last().is_some_and(|last| last.as_usize() + WINDOW <= values.data.len());
+            match longest.as_usize() {
+                ..=8 if has_room => self.index_short::<8>(block, out),
+                ..=WINDOW if has_room => self.index_short::<WINDOW>(block, out),
+                _ => self.index_any(block, out),
             }
         }
     }
 
-    /// The index of `value`, which is new or was there.
-    fn index(&mut self, key: Key, value: &[u8]) -> u32 {
-        let mask = self.slots.len() - 1;
-        let mut slot = slot_of(key.hash(), self.shift);
-        loop {
-            let index = self.slots[slot & mask];
-            if index == EMPTY {
-                return self.insert(slot & mask, key, value);
+    /// Looks up one block of values that have at most `SIZE` bytes.
+    #[inline(never)]
+    fn index_short<const SIZE: usize>(&mut self, block: ByteValues<'_>, out: &mut [u32]) {
+        let mut windows = [[0; SIZE]; TOGETHER];
+        let mut lengths = [0; TOGETHER];
+        for ((value, length), range) in windows.iter_mut().zip(&mut lengths).zip(block.ranges()) {
+            *length = range.end.wrapping_sub(range.start) as u32;
+            *value = window(block.data, range.start, *length as usize);
+        }
+        for (out, value) in out.iter_mut().zip(&windows) {
+            *out = self.table.guess(hash_window(value));
+        }
+        for ((out, value), &length) in out.iter_mut().zip(&windows).zip(&lengths) {
+            let is_right = self.entries.get(*out as usize).is_some_and(|entry| {
+                entry.length == length && window(&self.page, entry.start as usize, length as usize) == *value
+            });
+            if !is_right {
+                *out = self.index(hash_window(value), &value[..length as usize]);
             }
-            let there = &self.keys[index as usize];
-            if there.matches(&key) && (value.len() <= KEY_BYTES || self.value(there) == value) {
-                return index;
-            }
-            slot = slot.wrapping_add(1);
         }
     }
 
-    fn insert(&mut self, slot: usize, key: Key, value: &[u8]) -> u32 {
-        let index = u32::try_from(self.keys.len()).expect("dictionaries are given up long before");
-        self.page.extend_from_slice(&key.length.to_le_bytes());
+    fn index_any(&mut self, block: ByteValues<'_>, out: &mut [u32]) {
+        let mut hashes = [0; TOGETHER];
+        for (hash, range) in hashes.iter_mut().zip(block.ranges()) {
+            *hash = hash_text(block.data, range);
+        }
+        for ((out, hash), range) in out.iter_mut().zip(hashes).zip(block.ranges()) {
+            *out = self.index(hash, &block.data[range]);
+        }
+    }
+
+    /// The index of `value`, which is added if it is new.
+    #[inline(never)]
+    fn index(&mut self, hash: u32, value: &[u8]) -> u32 {
+        let found = self.table.find(hash, &self.entries, |entry| entry.hash == hash && self.value(entry) == value);
+        found.unwrap_or_else(|slot| self.insert(slot, hash, value))
+    }
+
+    fn insert(&mut self, slot: usize, hash: u32, value: &[u8]) -> u32 {
+        let length = u32::try_from(value.len()).expect("Arrow's texts have 32-bit offsets");
+        self.page.truncate(self.page.len() - WINDOW);
+        self.page.reserve(size_of::<u32>() + value.len() + WINDOW);
+        self.page.extend_from_slice(&length.to_le_bytes());
         let start = u32::try_from(self.page.len()).expect("a page is closed long before");
         self.page.extend_from_slice(value);
-        self.slots[slot] = index;
-        self.keys.push(Key { start, ..key });
-        if let Some(slots) = grown(self.keys.len(), self.slots.len()) {
-            self.shift = 64 - slots.ilog2();
-            let keys = &self.keys;
-            self.slots = rehashed(slots, keys.iter().map(|key| slot_of(key.hash(), self.shift)));
-        }
-        index
+        self.page.extend_from_slice(&[0; WINDOW]);
+        self.entries.push(TextEntry { hash, start, length });
+        self.table.insert(slot, self.entries.iter().map(|entry| entry.hash))
     }
 }
 
-/// A table of `size` slots with entries that want to stand at `wanted`.
-fn rehashed(size: usize, wanted: impl Iterator<Item = usize>) -> Vec<u32> {
-    let mut slots = vec![EMPTY; size];
-    let mask = size - 1;
-    for (index, mut slot) in (0_u32..).zip(wanted) {
-        while slots[slot & mask] != EMPTY {
-            slot = slot.wrapping_add(1);
-        }
-        slots[slot & mask] = index;
-    }
-    slots
-}
-
-/// Whether about two thirds of `words`, or more, are distinct. It is estimated from the bits that their hashes set.
-pub(super) fn are_mostly_distinct(words: &[[u8; 8]]) -> bool {
-    let bits = (2 * words.len()).next_power_of_two().max(64);
-    let (mut seen, shift) = (vec![0_u64; bits / 64], 64 - bits.ilog2());
-    for word in words {
-        let bit = slot_of(fold(fold(u64::from_le_bytes(*word)).wrapping_mul(SPREAD)), shift);
-        seen[bit / 64] |= 1 << (bit % 64);
-    }
-    let unset: u32 = seen.iter().map(|word| word.count_zeros()).sum();
-    let distinct = bits as f64 * (bits as f64 / f64::from(unset)).ln();
-    3.0 * distinct >= 2.0 * words.len() as f64
-}
-
-/// Distinct values to be expected among `rows`, when `seen` rows of the same kind had `distinct`: solves
-/// `distinct = k (1 - e^(-seen / k))` for a number `k` of equally frequent values. Values of uneven frequency have more.
-pub(super) fn expected_distinct(distinct: usize, seen: usize, rows: usize) -> usize {
-    if distinct >= seen {
-        return rows;
-    }
-    let among = |k: f64, n: usize| k * (1.0 - (-(n as f64) / k).exp());
-    let (mut low, mut high) = (distinct as f64, distinct as f64);
-    // The bound is for distinct counts next to `seen`, where `k` goes to infinity.
-    while among(high, seen) < distinct as f64 && high < 1e12 {
-        high *= 2.0;
-    }
-    // Enough halvings for any factor of two that the loop above can have left.
-    for _ in 0..40 {
-        let middle = (low + high) / 2.0;
-        if among(middle, seen) < distinct as f64 { low = middle } else { high = middle }
-    }
-    among(high, rows).min(rows as f64) as usize
+/// Room for `count` more indexes. Filling it is faster than pushing each.
+fn appended(indexes: &mut Vec<u32>, count: usize) -> &mut [u32] {
+    let before = indexes.len();
+    indexes.resize(before + count, 0);
+    &mut indexes[before..]
 }

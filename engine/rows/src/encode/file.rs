@@ -6,7 +6,7 @@ use std::io::Write;
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
-use arrow::datatypes::SchemaRef;
+use arrow::datatypes::{DataType, SchemaRef};
 use parquet::arrow::ArrowSchemaConverter;
 use parquet::arrow::arrow_writer::{ArrowColumnWriter, ArrowRowGroupWriterFactory, compute_leaves};
 use parquet::basic::{LogicalType, Type as PhysicalType};
@@ -18,9 +18,10 @@ use parquet::schema::types::{ColumnPath, SchemaDescPtr, SchemaDescriptor, Type, 
 use skein_model::plan::PlanTarget;
 use skein_model::plan::write_properties::WriteProperties;
 
-use super::Codec;
-use super::chunk::Chunk;
+use super::chunk::{Chunk, ChunkOptions};
+use super::levels::{for_each_leaf, leaf_types};
 use super::nans::NanCounts;
+use super::{Codec, PAGE_VALUES};
 use crate::batch_size::value_bytes;
 use crate::dictionaries;
 
@@ -34,6 +35,15 @@ const SORTED_PAGE_ROWS: usize = 32 * 1024;
 const LEAST_BLOOM_VALUES: usize = 1024;
 /// Encoded bytes of a row group, which wait in memory until it is complete.
 const GROUP_BYTES: usize = 32 * 1024 * 1024;
+/// Chunks of a column that try no dictionary after one did not pay.
+const CHUNKS_AFTER_REFUSAL: usize = 7;
+
+/// The last chunk of a column in which a dictionary did not pay.
+#[derive(Debug, Clone, Copy, Default)]
+struct DictionaryRefusal {
+    rows: usize,
+    chunks_left: usize,
+}
 
 /// What all files of a batch have in common.
 #[derive(Debug)]
@@ -42,9 +52,11 @@ pub struct FileFormat {
     root: TypePtr,
     schema: SchemaDescPtr,
     properties: WriterPropertiesPtr,
-    /// For each column, whether a dictionary is tried. A column that gave it up once is not asked again.
-    dictionaries: Vec<bool>,
+    /// By leaf.
+    refusals: Vec<DictionaryRefusal>,
     expected_rows: usize,
+    /// Rows that a row group is known to reach, or zero. `expected_rows` can be several times too high.
+    known_group_rows: usize,
     group_rows: usize,
     group_bytes: usize,
     page_rows: usize,
@@ -67,10 +79,11 @@ impl FileFormat {
         Ok(Self {
             arrow: Arc::clone(schema),
             root: converted.root_schema_ptr(),
+            refusals: vec![DictionaryRefusal::default(); converted.num_columns()],
             schema: Arc::new(converted),
             properties: Arc::new(properties),
-            dictionaries: vec![true; schema.fields().len()],
             expected_rows: usize::try_from(expected_rows).unwrap_or(GROUP_ROWS).min(GROUP_ROWS),
+            known_group_rows: 0,
             group_rows: GROUP_ROWS,
             group_bytes: GROUP_BYTES,
             page_rows: usize::MAX,
@@ -107,6 +120,30 @@ impl FileFormat {
         Self { properties: Arc::new(properties.build()), ..self }
     }
 
+    /// The same for an input of so many rows and compressed bytes, all of which go into one file. Only then is a dictionary kept
+    /// that needs more than a page of rows to pay. Call it after [`Self::of_table`].
+    pub fn with_known_input(self, rows: u64, bytes: u64) -> Self {
+        let rows = rows.min(rows.saturating_mul(self.group_bytes as u64) / bytes.max(1));
+        Self { known_group_rows: usize::try_from(rows).unwrap_or(usize::MAX), ..self }
+    }
+
+    /// A chunk of `leaf` that will have at least `least_rows` rows; nothing if the `parquet` crate has to encode it.
+    fn new_chunk(&mut self, leaf: usize, arrow: &DataType, least_rows: usize) -> Option<Chunk> {
+        let column = self.schema.columns().get(leaf)?;
+        let is_indexed = self.properties.bloom_filter_properties(column.path()).is_some()
+            || self.properties.statistics_enabled(column.path()) == EnabledStatistics::Page;
+        if is_indexed {
+            return None;
+        }
+        let refusal = &mut self.refusals[leaf];
+        // Values repeat more often in a larger chunk.
+        let tries_dictionary = refusal.chunks_left == 0 || least_rows > 2 * refusal.rows;
+        refusal.chunks_left = if tries_dictionary { 0 } else { refusal.chunks_left - 1 };
+        let expected_rows = self.expected_rows.min(self.known_group_rows.max(PAGE_VALUES));
+        let options = ChunkOptions { leaf, tries_dictionary, expected_rows, page_rows: self.page_rows };
+        Chunk::new(column, arrow, options)
+    }
+
     pub(super) fn begin<W: Write + Send>(&self, sink: W) -> Result<SerializedFileWriter<W>> {
         SerializedFileWriter::new(sink, Arc::clone(&self.root), Arc::clone(&self.properties))
     }
@@ -135,7 +172,8 @@ fn with_uuids(of: &TypePtr) -> Result<TypePtr> {
 
 /// How a top-level column is encoded.
 enum Column {
-    Here(Box<Chunk>),
+    /// A chunk for each leaf.
+    Here(Box<[Chunk]>),
     /// By the `parquet` crate: a writer for each leaf.
     There(Vec<ArrowColumnWriter>),
 }
@@ -183,7 +221,7 @@ impl<W: Write + Send> FileEncoder<W> {
     /// Bytes of memory that hold what is encoded but not written, about.
     pub fn waiting_bytes(&self) -> usize {
         let of = |column: &Column| match column {
-            Column::Here(chunk) => chunk.bytes(),
+            Column::Here(chunks) => chunks.iter().map(Chunk::bytes).sum::<usize>(),
             Column::There(leaves) => leaves.iter().map(ArrowColumnWriter::memory_size).sum(),
         };
         self.group.iter().map(of).sum()
@@ -212,11 +250,16 @@ impl<W: Write + Send> FileEncoder<W> {
             return Err(ParquetError::General(format!("{} columns were given", batch.num_columns())));
         }
         if self.group.is_empty() {
-            self.group = self.new_group(format)?;
+            self.group = self.new_group(format, batch.num_rows())?;
         }
         for ((column, array), field) in self.group.iter_mut().zip(batch.columns()).zip(format.arrow.fields()) {
             match column {
-                Column::Here(chunk) => chunk.append(array, codec)?,
+                Column::Here(chunks) => {
+                    let mut chunks = chunks.iter_mut();
+                    for_each_leaf(field, array, &mut |leaf| {
+                        chunks.next().expect("each leaf of the field has a chunk").append(leaf, codec)
+                    })?;
+                }
                 Column::There(leaves) => {
                     for (leaf, values) in leaves.iter_mut().zip(compute_leaves(field, &dictionaries::unpack(array)?)?) {
                         leaf.write(&values)?;
@@ -253,26 +296,20 @@ impl<W: Write + Send> FileEncoder<W> {
         self.file.into_inner()
     }
 
-    fn new_group(&self, format: &FileFormat) -> Result<Vec<Column>> {
-        let nested = |at: usize| format.arrow.field(at).data_type().is_nested();
+    fn new_group(&self, format: &mut FileFormat, least_rows: usize) -> Result<Vec<Column>> {
         let mut leaf = 0;
         let mut columns = Vec::new();
         // Made for all leaves at once, and only if one of them is needed.
         let mut others = None;
-        for (at, field) in format.arrow.fields().iter().enumerate() {
+        for (at, field) in Arc::clone(&format.arrow).fields().iter().enumerate() {
             let leaves = (leaf..format.schema.num_columns())
                 .take_while(|leaf| format.schema.get_column_root_idx(*leaf) == at)
                 .count();
-            let column = format.schema.column(leaf);
-            let is_indexed = format.properties.bloom_filter_properties(column.path()).is_some()
-                || format.properties.statistics_enabled(column.path()) == EnabledStatistics::Page;
-            let here = if nested(at) || is_indexed {
-                None
-            } else {
-                Chunk::new(&column, field.data_type(), format.dictionaries[at], format.expected_rows, format.page_rows)
-            };
+            let types = (leaf..).zip(leaf_types(field.data_type()));
+            let here: Option<Vec<Chunk>> =
+                types.map(|(leaf, arrow)| format.new_chunk(leaf, arrow, least_rows)).collect();
             columns.push(match here {
-                Some(chunk) => Column::Here(Box::new(chunk)),
+                Some(chunks) => Column::Here(chunks.into()),
                 None => {
                     if others.is_none() {
                         others = Some(
@@ -303,15 +340,18 @@ impl<W: Write + Send> FileEncoder<W> {
             }
             Ok(())
         };
-        for (at, column) in std::mem::take(&mut self.group).into_iter().enumerate() {
+        for column in std::mem::take(&mut self.group) {
             match column {
-                Column::Here(mut chunk) => {
-                    if chunk.gives_up() {
-                        format.dictionaries[at] = false;
+                Column::Here(chunks) => {
+                    for mut chunk in chunks {
+                        if chunk.refuses_dictionary(codec)? {
+                            format.refusals[chunk.leaf()] =
+                                DictionaryRefusal { rows: self.group_rows, chunks_left: CHUNKS_AFTER_REFUSAL };
+                        }
+                        let (bytes, mut close) = chunk.finish(codec)?;
+                        drop_misleading(&mut close)?;
+                        group.append_column(&bytes, close)?;
                     }
-                    let (bytes, mut close) = chunk.finish(codec)?;
-                    drop_misleading(&mut close)?;
-                    group.append_column(&bytes, close)?;
                 }
                 Column::There(leaves) => {
                     for leaf in leaves {

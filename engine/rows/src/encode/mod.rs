@@ -4,19 +4,20 @@
 //! chunk statistics, counts of NaN. Holds: [`FileEncoder`]. Not here: names, durability and partitions of files (`sink`), reading (the
 //! `parquet` crate alone: what is written here is read back by code that shares nothing with it).
 //!
-//! The `parquet` crate writes footers, page headers and all nested columns. Columns without parts are encoded
-//! here, because most of the time of a copy goes into its dictionaries: each value is hashed, looked up through two
-//! tables and compared. Here, values of up to sixteen bytes are their own keys, a column whose dictionary
-//! would not pay is recognised after one page, validity bitmaps become definition levels as they are, and least and
-//! greatest values are taken from the dictionary.
+//! The `parquet` crate writes footers, page headers, columns with Bloom filters or page bounds, and columns that contain times or
+//! UUIDs. The others are encoded here, because its writer works value by value. Here, levels are computed for a batch at once,
+//! short strings are looked up without branches on their lengths, a column whose dictionary would not pay is recognised within
+//! its first page, and least and greatest values are taken from the dictionary.
 
 mod bounds;
+mod choice;
 mod chunk;
 mod codec;
 mod dictionary;
 mod file;
 mod hybrid;
 mod joined;
+mod levels;
 mod nans;
 mod page;
 #[cfg(test)]

@@ -3,36 +3,30 @@
 //! In: which rows are null, values or indexes. Out: a page's bytes before compression. Not here: which values (`values`),
 //! when a page is full (`chunk`).
 
+use std::ops::Range;
+
 use arrow::array::BooleanBufferBuilder;
 use arrow::buffer::NullBuffer;
 
-use super::{PAGE_VALUES, hybrid};
+use super::hybrid;
+use super::levels::Levels;
 
 /// Bytes kept free before a page's values: levels of a page without nulls fit in, so its values need not move.
 const HEAD: usize = 16;
 
-/// Rows without nulls between them: begin and end of each run, in order.
-pub(super) struct Runs<'a> {
-    pub(super) nulls: Option<&'a NullBuffer>,
-    pub(super) length: usize,
-}
-
-impl Runs<'_> {
-    #[inline]
-    pub(super) fn each(&self, mut run: impl FnMut(usize, usize)) {
-        match self.nulls {
-            None => run(0, self.length),
-            Some(nulls) => nulls.valid_slices().for_each(|(from, to)| run(from, to)),
-        }
-    }
-}
-
 /// A page that is not closed yet.
 pub(super) struct OpenPage {
     pub(super) rows: usize,
+    /// As Parquet counts them: with nulls, and an empty list as one null.
+    pub(super) values: usize,
     pub(super) nulls: usize,
-    /// A bit a row; only from the first null on.
+    /// Of a flat column: a bit a row; only from the first null on.
     validity: Option<BooleanBufferBuilder>,
+    /// Of a nested column.
+    repetition: Vec<u8>,
+    definition: Vec<u8>,
+    max_repetition: u8,
+    max_definition: u8,
     /// Plain values behind [`HEAD`] free bytes.
     plain: Vec<u8>,
     /// Plain values of a boolean column.
@@ -42,11 +36,16 @@ pub(super) struct OpenPage {
 }
 
 impl OpenPage {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(max_repetition: u8, max_definition: u8) -> Self {
         Self {
             rows: 0,
+            values: 0,
             nulls: 0,
             validity: None,
+            repetition: Vec::new(),
+            definition: Vec::new(),
+            max_repetition,
+            max_definition,
             plain: vec![0; HEAD],
             bits: BooleanBufferBuilder::new(0),
             indexes: Vec::new(),
@@ -63,7 +62,23 @@ impl OpenPage {
         self.plain.len() - HEAD
     }
 
-    /// Adds rows, before their values.
+    /// Bytes of the levels of a nested column, before they are packed.
+    pub(super) fn level_bytes(&self) -> usize {
+        self.repetition.len() + self.definition.len()
+    }
+
+    /// Adds the levels of whole rows of a nested column, which have `present` values that are not null.
+    pub(super) fn add_levels(&mut self, levels: &Levels, range: Range<usize>, present: usize) {
+        self.rows += levels.rows_in(range.clone());
+        self.values += range.len();
+        self.nulls += range.len() - present;
+        if self.max_repetition > 0 {
+            self.repetition.extend_from_slice(&levels.repetition[range.clone()]);
+        }
+        self.definition.extend_from_slice(&levels.definition[range]);
+    }
+
+    /// Adds rows of a flat column.
     pub(super) fn add_rows(&mut self, rows: usize, nulls: Option<&NullBuffer>) {
         match (nulls, &mut self.validity) {
             (None, None) => {}
@@ -71,7 +86,7 @@ impl OpenPage {
             (Some(nulls), validity) => {
                 let before = self.rows;
                 let validity = validity.get_or_insert_with(|| {
-                    let mut all = BooleanBufferBuilder::new(PAGE_VALUES);
+                    let mut all = BooleanBufferBuilder::new(before + rows);
                     all.append_n(before, true);
                     all
                 });
@@ -80,17 +95,21 @@ impl OpenPage {
             }
         }
         self.rows += rows;
+        self.values += rows;
     }
 
     /// Closes the page: gives its bytes, levels first, to `take`, and empties it. `distinct` is the dictionary's length
     /// where values are indexes.
-    pub(super) fn close<R>(&mut self, optional: bool, distinct: Option<usize>, take: impl FnOnce(&[u8]) -> R) -> R {
+    pub(super) fn close<R>(&mut self, distinct: Option<usize>, take: impl FnOnce(&[u8]) -> R) -> R {
         if !self.bits.is_empty() {
             self.plain.extend_from_slice(self.bits.as_slice());
         }
         let mut levels = Vec::new();
-        if optional {
-            hybrid::put_levels(&mut levels, self.rows, self.validity.as_ref().map(BooleanBufferBuilder::as_slice));
+        if !self.definition.is_empty() {
+            hybrid::put_levels(&mut levels, &self.repetition, self.max_repetition);
+            hybrid::put_levels(&mut levels, &self.definition, self.max_definition);
+        } else if self.max_definition > 0 {
+            hybrid::put_validity(&mut levels, self.rows, self.validity.as_ref().map(BooleanBufferBuilder::as_slice));
         }
         let taken = if let Some(distinct) = distinct {
             let width = hybrid::width(distinct);
@@ -106,7 +125,10 @@ impl OpenPage {
             take(&levels)
         };
         self.rows = 0;
+        self.values = 0;
         self.nulls = 0;
+        self.repetition.clear();
+        self.definition.clear();
         self.validity = None;
         self.plain.truncate(HEAD);
         self.bits = BooleanBufferBuilder::new(0);

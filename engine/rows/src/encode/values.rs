@@ -2,15 +2,22 @@
 //!
 //! In: arrays. Out: a page's values. Holds: what each type is in a file. Not here: pages and chunks.
 
-use arrow::array::{Array, ArrayRef, AsArray, StringArray};
-use arrow::datatypes::{ArrowNativeType, DataType as ArrowType, Decimal128Type, Int32Type, Int64Type};
+use std::borrow::Cow;
+
+use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::buffer::NullBuffer;
+use arrow::datatypes::{ArrowNativeType, DataType as ArrowType, Decimal128Type};
 use parquet::basic::Type;
 use parquet::schema::types::ColumnDescriptor;
 
 use super::bounds::{Bounds, BytesRange, Range};
-use super::dictionary::{Texts, Words};
-use super::page::{OpenPage, Runs};
+use super::codec::Content;
+use super::dictionary::{ByteValues, Texts, Words};
+use super::page::OpenPage;
 use crate::dictionaries;
+
+/// Bytes of the length before a plain string or binary.
+pub(super) const LENGTH_BYTES: usize = 4;
 
 /// What a column's values are in the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,6 +56,16 @@ impl Physical {
         })
     }
 
+    /// The content of a page of plain values.
+    pub(super) fn content(self) -> Content {
+        match self {
+            Self::Bool => Content::Indexes,
+            Self::Word32 => Content::Words32,
+            Self::Word64 => Content::Words64,
+            Self::DecimalFixed(_) | Self::Bytes => Content::Bytes,
+        }
+    }
+
     /// An empty dictionary, for types that have one.
     pub(super) fn dictionary(self) -> Option<Dictionary> {
         match self {
@@ -85,40 +102,49 @@ impl Dictionary {
     }
 
     /// The dictionary page: the values in plain form.
-    pub(super) fn page(&self, physical: Physical) -> Vec<u8> {
-        let mut page = Vec::with_capacity(self.bytes(physical));
-        match self {
-            Self::Words(words) => words.words().iter().for_each(|word| put_word(&mut page, *word, physical)),
-            Self::Texts(texts) => page.extend_from_slice(texts.page()),
-        }
-        page
-    }
-
-    /// Takes the values into `bounds`: texts are not looked at while they pass, since each is here once.
-    pub(super) fn add_to(&self, bounds: &mut Bounds) {
-        if let (Self::Texts(texts), Bounds::Bytes(range, _)) = (self, bounds) {
-            texts.values().for_each(|value| range.add(value));
-        }
-    }
-
-    /// Appends the values that `indexes` mean to `plain`.
-    pub(super) fn unfold(&self, indexes: &[u32], physical: Physical, plain: &mut Vec<u8>) {
+    pub(super) fn page(&self, physical: Physical) -> Cow<'_, [u8]> {
         match self {
             Self::Words(words) => {
-                indexes.iter().for_each(|index| put_word(plain, words.words()[*index as usize], physical))
+                let mut page = Vec::new();
+                put_words(&mut page, words.words().iter().copied(), physical);
+                Cow::Owned(page)
+            }
+            Self::Texts(texts) => Cow::Borrowed(texts.page()),
+        }
+    }
+
+    /// Takes the values into `bounds`. They are not compared while they pass, since each is here once.
+    pub(super) fn add_to(&self, bounds: &mut Bounds) {
+        match (self, bounds) {
+            (Self::Words(words), bounds) => bounds.add_words(words.words().iter().copied()),
+            (Self::Texts(texts), Bounds::Bytes(range, _)) => texts.values().for_each(|value| range.add(value)),
+            (Self::Texts(_), _) => {}
+        }
+    }
+
+    /// Appends the values that `indexes` mean to `plain`. Returns false instead if they are strings of more than `most` bytes.
+    pub(super) fn unfold(&self, indexes: &[u32], physical: Physical, most: usize, plain: &mut Vec<u8>) -> bool {
+        match self {
+            Self::Words(words) => {
+                put_words(plain, indexes.iter().map(|index| words.words()[*index as usize]), physical)
             }
             Self::Texts(texts) => {
-                let values: Vec<&[u8]> = texts.values().collect();
-                indexes.iter().for_each(|index| put_bytes(plain, values[*index as usize]));
+                let bytes = texts.bytes_of(indexes) + LENGTH_BYTES * indexes.len();
+                if bytes > most {
+                    return false;
+                }
+                plain.reserve(bytes);
+                indexes.iter().for_each(|index| put_bytes(plain, texts.get(*index)));
             }
         }
+        true
     }
 }
 
-fn put_word(out: &mut Vec<u8>, word: u64, physical: Physical) {
+fn put_words(out: &mut Vec<u8>, words: impl Iterator<Item = u64>, physical: Physical) {
     match physical {
-        Physical::Word32 => out.extend_from_slice(&(word as u32).to_le_bytes()),
-        _ => out.extend_from_slice(&word.to_le_bytes()),
+        Physical::Word32 => out.extend(words.flat_map(|word| (word as u32).to_le_bytes())),
+        _ => out.extend(words.flat_map(u64::to_le_bytes)),
     }
 }
 
@@ -128,139 +154,107 @@ fn put_bytes(out: &mut Vec<u8>, value: &[u8]) {
     out.extend_from_slice(value);
 }
 
-/// Appends the values of `array` that are not null to `page` and takes them into `bounds`. False if the array is of
-/// another type than the column: nothing was appended then.
-pub(super) fn append(
-    physical: Physical,
-    array: &ArrayRef,
-    page: &mut OpenPage,
-    dictionary: Option<&mut Dictionary>,
-    bounds: &mut Bounds,
-) -> bool {
-    let runs = Runs { nulls: array.nulls().filter(|nulls| nulls.null_count() > 0), length: array.len() };
-    if array.as_any_dictionary_opt().is_some() {
-        let (Some((keys, texts)), Bounds::Bytes(range, _)) = (dictionaries::parts(array), bounds) else { return false };
-        append_by_keys(&runs, keys.values(), texts, page, dictionary, range);
-        return true;
-    }
-    // A decimal's precision says that its values fit.
-    let data = match (array.as_primitive_opt::<Decimal128Type>(), physical) {
-        (Some(decimals), Physical::Word32) => decimals.unary::<_, Int32Type>(|value| value as i32).into_data(),
-        (Some(decimals), Physical::Word64) => decimals.unary::<_, Int64Type>(|value| value as i64).into_data(),
-        _ => array.to_data(),
-    };
-    let bytes = |width: usize| &data.buffers()[0].as_slice()[data.offset() * width..];
-    match (physical, bounds) {
-        (Physical::Bool, Bounds::Bool(range)) => {
-            let values = array.as_boolean().values();
-            runs.each(|from, to| {
-                let part = values.slice(from, to - from);
-                range.add(part.iter());
-                page.bits.append_buffer(&part);
-            });
-        }
-        (Physical::Word32, Bounds::Int32(range)) => {
-            let words = data.buffer::<u32>(0);
-            runs.each(|from, to| range.add(words[from..to].iter().map(|word| word.cast_signed())));
-            append_words(&runs, words, bytes(4), 4, page, dictionary);
-        }
-        (Physical::Word32, Bounds::Float(range)) => {
-            let words = data.buffer::<u32>(0);
-            let values = |word: &u32| f32::from_bits(*word);
-            runs.each(|from, to| range.add(words[from..to].iter().map(values)));
-            append_words(&runs, words, bytes(4), 4, page, dictionary);
-        }
-        (Physical::Word64, Bounds::Int64(range)) => {
-            let words = data.buffer::<u64>(0);
-            runs.each(|from, to| range.add(words[from..to].iter().map(|word| word.cast_signed())));
-            append_words(&runs, words, bytes(8), 8, page, dictionary);
-        }
-        (Physical::Word64, Bounds::Double(range)) => {
-            let words = data.buffer::<u64>(0);
-            let values = |word: &u64| f64::from_bits(*word);
-            runs.each(|from, to| range.add(words[from..to].iter().map(values)));
-            append_words(&runs, words, bytes(8), 8, page, dictionary);
-        }
-        (Physical::DecimalFixed(width), Bounds::Wide(range, _)) => {
-            let values = data.buffer::<i128>(0);
-            let plain = page.plain();
-            runs.each(|from, to| {
-                range.add(values[from..to].iter().copied());
-                values[from..to].iter().for_each(|value| plain.extend_from_slice(&value.to_be_bytes()[16 - width..]));
-            });
-        }
-        (Physical::Bytes, Bounds::Bytes(range, _)) => {
-            append_bytes(&runs, data.buffer::<i32>(0), data.buffers()[1].as_slice(), page, dictionary, range);
-        }
-        _ => return false,
-    }
-    true
+/// `values` without those at `nulls`. A copy costs less than a call for each run between two nulls.
+fn valid<'a, T: Copy>(values: &'a [T], nulls: Option<&NullBuffer>) -> Cow<'a, [T]> {
+    let Some(nulls) = nulls else { return Cow::Borrowed(values) };
+    let mut valid = Vec::with_capacity(nulls.len() - nulls.null_count());
+    valid.extend(nulls.valid_indices().map(|at| values[at]));
+    Cow::Owned(valid)
 }
 
-fn append_words<W: Copy + Into<u64>>(
-    runs: &Runs<'_>,
-    words: &[W],
-    bytes: &[u8],
-    width: usize,
-    page: &mut OpenPage,
-    dictionary: Option<&mut Dictionary>,
-) {
-    match dictionary {
-        Some(Dictionary::Words(dictionary)) => {
-            let indexes = &mut page.indexes;
-            runs.each(|from, to| dictionary.extend(&words[from..to], indexes));
-        }
-        _ => {
-            let plain = page.plain();
-            runs.each(|from, to| plain.extend_from_slice(&bytes[from * width..to * width]));
-        }
-    }
+/// The parts of a chunk that values go into: the dictionary if there is one, or else the page and the bounds.
+pub(super) struct ValueWriter<'a> {
+    pub(super) physical: Physical,
+    pub(super) page: &'a mut OpenPage,
+    pub(super) dictionary: Option<&'a mut Dictionary>,
+    pub(super) bounds: &'a mut Bounds,
 }
 
-fn append_by_keys(
-    runs: &Runs<'_>,
-    keys: &[i32],
-    texts: &StringArray,
-    page: &mut OpenPage,
-    dictionary: Option<&mut Dictionary>,
-    range: &mut BytesRange,
-) {
-    let mut valid = Vec::with_capacity(keys.len());
-    runs.each(|from, to| valid.extend_from_slice(&keys[from..to]));
-    if let Some(Dictionary::Texts(dictionary)) = dictionary {
-        dictionary.extend_by_keys(&valid, texts, &mut page.indexes);
-        return;
+impl ValueWriter<'_> {
+    /// Appends the values of `array` that are not at `nulls`. False if the array is of another type than the column: nothing was
+    /// appended then.
+    pub(super) fn append(self, array: &ArrayRef, nulls: Option<&NullBuffer>) -> bool {
+        if let Some(decimals) = array.as_primitive_opt::<Decimal128Type>() {
+            return self.append_decimals(&valid(decimals.values(), nulls));
+        }
+        match (self.physical, array.data_type().primitive_width()) {
+            (Physical::Word32, Some(4)) => self.append_numbers::<u32>(array, nulls),
+            (Physical::Word64, Some(8)) => self.append_numbers::<u64>(array, nulls),
+            (Physical::Bool, _) => return self.append_booleans(array, nulls),
+            _ => return self.append_bytes(array, nulls),
+        }
+        true
     }
-    let plain = page.plain();
-    for key in valid {
-        let value = texts.value(key as usize).as_bytes();
-        range.add(value);
-        put_bytes(plain, value);
-    }
-}
 
-fn append_bytes(
-    runs: &Runs<'_>,
-    offsets: &[i32],
-    data: &[u8],
-    page: &mut OpenPage,
-    dictionary: Option<&mut Dictionary>,
-    range: &mut BytesRange,
-) {
-    let value = |row: usize| &data[offsets[row].as_usize()..offsets[row + 1].as_usize()];
-    if let Some(Dictionary::Texts(dictionary)) = dictionary {
-        let indexes = &mut page.indexes;
-        runs.each(|from, to| dictionary.extend(to - from, |row| value(from + row), indexes));
-        return;
+    fn append_numbers<W: ArrowNativeType + Into<u64>>(self, array: &ArrayRef, nulls: Option<&NullBuffer>) {
+        let data = array.to_data();
+        self.append_words(valid(&data.buffer::<W>(0)[..data.len()], nulls).iter().map(|word| (*word).into()));
     }
-    let plain = page.plain();
-    runs.each(|from, to| {
-        let bytes = offsets[to].as_usize() - offsets[from].as_usize();
-        plain.reserve(bytes + 4 * (to - from));
-        for row in from..to {
-            let value = value(row);
+
+    fn append_words(self, words: impl Iterator<Item = u64> + Clone) {
+        if let Some(Dictionary::Words(dictionary)) = self.dictionary {
+            dictionary.extend(words, &mut self.page.indexes);
+        } else {
+            self.bounds.add_words(words.clone());
+            put_words(self.page.plain(), words, self.physical);
+        }
+    }
+
+    fn append_decimals(self, values: &[i128]) -> bool {
+        match self.bounds {
+            // A decimal's precision says that its values fit.
+            Bounds::Int32(_) | Bounds::Int64(_) => self.append_words(values.iter().map(|value| *value as u64)),
+            Bounds::Wide(range, width) => {
+                range.add(values.iter().copied());
+                let plain = self.page.plain();
+                values.iter().for_each(|value| plain.extend_from_slice(&value.to_be_bytes()[16 - *width..]));
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    fn append_booleans(self, array: &ArrayRef, nulls: Option<&NullBuffer>) -> bool {
+        let (Some(booleans), Bounds::Bool(range)) = (array.as_boolean_opt(), self.bounds) else { return false };
+        let values = match nulls {
+            None => booleans.values().clone(),
+            Some(nulls) => nulls.valid_indices().map(|at| booleans.value(at)).collect(),
+        };
+        range.add(values.iter());
+        self.page.bits.append_buffer(&values);
+        true
+    }
+
+    fn append_bytes(self, array: &ArrayRef, nulls: Option<&NullBuffer>) -> bool {
+        let Bounds::Bytes(range, _) = self.bounds else { return false };
+        let mut put_plain = |page: &mut OpenPage, value: &[u8]| {
             range.add(value);
-            put_bytes(plain, value);
+            put_bytes(page.plain(), value);
+        };
+        if let Some((keys, texts)) = dictionaries::parts(array) {
+            let keys = valid(keys.values(), nulls);
+            match self.dictionary {
+                Some(Dictionary::Texts(dictionary)) => dictionary.extend_by_keys(&keys, texts, &mut self.page.indexes),
+                _ => keys.iter().for_each(|key| put_plain(self.page, texts.value(key.as_usize()).as_bytes())),
+            }
+            return true;
         }
-    });
+        let Some((offsets, data)) = byte_parts(array) else { return false };
+        let starts = valid(&offsets[..array.len()], nulls);
+        let ends = valid(&offsets[1..], nulls);
+        let values = ByteValues { starts: &starts, ends: &ends, data };
+        if let Some(Dictionary::Texts(dictionary)) = self.dictionary {
+            dictionary.extend(values, &mut self.page.indexes);
+        } else {
+            self.page.plain().reserve((offsets[array.len()] - offsets[0]).as_usize() + LENGTH_BYTES * starts.len());
+            values.ranges().for_each(|range| put_plain(self.page, &data[range]));
+        }
+        true
+    }
+}
+
+/// The offsets and the data of an array of strings or binaries.
+pub(super) fn byte_parts(array: &ArrayRef) -> Option<(&[i32], &[u8])> {
+    let strings = array.as_string_opt::<i32>().map(|strings| (strings.value_offsets(), strings.value_data()));
+    strings.or_else(|| array.as_binary_opt::<i32>().map(|binaries| (binaries.value_offsets(), binaries.value_data())))
 }

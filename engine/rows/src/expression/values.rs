@@ -131,7 +131,9 @@ impl Column {
                 let micros = casted(array, &ArrowType::Timestamp(TimeUnit::Microsecond, zone.clone()))?;
                 Self::Whole(casted(&micros, &ArrowType::Int64)?.as_primitive::<Int64Type>().clone())
             }
-            ArrowType::List(_) | ArrowType::Map(..) | ArrowType::Struct(_) => Self::Nested(Arc::clone(array)),
+            ArrowType::List(_) | ArrowType::Map(..) | ArrowType::Struct(_) => {
+                Self::Nested(crate::dictionaries::unpack(array).map_err(|error| error.to_string())?)
+            }
             other => return Err(format!("{other} has no values in expressions")),
         })
     }

@@ -181,7 +181,9 @@ pub(super) fn decoder(
         SourceFormat::Delta(format) => {
             Box::new(ParquetReader::open_delta(opened, &file.path, columns, format, row_groups, batch_rows, texts)?)
         }
-        SourceFormat::Orc(format) => Box::new(OrcReader::open(opened, columns, format, row_groups, batch_rows, None)?),
+        SourceFormat::Orc(format) => {
+            Box::new(OrcReader::open(opened, columns, format, row_groups, batch_rows, texts, None)?)
+        }
         SourceFormat::Avro(format) => Box::new(AvroReader::open(opened, columns, format, batch_rows)?),
         SourceFormat::Text(format) => text(opened, Record::Delimited(format.clone()))?,
         SourceFormat::OpenCsv(format) => text(opened, Record::OpenCsv(format.clone()))?,
@@ -272,7 +274,7 @@ pub fn read_input_as(
     // Decoders have walls of their own; what comes to its end between them is the file's doing as well.
     let mut decoder = guarded(|| match source.format_of(input.file) {
         SourceFormat::Orc(format) if shown.is_some() => {
-            let reader = OrcReader::open(opened, &columns, format, input.row_groups, batch_rows, shown)?;
+            let reader = OrcReader::open(opened, &columns, format, input.row_groups, batch_rows, texts, shown)?;
             Ok(Box::new(reader) as Box<dyn Decode>)
         }
         format => decoder(format, opened, file, &columns, input.row_groups, batch_rows, texts),

@@ -18,7 +18,7 @@ use skein_model::connection::{StorageOptions, is_hdfs, is_object};
 use skein_model::ids::TableName;
 use skein_model::sums::Sum128;
 use tempfile::{NamedTempFile, TempPath};
-use xxhash_rust::xxh3::Xxh3;
+use twox_hash::XxHash3_128;
 
 use folders::Folders;
 
@@ -278,10 +278,10 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn hash(&self, location: &str) -> io::Result<(u64, Sum128)> {
-        let mut hasher = Box::new(Xxh3::new());
+        let mut hasher = XxHash3_128::new();
         if is_object(location) && !is_hdfs(location) && self.memory.is_none() && self.recall(location).is_none() {
-            let bytes = self.objects.stream(&self.objects.object(location)?, |chunk| hasher.update(chunk))?;
-            return Ok((bytes, Sum128(hasher.digest128())));
+            let bytes = self.objects.stream(&self.objects.object(location)?, |chunk| hasher.write(chunk))?;
+            return Ok((bytes, Sum128(hasher.finish_128())));
         }
         let opened = self.open(location)?.reading_ahead();
         let mut buffer = vec![0; usize::try_from(opened.length()).unwrap_or(usize::MAX).clamp(1, HASH_BUFFER_BYTES)];
@@ -289,9 +289,9 @@ impl Files {
         let mut bytes = 0;
         loop {
             match from.read(&mut buffer) {
-                Ok(0) => return Ok((bytes, Sum128(hasher.digest128()))),
+                Ok(0) => return Ok((bytes, Sum128(hasher.finish_128()))),
                 Ok(read) => {
-                    hasher.update(&buffer[..read]);
+                    hasher.write(&buffer[..read]);
                     bytes += read as u64;
                 }
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}

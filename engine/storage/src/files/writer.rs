@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use object_store::MultipartUpload;
 use skein_model::sums::Sum128;
-use xxhash_rust::xxh3::Xxh3;
+use twox_hash::XxHash3_128;
 
 use super::hdfs::HdfsWriter;
 use super::objects::{Object, ObjectStores};
@@ -26,7 +26,7 @@ const WRITE_BUFFER_BYTES: usize = 120 * 1024;
 pub struct StagedWriter {
     files: Files,
     to: To,
-    hasher: Box<Xxh3>,
+    hasher: Box<XxHash3_128>,
     bytes: u64,
 }
 
@@ -49,21 +49,21 @@ struct Upload {
 impl StagedWriter {
     pub(super) fn file(files: Files, path: PathBuf, file: File) -> Self {
         let file = BufWriter::with_capacity(WRITE_BUFFER_BYTES, file);
-        Self { files, to: To::File { path, file: Some(file) }, hasher: Box::new(Xxh3::new()), bytes: 0 }
+        Self { files, to: To::File { path, file: Some(file) }, hasher: Box::new(XxHash3_128::new()), bytes: 0 }
     }
 
     pub(super) fn object(files: Files, stores: Arc<ObjectStores>, object: Object) -> Self {
         let upload = Upload { stores, object, waiting: Waiting::default(), parts: None, finished: false };
-        Self { files, to: To::Object(Box::new(upload)), hasher: Box::new(Xxh3::new()), bytes: 0 }
+        Self { files, to: To::Object(Box::new(upload)), hasher: Box::new(XxHash3_128::new()), bytes: 0 }
     }
 
     pub(super) fn hdfs(files: Files, writer: HdfsWriter) -> Self {
-        Self { files, to: To::Hdfs(Box::new(writer)), hasher: Box::new(Xxh3::new()), bytes: 0 }
+        Self { files, to: To::Hdfs(Box::new(writer)), hasher: Box::new(XxHash3_128::new()), bytes: 0 }
     }
 
     pub(super) fn memory(files: Files, location: &str) -> Self {
         let to = To::Memory { location: location.to_owned(), bytes: Vec::new() };
-        Self { files, to, hasher: Box::new(Xxh3::new()), bytes: 0 }
+        Self { files, to, hasher: Box::new(XxHash3_128::new()), bytes: 0 }
     }
 
     /// Forces the file and its folder to the disk; its length and the XXH3-128 of its content.
@@ -102,7 +102,7 @@ impl StagedWriter {
                 self.files.memory.iter().for_each(|memory| memory.put(location.clone(), std::mem::take(bytes)));
             }
         }
-        Ok((self.bytes, Sum128(self.hasher.digest128())))
+        Ok((self.bytes, Sum128(self.hasher.finish_128())))
     }
 
     fn place(&self) -> String {
@@ -181,7 +181,7 @@ impl Write for StagedWriter {
             To::Hdfs(writer) => writer.append(buffer).map(|()| buffer.len())?,
             To::Memory { bytes, .. } => bytes.write(buffer)?,
         };
-        self.hasher.update(&buffer[..written]);
+        self.hasher.write(&buffer[..written]);
         self.bytes += written as u64;
         Ok(written)
     }

@@ -30,9 +30,10 @@ use serde::de::DeserializeOwned;
 use skein_ledger::documents::missing_document;
 use skein_ledger::{Answer, Entry, Migration, Seat, State};
 use skein_model::connection::Connection;
-use skein_model::data_plane::{DataPlane, Failure};
+use skein_model::data_plane::{CompressionEffort, DataPlane, Failure};
 use skein_model::hash::{Hash256, canonical_json};
 use skein_model::ids::{NodeId, PolicyName};
+use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_model::secret::Secrets;
 use skein_node_cluster::env::Env;
@@ -434,6 +435,18 @@ impl Core {
     pub fn policy_of(&self, migration: &Migration, state: &State) -> Option<Arc<Policy>> {
         let record = state.policies().get(&migration.policy)?;
         self.parsed_policy(record).filter(|_| record.generation == migration.stands_for)
+    }
+
+    /// A node that does not know the plan's policy yet keeps to the plan's level, which is right in either case.
+    pub(crate) fn compression_effort(&self, plan: &Plan) -> CompressionEffort {
+        let policy = self.ledger.read(|state| {
+            let record = state.policies().get(&plan.policy).filter(|record| record.generation >= plan.generation)?;
+            self.parsed_policy(record)
+        });
+        match policy {
+            Some(policy) if policy.spec.target.zstd_level.is_none() => CompressionEffort::FromData,
+            _ => CompressionEffort::ExactLevel,
+        }
     }
 
     /// A policy as it was applied last, parsed.

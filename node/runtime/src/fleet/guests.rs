@@ -136,6 +136,7 @@ async fn run(core: &Core, call: BatchCall) -> Result<Vec<u8>, Failure> {
         prior.extend(result.files);
     }
     let request = BatchRequest {
+        effort: core.compression_effort(&plan),
         plan,
         run: call.run,
         epoch: call.epoch,

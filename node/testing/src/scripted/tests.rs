@@ -55,6 +55,7 @@ impl Hand {
                     attempt: Attempt(attempt),
                     prior: prior.clone(),
                     memory_bytes: MEMORY,
+                    effort: Default::default(),
                 };
                 files.extend(self.plane.run_batch(request).await.unwrap().files);
             }

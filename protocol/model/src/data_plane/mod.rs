@@ -155,6 +155,19 @@ pub struct BatchRequest {
     pub prior: Arc<Vec<StagedFile>>,
     /// Most bytes of working memory that this batch may take.
     pub memory_bytes: u64,
+    /// How hard the data files are compressed.
+    pub effort: CompressionEffort,
+}
+
+/// Whether the plan's compression level is binding. The plan cannot say so: it has a level even if its policy names none, and a
+/// new field would change the hashes that people have approved.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CompressionEffort {
+    /// The policy names no level, so the encoder uses a faster setting where the result is about as small.
+    #[default]
+    FromData,
+    /// Every page is compressed at the plan's level.
+    ExactLevel,
 }
 
 /// What a staged file holds.

@@ -20,7 +20,19 @@ fn plan_of(rules: &str, inspection: &Inspection) -> Plan {
 fn request_of(plan: &Plan, stage: u32, is_renamed: bool) -> Option<SparkRequest> {
     let StagingId { run, epoch, batch, attempt, .. } = ranges::example_id(stage, 0);
     let plan = Arc::new(plan.clone());
-    request(&BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::default(), memory_bytes: 1 }, is_renamed)
+    request(
+        &BatchRequest {
+            plan,
+            run,
+            epoch,
+            batch,
+            attempt,
+            prior: Arc::default(),
+            memory_bytes: 1,
+            effort: Default::default(),
+        },
+        is_renamed,
+    )
 }
 
 fn opaque() -> Inspection {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, ListArray, MapArray, RecordBatch, StructArray};
 use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef, TimestampMicrosecondType};
-use skein_engine_rows::dictionaries;
+use skein_engine_rows::dictionaries::{self, fitted, fitted_all};
 use skein_engine_rows::transform::{TransformError, cast};
 use skein_engine_rows::types::{arrow_type, is_same_name};
 use skein_model::plan::comparison::ComparedColumn;
@@ -44,22 +44,28 @@ fn conform(column: &str, values: &ArrayRef, to: &DataType) -> Result<ArrayRef, T
         (DataType::Array(element), ArrowType::List(field)) => {
             let list = values.as_list::<i32>();
             let elements = conform(column, list.values(), element)?;
-            Arc::new(ListArray::try_new(field, list.offsets().clone(), elements, nulls).map_err(unfit)?)
+            Arc::new(
+                ListArray::try_new(fitted(&field, &elements), list.offsets().clone(), elements, nulls)
+                    .map_err(unfit)?,
+            )
         }
         (DataType::Map(key, value), ArrowType::Map(field, is_sorted)) => {
             let map = values.as_map();
             let ArrowType::Struct(fields) = field.data_type() else { unreachable!("a map's entries are structs") };
             let both = vec![conform(column, map.keys(), key)?, conform(column, map.values(), value)?];
-            let entries = StructArray::try_new(fields.clone(), both, None).map_err(unfit)?;
-            Arc::new(MapArray::try_new(field, map.offsets().clone(), entries, nulls, is_sorted).map_err(unfit)?)
+            let entries = StructArray::try_new(fitted_all(fields, &both), both, None).map_err(unfit)?;
+            Arc::new(
+                MapArray::try_new(fitted(&field, &entries), map.offsets().clone(), entries, nulls, is_sorted)
+                    .map_err(unfit)?,
+            )
         }
         (DataType::Struct(wanted), ArrowType::Struct(fields)) => {
             let found = values.as_struct();
             let names = found.column_names();
             let one =
                 |field: &StructField| conform(column, found.column(position(&names, &field.name)?), &field.data_type);
-            let all = wanted.iter().map(one).collect::<Result<_, _>>()?;
-            Arc::new(StructArray::try_new(fields, all, nulls).map_err(unfit)?)
+            let all = wanted.iter().map(one).collect::<Result<Vec<_>, _>>()?;
+            Arc::new(StructArray::try_new(fitted_all(&fields, &all), all, nulls).map_err(unfit)?)
         }
         (DataType::Char { .. }, kind) => cast::trim(&Field::new(column, kind, true), &plain()?)?,
         (DataType::String, _) if dictionaries::parts(values).is_some() => Arc::clone(values),

@@ -8,13 +8,14 @@ use std::ops::Range;
 
 use arrow::array::AsArray;
 use arrow::datatypes::{UInt32Type, UInt64Type};
+use parquet::file::metadata::RowGroupMetaData;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{Failure, StagedKind};
 use skein_model::plan::BatchInput;
 use skein_model::problem::{Code, Problem};
 
 use super::identity::Loser;
-use super::scratch;
+use super::scratch::{self, DuplicateBounds};
 use super::shuffle::{Section, malformed};
 use crate::batch::work::Work;
 
@@ -90,7 +91,7 @@ impl DuplicateRows {
     }
 }
 
-/// Shows the duplicates that the batch was given: its own after a shuffle, and otherwise those of the whole table.
+/// Shows the duplicates that the batch was given: its own after a shuffle, and otherwise those of nearby rows too.
 fn each_loser(work: &Work<'_>, mut take: impl FnMut(Loser) -> Result<(), Failure>) -> Result<(), Failure> {
     let prior = &work.request.prior;
     // The plan that is derived for an upsert's target does not say what its batch reads.
@@ -98,8 +99,15 @@ fn each_loser(work: &Work<'_>, mut take: impl FnMut(Loser) -> Result<(), Failure
         let section = Section::of_receiver(work, work.request.batch.batch.0)?;
         return section.scan(|record| take(Loser::decode(record.content).ok_or_else(malformed)?).map(|()| true));
     }
+    let inputs = &work.batch()?.inputs;
+    let is_wanted = |group: &RowGroupMetaData| {
+        let Some(bounds) = DuplicateBounds::of(group) else { return true };
+        let mut own =
+            inputs.iter().filter(|input| bounds.files.contains(&input.file)).map(|input| rows_of(work, input));
+        own.any(|rows| rows.start <= *bounds.rows.end() && *bounds.rows.start() < rows.end)
+    };
     for staged in prior.iter().filter(|file| matches!(file.kind, StagedKind::Losers { .. })) {
-        scratch::read(work, staged, &scratch::duplicates_schema(), |batch| {
+        scratch::read_groups(work, staged, &scratch::duplicates_schema(), is_wanted, |batch| {
             let files = batch.column(0).as_primitive::<UInt32Type>().values();
             let rows = batch.column(1).as_primitive::<UInt64Type>().values();
             let rules = batch.column(2).as_primitive::<UInt32Type>().values();

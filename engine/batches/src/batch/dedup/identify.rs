@@ -132,9 +132,10 @@ impl<'a> Identifier<'a> {
             let row128 = self.row_hashes[at];
             let key = self.keys.is_some().then(|| {
                 let from = std::mem::replace(&mut order_from, self.order_ends[at]);
+                let Some(side) = side else { return (self.key_hashes[at], &self.orders[from..order_from]) };
                 order.clear();
                 order.extend_from_slice(&self.orders[from..order_from]);
-                order.extend(side);
+                order.push(side);
                 (self.key_hashes[at], order.as_slice())
             });
             self.files.add(row128, place.file, place.row + row as u64, key)?;

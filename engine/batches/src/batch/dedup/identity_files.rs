@@ -11,6 +11,8 @@ use crate::batch::work::Work;
 
 /// Most bytes of waiting identities, whatever memory there is.
 const MAX_WAITING_BYTES: usize = 16 << 20;
+/// Or so many for each range, if that is less: they then stay in the processor's cache.
+const WAITING_BYTES_PER_RANGE: usize = 2 << 20;
 /// Part of a batch's memory that waiting identities may take before they are written.
 const WAITING_SHARE: usize = 4;
 
@@ -53,7 +55,9 @@ impl IdentityFiles {
 
     /// Writes the waiting identities if they take too much memory.
     pub(super) fn limit_memory(&mut self, work: &Work<'_>) -> Result<(), Failure> {
-        self.write_above(work, (work.memory() / WAITING_SHARE).min(MAX_WAITING_BYTES))
+        let Self::ByRange { ranges, .. } = self else { return Ok(()) };
+        let max_bytes = MAX_WAITING_BYTES.min(ranges.len() * WAITING_BYTES_PER_RANGE);
+        self.write_above(work, (work.memory() / WAITING_SHARE).min(max_bytes))
     }
 
     pub(super) fn finish(mut self, work: &Work<'_>) -> Result<Vec<StagedFile>, Failure> {

@@ -2,16 +2,19 @@
 //!
 //! They follow eight bytes with their length if they are compressed with LZ4, and eight zeros if not.
 
+use std::ops::Range;
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
+use arrow::array::{ArrayRef, RecordBatch};
 use arrow::buffer::Buffer;
 use arrow::datatypes::{Schema, SchemaRef};
 use arrow::error::ArrowError;
 use arrow_ipc::reader::StreamDecoder;
 use arrow_ipc::writer::StreamWriter;
+use bytes::{Buf, Bytes};
 
-use super::flat::{self, is_flat};
+use super::buffer::OrderedRows;
+use super::flat::{FlatColumn, is_flat};
 
 const HEAD_BYTES: usize = 8;
 /// After a block that LZ4 does not shrink to a third, so many are left as they are.
@@ -23,7 +26,7 @@ fn other_columns(schema: &Schema) -> Vec<usize> {
 }
 
 pub(super) struct BlockEncoder {
-    others: Vec<usize>,
+    others: SchemaRef,
     /// Its buffer has the last block, or at first the stream's schema. All blocks of a plan share that, so no file has it.
     stream: StreamWriter<Vec<u8>>,
     compressed: Vec<u8>,
@@ -32,20 +35,18 @@ pub(super) struct BlockEncoder {
 
 impl BlockEncoder {
     pub(super) fn new(schema: &Schema) -> Result<Self, ArrowError> {
-        let others = other_columns(schema);
-        let stream = StreamWriter::try_new(Vec::new(), &schema.project(&others)?)?;
+        let others = Arc::new(schema.project(&other_columns(schema))?);
+        let stream = StreamWriter::try_new(Vec::new(), &others)?;
         Ok(Self { others, stream, compressed: Vec::new(), blocks_until_compression: 0 })
     }
 
-    pub(super) fn encode(&mut self, rows: &RecordBatch) -> Result<&[u8], ArrowError> {
+    pub(super) fn encode(&mut self, all: &OrderedRows, rows: Range<usize>) -> Result<&[u8], ArrowError> {
         let out = self.stream.get_mut();
         out.clear();
         out.resize(HEAD_BYTES, 0);
-        for column in rows.columns().iter().filter(|column| is_flat(column.data_type())) {
-            flat::write(column, out);
-        }
-        if !self.others.is_empty() {
-            self.stream.write(&rows.project(&self.others)?)?;
+        all.write_flat_columns(rows.clone(), out);
+        if !self.others.fields().is_empty() {
+            self.stream.write(&RecordBatch::try_new(Arc::clone(&self.others), all.other_columns(rows))?)?;
         }
         if self.blocks_until_compression > 0 {
             self.blocks_until_compression -= 1;
@@ -64,38 +65,57 @@ impl BlockEncoder {
     }
 }
 
+/// A block that was read, and taken apart into its columns.
+pub(super) struct StoredBlock {
+    /// Without the key, which is the last flat column.
+    pub(super) schema: SchemaRef,
+    pub(super) rows: usize,
+    /// The average size of a decoded row.
+    pub(super) row_bytes: usize,
+    pub(super) flat: Vec<FlatColumn>,
+    pub(super) others: Vec<ArrayRef>,
+}
+
+impl StoredBlock {
+    pub(super) fn keys(&self) -> &FlatColumn {
+        &self.flat[self.flat.len() - 1]
+    }
+}
+
 /// Decodes the blocks of a plan, in any order. The caller has checked their hashes.
 pub(super) struct BlockDecoder {
-    schema: SchemaRef,
+    keyed: SchemaRef,
+    unkeyed: SchemaRef,
     stream: StreamDecoder,
 }
 
 impl BlockDecoder {
-    pub(super) fn new(schema: SchemaRef) -> Result<Self, ArrowError> {
+    pub(super) fn new(keyed: &SchemaRef) -> Result<Self, ArrowError> {
         let mut stream = StreamDecoder::new();
-        stream.decode(&mut Buffer::from(BlockEncoder::new(&schema)?.stream.get_ref().as_slice()))?;
-        Ok(Self { schema, stream })
+        stream.decode(&mut Buffer::from(BlockEncoder::new(keyed)?.stream.get_ref().as_slice()))?;
+        let unkeyed = Arc::new(Schema::new(&keyed.fields()[..keyed.fields().len() - 1]));
+        Ok(Self { keyed: Arc::clone(keyed), unkeyed, stream })
     }
 
-    pub(super) fn decode(&mut self, block: &[u8], rows: usize) -> Result<RecordBatch, ArrowError> {
+    pub(super) fn decode(&mut self, mut bytes: Bytes, rows: usize) -> Result<StoredBlock, ArrowError> {
         let malformed = || ArrowError::IpcError("a block has other rows than were written".to_owned());
-        let (head, mut bytes) = block.split_first_chunk().ok_or_else(malformed)?;
-        let length = usize::try_from(u64::from_le_bytes(*head)).map_err(|_| malformed())?;
-        let plain;
+        let length =
+            bytes.try_get_u64_le().ok().and_then(|length| usize::try_from(length).ok()).ok_or_else(malformed)?;
         if length > 0 {
-            plain = lz4_flex::block::decompress(bytes, length).map_err(|_| malformed())?;
-            bytes = &plain;
+            bytes = lz4_flex::block::decompress(&bytes, length).map_err(|_| malformed())?.into();
         }
-        let mut columns = Vec::with_capacity(self.schema.fields().len());
-        for field in self.schema.fields().iter().filter(|field| is_flat(field.data_type())) {
-            columns.push(flat::read(field.data_type(), rows, &mut bytes).ok_or_else(malformed)?);
+        let fields = self.keyed.fields();
+        let mut flat = Vec::with_capacity(fields.len());
+        for field in fields.iter().filter(|field| is_flat(field.data_type())) {
+            flat.push(FlatColumn::read(field.data_type(), rows, &mut bytes).ok_or_else(malformed)?);
         }
-        if !bytes.is_empty() {
-            let others = self.stream.decode(&mut Buffer::from(bytes))?.ok_or_else(malformed)?;
-            for (position, column) in other_columns(&self.schema).into_iter().zip(others.columns()) {
-                columns.insert(position, Arc::clone(column));
-            }
+        let mut others = Vec::new();
+        if flat.len() < fields.len() {
+            let batch = self.stream.decode(&mut Buffer::from(&bytes[..]))?;
+            others = batch.filter(|batch| batch.num_rows() == rows).ok_or_else(malformed)?.into_parts().1;
         }
-        RecordBatch::try_new(Arc::clone(&self.schema), columns)
+        let decoded_bytes = bytes.len() + flat.iter().map(|column| column.decoded_bytes).sum::<usize>();
+        let row_bytes = decoded_bytes.checked_div(rows).ok_or_else(malformed)?;
+        Ok(StoredBlock { schema: Arc::clone(&self.unkeyed), rows, row_bytes, flat, others })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, BinaryBuilder, RecordBatch};
+use arrow::array::{ArrayRef, BinaryArray, BinaryBuilder, RecordBatch, UInt32Array};
 use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, Rows, SortField};
@@ -12,6 +12,7 @@ use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
 use skein_model::plan::PlanTarget;
 
+use super::buffer::{OrderedRows, RowBuffer};
 use super::run_file::{Block, keyed_schema};
 use crate::batch::write::Sorter;
 
@@ -19,62 +20,96 @@ pub(super) fn unsorted(error: ArrowError) -> Failure {
     internal("sorting rows", error.to_string())
 }
 
+/// Rows with their keys, until they are written.
 pub(super) struct KeyedRows {
-    /// With their keys as the last column.
-    pub(super) rows: RecordBatch,
+    schema: SchemaRef,
+    /// The columns that partitions depend on, and a partitioner over these alone.
+    partitioner: Option<(Vec<usize>, Partitioner)>,
+    sorter: Option<Sorter>,
+    buffer: RowBuffer,
     /// The length of the partition's part of each key.
     partition_lengths: Vec<u32>,
 }
 
 impl KeyedRows {
-    fn key(&self, row: usize) -> &[u8] {
-        self.rows.column(self.rows.num_columns() - 1).as_binary::<i32>().value(row)
+    pub(super) fn new(target: &PlanTarget) -> Result<Self, Failure> {
+        let schema = keyed_schema(target);
+        Ok(Self {
+            buffer: RowBuffer::new(&schema),
+            schema,
+            partitioner: Partitioner::of(target)?.map(|partitioner| partitioner.reduced()),
+            sorter: Sorter::of(target),
+            partition_lengths: Vec::new(),
+        })
     }
 
-    pub(super) fn partition(&self, row: usize) -> &[u8] {
-        &self.key(row)[..self.partition_lengths[row] as usize]
+    pub(super) fn rows(&self) -> usize {
+        self.partition_lengths.len()
     }
 
-    /// Describes a block that begins with `row`, and ends in `last_partition`.
-    pub(super) fn block_from(&self, row: usize, last_partition: &[u8]) -> Block {
+    pub(super) fn bytes(&self) -> usize {
+        self.buffer.bytes
+    }
+
+    pub(super) fn append(&mut self, rows: &RecordBatch) -> Result<(), Failure> {
+        let count = rows.num_rows();
+        let partitions = self.partitions(rows)?;
+        match &partitions {
+            Some(partitions) => self.partition_lengths.extend(partitions.iter().map(|row| row.data().len() as u32)),
+            None => self.partition_lengths.resize(self.rows() + count, 0),
+        }
+        let order = self.sorter.as_ref().map(|sorter| sorter.keys(rows)).transpose().map_err(unsorted)?;
+        let keys = joined(partitions.into_iter().chain(order).collect(), count).map_err(unsorted)?;
+        let columns = rows.columns().iter().cloned().chain([Arc::new(keys) as ArrayRef]).collect();
+        let keyed = dictionaries::batch(&self.schema, columns, count).map_err(unsorted)?;
+        self.buffer.append(&keyed).map_err(unsorted)
+    }
+
+    /// The rows by key. Equal keys keep their order.
+    pub(super) fn sorted(&self) -> Vec<u32> {
+        self.buffer.keys().sorted_rows()
+    }
+
+    /// Takes all rows out in `order`, and describes them as blocks of `block_rows` rows.
+    pub(super) fn take(&mut self, order: Vec<u32>, block_rows: usize) -> Result<(OrderedRows, Vec<Block>), Failure> {
+        let blocks = order.chunks(block_rows).map(|rows| self.block_of(rows)).collect();
+        self.partition_lengths.clear();
+        let buffer = std::mem::replace(&mut self.buffer, RowBuffer::new(&self.schema));
+        Ok((buffer.into_order(&UInt32Array::from(order)).map_err(unsorted)?, blocks))
+    }
+
+    fn partitions(&self, rows: &RecordBatch) -> Result<Option<Rows>, Failure> {
+        let Some((columns, partitioner)) = &self.partitioner else { return Ok(None) };
+        let rows = rows.project(columns).and_then(|rows| dictionaries::unpack_batch(&rows)).map_err(unsorted)?;
+        comparable(&partitioner.values(&rows)?).map(Some).map_err(unsorted)
+    }
+
+    fn block_of(&self, rows: &[u32]) -> Block {
+        let key = |row: u32| self.buffer.keys().value(row as usize);
+        let partition = |row: u32| &key(row)[..self.partition_lengths[row as usize] as usize];
         Block {
-            first_key: self.key(row).to_vec(),
-            partition_length: self.partition(row).len(),
-            is_one_partition: self.partition(row) == last_partition,
+            rows: rows.len() as u64,
+            first_key: key(rows[0]).to_vec(),
+            partition_length: partition(rows[0]).len(),
+            is_one_partition: partition(rows[0]) == partition(rows[rows.len() - 1]),
             ..Block::default()
         }
     }
 }
 
-pub(super) struct RowKeys {
-    schema: SchemaRef,
-    partitioner: Option<Partitioner>,
-    sorter: Option<Sorter>,
-}
-
-impl RowKeys {
-    pub(super) fn of(target: &PlanTarget) -> Result<Self, Failure> {
-        Ok(Self { schema: keyed_schema(target), partitioner: Partitioner::of(target)?, sorter: Sorter::of(target) })
+/// For each of `rows` rows, its bytes in all `parts`.
+fn joined(mut parts: Vec<Rows>, rows: usize) -> Result<BinaryArray, ArrowError> {
+    if parts.len() == 1 {
+        return parts.remove(0).try_into_binary();
     }
-
-    pub(super) fn added_to(&self, rows: &RecordBatch) -> Result<KeyedRows, Failure> {
-        let rows = dictionaries::unpack_batch(rows).map_err(unsorted)?;
-        let partitions = self.partitioner.as_ref().map(|partitioner| partitioner.values(&rows)).transpose()?;
-        let partitions = partitions.map(|columns| comparable(&columns)).transpose().map_err(unsorted)?;
-        let order = self.sorter.as_ref().map(|sorter| sorter.keys(&rows)).transpose().map_err(unsorted)?;
-        let mut keys = BinaryBuilder::with_capacity(rows.num_rows(), 16 * rows.num_rows());
-        let (mut key, mut partition_lengths) = (Vec::new(), Vec::with_capacity(rows.num_rows()));
-        for row in 0..rows.num_rows() {
-            key.clear();
-            partitions.iter().for_each(|partitions| key.extend_from_slice(partitions.row(row).data()));
-            partition_lengths.push(u32::try_from(key.len()).expect("an array has fewer than 2^31 bytes"));
-            order.iter().for_each(|order| key.extend_from_slice(order.row(row).data()));
-            keys.append_value(&key);
-        }
-        let columns = rows.columns().iter().cloned().chain([Arc::new(keys.finish()) as ArrayRef]).collect();
-        let rows = RecordBatch::try_new(Arc::clone(&self.schema), columns).map_err(unsorted)?;
-        Ok(KeyedRows { rows, partition_lengths })
+    let mut keys = BinaryBuilder::with_capacity(rows, 16 * rows);
+    let mut key = Vec::new();
+    for row in 0..rows {
+        key.clear();
+        parts.iter().for_each(|part| key.extend_from_slice(part.row(row).data()));
+        keys.append_value(&key);
     }
+    Ok(keys.finish())
 }
 
 /// Bytes that compare as the rows of `columns` do.

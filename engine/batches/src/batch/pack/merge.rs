@@ -5,20 +5,19 @@ use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
 use std::rc::Rc;
 
-use arrow::array::{Array, AsArray, BinaryArray, RecordBatch};
+use arrow::array::RecordBatch;
 use bytes::Bytes;
-use skein_engine_rows::batch_size::value_bytes;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::Pack;
 
-use super::block::BlockDecoder;
+use super::block::{BlockDecoder, StoredBlock};
 use super::cuts::{Cut, Share};
-use super::gather::gather;
+use super::gather::{BlockRows, gather};
 use super::input::UnitRuns;
 use super::run_file::{Block, RunFile, block_decoder};
-use super::runs::{HEAD_BYTES, head_of};
+use super::strings::{HEAD_BYTES, head_of};
 use crate::batch::work::Work;
 use crate::batch::write::Sink;
 
@@ -82,14 +81,14 @@ struct RunReader<'a> {
 
 impl RunReader<'_> {
     /// The position of the next block's first row, and its rows.
-    fn next(&mut self, decoder: &mut BlockDecoder) -> Result<Option<(u64, RecordBatch)>, Failure> {
+    fn next(&mut self, decoder: &mut BlockDecoder) -> Result<Option<(u64, StoredBlock)>, Failure> {
         let Some((block, rest)) = self.blocks.split_first() else { return Ok(None) };
         if self.fetched.is_empty() {
             let ahead = rest.iter().take_while(|later| later.bytes.end - block.bytes.start <= self.fetch_bytes);
             self.fetched = self.file.fetch(block.bytes.start..ahead.last().unwrap_or(block).bytes.end)?;
         }
         let length = usize::try_from(block.bytes.end - block.bytes.start).expect("it was fetched");
-        let rows = self.file.decode(decoder, block, &self.fetched.split_to(length))?;
+        let rows = self.file.decode(decoder, block, self.fetched.split_to(length))?;
         let position = self.position;
         self.blocks = rest;
         self.position += block.rows;
@@ -101,10 +100,10 @@ impl RunReader<'_> {
 struct Cursor<'a> {
     reader: RunReader<'a>,
     run: usize,
-    /// The block without its keys, and the position of its first row in the run.
-    rows: Rc<RecordBatch>,
-    row_bytes: usize,
-    keys: BinaryArray,
+    block: Rc<StoredBlock>,
+    /// The [head](head_of) of each of its keys.
+    heads: Vec<u128>,
+    /// The position of its first row in the run.
     position: u64,
     row: usize,
     /// The number of the output that has the block, and its place there.
@@ -125,21 +124,20 @@ impl<'a> Cursor<'a> {
             reader.position += block.rows;
             reader.blocks = &reader.blocks[1..];
         }
-        let Some((position, mut rows)) = reader.next(decoder)? else { return Ok(None) };
-        let keys = take_keys(&mut rows);
-        let row_bytes = value_bytes(&rows) / keys.len();
-        let mut cursor = Self { reader, run, rows: Rc::new(rows), row_bytes, keys, position, row: 0, in_output: None };
+        let Some((position, block)) = reader.next(decoder)? else { return Ok(None) };
+        let heads = block.keys().heads();
+        let mut cursor = Self { reader, run, block: Rc::new(block), heads, position, row: 0, in_output: None };
         let skipped = cursor.rows_before(start.place());
         Ok(cursor.advance(skipped, decoder)?.then_some(cursor))
     }
 
     fn place(&self, row: usize) -> (&[u8], usize, u64) {
-        (self.keys.value(row), self.run, self.position + row as u64)
+        (self.block.keys().string(row), self.run, self.position + row as u64)
     }
 
     /// How many of the block's next rows come before `limit`. Mostly these are few, so the search widens from the first.
     fn rows_before(&self, limit: (&[u8], usize, u64)) -> usize {
-        let left = self.keys.len() - self.row;
+        let left = self.heads.len() - self.row;
         let is_before = |offset: usize| self.place(self.row + offset) < limit;
         let (mut low, mut high) = (0, 1);
         while high <= left && is_before(high - 1) {
@@ -156,22 +154,17 @@ impl<'a> Cursor<'a> {
     /// Passes rows of the block. False at the end of the run.
     fn advance(&mut self, rows: usize, decoder: &mut BlockDecoder) -> Result<bool, Failure> {
         self.row += rows;
-        if self.row < self.keys.len() {
+        if self.row < self.heads.len() {
             return Ok(true);
         }
-        let Some((position, mut rows)) = self.reader.next(decoder)? else { return Ok(false) };
+        let Some((position, block)) = self.reader.next(decoder)? else { return Ok(false) };
         self.position = position;
-        self.keys = take_keys(&mut rows);
-        self.row_bytes = value_bytes(&rows) / self.keys.len();
-        self.rows = Rc::new(rows);
+        self.heads = block.keys().heads();
+        self.block = Rc::new(block);
         self.row = 0;
         self.in_output = None;
         Ok(true)
     }
-}
-
-fn take_keys(rows: &mut RecordBatch) -> BinaryArray {
-    rows.remove_column(rows.num_columns() - 1).as_binary::<i32>().clone()
 }
 
 /// A cursor with all that most comparisons need, so that they do not leave the heap's own memory.
@@ -190,12 +183,27 @@ impl<'a> HeapEntry<'a> {
     }
 
     fn key(&self) -> &[u8] {
-        self.cursor.keys.value(self.cursor.row)
+        self.cursor.block.keys().string(self.cursor.row)
     }
 
     fn read_key(&mut self) {
-        self.head = head_of(self.key());
+        self.head = self.cursor.heads[self.cursor.row];
         self.is_key_long = self.key().len() > HEAD_BYTES;
+    }
+
+    /// How many of the block's next rows have its key, and come before `end`. That has the head `end_head`.
+    fn rows_of_key(&self, end: Option<&Cut>, end_head: u128) -> usize {
+        if self.head < end_head {
+            let mut alike = self.cursor.heads[self.cursor.row + 1..].iter().take_while(|head| **head == self.head);
+            if !self.is_key_long {
+                return 1 + alike.count();
+            }
+            if alike.next().is_none() {
+                return 1;
+            }
+        }
+        let after_key = (self.key(), self.run, u64::MAX);
+        self.cursor.rows_before(end.map_or(after_key, |end| after_key.min(end.place())))
     }
 }
 
@@ -228,38 +236,48 @@ impl Eq for HeapEntry<'_> {}
 #[derive(Default)]
 struct Output {
     number: u64,
-    /// The blocks that have them.
-    blocks: Vec<Rc<RecordBatch>>,
-    /// The block and row of each.
-    places: Vec<(usize, usize)>,
+    pieces: Vec<BlockRows>,
+    /// The piece of each row.
+    places: Vec<usize>,
     bytes: usize,
 }
 
 impl Output {
     fn take(&mut self, cursor: &mut Cursor<'_>, rows: usize) {
-        let block = match cursor.in_output {
-            Some((number, block)) if number == self.number => block,
+        let piece = match cursor.in_output {
+            Some((number, piece)) if number == self.number => piece,
             _ => {
-                self.blocks.push(Rc::clone(&cursor.rows));
-                self.blocks.len() - 1
+                self.pieces.push(BlockRows { block: Rc::clone(&cursor.block), rows: cursor.row..cursor.row });
+                self.pieces.len() - 1
             }
         };
-        cursor.in_output = Some((self.number, block));
-        self.places.extend((cursor.row..cursor.row + rows).map(|row| (block, row)));
-        self.bytes += rows * cursor.row_bytes;
+        cursor.in_output = Some((self.number, piece));
+        self.pieces[piece].rows.end += rows;
+        self.places.extend(std::iter::repeat_n(piece, rows));
+        self.bytes += rows * cursor.block.row_bytes;
     }
 
     fn write(&mut self, sink: TakeRows<'_>) -> Result<(), Failure> {
-        let Self { blocks, places, .. } = std::mem::replace(self, Self { number: self.number + 1, ..Self::default() });
-        if places.is_empty() {
+        if self.places.is_empty() {
             return Ok(());
         }
-        let schema = blocks[0].schema();
-        let column =
-            |column: usize| gather(&Vec::from_iter(blocks.iter().map(|rows| rows.column(column).as_ref())), &places);
-        let columns: Result<Vec<_>, _> = (0..schema.fields().len()).map(column).collect();
-        let rows = columns.and_then(|columns| RecordBatch::try_new(schema, columns));
-        sink(&rows.map_err(|error| internal("merging rows", error.to_string()))?)
+        let mut next_rows = Vec::with_capacity(self.pieces.len());
+        let mut rows_before = 0;
+        for piece in &self.pieces {
+            next_rows.push(u32::try_from(rows_before).expect("an output has few rows"));
+            rows_before += piece.rows.len();
+        }
+        let order = self.places.drain(..).map(|piece| {
+            let row = next_rows[piece];
+            next_rows[piece] += 1;
+            row
+        });
+        let rows =
+            gather(&self.pieces, order.collect()).map_err(|error| internal("merging rows", error.to_string()))?;
+        self.pieces.clear();
+        self.bytes = 0;
+        self.number += 1;
+        sink(&rows)
     }
 }
 
@@ -295,10 +313,10 @@ impl<'a> Merger<'a> {
 
     /// Writes the rows before `end`, or all that are left.
     pub(super) fn write_until(&mut self, end: Option<&Cut>, sink: TakeRows<'_>) -> Result<(), Failure> {
+        let end_head = end.map_or(u128::MAX, |end| head_of(&end.key, end.key.len()));
         while let Some(mut least) = self.cursors.peek_mut() {
             // A run's rows with one key follow each other in the result.
-            let after_key = (least.key(), least.run, u64::MAX);
-            let rows = least.cursor.rows_before(end.map_or(after_key, |end| after_key.min(end.place())));
+            let rows = least.rows_of_key(end, end_head);
             if rows == 0 {
                 break;
             }

@@ -14,9 +14,11 @@ use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::plan::{PlanTarget, TargetColumn};
-use xxhash_rust::xxh3::xxh3_64;
+use twox_hash::XxHash3_64;
 
-use super::block::{BlockDecoder, BlockEncoder};
+use super::block::{BlockDecoder, BlockEncoder, StoredBlock};
+use super::buffer::OrderedRows;
+use super::gather::all_rows;
 use crate::batch::indexed_file::{IndexedFile, IndexedWriter};
 use crate::batch::work::Work;
 
@@ -55,7 +57,7 @@ fn unencoded(error: ArrowError) -> Failure {
 }
 
 pub(super) fn block_decoder(target: &PlanTarget) -> Result<BlockDecoder, Failure> {
-    BlockDecoder::new(keyed_schema(target)).map_err(unencoded)
+    BlockDecoder::new(&keyed_schema(target)).map_err(unencoded)
 }
 
 pub(super) struct RunFileWriter {
@@ -70,12 +72,17 @@ impl RunFileWriter {
         Ok(Self { index: Index::default(), encoder, file: IndexedWriter::new(work, number)? })
     }
 
-    /// Writes the rows of `block`, and notes their place in it. The caller puts it into the index.
-    pub(super) fn write(&mut self, rows: &RecordBatch, block: &mut Block) -> Result<(), Failure> {
-        let bytes = self.encoder.encode(rows).map_err(unencoded)?;
-        block.bytes = self.file.write(bytes)?;
-        block.hash = xxh3_64(bytes);
-        block.rows = rows.num_rows() as u64;
+    /// Writes `rows` as `blocks`, and notes their places in these. The caller puts them into the index.
+    pub(super) fn write(&mut self, work: &Work<'_>, rows: &OrderedRows, blocks: &mut [Block]) -> Result<(), Failure> {
+        let mut start = 0;
+        for block in blocks {
+            work.cancel.check()?;
+            let end = start + usize::try_from(block.rows).expect("they are in memory");
+            let bytes = self.encoder.encode(rows, start..end).map_err(unencoded)?;
+            block.bytes = self.file.write(bytes)?;
+            block.hash = XxHash3_64::oneshot(bytes);
+            start = end;
+        }
         Ok(())
     }
 
@@ -107,9 +114,9 @@ impl<'a> RunFile<'a> {
         &self,
         decoder: &mut BlockDecoder,
         block: &Block,
-        bytes: &[u8],
-    ) -> Result<RecordBatch, Failure> {
-        if xxh3_64(bytes) != block.hash {
+        bytes: Bytes,
+    ) -> Result<StoredBlock, Failure> {
+        if XxHash3_64::oneshot(&bytes) != block.hash {
             return Err(self.file.damaged("a block has other bytes than were written"));
         }
         let rows = usize::try_from(block.rows).expect("they were in memory when it was written");
@@ -123,9 +130,8 @@ impl<'a> RunFile<'a> {
         let mut decoder = block_decoder(&self.file.work.plan().target)?;
         let blocks: Vec<Block> = self.index.runs.iter().flatten().cloned().collect();
         Ok(blocks.into_iter().map(move |block| {
-            let mut rows = self.decode(&mut decoder, &block, &self.fetch(block.bytes.clone())?)?;
-            rows.remove_column(rows.num_columns() - 1);
-            Ok(rows)
+            let stored = self.decode(&mut decoder, &block, self.fetch(block.bytes.clone())?)?;
+            all_rows(stored).map_err(|error| self.file.damaged(&error.to_string()))
         }))
     }
 }

@@ -4,12 +4,11 @@
 //! writing batches computed.
 
 use arrow::array::RecordBatch;
-use skein_engine_rows::batch_size::value_bytes;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::plan::pack::Pack;
 
 use super::input::UnitRuns;
-use super::keys::RowKeys;
+use super::keys::KeyedRows;
 use super::merge::Merger;
 use super::run_file::{Block, RunFileWriter, keyed_schema};
 use crate::batch::work::Work;
@@ -31,11 +30,11 @@ pub(super) fn merge_into_run(work: &Work<'_>, pack: Pack, staged: &[&StagedFile]
 
     let mut run = OrderedRun {
         file: RunFileWriter::new(work, 0, &keyed_schema(target))?,
-        keys: RowKeys::of(target)?,
+        keyed: KeyedRows::new(target)?,
         block_bytes: (work.memory() / BLOCK_SHARE).clamp(1, BLOCK_BYTES),
         blocks: Vec::new(),
     };
-    Merger::new(work, input.runs(), &share)?.write_until(share.end.as_ref(), &mut |rows| run.write(rows))?;
+    Merger::new(work, input.runs(), &share)?.write_until(share.end.as_ref(), &mut |rows| run.write(work, rows))?;
 
     let OrderedRun { mut file, blocks, .. } = run;
     result.first_key = blocks.first().map(|block| block.first_key.clone());
@@ -51,22 +50,19 @@ pub(super) fn merge_into_run(work: &Work<'_>, pack: Pack, staged: &[&StagedFile]
 /// A run whose rows arrive in their order.
 struct OrderedRun {
     file: RunFileWriter,
-    keys: RowKeys,
+    keyed: KeyedRows,
     block_bytes: usize,
     blocks: Vec<Block>,
 }
 
 impl OrderedRun {
-    fn write(&mut self, rows: &RecordBatch) -> Result<(), Failure> {
-        let keyed = self.keys.added_to(rows)?;
+    fn write(&mut self, work: &Work<'_>, rows: &RecordBatch) -> Result<(), Failure> {
+        self.keyed.append(rows)?;
         let count = rows.num_rows();
-        let block_rows = count.div_ceil(value_bytes(&keyed.rows).div_ceil(self.block_bytes).max(1));
-        for start in (0..count).step_by(block_rows) {
-            let length = block_rows.min(count - start);
-            let mut block = keyed.block_from(start, keyed.partition(start + length - 1));
-            self.file.write(&keyed.rows.slice(start, length), &mut block)?;
-            self.blocks.push(block);
-        }
+        let block_rows = count.div_ceil(self.keyed.bytes().div_ceil(self.block_bytes).max(1));
+        let (rows, mut blocks) = self.keyed.take((0..).take(count).collect(), block_rows)?;
+        self.file.write(work, &rows, &mut blocks)?;
+        self.blocks.append(&mut blocks);
         Ok(())
     }
 }

@@ -3,7 +3,9 @@
 use std::fs::{self, File};
 use std::sync::Arc;
 
-use arrow::array::{Int64Array, RecordBatch, StringArray};
+use arrow::array::{
+    ArrayRef, Int64Array, ListBuilder, MapBuilder, RecordBatch, StringArray, StringBuilder, StructArray,
+};
 use parquet::arrow::ArrowWriter;
 use parquet::file::properties::WriterProperties;
 use skein_engine_rows::dictionaries::{self, TextForm};
@@ -18,11 +20,26 @@ const PARTITIONS: [&str; 3] = ["dt=one", "dt=two", "dt=__HIVE_DEFAULT_PARTITION_
 fn rows(seed: i64) -> RecordBatch {
     let numbers = || (0..600).map(|row| row % 300 + seed);
     let title = |n: i64| (n % 7 > 0).then(|| "é".repeat(usize::try_from(n % 40).unwrap()));
+    let mut words = ListBuilder::new(StringBuilder::new());
+    let mut tags = MapBuilder::new(None, StringBuilder::new(), StringBuilder::new());
+    for n in numbers() {
+        for item in 0..n % 3 {
+            words.values().append_option(title(n + item));
+            tags.keys().append_value(format!("k{item}"));
+            tags.values().append_option(title(n - item));
+        }
+        words.append(n % 6 > 0);
+        tags.append(n % 9 > 0).unwrap();
+    }
+    let names: ArrayRef = Arc::new(numbers().map(title).collect::<StringArray>());
+    let album = StructArray::from(table(vec![("name", names), ("words", Arc::new(words.finish()))]));
     table(vec![
         ("id", Arc::new(Int64Array::from_iter_values(numbers()))),
         ("title", Arc::new(numbers().map(title).collect::<StringArray>())),
         ("digits", Arc::new(StringArray::from_iter_values(numbers().map(|n| (n % 5).to_string())))),
         ("nothing", Arc::new(StringArray::new_null(600))),
+        ("album", Arc::new(album)),
+        ("tags", Arc::new(tags.finish())),
     ])
 }
 
@@ -50,7 +67,10 @@ fn only_a_file_with_a_dictionary_is_read_with_one() {
     for (file, expected) in [(0, true), (1, false)] {
         let input = BatchInput { file, row_groups: None };
         let mut reader = read_input_as(&warehouse.files, &plan.source, &input, 16, TextForm::Dictionary).unwrap();
-        assert_eq!(dictionaries::parts(reader.next().unwrap().unwrap().column(1)).is_some(), expected);
+        let batch = reader.next().unwrap().unwrap();
+        for column in ["title", "album", "tags"] {
+            assert_eq!(dictionaries::has_dictionary(batch[column].data_type()), expected, "{column}");
+        }
     }
 }
 
@@ -61,6 +81,8 @@ fn rows_and_evidence_are_the_same_with_and_without_dictionaries() {
         "  validate: { final: [count, checksum, nulls, minmax, spark64] }",
         "  schema: { add: [{ name: note, type: string, default: x }, { name: n, type: int }] }\n  clean: [{ dropDuplicates: exact }]",
         "  schema: { cast: [{ column: digits, type: int }], drop: [nothing] }",
+        "  schema: { compute: [{ name: both, sql: \"concat(album.name, tags['k0'])\" }] }",
+        "  validate: { rows: [{ name: late, sql: id > 20 }] }\n  rejects: { maxPercent: 50 }",
         "  filter: title <> 'éé'",
         "#target, partitioning: [{ column: digits }]",
         "#target, partitioning: none, sortBy: [{ column: title }, { column: id }, { column: dt }]",

@@ -218,3 +218,17 @@ fn duplicates_dropped_before_a_key_are_accounted_to_their_rule() {
     let after = removed(&format!("  clean: [{keep}, {{ dropDuplicates: exact }}]"));
     assert_eq!(after, [("clean[0]".to_owned(), 3), ("clean[1]".to_owned(), 0)]);
 }
+
+#[test]
+fn each_writing_batch_finds_its_duplicates_in_a_scratch_file_of_several_row_groups() {
+    let warehouse = Warehouse { batch_rows: 10_000, ..Warehouse::new() };
+    for file in 0..2 {
+        let ids = Int64Array::from_iter_values(file * 40_000..(file + 1) * 40_000);
+        let keys: Int64Array = ids.unary(|id| id / 100);
+        let rows = table(vec![("id", Arc::new(ids)), ("key", Arc::new(keys))]);
+        warehouse.add_with_groups(&format!("f{file}"), &rows, 20_000);
+    }
+    let plan = warehouse.plan("  clean: [{ keepOne: { key: [key], orderBy: [{ column: id, direction: desc }] } }]");
+    let found = rows_of(&warehouse.run(staged(plan, 1)).files).unwrap();
+    assert_eq!(ids(&found, "id"), Vec::from_iter((99..80_000).step_by(100)));
+}

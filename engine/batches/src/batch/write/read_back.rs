@@ -7,16 +7,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
-use arrow::datatypes::Schema;
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
-use parquet::arrow::arrow_reader::{
-    ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder,
-};
+use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 use skein_engine_catalogs::iceberg::schema::writer_schema;
 use skein_engine_rows::checksum::{EvolvedHasher, RowHasher};
-use skein_engine_rows::dictionaries;
+use skein_engine_rows::decode::{ParquetBatches, ParquetSelection};
 use skein_engine_rows::extremes::Columns;
 use skein_engine_storage::failure::internal;
+use skein_engine_storage::files::Opened;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::evidence::{Difference, DifferenceKind};
 use skein_model::sums::{RowSum, Sum128};
@@ -203,7 +201,7 @@ pub(crate) fn first_difference(
 pub(crate) struct Reading<'a> {
     work: &'a Work<'a>,
     place: &'a str,
-    reader: ParquetRecordBatchReader,
+    reader: ParquetBatches<Opened>,
     footer_rows: i64,
 }
 
@@ -229,14 +227,15 @@ impl<'a> Reading<'a> {
             return Err(unreadable("it has other columns".to_owned()));
         }
         let footer_rows = metadata.file_metadata().num_rows();
-        let groups: Vec<usize> = (0..metadata.num_row_groups()).collect();
-        let batch_rows = skein_engine_rows::batch_size::rows_at_once(metadata, work.batch_rows);
-        let fields = dictionaries::parquet_fields(fields, metadata, &groups, batch_rows, |_| true);
-        let options = ArrowReaderOptions::new().with_schema(Arc::new(Schema::new(fields)));
-        let reader = ArrowReaderMetadata::try_new(Arc::clone(metadata), options)
-            .map(|metadata| ParquetRecordBatchReaderBuilder::new_with_metadata(opened, metadata))
-            .and_then(|builder| builder.with_batch_size(batch_rows).build())
-            .map_err(|error| unreadable(error.to_string()))?;
+        let selection = ParquetSelection {
+            metadata: Arc::clone(metadata),
+            fields: fields.clone(),
+            groups: (0..metadata.num_row_groups()).collect(),
+            positions: (0..fields.len()).collect(),
+            keyed: (0..fields.len()).collect(),
+            batch_rows: skein_engine_rows::batch_size::rows_at_once(metadata, work.batch_rows),
+        };
+        let reader = ParquetBatches::new(opened, selection, 0);
         Ok(Self { work, place, reader, footer_rows })
     }
 }
@@ -248,7 +247,7 @@ impl Iterator for Reading<'_> {
         if let Err(stopped) = self.work.cancel.check() {
             return Some(Err(stopped));
         }
-        let batch = self.reader.next()?;
+        let batch = self.reader.next_batch().transpose()?;
         Some(batch.map_err(|error| changed(self.work.plan(), self.place, &error.to_string())))
     }
 }

@@ -86,7 +86,17 @@ struct Waiting {
 impl<'a> Sink<'a> {
     /// A sink for `target`, which is the plan's own or that of its rejects.
     pub(crate) fn new(work: &'a Work<'a>, target: &'a PlanTarget) -> Result<Self, Failure> {
-        Self::for_files_of(work, target, expected_rows(work)?)
+        let file_rows = expected_rows(work)?;
+        let mut sink = Self::for_files_of(work, target, file_rows)?;
+        let batch = work.batch()?;
+        // Rules may remove most rows, and other partitions may spread them thinly.
+        if let Some(rows) = batch.rows
+            && sink.uniform
+            && work.plan().rules.is_empty()
+        {
+            sink.format = sink.format.with_known_input(file_rows, batch.bytes.saturating_mul(file_rows) / rows.max(1));
+        }
+        Ok(sink)
     }
 
     /// A sink for rows that come in the order of their partitions and of the plan's sort order. The caller ends their files,
@@ -100,7 +110,7 @@ impl<'a> Sink<'a> {
     fn for_files_of(work: &'a Work<'a>, target: &'a PlanTarget, expected_rows: u64) -> Result<Self, Failure> {
         let schema: SchemaRef = stored_schema(work.plan(), target);
         let broken = |error: ParquetError| internal("preparing data files", error.to_string());
-        let codec = Codec::new(target.zstd_level).map_err(broken)?;
+        let codec = Codec::with_effort(target.zstd_level, work.request.effort).map_err(broken)?;
         let format = FileFormat::new(&schema, &codec, expected_rows).map_err(broken)?.of_table(target);
         Ok(Self {
             work,

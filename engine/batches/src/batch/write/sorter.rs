@@ -10,6 +10,7 @@ use arrow::compute::{SortColumn, SortOptions, concat_batches, lexsort_to_indices
 use arrow::datatypes::{DataType, Float32Type, Float64Type};
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, Rows, SortField};
+use skein_engine_rows::dictionaries::unpack;
 use skein_model::plan::PlanTarget;
 
 /// Rows of a piece that is taken out at once: the whole would be in memory a third time.
@@ -52,7 +53,8 @@ impl Sorter {
 
     /// For each row, bytes that compare in the plan's order.
     pub(crate) fn keys(&self, rows: &RecordBatch) -> Result<Rows, ArrowError> {
-        let columns: Vec<_> = self.terms.iter().map(|(position, _)| comparable(rows.column(*position))).collect();
+        let columns = self.terms.iter().map(|(position, _)| Ok(comparable(&unpack(rows.column(*position))?)));
+        let columns: Vec<ArrayRef> = columns.collect::<Result<_, ArrowError>>()?;
         let fields = columns.iter().zip(&self.terms);
         let fields =
             fields.map(|(column, (_, options))| SortField::new_with_options(column.data_type().clone(), *options));

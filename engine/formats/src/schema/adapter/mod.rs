@@ -14,6 +14,7 @@ use arrow::datatypes::{
     TimestampMicrosecondType, TimestampMillisecondType, TimestampNanosecondType,
 };
 use arrow::error::ArrowError;
+use skein_engine_rows::dictionaries::{fitted, fitted_all};
 use skein_engine_rows::types::{UTC, arrow_type};
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
@@ -287,6 +288,15 @@ impl Adapter {
         }
     }
 
+    /// Whether it reads no string, so that strings may come with dictionaries.
+    pub(crate) fn keeps_strings(&self) -> bool {
+        use Adapter::{Digits, Instant, JulianDate, JulianInstant, Same, Timestamp};
+        let mut leaves = self.leaves().into_iter();
+        leaves.all(|leaf| {
+            matches!(leaf, Same | Digits(..) | JulianDate | Timestamp { .. } | Instant(_) | JulianInstant(..))
+        })
+    }
+
     /// The note of a plan on the changed types in `column`, if there are any; `place` says where they are.
     pub fn note(&self, column: &str, place: &FilesLike) -> Option<ColumnNote> {
         let described =
@@ -373,14 +383,14 @@ impl Adapter {
                     None => Ok(new_null_array(fields[index].data_type(), from.len())),
                 };
                 let columns = children.iter().enumerate().map(column).collect::<Result<Vec<_>, _>>()?;
-                Arc::new(StructArray::try_new(fields.clone(), columns, from.nulls().cloned())?)
+                Arc::new(StructArray::try_new(fitted_all(fields, &columns), columns, from.nulls().cloned())?)
             }
             Self::List(target, child) => {
                 let ArrowType::List(element) = target else { unreachable!("made for a list") };
                 let from = array.as_list::<i32>();
                 let values = child.apply(from.values(), lost)?;
                 Arc::new(ListArray::try_new(
-                    Arc::clone(element),
+                    fitted(element, &values),
                     from.offsets().clone(),
                     values,
                     from.nulls().cloned(),
@@ -391,9 +401,9 @@ impl Adapter {
                 let ArrowType::Struct(parts) = entry.data_type() else { unreachable!("a map's entries are structs") };
                 let from = array.as_map();
                 let columns = vec![children[0].apply(from.keys(), lost)?, children[1].apply(from.values(), lost)?];
-                let entries = StructArray::try_new(parts.clone(), columns, None)?;
+                let entries = StructArray::try_new(fitted_all(parts, &columns), columns, None)?;
                 let (offsets, nulls) = (from.offsets().clone(), from.nulls().cloned());
-                let converted = MapArray::try_new(Arc::clone(entry), offsets, entries, nulls, *sorted)?;
+                let converted = MapArray::try_new(fitted(entry, &entries), offsets, entries, nulls, *sorted)?;
                 Arc::new(without_repeats(from, &converted, &mut lost.shortened)?)
             }
         })

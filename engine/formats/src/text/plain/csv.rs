@@ -1,14 +1,12 @@
 //! Cuts text into the rows and fields of RFC 4180.
 
-use std::ops::Range;
-
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 use skein_model::source::CsvDialect;
 
+use super::block::{BlockLimits, CsvBlock, CsvField, is_blank};
 use super::decoded::{DecodedText, line_breaks};
 use super::invalid;
 use crate::text::TextError;
-use crate::text::fields::near;
 use crate::text::lines::MAX_FIELDS;
 
 pub(super) struct CsvRows {
@@ -16,16 +14,32 @@ pub(super) struct CsvRows {
     parser: Reader,
     /// The parser's output.
     unquoted: Vec<u8>,
-    /// The current row's text, which `fields` point into.
-    row: String,
-    fields: Vec<CsvField>,
+    /// The current rows.
+    block: CsvBlock,
     /// The number of fields that every row must have; 0 until it is known.
     width: usize,
 }
 
-struct CsvField {
-    range: Range<usize>,
-    is_quoted: bool,
+/// A type of its own, because the `next` of an adapter is not inlined into the loops over a column.
+struct ColumnValues<'a> {
+    /// From the column's next field on.
+    fields: &'a [CsvField],
+    width: usize,
+    text: &'a str,
+    null_text: &'a str,
+}
+
+impl<'a> Iterator for ColumnValues<'a> {
+    type Item = Option<&'a str>;
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<Self::Item> {
+        let field = self.fields.first()?;
+        self.fields = self.fields.get(self.width..).unwrap_or_default();
+        let text = &self.text[field.range()];
+        let is_null = (text.is_empty() || text == self.null_text) && !field.is_quoted;
+        Some((!is_null).then_some(text))
+    }
 }
 
 /// The header's names. A column without one, such as the index of pandas, is named by its position.
@@ -43,8 +57,7 @@ impl CsvRows {
             dialect: dialect.clone(),
             parser: ReaderBuilder::new().delimiter(dialect.separator).build(),
             unquoted: Vec::new(),
-            row: String::new(),
-            fields: Vec::new(),
+            block: CsvBlock::default(),
             width: 0,
         }
     }
@@ -59,88 +72,73 @@ impl CsvRows {
 
     /// Reads the first row; no fields if there is none.
     pub(super) fn header(&mut self, text: &mut DecodedText) -> Result<Vec<String>, TextError> {
-        self.next_row(text)?;
-        Ok(self.texts().map(str::to_owned).collect())
+        Ok(self.next_row(text)?.unwrap_or_default())
     }
 
-    /// The fields of the current row.
-    pub(super) fn texts(&self) -> impl ExactSizeIterator<Item = &str> {
-        self.fields.iter().map(|field| &self.row[field.range.clone()])
+    /// Reads the fields of one row; `None` at the end.
+    pub(super) fn next_row(&mut self, text: &mut DecodedText) -> Result<Option<Vec<String>>, TextError> {
+        let count = self.next_block(text, BlockLimits { rows: 1, bytes: usize::MAX })?;
+        Ok((count > 0).then(|| self.texts(0).map(str::to_owned).collect()))
     }
 
-    /// A field of the current row; `None` for null.
-    #[inline(always)]
-    pub(super) fn value(&self, position: usize) -> Option<&str> {
-        let field = &self.fields[position];
-        let text = &self.row[field.range.clone()];
-        let is_null = !field.is_quoted && (text.is_empty() || text == self.dialect.null_text);
-        (!is_null).then_some(text)
+    /// The number of the first line of each row of the block.
+    pub(super) fn lines(&self) -> &[u64] {
+        &self.block.lines
     }
 
-    /// Moves to the next row, and returns the number of its first line; `None` at the end.
-    pub(super) fn next_row(&mut self, text: &mut DecodedText) -> Result<Option<u64>, TextError> {
+    /// The fields of one row of the block.
+    #[inline]
+    pub(super) fn texts(&self, row: usize) -> impl ExactSizeIterator<Item = &str> {
+        self.block.fields[row * self.width..][..self.width].iter().map(|field| &self.block.text[field.range()])
+    }
+
+    /// One field of each row of the block; `None` for null.
+    #[inline]
+    pub(super) fn column(&self, position: usize) -> impl Iterator<Item = Option<&str>> {
+        ColumnValues {
+            fields: &self.block.fields[position..],
+            width: self.width,
+            text: &self.block.text,
+            null_text: &self.dialect.null_text,
+        }
+    }
+
+    /// Moves to the next rows, and returns their number. At the end that is 0, and the last block stays.
+    /// A faulty row is reported only after all rows before it were returned.
+    pub(super) fn next_block(&mut self, text: &mut DecodedText, limits: BlockLimits) -> Result<usize, TextError> {
         while let Some(length) = text.line_length()? {
-            let number = text.line();
-            let line = &text.unread()[..length];
             // With a single column, writers put a blank line for null.
-            if self.width != 1 && line.bytes().all(|byte| byte == b' ') {
+            if self.width != 1 && is_blank(&text.unread().as_bytes()[..length]) {
                 text.take(length, 1);
                 continue;
             }
-            if self.split(line) {
-                text.take(length, 1);
+            if let Some(scanned) =
+                self.block.scan(text.unread(), text.line(), self.dialect.separator, self.width, limits)
+            {
+                text.take(scanned.length, scanned.lines);
             } else {
-                self.take_quoted(text)?;
+                self.take_parsed(text)?;
             }
-            if self.width == 0 {
-                self.width = self.fields.len();
-            }
-            if self.fields.len() != self.width {
-                return Err(invalid(number, self.wrong_width()));
-            }
-            return Ok(Some(number));
+            return Ok(self.block.lines.len());
         }
-        Ok(None)
+        Ok(0)
     }
 
     fn wrong_width(&self) -> String {
         format!(
             "the number of its fields is {}, and that of the columns {} (separator {:?}). A value with the separator needs quotes, \
              lines above the header need `skip_lines`, and a footer must be removed",
-            self.fields.len(),
+            self.block.fields.len(),
             self.width,
             char::from(self.dialect.separator)
         )
     }
 
-    /// Makes `line` the current row, if its quotes only enclose whole fields. Other rows need the parser, which is much slower.
-    fn split(&mut self, line: &str) -> bool {
-        let bytes = line.as_bytes();
-        let separator = self.dialect.separator;
-        self.fields.clear();
-        let mut at = 0;
-        loop {
-            let is_quoted = matches!(bytes.get(at), Some(b'"'));
-            let start = at + usize::from(is_quoted);
-            let closing = if is_quoted { b'"' } else { separator };
-            let end = near(bytes, start, closing, closing);
-            self.fields.push(CsvField { range: start..end, is_quoted });
-            at = end + usize::from(is_quoted);
-            if at == bytes.len() {
-                line.clone_into(&mut self.row);
-                return true;
-            }
-            if at > bytes.len() || bytes[at] != separator || self.fields.len() >= MAX_FIELDS {
-                return false;
-            }
-            at += 1;
-        }
-    }
-
-    fn take_quoted(&mut self, text: &mut DecodedText) -> Result<(), TextError> {
+    /// Makes a block of one row with the parser, which is slow, but reads beyond the window and names faults.
+    fn take_parsed(&mut self, text: &mut DecodedText) -> Result<(), TextError> {
         loop {
             let (length, malformed) = self.parse(text.unread());
-            if self.fields.len() > MAX_FIELDS {
+            if self.block.fields.len() > MAX_FIELDS {
                 return Err(invalid(text.line(), format!("it has more than {MAX_FIELDS} fields")));
             }
             if length + 1 >= text.unread().len() && text.extend()? {
@@ -151,27 +149,33 @@ impl CsvRows {
                 let why = format!(
                     "field {} has a quote that is not closed, or text behind the closing one. A quote within quotes is written twice, \
                      not with a backslash",
-                    self.fields.len() + 1
+                    self.block.fields.len() + 1
                 );
                 return Err(invalid(text.line(), why));
             }
-            text.take(length, 1 + line_breaks(self.row.as_bytes()));
+            if self.width == 0 {
+                self.width = self.block.fields.len();
+            }
+            if self.block.fields.len() != self.width {
+                return Err(invalid(text.line(), self.wrong_width()));
+            }
+            self.block.lines.push(text.line());
+            text.take(length, 1 + line_breaks(&text.unread().as_bytes()[..length]));
             return Ok(());
         }
     }
 
     /// Parses the row that `text` begins with. Returns how far it got, and whether it stopped at a malformed field.
     fn parse(&mut self, text: &str) -> (usize, bool) {
-        self.row.clear();
-        self.fields.clear();
-        self.unquoted.resize(self.unquoted.len().max(text.len()), 0);
+        self.block.clear();
         let separator = self.dialect.separator;
         let mut at = 0;
         loop {
             let rest = &text[at..];
-            let start = self.row.len();
+            let start = self.block.text.len();
             let is_quoted = rest.starts_with('"');
             if is_quoted {
+                self.unquoted.resize(self.unquoted.len().max(rest.len()), 0);
                 self.parser.reset();
                 let (result, read, written) = self.parser.read_field(rest.as_bytes(), &mut self.unquoted);
                 let length = read - usize::from(matches!(result, ReadFieldResult::Field { .. }));
@@ -182,15 +186,15 @@ impl CsvRows {
                 if length != written + quotes + 2 || !rest[..length].ends_with('"') {
                     return (at, true);
                 }
-                self.row.push_str(value);
+                self.block.text.push_str(value);
             } else {
                 let is_end = |byte| byte == separator || byte == b'\n' || byte == b'\r';
                 let length = rest.bytes().position(is_end).unwrap_or(rest.len());
-                self.row.push_str(&rest[..length]);
+                self.block.text.push_str(&rest[..length]);
                 at += length;
             }
-            self.fields.push(CsvField { range: start..self.row.len(), is_quoted });
-            if text.as_bytes().get(at) != Some(&separator) || self.fields.len() > MAX_FIELDS {
+            self.block.fields.push(CsvField::new(start..self.block.text.len(), is_quoted));
+            if text.as_bytes().get(at) != Some(&separator) || self.block.fields.len() > MAX_FIELDS {
                 return (at, false);
             }
             at += 1;
@@ -200,25 +204,69 @@ impl CsvRows {
 
 #[cfg(test)]
 mod tests {
+    use skein_model::random::Random;
+    use skein_model::source::PlainFormat;
+
     use super::super::{PlainSettings, detect};
     use super::*;
 
-    #[test]
-    fn a_line_that_is_split_without_the_parser_has_the_parsers_fields() {
-        let format = detect(b"a,b\n1,2\n", &PlainSettings::default()).unwrap();
-        let mut rows = CsvRows::new(&format.csv.unwrap());
-        let values = |rows: &CsvRows| -> Vec<Option<String>> {
-            (0..rows.fields.len()).map(|position| rows.value(position).map(str::to_owned)).collect()
-        };
-        assert!(rows.split(r#""a,b",,"",5" disk"#));
-        for number in 0..1_usize << 16 {
-            let line: String = (0..8).map(|place| ["", "é", ",", "\""][(number >> (2 * place)) & 3]).collect();
-            if rows.split(&line) {
-                let split = values(&rows);
-                assert_eq!(rows.parse(&line), (line.len(), false), "{line}");
-                assert_eq!(values(&rows), split, "{line}");
+    /// Each row with its line, and then the error, if there is one.
+    fn transcript(file: &str, separator: u8, limits: BlockLimits) -> Vec<String> {
+        let format = PlainFormat { encoding: "UTF-8".to_owned(), skip_lines: 0, csv: None };
+        let mut text = DecodedText::new(Box::new(std::io::Cursor::new(file.to_owned())), &format).unwrap();
+        let mut rows =
+            CsvRows::new(&CsvDialect { separator, null_text: "NA".to_owned(), header: false, decimal_comma: false });
+        let mut all = Vec::new();
+        loop {
+            match rows.next_block(&mut text, limits) {
+                Ok(0) => return all,
+                Ok(count) => assert!(count <= limits.rows),
+                Err(error) => return [all, vec![error.to_string()]].concat(),
+            }
+            for (row, line) in rows.lines().iter().enumerate() {
+                let values: Vec<_> = (0..rows.width).map(|position| rows.column(position).nth(row).unwrap()).collect();
+                all.push(format!("{line}: {values:?}"));
             }
         }
+    }
+
+    #[test]
+    fn blocks_have_the_rows_lines_and_errors_of_the_parser() {
+        let long = "x".repeat(70);
+        for seed in 0..3_000 {
+            let mut random = Random(seed);
+            let separator = random.pick(&[",", "\t", " ", "\0"]);
+            let width = 1 + random.place(4);
+            let mut file = String::new();
+            for index in 1..=width * random.place(20) {
+                if random.below(3) == 0 {
+                    let parts = ["é", "NA", separator, "\"\"", "\r", "\n", &long];
+                    let value: String = (0..random.below(4)).map(|_| random.pick(&parts)).collect();
+                    file += &format!("\"{value}\"");
+                } else {
+                    file += random.pick(&["", "", "é", "NA", "5\"", "a\"\"b", &long]);
+                }
+                if random.below(60) == 0 {
+                    file += random.pick(&["\"", "x", " ", "\n", separator]);
+                }
+                file += if index % width == 0 { random.pick(&["\n", "\r\n", "\r", "\n\n"]) } else { separator };
+            }
+            if random.below(2) == 0 {
+                file.pop();
+            }
+            let read = |limits| transcript(&file, separator.as_bytes()[0], limits);
+            // No row is scanned within 0 bytes.
+            let parsed = read(BlockLimits { rows: 1, bytes: 0 });
+            assert_eq!(read(BlockLimits { rows: 1 + random.place(20), bytes: random.place(900) }), parsed, "{file:?}");
+        }
+    }
+
+    #[test]
+    fn well_formed_rows_do_not_need_the_parser() {
+        let mut block = CsvBlock::default();
+        let text = "1,\"a,\"\"b\"\"\"\r\n\"\r\",\"\n\"\n,5\" disk\r4,cut";
+        block.scan(text, 1, b',', 2, BlockLimits { rows: 9, bytes: 99 }).unwrap();
+        assert_eq!(block.lines, [1, 2, 5]);
     }
 
     #[test]
@@ -229,7 +277,7 @@ mod tests {
         let mut rows = CsvRows::new(&format.csv.unwrap());
         let error = rows.next_row(&mut text).unwrap_err().to_string();
         assert_eq!(error, "line 1: it has more than 100000 fields");
-        assert_eq!(rows.fields.len(), MAX_FIELDS + 1);
+        assert_eq!(rows.block.fields.len(), MAX_FIELDS + 1);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! A window of valid UTF-8 over a stream in any encoding.
 
-use std::io::Read;
+use std::io::{self, ErrorKind, Read};
 
 use encoding_rs::{Decoder, DecoderResult, Encoding};
 use skein_model::source::PlainFormat;
@@ -33,6 +33,21 @@ pub(super) fn encoding(name: &str) -> Result<&'static Encoding, TextError> {
 /// Counts LF, CRLF and CR.
 pub(super) fn line_breaks(text: &[u8]) -> u64 {
     memchr::memchr2_iter(b'\n', b'\r', text).filter(|at| !text[*at..].starts_with(b"\r\n")).count() as u64
+}
+
+/// Reads until `buffer` is full or the stream ends. `read_to_end` would begin with small reads, and a decompressor copies its
+/// window after each.
+fn fill(stream: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
+    let mut filled = 0;
+    while filled < buffer.len() {
+        match stream.read(&mut buffer[filled..]) {
+            Ok(0) => break,
+            Ok(read) => filled += read,
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(filled)
 }
 
 impl DecodedText {
@@ -119,8 +134,12 @@ impl DecodedText {
         self.check_length(self.window.len().saturating_sub(1))?;
         let room_left = MAX_LINE_BYTES.saturating_sub(self.window.len());
         let wanted = READ_BYTES.max(self.window.len().min(room_left));
-        self.bytes.clear();
-        self.is_ended = self.stream.by_ref().take(wanted as u64).read_to_end(&mut self.bytes)? < wanted;
+        if self.bytes.len() != wanted {
+            self.bytes = vec![0; wanted];
+        }
+        let length = fill(&mut self.stream, &mut self.bytes)?;
+        self.bytes.truncate(length);
+        self.is_ended = length < wanted;
         let room = self.decoder.max_utf8_buffer_length_without_replacement(self.bytes.len());
         self.window.reserve(room.expect("a row's length is bounded"));
         let (result, _) =

@@ -105,8 +105,10 @@ fn sample(body: &str, separator: u8) -> Result<Vec<Vec<String>>, TextError> {
     let mut rows =
         CsvRows::new(&CsvDialect { separator, header: false, decimal_comma: false, null_text: String::new() });
     let mut all = Vec::new();
-    while all.len() < SAMPLED_ROWS && matches!(rows.next_row(&mut text), Ok(Some(_))) {
-        all.push(rows.texts().map(str::to_owned).collect());
+    while all.len() < SAMPLED_ROWS
+        && let Ok(Some(row)) = rows.next_row(&mut text)
+    {
+        all.push(row);
     }
     Ok(all)
 }

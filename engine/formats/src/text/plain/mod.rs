@@ -1,6 +1,7 @@
 //! CSV by RFC 4180 and JSON lines, read as their writers meant them. Unlike Hive's SerDes, these readers change no value: one that
 //! does not fit its column is an error.
 
+mod block;
 mod csv;
 mod decoded;
 mod detection;
@@ -19,6 +20,7 @@ use skein_model::source::{PlainFormat, SourceColumn};
 
 use super::{BatchBuilder, MAX_BATCH_BYTES, TextError, TextPiece};
 use crate::magic::{UTF_16, first_bytes, packing};
+use block::BlockLimits;
 use csv::CsvRows;
 use decoded::DecodedText;
 pub use detection::{PlainSettings, detect};
@@ -94,38 +96,54 @@ impl PlainReader {
     pub fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
         let end = self.text.offset() + MAX_BATCH_BYTES;
         let mut rows = 0;
-        while rows < most && self.text.offset() < end && self.push_row()? {
-            rows += 1;
+        while rows < most && self.text.offset() < end {
+            match self.push_rows(BlockLimits { rows: most - rows, bytes: end - self.text.offset() })? {
+                0 => break,
+                count => rows += count,
+            }
         }
         Ok(self.batch.finish(rows))
     }
 
-    /// Returns false at the end.
-    fn push_row(&mut self) -> Result<bool, TextError> {
+    /// Adds some rows and returns their number; 0 at the end.
+    fn push_rows(&mut self, limits: BlockLimits) -> Result<usize, TextError> {
         let misfit = |line, column: &SourceColumn, why| invalid(line, format!("column {:?}: {why}", column.name));
         match &mut self.syntax {
             RowSyntax::Csv(rows, positions) => {
-                let Some(line) = rows.next_row(&mut self.text)? else { return Ok(false) };
+                let count = rows.next_block(&mut self.text, limits)?;
+                if count == 0 {
+                    return Ok(0);
+                }
+                let mut faults = Vec::new();
                 for (index, described) in self.columns.iter().enumerate() {
                     let (column, tally) = self.batch.column(index);
-                    match positions[index].and_then(|position| rows.value(position)) {
-                        Some(text) => values::push(column, text, &described.data_type, rows.decimal_mark(), tally)
-                            .map_err(|why| misfit(line, described, why))?,
-                        None => column.push_null(),
+                    let Some(position) = positions[index] else {
+                        (0..count).for_each(|_| column.push_null());
+                        continue;
+                    };
+                    let texts = rows.column(position);
+                    if let Err(fault) =
+                        values::push_all(column, texts, &described.data_type, rows.decimal_mark(), tally)
+                    {
+                        faults.push((fault, described));
                     }
+                }
+                match faults.into_iter().min_by_key(|(fault, _)| fault.row) {
+                    Some((fault, described)) => Err(misfit(rows.lines()[fault.row], described, fault.why)),
+                    None => Ok(count),
                 }
             }
             RowSyntax::Json(keys) => {
-                let Some((line, members)) = json::next_object(&mut self.text)? else { return Ok(false) };
+                let Some((line, members)) = json::next_object(&mut self.text)? else { return Ok(0) };
                 keys.find(&members).map_err(|why| invalid(line, why))?;
                 for (index, described) in self.columns.iter().enumerate() {
                     let (column, tally) = self.batch.column(index);
                     keys.push_field(index, &members, column, &described.data_type, tally)
                         .map_err(|why| misfit(line, described, why))?;
                 }
+                Ok(1)
             }
         }
-        Ok(true)
     }
 }
 

@@ -6,6 +6,7 @@ use encoding_rs::{UTF_8, WINDOWS_1252};
 use serde::{Deserialize, Serialize};
 use skein_model::source::{CsvDialect, PlainFormat};
 
+use super::block::BlockLimits;
 use super::csv::{CsvRows, column_names};
 use super::decoded::DecodedText;
 use super::detection::{PlainSettings, detect};
@@ -237,27 +238,30 @@ impl FileSurvey {
         let mut has_empty_rows = false;
         let mut has_padding = false;
         while self.rows < most_rows {
-            let Some(line) = rows.next_row(text)? else { break };
-            if self.fields.values.is_empty() {
-                self.name_columns(&vec![String::new(); rows.texts().len()], line)?;
+            let rows_left = usize::try_from(most_rows - self.rows).unwrap_or(usize::MAX);
+            let count = rows.next_block(text, BlockLimits { rows: rows_left, bytes: usize::MAX })?;
+            if count == 0 {
+                break;
             }
-            if settings.header.is_none() && header.len() > 1 && rows.texts().eq(header.iter().map(String::as_str)) {
-                return Err(
-                    invalid(line, "it repeats the header; remove it, or set `header` to keep it as a row").into()
-                );
+            if self.fields.values.is_empty() {
+                self.name_columns(&vec![String::new(); rows.texts(0).len()], rows.lines()[0])?;
+            }
+            for (row, line) in rows.lines().iter().enumerate() {
+                if settings.header.is_none()
+                    && header.len() > 1
+                    && rows.texts(row).eq(header.iter().map(String::as_str))
+                {
+                    let why = "it repeats the header; remove it, or set `header` to keep it as a row";
+                    return Err(invalid(*line, why).into());
+                }
+                has_empty_rows |= rows.texts(row).all(str::is_empty);
             }
             for (position, seen) in self.fields.values.iter_mut().enumerate() {
-                match rows.value(position) {
-                    None => {}
-                    Some("") => has_empty_strings = true,
-                    Some(value) => {
-                        has_padding |= matches!(value.as_bytes(), [b' ', ..] | [.., b' ']);
-                        seen.add_field(value, mark, may_group);
-                    }
-                }
+                let oddities = seen.add_column(rows.column(position), mark, may_group);
+                has_empty_strings |= oddities.has_empty_strings;
+                has_padding |= oddities.has_padding;
             }
-            has_empty_rows |= rows.texts().all(str::is_empty);
-            self.rows += 1;
+            self.rows += count as u64;
         }
         self.remark_if(
             has_empty_strings,
@@ -265,8 +269,8 @@ impl FileSurvey {
         );
         let is_total =
             |label: &str| matches!(label.to_lowercase().as_str(), "total" | "totals" | "grand total" | "sum");
-        let ends_with_total =
-            self.rows >= rows_for_totals && rows.texts().find(|field| !field.is_empty()).is_some_and(is_total);
+        let ends_with_total = self.rows >= rows_for_totals
+            && rows.texts(rows.lines().len() - 1).find(|field| !field.is_empty()).is_some_and(is_total);
         self.remark_if(ends_with_total, ENDS_WITH_TOTALS);
         self.remark_if(has_empty_rows, "has rows whose fields are all empty, which are kept");
         self.remark_if(has_padding, "has blanks around values, which are kept in strings");

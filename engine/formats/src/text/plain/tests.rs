@@ -132,6 +132,16 @@ fn a_value_that_does_not_fit_its_described_type_is_an_error() {
     );
 }
 
+#[test]
+fn the_first_fault_in_the_file_is_reported_whatever_its_column() {
+    let bytes = b"a,b,c\n1,2,\"\r\"\n1,x,\nx,2,\n1\n";
+    let columns =
+        ["a", "b"].map(|name| SourceColumn { name: name.to_owned(), data_type: DataType::Int, partition: false });
+    let format = detect(bytes, &PlainSettings::default()).unwrap();
+    let error = PlainReader::new(stream(bytes), &columns, &format).unwrap().next_batch(9).unwrap_err().to_string();
+    assert!(error.starts_with("line 4: column \"b\""), "{error}");
+}
+
 /// The files' columns as `name type`, starting from the `known` ones, which are written as the fields of a struct.
 fn typed(files: &[&str], known: &str, purpose: InspectionPurpose) -> String {
     let known =

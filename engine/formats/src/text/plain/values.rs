@@ -2,16 +2,20 @@
 
 use std::borrow::Cow;
 
-use chrono::{Datelike, NaiveDate};
+use arrow::array::{ArrowPrimitiveType, PrimitiveBuilder};
 use skein_model::evidence::ColumnReading;
 use skein_model::shown::value_like;
 use skein_model::types::DataType;
 
 use crate::schema::scalars::{Read, Scalar, integer_range};
-use crate::text::columns::{TextColumn, Values};
+use crate::text::columns::{Length, TextColumn, Values};
 
-/// The day of 1970-01-01, counted from the year 1.
-const EPOCH_DAY: i32 = 719_163;
+/// The days from 0000-03-01 to 1970-01-01.
+const EPOCH_DAY: i32 = 719_468;
+const MONTH_LENGTHS: [u8; 12] = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
+/// The days from the last 1 March to the first of each month. A year that begins in March ends with its leap day.
+const DAYS_SINCE_MARCH: [u16; 12] = [306, 337, 0, 31, 61, 92, 122, 153, 184, 214, 245, 275];
+const POWERS_OF_TEN: [f64; 16] = [1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15];
 
 /// A number without a plus sign, blanks or groups of digits.
 pub(super) struct Numeral<'a> {
@@ -69,7 +73,8 @@ impl<'a> Numeral<'a> {
         }
         let Some(number) = double(text, mark) else { return false };
         let is_same = |printed: &str| {
-            Numeral::parse(printed, b'.').is_some_and(|other| other.significant().eq(self.significant()))
+            printed == text
+                || Numeral::parse(printed, b'.').is_some_and(|other| other.significant().eq(self.significant()))
         };
         let mut buffer = [0; lexical_core::BUFFER_SIZE];
         // Most writers print the shortest digits; C and numpy print a fixed number of them.
@@ -101,7 +106,41 @@ fn with_point(text: &str, mark: u8) -> Option<Cow<'_, str>> {
     }
 }
 
+/// Appends the leading digits of `text` to `number`, which may wrap, and returns the rest.
+#[inline(always)]
+fn append_digits<'a>(number: &mut i64, mut text: &'a [u8]) -> &'a [u8] {
+    while let [digit @ b'0'..=b'9', rest @ ..] = text {
+        *number = number.wrapping_mul(10).wrapping_add(i64::from(digit - b'0'));
+        text = rest;
+    }
+    text
+}
+
+/// A number of at most 15 digits without an exponent. Its digits and its power of ten are exact as doubles, so their quotient is
+/// rounded correctly.
+#[inline(always)]
+fn short_double(text: &[u8], mark: u8) -> Option<f64> {
+    let is_negative = matches!(text, [b'-', ..]);
+    let text = &text[usize::from(is_negative)..];
+    if text.len() > f64::DIGITS as usize || !text.first()?.is_ascii_digit() {
+        return None;
+    }
+    let mut digits = 0;
+    let scale = match append_digits(&mut digits, text) {
+        [] => 0,
+        [first, fraction @ ..] if *first == mark && append_digits(&mut digits, fraction).is_empty() => fraction.len(),
+        _ => return None,
+    };
+    let number = digits as f64 / POWERS_OF_TEN[scale];
+    Some(if is_negative { -number } else { number })
+}
+
+#[inline(always)]
 fn double(text: &str, mark: u8) -> Option<f64> {
+    short_double(text.as_bytes(), mark).or_else(|| any_double(text, mark))
+}
+
+fn any_double(text: &str, mark: u8) -> Option<f64> {
     with_point(text, mark)?.parse().ok().filter(|number: &f64| number.is_finite() || is_not_finite(text))
 }
 
@@ -125,11 +164,30 @@ fn below(limit: u32, digits: &[u8]) -> Option<u32> {
 }
 
 /// Days since 1970 of `YYYY-MM-DD`.
+#[inline(always)]
 pub(super) fn date(text: &[u8]) -> Option<i32> {
-    let [_, _, _, _, b'-', _, _, b'-', _, _] = text else { return None };
-    let year = below(10_000, &text[..4]).filter(|year| *year > 0)?;
-    let date = NaiveDate::from_ymd_opt(year.cast_signed(), below(13, &text[5..7])?, below(32, &text[8..])?)?;
-    Some(date.num_days_from_ce() - EPOCH_DAY)
+    const EACH_BYTE: u64 = 0x0101_0101_0101_0101;
+    let &[y0, y1, y2, y3, b'-', m0, m1, b'-', d0, d1] = text else { return None };
+    let digits = u64::from_le_bytes([y0, y1, y2, y3, m0, m1, d0, d1]) ^ (EACH_BYTE * 0x30);
+    // A byte is at most 9 if it stays below 16 when 6 is added.
+    if (digits | digits.wrapping_add(EACH_BYTE * 6)) & (EACH_BYTE * 0xf0) != 0 {
+        return None;
+    }
+    let [century, _, year, _, month, _, day, _] = digits.wrapping_mul(10).wrapping_add(digits >> 8).to_le_bytes();
+    let year = u32::from(century) * 100 + u32::from(year);
+    let month_index = usize::from(month).wrapping_sub(1);
+    let is_in_every_year = day.wrapping_sub(1) < *MONTH_LENGTHS.get(month_index)?;
+    if year == 0 || !(is_in_every_year || is_leap_day(year, month, day)) {
+        return None;
+    }
+    let years = year - u32::from(month < 3);
+    let march = years * 365 + years / 4 - years / 100 + years / 400;
+    Some(march.cast_signed() + i32::from(DAYS_SINCE_MARCH[month_index]) + i32::from(day) - 1 - EPOCH_DAY)
+}
+
+#[cold]
+fn is_leap_day(year: u32, month: u8, day: u8) -> bool {
+    month == 2 && day == 29 && year.is_multiple_of(if year.is_multiple_of(100) { 400 } else { 4 })
 }
 
 /// Microseconds since 1970 of a time in ISO 8601, and whether it has an offset. A date alone is its midnight.
@@ -227,4 +285,176 @@ pub(super) fn push(
         None => return Err(format!("{} cannot be read as {data_type}", value_like(text))),
     }
     Ok(())
+}
+
+/// A value that does not fit its column.
+pub(super) struct MisfitRow {
+    pub(super) row: usize,
+    pub(super) why: String,
+}
+
+/// Adds all `texts` as [`push`] would, with one loop for each common type.
+#[inline]
+pub(super) fn push_all<'a>(
+    column: &mut TextColumn,
+    mut texts: impl Iterator<Item = Option<&'a str>>,
+    data_type: &DataType,
+    mark: u8,
+    tally: &mut ColumnReading,
+) -> Result<(), MisfitRow> {
+    let needs_offset = matches!(data_type, DataType::TimestampTz);
+    let mut rows = 0;
+    loop {
+        let run = match &mut column.values {
+            Values::BigInt(builder) => append_parsed(builder, &mut texts, |text| text.parse().ok()),
+            Values::Int(builder) => append_parsed(builder, &mut texts, |text| text.parse().ok()),
+            Values::Double(builder) => append_parsed(builder, &mut texts, move |text| double(text, mark)),
+            Values::Date(builder) => append_parsed(builder, &mut texts, |text| date(text.as_bytes())),
+            Values::Timestamp(builder) => append_parsed(builder, &mut texts, |text| {
+                let (micros, has_offset) = timestamp(text.as_bytes())?;
+                (has_offset == needs_offset).then_some(micros)
+            }),
+            Values::Text(builder, Length::Any) => {
+                for text in texts {
+                    builder.append_option(text);
+                    tally.fitting += u64::from(text.is_some());
+                }
+                return Ok(());
+            }
+            _ => {
+                for (row, text) in texts.enumerate() {
+                    match text {
+                        Some(text) => {
+                            push(column, text, data_type, mark, tally).map_err(|why| MisfitRow { row, why })?
+                        }
+                        None => column.push_null(),
+                    }
+                }
+                return Ok(());
+            }
+        };
+        tally.fitting += run.values as u64;
+        rows += run.values + run.nulls;
+        let Some(text) = run.unparsed else { return Ok(()) };
+        push(column, text, data_type, mark, tally).map_err(|why| MisfitRow { row: rows, why })?;
+        rows += 1;
+    }
+}
+
+/// Fields that were appended one after another.
+#[derive(Default)]
+struct AppendedRun<'a> {
+    values: usize,
+    nulls: usize,
+    /// The field that ended the run, and was not appended.
+    unparsed: Option<&'a str>,
+}
+
+/// Values are appended in slices, since a builder's call for one value costs as much as parsing it.
+#[inline(never)]
+fn append_parsed<'a, T: ArrowPrimitiveType>(
+    builder: &mut PrimitiveBuilder<T>,
+    texts: &mut impl Iterator<Item = Option<&'a str>>,
+    parse: impl Fn(&str) -> Option<T::Native>,
+) -> AppendedRun<'a> {
+    let mut run = AppendedRun::default();
+    let mut pending = [T::Native::default(); 32];
+    let mut count = 0;
+    for text in texts {
+        if text.is_none() || count >= pending.len() {
+            builder.append_slice(&pending[..count]);
+            run.values += std::mem::take(&mut count);
+        }
+        let Some(text) = text else {
+            builder.append_null();
+            run.nulls += 1;
+            continue;
+        };
+        let Some(value) = parse(text) else {
+            run.unparsed = Some(text);
+            break;
+        };
+        pending[count] = value;
+        count += 1;
+    }
+    builder.append_slice(&pending[..count]);
+    run.values += count;
+    run
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::NaiveDate;
+    use skein_model::random::Random;
+
+    use super::*;
+
+    #[test]
+    fn dates_are_those_of_chrono() {
+        let epoch = NaiveDate::from_ymd_opt(1970, 1, 1).unwrap();
+        for year in (0..5).chain(1_895..2_005).chain((100..10_000).step_by(100)).chain([9_999]) {
+            for (month, day) in (0..14).flat_map(|month| (0..33).map(move |day| (month, day))) {
+                let text = format!("{year:04}-{month:02}-{day:02}");
+                let expected = if year == 0 { None } else { NaiveDate::from_ymd_opt(year, month, day) };
+                assert_eq!(
+                    date(text.as_bytes()).map(i64::from),
+                    expected.map(|day| (day - epoch).num_days()),
+                    "{text}"
+                );
+            }
+        }
+        for place in 0..10 {
+            for byte in (0..=u8::MAX).filter(|byte| !byte.is_ascii_digit()) {
+                let mut text = *b"2001-01-01";
+                let is_same = std::mem::replace(&mut text[place], byte) == byte;
+                assert_eq!(date(&text).is_some(), is_same, "{text:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn short_doubles_have_the_bits_of_the_standard_parser() {
+        let mut random = Random(1);
+        for _ in 0..100_000 {
+            let mut text: String = (0..random.below(19)).map(|_| char::from(random.pick(b"001234567899"))).collect();
+            for _ in 0..random.below(3) {
+                text.insert(random.place(text.len() + 1), char::from(random.pick(b"...,,-e ")));
+            }
+            text.insert_str(0, random.pick(&["", "-"]));
+            let mark = random.pick(b".,");
+            assert_eq!(double(&text, mark).map(f64::to_bits), any_double(&text, mark).map(f64::to_bits), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_column_is_read_as_its_values_are_one_by_one() {
+        let numbers = ["1", "-20", "+3", " 4", "5.0", "", "0.25", "3000000000"];
+        let times = ["2024-02-29", " 2024-03-01", "", "2024-02-29 01:02:03.5", "2024-02-29T01:02Z"];
+        let cases: [(&[&str], &[DataType]); 2] = [
+            (&numbers, &[DataType::SmallInt, DataType::Int, DataType::BigInt, DataType::Double, DataType::String]),
+            (&times, &[DataType::Date, DataType::Timestamp, DataType::TimestampTz]),
+        ];
+        for seed in 0..3_000 {
+            let mut random = Random(seed);
+            let (spellings, types) = random.pick(&cases);
+            let data_type = &types[random.place(types.len())];
+            let mut texts = vec![Some(spellings[0]); random.place(70)];
+            texts.extend((0..6).map(|_| (random.below(4) > 0).then(|| random.pick(spellings))));
+            let mut expected = TextColumn::new(data_type);
+            let mut expected_tally = ColumnReading::default();
+            let expected_end = texts.iter().enumerate().try_for_each(|(row, text)| {
+                let Some(text) = text else {
+                    expected.push_null();
+                    return Ok(());
+                };
+                push(&mut expected, text, data_type, b'.', &mut expected_tally).map_err(|why| (row, why))
+            });
+            let mut column = TextColumn::new(data_type);
+            let mut tally = ColumnReading::default();
+            let end = push_all(&mut column, texts.iter().copied(), data_type, b'.', &mut tally);
+            assert_eq!(end.map_err(|misfit| (misfit.row, misfit.why)), expected_end, "{texts:?}");
+            assert_eq!(&column.finish(), &expected.finish(), "{texts:?}");
+            assert_eq!(tally, expected_tally, "{texts:?}");
+        }
+    }
 }

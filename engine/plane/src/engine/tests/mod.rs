@@ -95,6 +95,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         attempt,
         prior: Arc::default(),
         memory_bytes: MEMORY,
+        effort: Default::default(),
     };
     let result = engine.run_batch(request).await.unwrap();
     let files = Arc::new(result.files);

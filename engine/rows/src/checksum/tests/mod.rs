@@ -4,6 +4,7 @@
 mod equal;
 mod facts;
 mod look_alikes;
+mod random;
 mod row128;
 mod spark64;
 

@@ -2,15 +2,18 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, FixedSizeBinaryArray, RecordBatch, UInt32Array, UInt64Array};
+use arrow::array::{ArrayRef, AsArray, RecordBatch, UInt32Array, UInt64Array};
 use arrow::datatypes::{SchemaRef, UInt32Type, UInt64Type};
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 
-use crate::batch::dedup::identity::{Identity, KeyColumns, Loser};
+use crate::batch::dedup::identity::{HASH_BYTES, Identity, KeyColumns, Loser};
 use crate::batch::dedup::scratch::{self, ScratchWriter};
 use crate::batch::dedup::shuffle::{Section, SectionWriter, malformed};
 use crate::batch::work::Work;
+
+/// Duplicates in a row group. A writing batch skips the groups that have none of its rows.
+const GROUP_ROWS: usize = 64 << 10;
 
 /// The identities of one range.
 pub(super) enum RangeInput<'a> {
@@ -61,14 +64,14 @@ fn scan_batch(
     batch: &RecordBatch,
     mut take: impl FnMut(Identity<'_>) -> Result<bool, Failure>,
 ) -> Result<bool, Failure> {
-    let hashes = batch.column(0).as_fixed_size_binary();
+    let hashes = hashes_of(batch.column(0));
     let files = batch.column(1).as_primitive::<UInt32Type>().values();
     let rows = batch.column(2).as_primitive::<UInt64Type>().values();
-    let keyed =
-        (batch.num_columns() > 3).then(|| (batch.column(3).as_fixed_size_binary(), batch.column(4).as_binary::<i32>()));
+    let keyed = (batch.num_columns() > 3).then(|| (hashes_of(batch.column(3)), batch.column(4).as_binary::<i32>()));
     for at in 0..batch.num_rows() {
-        let row128 = hash_at(hashes, at);
-        let (key, order) = keyed.map_or((row128, &[][..]), |(keys, orders)| (hash_at(keys, at), orders.value(at)));
+        let row128 = u128::from_be_bytes(hashes[at]);
+        let (key, order) =
+            keyed.map_or((row128, &[][..]), |(keys, orders)| (u128::from_be_bytes(keys[at]), orders.value(at)));
         if !take(Identity { key, order, row128, file: files[at], row: rows[at], writer: 0 })? {
             return Ok(false);
         }
@@ -76,13 +79,13 @@ fn scan_batch(
     Ok(true)
 }
 
-fn hash_at(column: &FixedSizeBinaryArray, at: usize) -> u128 {
-    u128::from_be_bytes(column.value(at).try_into().expect("the schema says sixteen bytes"))
+fn hashes_of(column: &ArrayRef) -> &[[u8; HASH_BYTES]] {
+    column.as_fixed_size_binary().value_data().as_chunks().0
 }
 
 /// Duplicate rows, each with the batch that would write it.
 #[derive(Default)]
-pub(super) struct FoundDuplicates(Vec<(u32, Loser)>);
+pub(super) struct FoundDuplicates(pub(super) Vec<(u32, Loser)>);
 
 impl FoundDuplicates {
     pub(super) fn push(&mut self, writer: u32, file: u32, row: u64, rule: usize) {
@@ -124,13 +127,16 @@ impl DuplicatesFile {
             Self::Plain(Some(file)) => file,
             Self::Plain(none) => none.insert(Box::new(ScratchWriter::new(work, 0, &schema)?)),
         };
-        let columns: Vec<ArrayRef> = vec![
-            Arc::new(UInt32Array::from_iter_values(losers.iter().map(|(_, loser)| loser.file))),
-            Arc::new(UInt64Array::from_iter_values(losers.iter().map(|(_, loser)| loser.row))),
-            Arc::new(UInt32Array::from_iter_values(losers.iter().map(|(_, loser)| loser.rule))),
-        ];
-        let batch = RecordBatch::try_new(schema, columns);
-        file.write(&batch.map_err(|error| internal("writing duplicate rows", error.to_string()))?)
+        for losers in losers.chunks(GROUP_ROWS) {
+            let columns: Vec<ArrayRef> = vec![
+                Arc::new(UInt32Array::from_iter_values(losers.iter().map(|(_, loser)| loser.file))),
+                Arc::new(UInt64Array::from_iter_values(losers.iter().map(|(_, loser)| loser.row))),
+                Arc::new(UInt32Array::from_iter_values(losers.iter().map(|(_, loser)| loser.rule))),
+            ];
+            let batch = RecordBatch::try_new(Arc::clone(&schema), columns);
+            file.write(&batch.map_err(|error| internal("writing duplicate rows", error.to_string()))?)?;
+        }
+        Ok(())
     }
 
     pub(super) fn finish(self, work: &Work<'_>, range: u32) -> Result<Option<StagedFile>, Failure> {

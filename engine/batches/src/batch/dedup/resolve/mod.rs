@@ -15,14 +15,13 @@ use super::distinct::distinct;
 use super::identity::{Identity, KeyColumns};
 use super::matching::{KEY_BYTES, KeySet};
 use crate::batch::work::Work;
+use contest::Contest;
 use files::{DuplicatesFile, FoundDuplicates, RangeInput};
 
+mod contest;
 mod files;
 mod heavy;
 
-/// Memory that an identity takes here beside its order, bytes: two hashes, file, row, writer, where its order ends, its position, the
-/// check's copies, the duplicate row.
-const IDENTITY_BYTES: usize = 16 + 16 + 4 + 8 + 4 + 8 + 4 + 2 * 16 + 24;
 /// Most parts of a range that are looked at one after the other. Whatever does not fit then has few keys with many rows.
 pub(crate) const MOST_PARTS: u32 = 1 << 12;
 /// A shuffled range is planned with half as many rows at most. Any more are mostly those of a frequent key, which halving finds in
@@ -38,7 +37,7 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let matches_keys = is_shuffled && question.is_upsert;
     // The set of an upsert's keys is made before any halving, so its parts must be small enough at once.
     let rows = if is_shuffled && !matches_keys { input.rows().min(MAX_EVEN_ROWS) } else { input.rows() };
-    let row_bytes = if matches_keys { IDENTITY_BYTES + KEY_BYTES as usize } else { IDENTITY_BYTES };
+    let row_bytes = Contest::row_bytes(&question) + if matches_keys { KEY_BYTES as usize } else { 0 };
     let mut range = Range { work, question, input, source_keys: None };
     let mut outcome = Outcome { keys: Keys::default(), duplicates: DuplicatesFile::new(work)? };
     for part in Part::all_of(rows, row_bytes, work.memory()) {
@@ -111,11 +110,9 @@ impl Range<'_> {
         while let Some(part) = parts.pop() {
             self.work.cancel.check()?;
             match self.gather(part)? {
-                Some(identities) => {
-                    let sorted = identities.sorted();
-                    let mut losing = FoundDuplicates::default();
-                    outcome.keys.add(&identities.judge(&self.question, &sorted, &mut losing));
-                    drop(identities);
+                Some(contest) => {
+                    let (keys, losing) = contest.finish();
+                    outcome.keys.add(&keys);
                     outcome.duplicates.write(self.work, losing)?;
                 }
                 None if part.of < MOST_PARTS => parts.extend(part.halves()),
@@ -160,16 +157,19 @@ impl Range<'_> {
     }
 
     /// All identities of a part; nothing if they do not fit into memory.
-    fn gather(&self, part: Part) -> Result<Option<Gathered>, Failure> {
-        let (mut identities, mut fits) = (Gathered::default(), true);
+    fn gather(&self, part: Part) -> Result<Option<Contest>, Failure> {
+        let memory = self.work.memory();
+        let rows = usize::try_from(self.input.rows() / u64::from(part.of)).unwrap_or(usize::MAX);
+        // Parts are not quite equal.
+        let expected_rows = rows.saturating_add(rows / 64).min(memory / Contest::row_bytes(&self.question));
+        let mut contest = Contest::new(&self.question, expected_rows);
         self.input.scan(|identity| {
             if self.has(part, identity.key) {
-                identities.add(identity);
-                fits = identities.bytes() <= self.work.memory() && identities.file.len() < u32::MAX as usize;
+                contest.add(&identity);
             }
-            Ok(fits)
+            Ok(contest.fits_into(memory))
         })?;
-        Ok(fits.then_some(identities))
+        Ok(contest.fits_into(memory).then_some(contest))
     }
 
     /// Shows the identities of a part, file by file.
@@ -188,95 +188,6 @@ impl Range<'_> {
 
     fn has(&self, part: Part, key: u128) -> bool {
         part.has(key) && self.source_keys.as_ref().is_none_or(|keys| keys.has(key))
-    }
-}
-
-/// All identities of a part.
-#[derive(Default)]
-struct Gathered {
-    row128: Vec<u128>,
-    file: Vec<u32>,
-    row: Vec<u64>,
-    writer: Vec<u32>,
-    key: Vec<u128>,
-    orders: Vec<u8>,
-    order_ends: Vec<usize>,
-}
-
-impl Gathered {
-    fn add(&mut self, identity: Identity<'_>) {
-        self.row128.push(identity.row128);
-        self.file.push(identity.file);
-        self.row.push(identity.row);
-        self.writer.push(identity.writer);
-        self.key.push(identity.key);
-        self.orders.extend_from_slice(identity.order);
-        self.order_ends.push(self.orders.len());
-    }
-
-    fn bytes(&self) -> usize {
-        self.file.len() * IDENTITY_BYTES + self.orders.len()
-    }
-
-    fn order(&self, at: u32) -> &[u8] {
-        let at = at as usize;
-        let from = if at == 0 { 0 } else { self.order_ends[at - 1] };
-        &self.orders[from..self.order_ends[at]]
-    }
-
-    /// Positions key by key, in the order of the rule, then of `row128`, file and row.
-    fn sorted(&self) -> Vec<u32> {
-        // Plain numbers sort fastest: 32 bits of the key that neither ranges nor parts are cut by, then the position.
-        let mut entries: Vec<u64> = (0..).zip(&self.key).map(|(at, key)| (*key as u64 >> 32 << 32) | at).collect();
-        entries.sort_unstable();
-        let mut sorted = Vec::with_capacity(entries.len());
-        for alike in entries.chunk_by(|one, other| one >> 32 == other >> 32) {
-            let start = sorted.len();
-            sorted.extend(alike.iter().map(|entry| *entry as u32));
-            sorted[start..].sort_unstable_by(|one, other| {
-                let place = |at: u32| (self.row128[at as usize], self.file[at as usize], self.row[at as usize]);
-                let by_key = self.key[*one as usize].cmp(&self.key[*other as usize]);
-                by_key
-                    .then_with(|| self.order(*one).cmp(self.order(*other)))
-                    .then_with(|| place(*one).cmp(&place(*other)))
-            });
-        }
-        sorted
-    }
-
-    /// Finds the duplicate rows.
-    fn judge(&self, question: &KeyColumns<'_>, sorted: &[u32], losing: &mut FoundDuplicates) -> Keys {
-        let mut winners = Vec::new();
-        let mut reasons: Vec<Option<u32>> = vec![None; sorted.len()];
-        let mut before: Option<usize> = None;
-        for at in sorted.iter().map(|at| *at as usize) {
-            let same_key = before.is_some_and(|before| self.key[before] == self.key[at]);
-            // Rows that are equal have the same order, so they stand side by side.
-            let is_same_row = || before.is_some_and(|before| self.row128[before] == self.row128[at]);
-            let reason = match (question.keyed, question.exact) {
-                (_, Some(exact)) if same_key && question.exact_first() && is_same_row() => Some(exact),
-                (Some(keyed), _) if same_key => Some(keyed),
-                _ => None,
-            };
-            match reason {
-                Some(rule) => reasons[at] = Some(u32::try_from(rule).expect("a plan has few rules")),
-                None => winners.push(self.key[at]),
-            }
-            before = Some(at);
-        }
-        // Identities come nearly in the order of files and rows, in which the duplicates are written.
-        for (at, reason) in reasons.into_iter().enumerate() {
-            if let Some(rule) = reason {
-                losing.push(self.writer[at], self.file[at], self.row[at], rule as usize);
-            }
-        }
-        Keys {
-            rows: self.file.len(),
-            keys: distinct(&self.key),
-            winning_keys: distinct(&winners),
-            winners: winners.len(),
-            duplicates: losing.len(),
-        }
     }
 }
 

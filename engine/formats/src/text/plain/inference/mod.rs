@@ -1,5 +1,6 @@
 //! Chooses for each column a type that holds every one of its values.
 
+mod columns;
 mod known;
 mod stored;
 

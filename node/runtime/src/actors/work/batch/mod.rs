@@ -95,6 +95,7 @@ impl Worker {
     async fn run_here(&self, plan: Arc<Plan>, batch: BatchId) -> Result<BatchResult, BatchError> {
         let prior = self.load_prior(&plan, batch).await?;
         let request = BatchRequest {
+            effort: self.core.compression_effort(&plan),
             plan,
             run: self.context.fence.run,
             epoch: self.context.fence.epoch,

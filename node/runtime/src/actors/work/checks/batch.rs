@@ -45,6 +45,7 @@ impl Worker {
                     attempt: self.attempt,
                     prior: Arc::default(),
                     memory_bytes: self.memory_bytes(),
+                    effort: Default::default(),
                 };
                 self.core.run_check(request, task).await?
             }

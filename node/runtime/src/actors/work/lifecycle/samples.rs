@@ -89,6 +89,7 @@ impl Worker {
                 attempt: self.attempt,
                 prior,
                 memory_bytes,
+                effort: Default::default(),
             };
             for (partition, details) in self.core.run_batch(request).await?.verified.unwrap_or_default().details {
                 sides.entry(partition).or_default()[side].merge(details);

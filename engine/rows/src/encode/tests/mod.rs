@@ -1,3 +1,7 @@
+mod nested;
+
+use std::collections::HashMap;
+use std::hash::Hash;
 use std::sync::Arc;
 
 use arrow::array::{
@@ -14,7 +18,7 @@ use parquet::file::statistics::Statistics;
 use skein_engine_testing::table;
 use skein_model::random::Random;
 
-use super::dictionary::{are_mostly_distinct, expected_distinct};
+use super::dictionary::{ByteValues, Texts, Words};
 use super::{Codec, FileEncoder, FileFormat, hybrid};
 
 fn encode(batches: &[RecordBatch], expected: u64) -> Bytes {
@@ -133,8 +137,8 @@ fn a_dictionary_stays_where_it_pays_and_goes_where_it_does_not() {
 #[test]
 fn a_dictionary_that_grows_too_large_is_given_up_in_the_middle_of_a_chunk() {
     let rows = 700_000_i64;
-    // The first values repeat, so the dictionary begins well.
-    let value = |n: i64| if n < 100_000 { n % 500 } else { n * 7919 };
+    // The values of the first page repeat, so the dictionary begins well.
+    let value = |n: i64| if n < 200_000 { n % 500 } else { n * 7919 };
     let batches: Vec<RecordBatch> = (0..7)
         .map(|part| {
             column("n", Arc::new(Int64Array::from_iter_values((part * 100_000..(part + 1) * 100_000).map(value))))
@@ -168,6 +172,21 @@ fn texts_with_a_dictionary_become_the_same_bytes_as_plain_ones() {
         // The first batch gives the file its schema.
         keyed.insert(0, plain[0].slice(0, 0));
         assert!(encode(&keyed, 48_000) == encode(&plain, 48_000), "{distinct} texts");
+    }
+}
+
+#[test]
+fn keys_that_repeat_only_after_each_has_come_once_are_stored_once() {
+    let mut random = Random(3);
+    for width in [32, 100] {
+        let keys: Vec<String> = (0..20_000).map(|_| format!("{:0width$x}", random.bits())).collect();
+        let snapshots = StringArray::from_iter_values((0..120_000).map(|row| &keys[row % keys.len()]));
+        let updates = keys.iter().chain((0..100_000).map(|_| &keys[random.place(keys.len())]));
+        for values in [snapshots, StringArray::from_iter_values(updates)] {
+            let footer = survives(&[column("key", Arc::new(values))], 120_000);
+            let bytes = footer.row_group(0).column(0).uncompressed_size() as usize;
+            assert!(bytes < keys.len() * (width + 4) + 2 * 120_000, "{bytes} bytes at width {width}");
+        }
     }
 }
 
@@ -230,12 +249,14 @@ fn bounds_enclose_all_values() {
 #[test]
 fn indexes_survive_packing_whatever_runs_they_have() {
     let mut random = Random(3);
-    for most in [1, 2, 3, 100, 5000, 100_000] {
+    for most in (0..=32).map(|bits| 1_u64 << bits).chain([3, 100, 5000]) {
         let mut indexes: Vec<u32> = Vec::new();
-        while indexes.len() < 3000 {
-            let value = random.below(most) as u32;
-            let run = if random.below(4) == 0 { random.below(60) as usize } else { 1 };
-            indexes.extend(std::iter::repeat_n(value, run));
+        for _ in 0..4 {
+            let end = indexes.len() + random.place(7000);
+            let longest = random.pick(&[1, 1, 8, 60, 5000]);
+            while indexes.len() < end {
+                indexes.extend(std::iter::repeat_n(random.below(most) as u32, 1 + random.place(longest)));
+            }
         }
         let width = hybrid::width(most as usize);
         let mut bytes = Vec::new();
@@ -276,43 +297,71 @@ fn unpacked(bytes: &[u8], width: u8, count: usize) -> Vec<u32> {
 }
 
 #[test]
-fn the_number_of_distinct_values_is_foreseen_from_a_part() {
-    assert_eq!(expected_distinct(100, 100, 5000), 5000);
-    let near = |found: usize, wanted: usize| found.abs_diff(wanted) * 50 < wanted;
-    // Of 86,400 seconds, 16,384 draws show about 14,926 different ones; 333,333 draws about 84,575.
-    assert!(near(expected_distinct(14_926, 16_384, 333_333), 84_575), "{}", expected_distinct(14_926, 16_384, 333_333));
-    assert!(near(expected_distinct(24, 16_384, 333_333), 24));
+fn short_runs_of_wide_indexes_become_run_lengths() {
+    let indexes: Vec<u32> = (0..10_000).map(|row| row / 5).collect();
+    let mut bytes = Vec::new();
+    hybrid::put_indexes(&mut bytes, &indexes, 11);
+    assert_eq!(bytes.len(), 2000 * 3);
 }
 
-/// `count` scattered numbers that repeat after `period`.
-fn periodic(count: usize, period: usize) -> Vec<[u8; 8]> {
-    let mut random = Random(5);
-    let once: Vec<[u8; 8]> = (0..period).map(|_| random.below(1 << 40).to_le_bytes()).collect();
-    once.into_iter().cycle().take(count).collect()
+/// Numbers values in the order in which they first appear.
+fn numbered<T: Hash + Eq>(values: &[T]) -> Vec<u32> {
+    let mut known = HashMap::new();
+    let number = |value| {
+        let next = known.len() as u32;
+        *known.entry(value).or_insert(next)
+    };
+    values.iter().map(number).collect()
 }
 
 #[test]
-fn numbers_are_mostly_distinct_unless_many_repeat_however_far_apart() {
-    for count in [1000, 3333, 1 << 17] {
-        assert!(are_mostly_distinct(&periodic(count, count * 8 / 10)), "{count}");
-        assert!(!are_mostly_distinct(&periodic(count, count / 2)), "{count}");
-        for step in [1, 1 << 16, 1 << 32, 60_000_000] {
-            let counted: Vec<[u8; 8]> = (0..count as u64).map(|number| (number * step).to_le_bytes()).collect();
-            assert!(are_mostly_distinct(&counted), "{count} with step {step}");
-        }
+fn dictionaries_number_values_as_a_hash_map_does() {
+    let mut random = Random(11);
+    let mut texts = Texts::new();
+    let mut all = Vec::new();
+    let mut indexes = Vec::new();
+    // The same value comes in blocks of short and of long ones, and many differ only in one byte or in trailing zeros.
+    for _ in 0..200 {
+        let longest = random.pick(&[0, 3, 8, 9, 31, 32, 33, 70]);
+        let values: Vec<Vec<u8>> = (0..random.place(300))
+            .map(|_| (0..random.place(longest + 1)).map(|_| u8::from(random.one_in(12))).collect())
+            .collect();
+        let array = BinaryArray::from_iter_values(&values);
+        let offsets = array.value_offsets();
+        let given = ByteValues { starts: &offsets[..values.len()], ends: &offsets[1..], data: array.value_data() };
+        texts.extend(given, &mut indexes);
+        all.extend(values);
+    }
+    assert!(indexes == numbered(&all));
+    assert!(indexes.iter().map(|index| texts.get(*index)).eq(all.iter().map(Vec::as_slice)));
+
+    // Words are close together at first, then their range widens at both ends, and in the end they are far apart.
+    for middle in [0, 1000, 1 << 40, u64::MAX - 300] {
+        let mut words: Vec<u64> =
+            (0..10_000).map(|row| middle.wrapping_sub(row / 4).wrapping_add(random.below(1 + row / 2))).collect();
+        words.extend((0..20_000).map(|_| random.below(5000) << random.pick(&[0, 16, 32, 51])));
+        let mut dictionary = Words::new();
+        indexes.clear();
+        words.chunks(333).for_each(|part| dictionary.extend(part.iter().copied(), &mut indexes));
+        assert!(indexes == numbered(&words), "around {middle}");
     }
 }
 
 #[test]
-fn a_page_of_numbers_is_about_as_small_as_its_level_makes_it() {
-    let mut random = Random(9);
-    let prices = (0..100_000).map(|_| (random.below(100_000_000) as f64 / 100.0).to_le_bytes()).collect();
-    let ids = (0..100_000_u64).map(|row| ((row << 16) + random.below(1 << 16)).to_le_bytes()).collect();
+fn a_dictionary_that_did_not_pay_is_tried_again_later_and_in_a_larger_chunk() {
+    let mut random = Random(2);
+    let unique = column("n", Arc::new(Int64Array::from_iter_values((0..1000).map(|_| random.bits().cast_signed()))));
+    let few = column("n", Arc::new(Int64Array::from_iter_values((0..5000).map(|_| random.below(9).cast_signed()))));
     let mut codec = Codec::new(3).unwrap();
-    for (name, words) in [("prices", prices), ("ids", ids), ("far repeats", periodic(100_000, 20_000))] {
-        let page = [b"levels", words.as_flattened()].concat();
-        let (found, usual) = (codec.compress_words(&page).unwrap(), codec.compress(&page).unwrap());
-        assert!(found.len() * 100 <= usual.len() * 105, "{name}: {} bytes against {}", found.len(), usual.len());
-        assert_eq!(zstd::decode_all(found.as_slice()).unwrap(), page, "{name}");
-    }
+    let mut format = FileFormat::new(&few.schema(), &codec, 1000).unwrap();
+    let mut has_dictionary = |batch: &RecordBatch| {
+        let mut encoder = FileEncoder::new(Vec::new(), &format).unwrap();
+        encoder.write(batch, &mut format, &mut codec).unwrap();
+        let (_, footer) = decode(&encoder.finish(&mut format, &mut codec).unwrap().into());
+        footer.row_group(0).column(0).dictionary_page_offset().is_some()
+    };
+    assert!(!has_dictionary(&unique));
+    assert_eq!((0..20).position(|_| has_dictionary(&few.slice(0, 1000))), Some(7));
+    assert!(!has_dictionary(&unique));
+    assert!(has_dictionary(&few));
 }

@@ -1,0 +1,213 @@
+//! Finds the duplicates among identities that fit into memory. Each row meets the best earlier row of its key, and one of them loses.
+
+use std::ops::Range;
+
+use hashbrown::HashTable;
+use hashbrown::hash_table::Entry;
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::Keys;
+use super::files::FoundDuplicates;
+use crate::batch::dedup::distinct::distinct;
+use crate::batch::dedup::identity::{Identity, KeyColumns, Loser};
+
+/// The rule of a row that has not lost.
+const NO_RULE: u32 = u32::MAX;
+/// Memory of a row: its writer and place, and the check's two copies of its key.
+const ROW_BYTES: usize = 24 + 2 * 16;
+/// Memory of a key beside its order: its leader, and its share of the table.
+const LEADER_BYTES: usize = size_of::<Leader>() + 12;
+
+/// The best row of a key so far.
+struct Leader {
+    key: u128,
+    row128: u128,
+    order_start: usize,
+    order_length: u32,
+    /// Among the rows of the contest.
+    position: u32,
+}
+
+impl Leader {
+    fn order(&self) -> Range<usize> {
+        self.order_start..self.order_start + self.order_length as usize
+    }
+}
+
+/// The leaders under one rule.
+struct Leaders {
+    rule: u32,
+    all: Vec<Leader>,
+    /// Positions in `all`.
+    table: HashTable<u32>,
+    orders: Vec<u8>,
+}
+
+impl Leaders {
+    fn new(rule: usize, rows: usize) -> Self {
+        let rule = u32::try_from(rule).expect("a plan has few rules");
+        Self { rule, all: Vec::with_capacity(rows), table: HashTable::with_capacity(rows), orders: Vec::new() }
+    }
+
+    /// Enters the last of `rows`. Returns the position of the row that loses, unless the key is new.
+    #[inline]
+    fn enter(&mut self, identity: &Identity<'_>, rows: &[(u32, Loser)]) -> Option<usize> {
+        let Identity { key, order, row128, file, row, .. } = *identity;
+        let position = (rows.len() - 1) as u32;
+        let mut entered =
+            Leader { key, row128, order_start: self.orders.len(), order_length: order.len() as u32, position };
+        let Some(known) = self.find_or_reserve(key) else {
+            self.orders.extend_from_slice(order);
+            self.all.push(entered);
+            return None;
+        };
+        let leader = &mut self.all[known];
+        let ranking = order.cmp(&self.orders[leader.order()]).then_with(|| {
+            let (_, other) = rows[leader.position as usize];
+            (row128, file, row).cmp(&(leader.row128, other.file, other.row))
+        });
+        if ranking.is_ge() {
+            return Some(position as usize);
+        }
+        if entered.order_length <= leader.order_length {
+            entered.order_start = leader.order_start;
+            self.orders[entered.order()].copy_from_slice(order);
+        } else {
+            self.orders.extend_from_slice(order);
+        }
+        Some(std::mem::replace(leader, entered).position as usize)
+    }
+
+    /// The position of the key's leader. If there is none, the caller must push it.
+    #[inline]
+    fn find_or_reserve(&mut self, key: u128) -> Option<usize> {
+        // Rows of one key often follow each other.
+        if self.all.last().is_some_and(|last| last.key == key) {
+            return Some(self.all.len() - 1);
+        }
+        // Ranges are cut by the highest bits of a key, and parts by the lowest.
+        let hash = |key: u128| (key >> 32) as u64;
+        let key_of = |leader: &u32| self.all[*leader as usize].key;
+        match self.table.entry(hash(key), |leader| key_of(leader) == key, |leader| hash(key_of(leader))) {
+            Entry::Occupied(entry) => Some(*entry.get() as usize),
+            Entry::Vacant(entry) => {
+                entry.insert(self.all.len() as u32);
+                None
+            }
+        }
+    }
+}
+
+/// The rule against exact duplicates, if it comes before a rule with a key.
+fn earlier_rule(question: &KeyColumns<'_>) -> Option<usize> {
+    if question.keyed.is_some() && question.exact_first() { question.exact } else { None }
+}
+
+/// The rows of a part. Of each key, the first in the rule's order wins; then `row128`, file and row decide.
+pub(super) struct Contest {
+    /// Each with its writing batch, in the order of their arrival. That is nearly the one in which duplicates are written.
+    rows: Vec<(u32, Loser)>,
+    by_key: Leaders,
+    /// The first of equal rows, for an [`earlier_rule`].
+    by_row: Option<Leaders>,
+    /// For the check, which does not rely on the table. A key that repeats the one before is left out.
+    keys: Vec<u128>,
+    row_bytes: usize,
+}
+
+impl Contest {
+    /// The most memory that a row takes beside its order.
+    pub(super) fn row_bytes(question: &KeyColumns<'_>) -> usize {
+        ROW_BYTES + LEADER_BYTES + earlier_rule(question).map_or(0, |_| LEADER_BYTES)
+    }
+
+    /// A contest of about `rows` rows.
+    pub(super) fn new(question: &KeyColumns<'_>, rows: usize) -> Self {
+        let rule = question.keyed.or(question.exact).expect("a question has a rule");
+        Self {
+            rows: Vec::with_capacity(rows),
+            by_key: Leaders::new(rule, rows),
+            by_row: earlier_rule(question).map(|rule| Leaders::new(rule, rows)),
+            keys: Vec::with_capacity(rows),
+            row_bytes: Self::row_bytes(question),
+        }
+    }
+
+    pub(super) fn fits_into(&self, memory: usize) -> bool {
+        self.rows.len() * self.row_bytes + self.by_key.orders.len() <= memory && self.rows.len() < u32::MAX as usize
+    }
+
+    #[inline]
+    pub(super) fn add(&mut self, identity: &Identity<'_>) {
+        self.rows.push((identity.writer, Loser { file: identity.file, row: identity.row, rule: NO_RULE }));
+        if self.keys.last() != Some(&identity.key) {
+            self.keys.push(identity.key);
+        }
+        if let Some(loser) = self.by_key.enter(identity, &self.rows) {
+            self.rows[loser].1.rule = self.by_key.rule;
+        }
+        let Some(by_row) = &mut self.by_row else { return };
+        // In an upsert, `row128` is of other columns than key and order, and does not determine them.
+        let whole = [identity.key, xxh3_128(identity.order), identity.row128].map(u128::to_le_bytes);
+        let whole = Identity { key: xxh3_128(whole.as_flattened()), order: &[], ..*identity };
+        // The later of two equal rows has lost by now, so this only changes the reason.
+        if let Some(loser) = by_row.enter(&whole, &self.rows) {
+            self.rows[loser].1.rule = by_row.rule;
+        }
+    }
+
+    pub(super) fn finish(self) -> (Keys, FoundDuplicates) {
+        let Self { mut rows, by_key, mut keys, .. } = self;
+        let mut counts = Keys { rows: rows.len(), keys: distinct(&keys), ..Keys::default() };
+        let winners = by_key.all.iter().filter(|leader| rows[leader.position as usize].1.rule == NO_RULE);
+        keys.clear();
+        keys.extend(winners.map(|leader| leader.key));
+        counts.winners = keys.len();
+        counts.winning_keys = distinct(&keys);
+        rows.retain(|(_, row)| row.rule != NO_RULE);
+        counts.duplicates = rows.len();
+        (counts, FoundDuplicates(rows))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use skein_model::random::Random;
+
+    use super::*;
+
+    #[test]
+    fn the_same_rows_lose_by_the_same_rules_as_in_a_sorted_list() {
+        let orders: [&[u8]; 5] = [b"", b"aaaa", b"ab", b"b", b"bbbbbb"];
+        let mut random = Random(1);
+        for _ in 0..300 {
+            let (keyed, exact) =
+                random.pick(&[(Some(1), None), (Some(1), Some(0)), (Some(1), Some(2)), (None, Some(0))]);
+            let question = KeyColumns { key: Some(&[]), order: &[], keyed, exact, is_upsert: false };
+            let mut contest = Contest::new(&question, random.place(50));
+            let mut sorted = Vec::new();
+            let keys = 1 + random.below(40);
+            for row in 0..random.below(200) {
+                let key = xxh3_128(&random.below(keys).to_le_bytes());
+                let order = if keyed.is_some() { random.pick(&orders) } else { orders[0] };
+                let row128 = if keyed.is_some() { u128::from(random.below(3)) } else { key };
+                let file = random.below(3) as u32;
+                contest.add(&Identity { key, order, row128, file, row, writer: file });
+                sorted.push(((key, order, row128), file, row));
+            }
+            sorted.sort_unstable();
+            let mut expected = BTreeSet::new();
+            for ((before, ..), (values, file, row)) in sorted.iter().zip(sorted.iter().skip(1)) {
+                if before.0 == values.0 {
+                    expected.insert((*file, *row, if exact == Some(0) && before == values { 0 } else { 1 }));
+                }
+            }
+            let (counts, FoundDuplicates(found)) = contest.finish();
+            assert_eq!(BTreeSet::from_iter(found.iter().map(|(writer, one)| (*writer, one.row, one.rule))), expected);
+            let kept = (sorted.len() - expected.len()) as u64;
+            assert_eq!([counts.keys, counts.winning_keys, counts.winners as u64], [kept; 3]);
+        }
+    }
+}
