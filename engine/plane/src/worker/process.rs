@@ -58,10 +58,6 @@ impl WorkerProcess {
         command.args(&program.arguments).process_group(0).kill_on_drop(true);
         // glibc would give each thread that fetches ahead an arena, which keeps the blocks that were freed.
         command.env("MALLOC_ARENA_MAX", "1");
-        // By default, glibc returns the buffers of each record batch to the kernel, which must then clear new pages for the next one.
-        // These are the values up to which glibc raises its thresholds by itself, but only after it has freed a block that large.
-        command.env("MALLOC_MMAP_THRESHOLD_", (32 << 20).to_string());
-        command.env("MALLOC_TRIM_THRESHOLD_", (64 << 20).to_string());
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         let (Some(orders), Some(reports), Some(errors)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())
