@@ -8,6 +8,7 @@ Not here: which commands to run.
 
 from __future__ import annotations
 
+import ctypes
 import os
 import re
 import shutil
@@ -29,6 +30,7 @@ STOP_SECONDS = 120.0
 # How long strace may take to write its summary after the traced process has ended.
 SUMMARY_SECONDS = 20.0
 SAMPLE_SECONDS = 0.1
+PR_SET_CHILD_SUBREAPER = 36
 
 
 @dataclass(frozen=True)
@@ -160,6 +162,52 @@ class Sampler:
         if self.first is None or self.last[0] - self.first[0] < 1:
             return None
         return (self.last[1] - self.first[1]) / (self.last[0] - self.first[0])
+
+
+@dataclass(frozen=True)
+class FamilyCost:
+    """The cost of a process and all its descendants."""
+
+    cpu_seconds: float
+    wall_seconds: float
+    peak_bytes: int
+
+
+def adopt_orphans(enabled: bool) -> None:
+    if ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, int(enabled), 0, 0, 0):
+        raise OSError("prctl failed, so the CPU time of workers cannot be counted")
+
+
+def reap_orphans() -> float:
+    """Waits for all children, and returns their CPU seconds."""
+    seconds = 0.0
+    while True:
+        try:
+            _, _, usage = os.wait4(-1, 0)
+        except ChildProcessError:
+            return seconds
+        seconds += usage.ru_utime + usage.ru_stime
+
+
+def run_family(command: list[str], log: Path, **options: Any) -> tuple[str, FamilyCost]:
+    """Like `run`, but also counts descendants that outlive their parent, as workers do. The caller must have no other children."""
+    adopt_orphans(True)
+    started = time.monotonic()
+    with open(log.with_name(log.name + ".stdout"), "w+b") as output:
+        process = Process(command, log, stdout=output, **options)
+        sampler = Sampler(process.child.pid)
+        try:
+            code, cost = process.wait(RUN_SECONDS)
+            wall = time.monotonic() - started
+            cpu_seconds = cost.cpu_seconds + reap_orphans()
+        finally:
+            sampler.stop()
+            adopt_orphans(False)
+        output.seek(0)
+        text = output.read().decode()
+    if code != 0:
+        raise RuntimeError(f"{' '.join(command)} ended with {code}\n{text[-2000:]}{process.tail()}")
+    return text, FamilyCost(cpu_seconds, wall, max(cost.peak_bytes, sampler.total_peak_bytes))
 
 
 def can_count_syncs() -> bool:
