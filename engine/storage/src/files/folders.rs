@@ -69,6 +69,17 @@ struct KnownFolders {
 impl Folders {
     /// Makes `folder` and all that are missing above it, durable when it returns.
     pub(super) fn ensure(&self, files: &Files, folder: &Path) -> io::Result<()> {
+        match self.make_unknown(files, folder) {
+            // Another process has removed a folder above it that was known to exist.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                self.forget();
+                self.make_unknown(files, folder)
+            }
+            other => other,
+        }
+    }
+
+    fn make_unknown(&self, files: &Files, folder: &Path) -> io::Result<()> {
         let above: Vec<PathBuf> =
             self.in_use().values().flatten().filter(|root| folder.starts_with(root)).cloned().collect();
         require_contents(&above).map_err(io::Error::other)?;
@@ -129,6 +140,17 @@ impl Folders {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_folder_is_made_below_a_known_one_that_was_removed() {
+        let root = tempfile::tempdir().unwrap();
+        let database = root.path().join("db");
+        let files = Files::new(Default::default());
+        files.make_folder(&database.join("first")).unwrap();
+        fs::remove_dir_all(&database).unwrap();
+        files.make_folder(&database.join("second")).unwrap();
+        assert!(database.join("second").is_dir());
+    }
 
     #[test]
     fn the_folders_of_old_rounds_are_forgotten() {
