@@ -1,7 +1,6 @@
 //! The injective encoding of values that `row128` hashes.
 //!
-//! In: [`Values`]. Out: bytes. Holds: the tags, the layout of each type, an upper bound of each length.
-//! Not here: how a batch is walked (`row_encoder`).
+//! This module defines the tag and layout of each type. `row_encoder` applies them to whole batches.
 //!
 //! Every code tells its own length from its beginning (a tag, then a fixed number of bytes, or a count and
 //! what it counts), so no code is a prefix of another and a row, its columns' codes one after the other,

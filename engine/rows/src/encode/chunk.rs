@@ -41,7 +41,7 @@ const UNFOLDED_BYTES: usize = 4 * PAGE_BYTES;
 /// With fewer bytes a row, a whole batch of a column takes a few MiB.
 const LONG_ROW_BYTES: usize = 256;
 
-/// What a chunk is told about its place in the file.
+/// The settings of one column chunk.
 pub(super) struct ChunkOptions {
     /// The column's position among the leaves of the schema.
     pub(super) leaf: usize,
