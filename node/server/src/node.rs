@@ -130,9 +130,8 @@ impl Node {
         let ledger = match Ledger::<State>::open_watched(&env, ledger_config, peers.clone(), witnesses).await {
             Ok(ledger) => ledger,
             Err(error) => {
-                let lost = matches!(error, LedgerError::DoesNotOpen { .. } | LedgerError::Damaged { .. });
                 let back = match peers.fabric() {
-                    Some(fabric) if lost && standing.identity.present().is_some() => {
+                    Some(fabric) if error.is_loss() && standing.identity.present().is_some() => {
                         fleet::come_back(&env, fabric, &standing.first_peers, &error).await.map(|_| ())
                     }
                     _ => Err(error.clone()),

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 mod blobs;
+mod catching_up;
 mod crash;
 mod following;
 mod opening;

@@ -26,6 +26,14 @@ pub enum LedgerError {
         /// How.
         source: WireError,
     },
+    /// Some entries are in neither the snapshot nor the log.
+    #[error("the ledger is incomplete: entries {first} to {last} are in neither its snapshot nor its log")]
+    Incomplete {
+        /// The index of the first missing entry.
+        first: u64,
+        /// The index of the last missing entry.
+        last: u64,
+    },
     /// The node's identity and its ledger do not belong together.
     #[error("{why}")]
     Identity {
@@ -95,6 +103,12 @@ impl LedgerError {
         }
     }
 
+    /// Whether the stored ledger is unusable, so that no later start can open it.
+    #[must_use]
+    pub fn is_loss(&self) -> bool {
+        matches!(self, Self::DoesNotOpen { .. } | Self::Damaged { .. } | Self::Incomplete { .. })
+    }
+
     /// The stable code.
     #[must_use]
     pub fn code(&self) -> Code {
@@ -111,7 +125,7 @@ impl LedgerError {
     #[must_use]
     pub fn problem(&self) -> Problem {
         let next = match self {
-            Self::DoesNotOpen { .. } | Self::Damaged { .. } => {
+            Self::DoesNotOpen { .. } | Self::Damaged { .. } | Self::Incomplete { .. } => {
                 "keep a copy of the data folder; restore the ledger from a backup, or start with an empty folder: \
                  the node then joins as a new one"
             }

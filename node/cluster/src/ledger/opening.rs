@@ -72,11 +72,13 @@ async fn start<F: Fold>(
 ) -> Result<Inner<F>, LedgerError> {
     let format = peers.format().clone();
     format.raise(F::default().format());
-    let log = LogStore::<F>::new(store.clone(), stored, format.clone())?;
-    let mut boot = identify(env, &store, stored, log.is_pristine(), &format).await?;
     let sizes = config.granularity;
     let snapshots = Snapshots::new(store.clone(), env.blocking.clone(), sizes.tables_per_snapshot_part);
+    let log = LogStore::<F>::new(store.clone(), stored, format.clone(), snapshots.coverage())?;
     let snapshot = snapshots.restore::<F>().await?;
+    log.check_continues_snapshot()?;
+    // A loss is reported before a wrong owner. A node that crashed while rejoining has its new identity and still the lost ledger.
+    let mut boot = identify(env, &store, stored, log.is_pristine(), &format).await?;
     let view = Arc::new(env.blocking.call(move || View::new(snapshot, witnesses, format)).await?);
     let machine = Machine::new(view.clone(), snapshots, env.blocking.clone(), metrics.clone());
     let replayed_to = log.last_index();

@@ -11,8 +11,8 @@ use skein_ledger::State;
 use skein_model::ids::NodeId;
 use skein_wire::{Format, Kind};
 
-use super::raft::{Entry, LogId};
-use super::store::{Store, Stored, Write};
+use super::raft::{Entry, LogId, Snapshots};
+use super::store::{Purge, Store, Stored, Write};
 use super::{LedgerConfig, LedgerError};
 use crate::env::Env;
 
@@ -28,13 +28,22 @@ pub async fn make_only_voter(env: &Env, config: &LedgerConfig, node: NodeId) -> 
 
 async fn append(store: &Store, stored: &Stored, node: NodeId) -> Result<(), LedgerError> {
     let damaged = |error| LedgerError::damaged("end of the log", error);
-    let (frame, last) = match (&stored.last, &stored.purged) {
+    let (frame, mut last) = match (&stored.last, &stored.purged) {
         (Some(frame), _) => (frame, skein_wire::decode::<Entry<State>>(Kind::LogEntry, frame).map_err(damaged)?.log_id),
         (None, Some(frame)) => (frame, skein_wire::decode::<LogId>(Kind::LogPosition, frame).map_err(damaged)?),
         (None, None) => {
             return Err(LedgerError::Identity { why: "its ledger is empty; recover a node that has one".to_owned() });
         }
     };
+    let (format, unstorable) = (Format::of(frame), |source| LedgerError::NotStorable { source });
+    // Before release 0.5, a crash could leave a log that ends before the snapshot. Raft would ignore an entry that is added there.
+    if let Some(covered) = Snapshots::last_covered(store).await?
+        && covered.index > last.index
+    {
+        let position = format.encode(Kind::LogPosition, &covered).map_err(unstorable)?;
+        store.write(Write::Purge(Purge { upto: covered.index, position })).await?;
+        last = covered;
+    }
     let vote = stored
         .vote
         .as_deref()
@@ -46,7 +55,6 @@ async fn append(store: &Store, stored: &Stored, node: NodeId) -> Result<(), Ledg
         log_id: LogId::new(CommittedLeaderId::new(term, node.0), last.index + 1),
         payload: EntryPayload::Membership(Membership::new(vec![BTreeSet::from([node.0])], ())),
     };
-    let (format, unstorable) = (Format::of(frame), |source| LedgerError::NotStorable { source });
     // The vote first: a log must never be ahead of it.
     store.write(Write::Vote(format.encode(Kind::Vote, &Vote::new(term, node.0)).map_err(unstorable)?)).await?;
     store

@@ -79,7 +79,7 @@ pub async fn come_back(
         Boot::replace(&installing, node)?;
         // Last: a node with its old name and no ledger at all would not know what became of it. If this fails, the next start
         // finds the broken ledger again, and asks for one more name.
-        let aside = format!("{LEDGER_NAME}.broken-{}", old.boots);
+        let aside = format!("{LEDGER_NAME}.broken-{}", old.node);
         installing.ledger_disk.rename(LEDGER_NAME, &aside).map_err(LedgerError::storage)
     };
     env.blocking.call(install).await??;

@@ -15,8 +15,9 @@ use skein_ledger::fold::Fold;
 use skein_model::defects::{self, Defect};
 use skein_wire::{Format, Kind};
 
+use super::coverage::Coverage;
 use super::{Entry, LogId, StorageError, Types};
-use crate::ledger::store::{Store, Stored, Write};
+use crate::ledger::store::{Purge, Store, Stored, Write};
 use crate::ledger::{FormatInUse, LedgerError};
 
 /// Entries that stay in memory after they are durable: those that are about to be applied, and a few more for
@@ -30,6 +31,7 @@ pub(crate) struct LogStore<F: Fold> {
     store: Store,
     head: Arc<Mutex<Head<F>>>,
     format: FormatInUse,
+    coverage: Coverage,
 }
 
 struct Head<F: Fold> {
@@ -50,13 +52,23 @@ struct Recent<F: Fold> {
 
 impl<F: Fold> Clone for LogStore<F> {
     fn clone(&self) -> Self {
-        Self { store: self.store.clone(), head: self.head.clone(), format: self.format.clone() }
+        Self {
+            store: self.store.clone(),
+            head: self.head.clone(),
+            format: self.format.clone(),
+            coverage: self.coverage.clone(),
+        }
     }
 }
 
 impl<F: Fold> LogStore<F> {
     /// The log as it was stored.
-    pub(crate) fn new(store: Store, stored: &Stored, format: FormatInUse) -> Result<Self, LedgerError> {
+    pub(crate) fn new(
+        store: Store,
+        stored: &Stored,
+        format: FormatInUse,
+        coverage: Coverage,
+    ) -> Result<Self, LedgerError> {
         // What is in the log and not applied yet may have raised it.
         format.raise(stored.last.as_deref().map_or(Format::OLDEST, Format::of));
         let position = |what: &str, frame: &Option<Vec<u8>>| {
@@ -77,7 +89,12 @@ impl<F: Fold> LogStore<F> {
             recent: BTreeMap::new(),
             recent_bytes: 0,
         };
-        Ok(Self { store, head: Arc::new(Mutex::new(head)), format })
+        Ok(Self { store, head: Arc::new(Mutex::new(head)), format, coverage })
+    }
+
+    /// Fails if entries are missing between the stored snapshot and the log. A crash could cause that before release 0.5.
+    pub(crate) fn check_continues_snapshot(&self) -> Result<(), LedgerError> {
+        self.head().purged.map_or(Ok(()), |purged| self.coverage.check(purged.index))
     }
 
     /// The last entry's index, if there is any entry.
@@ -265,6 +282,8 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
 
     async fn purge(&mut self, upto: LogId) -> Result<(), StorageError> {
         let failed = |error: &dyn std::error::Error| StorageIOError::write_logs(AnyError::error(error.to_string()));
+        // openraft writes nothing else to the log until this call returns, so later entries cannot overtake the snapshot either.
+        self.coverage.wait_for(upto.index).await.map_err(|error| failed(&error))?;
         let position = self.format.get().encode(Kind::LogPosition, &upto).map_err(|error| failed(&error))?;
         {
             let mut head = self.head();
@@ -272,7 +291,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
             head.purged = head.purged.max(Some(upto));
             head.last = head.last.max(Some(upto));
         }
-        let written = self.store.write(Write::Purge { upto: upto.index, position }).await;
+        let written = self.store.write(Write::Purge(Purge { upto: upto.index, position })).await;
         written.map_err(|error| failed(&error).into())
     }
 }

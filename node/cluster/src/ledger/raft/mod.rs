@@ -4,6 +4,7 @@
 //! Not here: proposing (`proposer`), what entries mean (the fold), the database (`store`).
 
 mod cadence;
+mod coverage;
 mod log;
 mod machine;
 mod network;

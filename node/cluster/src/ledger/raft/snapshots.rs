@@ -13,11 +13,13 @@ use serde::de::DeserializeOwned;
 use skein_ledger::fold::{Fold, Folded};
 use skein_wire::{Format, Kind, WireError};
 
+use super::LogId;
+use super::coverage::{Coverage, CoverageSender};
 use super::snapshot_data::{SnapshotData, StreamLease, StreamReader};
 use crate::host::Blocking;
 use crate::ledger::LedgerError;
 use crate::ledger::store::streams::{self, Stream};
-use crate::ledger::store::{SnapshotBytes, Store, StoredSnapshot, Write};
+use crate::ledger::store::{Purge, SnapshotBytes, Store, StoredSnapshot, Write};
 
 pub(super) type Meta = SnapshotMeta<u64, BasicNode>;
 
@@ -40,23 +42,36 @@ pub(crate) struct Snapshots {
     blocking: Arc<dyn Blocking>,
     items_per_part: usize,
     leases: Mutex<Vec<Weak<AtomicU64>>>,
+    coverage: CoverageSender,
 }
 
 impl Snapshots {
     pub(crate) fn new(store: Store, blocking: Arc<dyn Blocking>, items_per_part: usize) -> Self {
-        Self { store, blocking, items_per_part, leases: Mutex::default() }
+        Self { store, blocking, items_per_part, leases: Mutex::default(), coverage: CoverageSender::new() }
+    }
+
+    /// Follows how much of the log the stored snapshot covers. That is known once [`Self::restore`] has returned.
+    pub(crate) fn coverage(&self) -> Coverage {
+        self.coverage.subscribe()
     }
 
     /// Decodes the stored snapshot.
     pub(crate) async fn restore<F: Fold>(&self) -> Result<Option<Restored<F>>, LedgerError> {
         let Some(StoredSnapshot { meta, data }) = self.store.snapshot().await? else { return Ok(None) };
-        let meta = skein_wire::decode(Kind::SnapshotMeta, &meta).map_err(damaged)?;
+        let meta: Meta = skein_wire::decode(Kind::SnapshotMeta, &meta).map_err(damaged)?;
+        self.coverage.stored(meta.last_log_id);
         let bytes = length(&data);
         let folded = match data {
             SnapshotBytes::Frame(frame) => self.decode(Kind::Snapshot, frame).await?,
             SnapshotBytes::Stream(stream) => self.decode_stream(stream).await?,
         };
         Ok(Some(Restored { meta, folded, bytes }))
+    }
+
+    /// The last entry that the stored snapshot covers.
+    pub(crate) async fn last_covered(store: &Store) -> Result<Option<LogId>, LedgerError> {
+        let Some(snapshot) = store.snapshot().await? else { return Ok(None) };
+        Ok(skein_wire::decode::<Meta>(Kind::SnapshotMeta, &snapshot.meta).map_err(damaged)?.last_log_id)
     }
 
     /// The stored snapshot for a peer. It stays readable when a newer one replaces it.
@@ -86,7 +101,7 @@ impl Snapshots {
         let (parts, rest) = self.blocking.call(move || (folded.split(items), folded)).await?;
         let first = self.encode(format, Kind::Snapshot, rest).await?;
         if parts.is_empty() {
-            return self.replace(format, meta, SnapshotBytes::Frame(first)).await;
+            return self.replace(format, meta, SnapshotBytes::Frame(first), None).await;
         }
         let mut stream = self.new_stream().await?;
         let mut unwritten = STREAM_START.to_vec();
@@ -98,11 +113,15 @@ impl Snapshots {
             }
         }
         self.append(&mut stream, unwritten).await?;
-        self.replace(format, meta, SnapshotBytes::Stream(stream)).await
+        self.replace(format, meta, SnapshotBytes::Stream(stream), None).await
     }
 
     /// Makes a peer's snapshot the stored one, if it decodes.
     pub(super) async fn install<F: Fold>(&self, meta: Meta, received: Vec<u8>) -> Result<Restored<F>, LedgerError> {
+        self.store_received(meta, received).await.inspect_err(|error| self.coverage.failed(error))
+    }
+
+    async fn store_received<F: Fold>(&self, meta: Meta, received: Vec<u8>) -> Result<Restored<F>, LedgerError> {
         let format = Format::of(&received);
         let (folded, data) = if received.starts_with(&STREAM_START) {
             // The bytes leave the memory before the state enters it.
@@ -114,18 +133,32 @@ impl Snapshots {
             let (folded, frame) = self.blocking.call(decode).await?.map_err(damaged)?;
             (folded, SnapshotBytes::Frame(frame))
         };
-        let bytes = self.replace(format, &meta, data).await?;
+        // One commit stores the snapshot and purges the log, so that no crash leaves a log that ends before the snapshot does.
+        let purge = match meta.last_log_id {
+            Some(last) => {
+                Some(Purge { upto: last.index, position: self.encode(format, Kind::LogPosition, last).await? })
+            }
+            None => None,
+        };
+        let bytes = self.replace(format, &meta, data, purge).await?;
         Ok(Restored { meta, folded, bytes })
     }
 
-    async fn replace(&self, format: Format, meta: &Meta, data: SnapshotBytes) -> Result<u64, LedgerError> {
+    async fn replace(
+        &self,
+        format: Format,
+        meta: &Meta,
+        data: SnapshotBytes,
+        purge: Option<Purge>,
+    ) -> Result<u64, LedgerError> {
         let bytes = length(&data);
         let current = match data {
             SnapshotBytes::Frame(_) => u64::MAX,
             SnapshotBytes::Stream(stream) => stream.number,
         };
-        let meta = self.encode(format, Kind::SnapshotMeta, meta.clone()).await?;
-        self.store.write(Write::Snapshot(StoredSnapshot { meta, data })).await?;
+        let snapshot = StoredSnapshot { meta: self.encode(format, Kind::SnapshotMeta, meta.clone()).await?, data };
+        self.store.write(Write::Snapshot { snapshot, purge }).await?;
+        self.coverage.stored(meta.last_log_id);
         let leases: Vec<StreamLease> = self.leases().iter().filter_map(Weak::upgrade).collect();
         let below = leases.iter().map(|lease| lease.load(Ordering::Acquire)).fold(current, u64::min);
         while self.store.read(streams::numbers).await?.next().is_some_and(|oldest| oldest < below) {

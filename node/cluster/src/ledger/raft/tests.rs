@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use openraft::storage::RaftLogStorage;
 use openraft::testing::{StoreBuilder, Suite};
 use openraft::{BasicNode, CommittedLeaderId, EntryPayload, Membership, StorageIOError, Vote};
 use serde::{Deserialize, Serialize};
@@ -11,11 +12,14 @@ use skein_wire::{Format, Kind};
 use tempfile::TempDir;
 use tokio::io::AsyncReadExt;
 
+use super::coverage::Coverage;
 use super::*;
 use crate::env::NoDataPlane;
 use crate::env::system::SystemEnv;
-use crate::ledger::store::{Store, streams};
-use crate::ledger::{FormatInUse, LedgerMetrics};
+use crate::ledger::store::{Purge, Store, Write, streams};
+use crate::ledger::{
+    Boot, FormatInUse, LEDGER_NAME, Ledger, LedgerConfig, LedgerError, LedgerMetrics, make_only_voter,
+};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Sum(u64);
@@ -42,7 +46,8 @@ impl StoreBuilder<Types<Sum>, LogStore<Sum>, Machine<Sum>, TempDir> for Builder 
         let (store, stored) = Store::open(&env, "ledger", metrics.clone()).await.map_err(failed)?;
         let format = FormatInUse::default();
         format.raise(Format::NEWEST);
-        let log = LogStore::new(store.clone(), &stored, format.clone()).map_err(failed)?;
+        // The suite purges the log without storing snapshots.
+        let log = LogStore::new(store.clone(), &stored, format.clone(), Coverage::unlimited()).map_err(failed)?;
         let view = Arc::new(View::new(None, Vec::new(), format));
         let snapshots = Snapshots::new(store, env.blocking.clone(), 1);
         Ok((folder, log, Machine::new(view, snapshots, env.blocking.clone(), metrics)))
@@ -67,6 +72,74 @@ async fn entries_that_were_truncated_do_not_come_back_with_the_next_start() {
     let folder = TempDir::new().unwrap();
     let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
     assert_eq!(truncation::last_after_it(&env).await.unwrap(), Some(2));
+}
+
+#[tokio::test]
+async fn a_ledger_that_an_earlier_release_purged_beyond_its_snapshot_counts_as_lost() {
+    let folder = TempDir::new().unwrap();
+    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let ledger = Ledger::<Sum>::open(&env, LedgerConfig::default()).await.unwrap();
+    ledger.propose(1, "test").await.unwrap();
+    ledger.shutdown().await.unwrap();
+    let (store, _) = Store::open(&env, LEDGER_NAME, Arc::default()).await.unwrap();
+    let position = skein_wire::encode(Kind::LogPosition, &position(40)).unwrap();
+    store.write(Write::Purge(Purge { upto: 40, position })).await.unwrap();
+    store.close().await.unwrap();
+
+    let refusal = Ledger::<Sum>::open(&env, LedgerConfig::default()).await.unwrap_err();
+    assert!(matches!(refusal, LedgerError::Incomplete { first: 0, last: 40 }), "{refusal}");
+    assert!(refusal.is_loss());
+
+    // The node rejoins, and crashes before it has moved the ledger aside.
+    Boot::replace(&env, Boot::new(&env).node).unwrap();
+    let refusal = Ledger::<Sum>::open(&env, LedgerConfig::default()).await.unwrap_err();
+    assert!(refusal.is_loss(), "{refusal}");
+}
+
+#[tokio::test]
+async fn a_ledger_whose_log_ends_before_its_snapshot_can_be_recovered() {
+    let folder = TempDir::new().unwrap();
+    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let ledger = Ledger::<Sum>::open(&env, LedgerConfig::default()).await.unwrap();
+    let node = ledger.boot().node;
+    ledger.shutdown().await.unwrap();
+    let (store, _) = Store::open(&env, LEDGER_NAME, Arc::default()).await.unwrap();
+    let voters = Membership::new(vec![[node.0, 8, 9].into()], ());
+    let meta = snapshots::Meta {
+        last_log_id: Some(position(40)),
+        last_membership: openraft::StoredMembership::new(Some(position(30)), voters),
+        ..Default::default()
+    };
+    let snapshots = Snapshots::new(store.clone(), env.blocking.clone(), 1);
+    snapshots.write(Format::NEWEST, &meta, Folded::<Sum>::default()).await.unwrap();
+    store.close().await.unwrap();
+
+    make_only_voter(&env, &LedgerConfig::default(), node).await.unwrap();
+    let ledger = Ledger::<Sum>::open(&env, LedgerConfig::default()).await.unwrap();
+    assert_eq!(ledger.raft_view().voters, [node].into());
+    assert_eq!(ledger.propose(5, "test").await.unwrap().1, 5);
+}
+
+#[tokio::test]
+async fn a_received_snapshot_replaces_the_log_only_if_it_can_be_decoded() {
+    let folder = TempDir::new().unwrap();
+    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let (store, stored) = Store::open(&env, LEDGER_NAME, Arc::default()).await.unwrap();
+    let frame = skein_wire::encode(Kind::LogEntry, &entry(EntryPayload::Blank)).unwrap();
+    store.write(Write::Append(vec![(300, frame.clone())])).await.unwrap();
+    let snapshots = Snapshots::new(store.clone(), env.blocking.clone(), 1);
+    let mut log = LogStore::<Sum>::new(store.clone(), &stored, FormatInUse::default(), snapshots.coverage()).unwrap();
+
+    let meta = snapshots::Meta { last_log_id: Some(position(400)), ..Default::default() };
+    let (purged, installed) =
+        tokio::join!(log.purge(position(400)), snapshots.install::<Sum>(meta.clone(), vec![9; 20]));
+    let reported = purged.unwrap_err().to_string();
+    assert!(reported.contains(&installed.err().unwrap().to_string()), "{reported}");
+    assert_eq!(store.log(0, 400).await.unwrap(), [frame]);
+
+    let whole = skein_wire::encode(Kind::Snapshot, &Folded::<Sum>::default()).unwrap();
+    snapshots.install::<Sum>(meta, whole).await.unwrap();
+    assert!(store.log(0, 400).await.unwrap().is_empty());
 }
 
 #[test]

@@ -7,6 +7,7 @@ use openraft::{CommittedLeaderId, EntryPayload};
 use skein_ledger::State;
 use skein_wire::Kind;
 
+use super::coverage::Coverage;
 use super::{Entry, LogId, LogStore};
 use crate::env::Env;
 use crate::ledger::store::{Store, Write};
@@ -26,11 +27,12 @@ pub async fn last_after_it(env: &Env) -> Result<Option<u64>, LedgerError> {
     let frames: Result<Vec<_>, _> = (1..=5).map(frame).collect();
     let (store, stored) = Store::open(env, "truncated", metrics.clone()).await?;
     store.write(Write::Append(frames.map_err(|source| LedgerError::NotStorable { source })?)).await?;
-    let mut log = LogStore::<State>::new(store.clone(), &stored, FormatInUse::default())?;
+    let mut log = LogStore::<State>::new(store.clone(), &stored, FormatInUse::default(), Coverage::unlimited())?;
     log.truncate(position(3)).await.map_err(LedgerError::storage)?;
     store.close().await?;
     let (store, stored) = Store::open(env, "truncated", metrics).await?;
-    let last = LogStore::<State>::new(store.clone(), &stored, FormatInUse::default())?.last_index();
+    let last =
+        LogStore::<State>::new(store.clone(), &stored, FormatInUse::default(), Coverage::unlimited())?.last_index();
     store.close().await?;
     Ok(last)
 }

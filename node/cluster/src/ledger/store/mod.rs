@@ -37,14 +37,14 @@ pub(crate) enum Write {
     Append(Vec<(u64, Vec<u8>)>),
     /// Removes the log entries from an index on.
     Truncate { from: u64 },
-    /// Removes the log entries up to an index, inclusive, and notes its position.
-    Purge { upto: u64, position: Vec<u8> },
+    /// Removes the beginning of the log.
+    Purge(Purge),
     /// Replaces the vote.
     Vote(Vec<u8>),
     /// Notes whose ledger this is.
     Identity(Vec<u8>),
-    /// Replaces the snapshot.
-    Snapshot(StoredSnapshot),
+    /// Replaces the snapshot, and purges the log in the same commit.
+    Snapshot { snapshot: StoredSnapshot, purge: Option<Purge> },
     /// Adds bytes to the stream of a snapshot that is being written.
     StreamBytes { stream: u64, offset: u64, bytes: Vec<u8> },
     /// Removes the first few megabytes of the streams with lower numbers.
@@ -53,6 +53,13 @@ pub(crate) enum Write {
     Blobs(Vec<NamedBlob>),
     /// Removes those of the blobs that are still in the shared set when the write is applied.
     RemoveBlobs(Vec<Hash256>, Doomed),
+}
+
+/// Removes the log entries up to an index, inclusive, and notes the position of the last one.
+#[derive(Debug)]
+pub(crate) struct Purge {
+    pub(crate) upto: u64,
+    pub(crate) position: Vec<u8>,
 }
 
 /// A blob as it is stored.

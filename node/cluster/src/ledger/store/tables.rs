@@ -9,7 +9,7 @@ use redb::{Database, ReadTransaction, ReadableTable, ReadableTableMetadata, Tabl
 use skein_model::hash::Hash256;
 
 use super::streams::{self, Stream};
-use super::{NamedBlob, Write, links};
+use super::{NamedBlob, Purge, Write, links};
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
@@ -152,31 +152,16 @@ pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(),
             }
         }
         Write::Truncate { from } => transaction.open_table(LOG)?.retain_in(*from.., |_, _| false)?,
-        Write::Purge { upto, position } => {
-            transaction.open_table(LOG)?.retain_in(..=*upto, |_, _| false)?;
-            put_meta(transaction, PURGED, position)?;
-        }
+        Write::Purge(purge) => purge_log(transaction, purge)?,
         Write::Vote(frame) => put_meta(transaction, VOTE, frame)?,
         Write::Identity(frame) => put_meta(transaction, IDENTITY, frame)?,
         Write::StreamBytes { stream, offset, bytes } => streams::write(transaction, *stream, *offset, bytes)?,
         Write::TrimStreams { below } => streams::trim(transaction, *below)?,
-        Write::Snapshot(StoredSnapshot { meta, data: SnapshotBytes::Stream(stream) }) => {
-            transaction.open_table(SNAPSHOT)?.retain(|_, _| false)?;
-            put_meta(transaction, SNAPSHOT_STREAM, &stream.to_bytes())?;
-            put_meta(transaction, SNAPSHOT_META, meta)?;
-        }
-        Write::Snapshot(StoredSnapshot { meta, data: SnapshotBytes::Frame(data) }) => {
-            transaction.open_table(META)?.remove(SNAPSHOT_STREAM)?;
-            let mut pieces = transaction.open_table(SNAPSHOT)?;
-            let (mut number, before) = (0_u32, pieces.len()?);
-            for piece in data.chunks(PIECE_BYTES) {
-                pieces.insert(number, piece)?;
-                number += 1;
+        Write::Snapshot { snapshot, purge } => {
+            replace_snapshot(transaction, snapshot)?;
+            if let Some(purge) = purge {
+                purge_log(transaction, purge)?;
             }
-            if u64::from(number) < before {
-                pieces.retain_in(number.., |_, _| false)?;
-            }
-            put_meta(transaction, SNAPSHOT_META, meta)?;
         }
         Write::RemoveBlobs(hashes, doomed) => {
             let mut table = transaction.open_table(BLOBS)?;
@@ -200,6 +185,33 @@ pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(),
         }
     }
     Ok(())
+}
+
+fn purge_log(transaction: &WriteTransaction, purge: &Purge) -> Result<(), redb::Error> {
+    transaction.open_table(LOG)?.retain_in(..=purge.upto, |_, _| false)?;
+    put_meta(transaction, PURGED, &purge.position)
+}
+
+fn replace_snapshot(transaction: &WriteTransaction, snapshot: &StoredSnapshot) -> Result<(), redb::Error> {
+    match &snapshot.data {
+        SnapshotBytes::Stream(stream) => {
+            transaction.open_table(SNAPSHOT)?.retain(|_, _| false)?;
+            put_meta(transaction, SNAPSHOT_STREAM, &stream.to_bytes())?;
+        }
+        SnapshotBytes::Frame(data) => {
+            transaction.open_table(META)?.remove(SNAPSHOT_STREAM)?;
+            let mut pieces = transaction.open_table(SNAPSHOT)?;
+            let (mut number, before) = (0_u32, pieces.len()?);
+            for piece in data.chunks(PIECE_BYTES) {
+                pieces.insert(number, piece)?;
+                number += 1;
+            }
+            if u64::from(number) < before {
+                pieces.retain_in(number.., |_, _| false)?;
+            }
+        }
+    }
+    put_meta(transaction, SNAPSHOT_META, &snapshot.meta)
 }
 
 fn put_meta(transaction: &WriteTransaction, key: &str, frame: &[u8]) -> Result<(), redb::Error> {

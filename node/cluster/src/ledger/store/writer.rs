@@ -143,9 +143,9 @@ impl Write {
     fn bytes(&self) -> usize {
         match self {
             Self::Append(entries) => entries.iter().map(|(_, frame)| frame.len()).sum(),
-            Self::Truncate { .. } | Self::Purge { .. } | Self::RemoveBlobs(..) | Self::TrimStreams { .. } => 0,
+            Self::Truncate { .. } | Self::Purge(_) | Self::RemoveBlobs(..) | Self::TrimStreams { .. } => 0,
             Self::Vote(frame) | Self::Identity(frame) => frame.len(),
-            Self::Snapshot(snapshot) => match &snapshot.data {
+            Self::Snapshot { snapshot, .. } => match &snapshot.data {
                 SnapshotBytes::Frame(frame) => snapshot.meta.len() + frame.len(),
                 SnapshotBytes::Stream(_) => snapshot.meta.len(),
             },
