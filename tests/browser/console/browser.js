@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { axe, chromium } from '../packages.js';
 
 const SCREENSHOTS = process.env.SKEIN_TEST_SCREENSHOTS;
+// A report lists all of its tables on one page, for printing. With 1,500 tables, a picture of that page can take more than 30 seconds.
+const PICTURE_PIXELS = 10_000;
 /** Nothing in a browser of the tests is answered later than this; pages take a fraction of a second. */
 const PATIENCE_MILLIS = 30_000;
 /** Screens that pages are looked at on. */
@@ -79,9 +81,10 @@ export class Person {
     await this.page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: place }).click();
   }
 
-  /** Keeps a picture of the whole page. */
+  /** Keeps a picture of the page, or of the top of a very long one. */
   async picture(name) {
-    await this.page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true, animations: 'disabled' });
+    const clip = { x: 0, y: 0, width: PICTURE_PIXELS, height: PICTURE_PIXELS };
+    await this.page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true, clip, animations: 'disabled' });
   }
 
   /** The serious faults that axe finds on the page, as lines of text. */
