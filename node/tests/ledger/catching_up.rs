@@ -1,4 +1,4 @@
-//! A follower that is so far behind that the leader sends it a snapshot, with a fault at each disk operation.
+//! A follower that is so far behind that the leader's log does not reach back to it.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use skein_model::ids::NodeId;
 use skein_node_cluster::fabric::{CallError, Fabric};
-use skein_node_cluster::ledger::{Boot, Ledger, Peers};
+use skein_node_cluster::ledger::{Boot, Ledger, LedgerError, Peers};
 use skein_testing::memory::MemoryHost;
 use tokio::time::timeout;
 
@@ -144,4 +144,32 @@ fn a_follower_survives_the_failure_of_every_sync_of_receiving_a_snapshot() {
         let failures = (1..).take_while(|k| survives(history, *k, |host| host.storage.fail_sync_at(*k))).count();
         assert!(failures >= 2, "{history:?}: only {failures} failures");
     }
+}
+
+#[test]
+fn a_follower_that_was_restored_from_an_older_copy_stops_and_skips_no_entries() {
+    let leader_host = MemoryHost::new(0);
+    let follower_host = MemoryHost::new(1);
+    let older_copy = MemoryHost::new(2);
+    let boot = Boot::new(&env(&follower_host)).join(&env(&follower_host)).unwrap();
+    Boot::replace(&env(&older_copy), boot.node).unwrap();
+    run(0, async {
+        let link = Arc::new(Link::default());
+        let leader = open_leader(&leader_host, &link).await;
+        let follower = open(&follower_host).await.unwrap();
+        link.connect(Some(&follower));
+        leader.add_learner(boot.node, ADDRESS).await.unwrap();
+        for number in 0..MISSED_PROPOSALS {
+            leader.propose(format!("{number}"), "test").await.unwrap();
+        }
+        assert!(catches_up(&follower, &leader).await);
+
+        let restored = open(&older_copy).await.unwrap();
+        link.connect(Some(&restored));
+        leader.propose("afterwards".to_owned(), "test").await.unwrap();
+        let reason = timeout(DEADLINE, restored.stopped()).await.unwrap();
+        assert_eq!(restored.read_at(|index, _| index), 0);
+        assert!(matches!(reason, LedgerError::OutdatedCopy), "{reason}");
+        leader.propose("the leader continues".to_owned(), "test").await.unwrap();
+    });
 }

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use openraft::LogIdOptionExt;
 use openraft::error::{InstallSnapshotError, RaftError};
 use openraft::raft::{AppendEntriesRequest, InstallSnapshotRequest, VoteRequest};
 use serde::Serialize;
@@ -41,6 +42,12 @@ impl<F: Fold> Ledger<F> {
 
     async fn append(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let request: AppendEntriesRequest<Types<F>> = decode(Kind::RaftAppend, frame)?;
+        // A leader sends such a request after this node has denied having entries that it acknowledged earlier. openraft would
+        // store the new entries, and apply them as if nothing were missing before them.
+        if request.entries.first().is_some_and(|first| first.log_id.index != request.prev_log_id.next_index()) {
+            self.0.is_outdated_copy.send_replace(true);
+            return Err(LedgerError::OutdatedCopy.problem());
+        }
         encode(frame, &self.0.raft.append_entries(request).await.map_err(|error| unavailable(&error))?)
     }
 

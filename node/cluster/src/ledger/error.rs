@@ -34,6 +34,12 @@ pub enum LedgerError {
         /// The index of the last missing entry.
         last: u64,
     },
+    /// The leader remembers that this node had entries which it no longer has.
+    #[error(
+        "the ledger lacks entries that this node has acknowledged, so its data folder is probably an older copy; \
+         join the fleet again with an empty data folder and a new join token"
+    )]
+    OutdatedCopy,
     /// The node's identity and its ledger do not belong together.
     #[error("{why}")]
     Identity {
@@ -129,6 +135,7 @@ impl LedgerError {
                 "keep a copy of the data folder; restore the ledger from a backup, or start with an empty folder: \
                  the node then joins as a new one"
             }
+            Self::OutdatedCopy => "replace the node, and remove the old one with `skein node remove`",
             Self::Identity { .. } => "restore the file that is missing or from elsewhere; do not delete the other",
             Self::NodeFile { .. } | Self::Storage { .. } | Self::BlobDamaged { .. } => {
                 "check the disk (space, permissions, health), then restart the node"

@@ -100,6 +100,8 @@ struct Inner<F: Fold> {
     store: Store,
     blobs: Blobs,
     metrics: Arc<LedgerMetrics>,
+    /// Whether the leader has shown that this node lacks entries which it once acknowledged.
+    is_outdated_copy: watch::Sender<bool>,
     /// Dropping it ends the task.
     _snapshot_requests: JoinSet<()>,
 }
@@ -213,11 +215,13 @@ impl<F: Fold> Ledger<F> {
     /// Waits until the ledger stops, and says why: it was shut down, or its storage failed. After a failure the
     /// node must open it anew.
     pub async fn stopped(&self) -> LedgerError {
+        let mut is_outdated_copy = self.0.is_outdated_copy.subscribe();
         tokio::select! {
             biased;
             error = self.raft_stopped() => error,
             // The log need not have noticed: blobs are written past it.
             error = self.0.store.broken() => error,
+            _ = is_outdated_copy.wait_for(|is_outdated| *is_outdated) => LedgerError::OutdatedCopy,
         }
     }
 

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use skein_ledger::fold::Fold;
 use skein_model::ids::NodeId;
 use skein_wire::Kind;
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
@@ -124,6 +125,7 @@ async fn start<F: Fold>(
         _snapshot_requests: snapshot_requests,
         proposer: Proposer::start(boot.session(), env, way, metrics.clone(), sizes.proposal_piece_bytes),
         blobs,
+        is_outdated_copy: watch::Sender::new(false),
         funnel,
         peers,
         boot,
