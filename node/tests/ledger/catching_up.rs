@@ -49,7 +49,7 @@ impl Fabric for Link {
     async fn close(&self) {}
 }
 
-/// What the two nodes hold.
+/// The proposals that the leader and the follower have before the fault.
 #[derive(Debug, Clone, Copy)]
 struct History {
     /// The proposals that the follower received before it fell behind.
