@@ -17,7 +17,7 @@ use skein_model::problem::{Code, Problem};
 use skein_wire::{Format, Kind, RawBytes, WireError};
 
 use super::proposals::funnel::Missed;
-use super::raft::{Batch, SnapshotAnswer, Types};
+use super::raft::{Batch, Continuity, SnapshotAnswer, Types};
 use super::{Ledger, LedgerError};
 
 /// A leader that cannot reach its quorum says so after this time.
@@ -42,11 +42,14 @@ impl<F: Fold> Ledger<F> {
 
     async fn append(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let request: AppendEntriesRequest<Types<F>> = decode(Kind::RaftAppend, frame)?;
-        // A leader sends such a request after this node has denied having entries that it acknowledged earlier. openraft would
-        // store the new entries, and apply them as if nothing were missing before them.
-        if request.entries.first().is_some_and(|first| first.log_id.index != request.prev_log_id.next_index()) {
+        let indexes = request.entries.iter().map(|entry| entry.log_id.index);
+        let continuity = Continuity::of(request.prev_log_id.index(), indexes);
+        if continuity == Continuity::NoPredecessor && request.vote >= self.0.raft.metrics().borrow().vote {
             self.0.is_outdated_copy.send_replace(true);
             return Err(LedgerError::OutdatedCopy.problem());
+        }
+        if continuity != Continuity::Whole {
+            return Err(unavailable(&"the request skips entries of the log"));
         }
         encode(frame, &self.0.raft.append_entries(request).await.map_err(|error| unavailable(&error))?)
     }

@@ -132,8 +132,8 @@ impl LedgerError {
     pub fn problem(&self) -> Problem {
         let next = match self {
             Self::DoesNotOpen { .. } | Self::Damaged { .. } | Self::Incomplete { .. } => {
-                "keep a copy of the data folder; restore the ledger from a backup, or start with an empty folder: \
-                 the node then joins as a new one"
+                "keep a copy of the data folder, and join the fleet again with an empty one; restore a backup only if no other \
+                 node has survived"
             }
             Self::OutdatedCopy => "replace the node, and remove the old one with `skein node remove`",
             Self::Identity { .. } => "restore the file that is missing or from elsewhere; do not delete the other",

@@ -157,7 +157,11 @@ async fn identify(
             return wrong(format!("there is a ledger of node {}, and no boot file to say who this is", identity.node));
         }
         (Some(boot), None) if boot.founded => {
-            return wrong(format!("node {} had a ledger, and it is gone", boot.node));
+            return wrong(format!(
+                "node {} had a ledger, and it is gone; put the ledger's file back if it was only moved, or see \
+                 `skein docs backup`",
+                boot.node
+            ));
         }
         (_, None) if !pristine => return wrong("the ledger has a log, and no owner".to_owned()),
         _ => {}

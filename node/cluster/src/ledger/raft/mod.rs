@@ -4,6 +4,7 @@
 //! Not here: proposing (`proposer`), what entries mean (the fold), the database (`store`).
 
 mod cadence;
+mod continuity;
 mod coverage;
 mod log;
 mod machine;
@@ -12,6 +13,7 @@ mod snapshot_data;
 mod snapshots;
 mod types;
 
+pub(crate) use continuity::Continuity;
 pub(crate) use log::LogStore;
 pub(crate) use machine::{Machine, View};
 pub(crate) use network::{Network, SnapshotAnswer};
