@@ -175,6 +175,21 @@ pub fn uses(options: &Options) -> Vec<Consumer> {
     uses
 }
 
+/// The uses that replace the `earlier` record of the source's views. `attempted` are the views that a command has tried to create.
+#[must_use]
+pub fn uses_to_record(options: &Options, earlier: &[Consumer], attempted: &[NewView]) -> Vec<Consumer> {
+    let mut all = uses(options);
+    let is_source_unread = options.mapping.other_views.is_none();
+    // A view that was created under a new name leaves the old one as it was.
+    let was_created = |one: &Consumer| one.state == ConsumerState::Moved && !options.mapping.keeps_names;
+    let kept = earlier.iter().filter(|one| is_source_unread || was_created(one)).cloned();
+    for known in kept.chain(attempted.iter().flat_map(NewView::consumers)) {
+        all.retain(|one| (&one.file, &one.table) != (&known.file, &known.table));
+        all.push(known);
+    }
+    all
+}
+
 /// A column that a view may show in a narrower type than the new table has. A view keeps the types that it was created with.
 fn widened_column<'a>(table: &'a TableMapping, view: &ViewMapping) -> Option<&'a str> {
     let has_star = view.definition.query.replace("(*)", "").contains('*');

@@ -4,6 +4,7 @@ mod engines;
 mod hosts;
 mod listing;
 mod mentions;
+mod views;
 
 use serde_json::json;
 use skein_consumers::{File, Files, Options, Scan};

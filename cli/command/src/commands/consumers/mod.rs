@@ -11,7 +11,8 @@ use anyhow::{Context, Result, anyhow, bail};
 use skein_consumers::verify::Verifier;
 use skein_consumers::{Files, Options, Scan, report, views};
 use skein_ledger::consumers::{
-    ConsumerState, ConsumersReport, ProofLevel, RepositoryScan, ScannedRepository, VIEWS_REPOSITORY, view_file,
+    Consumer, ConsumerState, ConsumersReport, ProofLevel, RepositoryScan, ScannedRepository, VIEWS_REPOSITORY,
+    view_file,
 };
 use skein_model::connection::LegacyEngine;
 use skein_model::plan::Planned;
@@ -74,24 +75,21 @@ impl Tables {
             .map(drop)
     }
 
+    /// The uses by views that the node has recorded, if it has such a record.
+    fn recorded_views(&self) -> Result<Option<Vec<Consumer>>> {
+        let Some(client) = &self.client else { return Ok(None) };
+        let recorded: Vec<ScannedRepository> = client.get(&self.path("consumers"), &[])?;
+        Ok(recorded.into_iter().find(|one| one.repository == VIEWS_REPOSITORY).map(|one| one.scan.consumers))
+    }
+
     /// Records the source's views on the tables as consumers, and names those that need work.
     fn report_views(&self) -> Result<()> {
-        let (Some(client), Some(_)) = (&self.client, &self.options.mapping.other_views) else {
+        if self.client.is_none() || self.options.mapping.other_views.is_none() {
             note!("warning: the node has not read the source's views, so they are not checked");
             return Ok(());
-        };
-        let recorded: Vec<ScannedRepository> = client.get(&self.path("consumers"), &[])?;
-        let earlier = recorded.into_iter().find(|one| one.repository == VIEWS_REPOSITORY).map(|one| one.scan.consumers);
-        let mut uses = views::uses(&self.options);
-        // A view that was created under a new name leaves the old one as it was.
-        let created = earlier
-            .iter()
-            .flatten()
-            .filter(|one| one.state == ConsumerState::Moved && !self.options.mapping.keeps_names);
-        for moved in created {
-            uses.retain(|one| (&one.file, &one.table) != (&moved.file, &moved.table));
-            uses.push(moved.clone());
         }
+        let earlier = self.recorded_views()?;
+        let uses = views::uses_to_record(&self.options, earlier.as_deref().unwrap_or_default(), &[]);
         for one in uses.iter().filter(|one| one.state.is_left()) {
             note!(
                 "{}",
@@ -107,9 +105,12 @@ impl Tables {
         let uses = views::uses(&self.options);
         let unread =
             "the source's views are not known\nnext: name an applied policy, and check its source's connection";
-        let mut others = self.options.mapping.other_views.take().context(unread)?;
-        others.retain(|view| uses.iter().any(|one| one.state.is_left() && one.file == view_file(&view.old)));
-        self.options.mapping.views.extend(others);
+        let others = self.options.mapping.other_views.take().context(unread)?;
+        let (left, settled): (Vec<_>, Vec<_>) = others
+            .into_iter()
+            .partition(|view| uses.iter().any(|one| one.state.is_left() && one.file == view_file(&view.old)));
+        self.options.mapping.views.extend(left);
+        self.options.mapping.other_views = Some(settled);
         Ok(())
     }
 }
@@ -246,10 +247,11 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             let views = engine::with_verifier(engine, &tables.options, |verifier| {
                 views::migrate(&tables.options, verifier, *create)
             })?;
-            let name = (tables.is_applied && *create).then(|| VIEWS_REPOSITORY.to_owned());
-            tables.report(name.as_ref(), || {
-                report::recorded(views.iter().flat_map(views::NewView::consumers), 0, None)
-            })?;
+            if tables.is_applied && *create {
+                let uses =
+                    views::uses_to_record(&tables.options, &tables.recorded_views()?.unwrap_or_default(), &views);
+                tables.report(Some(&VIEWS_REPOSITORY.to_owned()), || report::recorded(uses, 0, None))?;
+            }
             show::views(&views, format)?;
             let is_done = views.iter().all(|view| view.statement.is_some() && view.is_created == *create);
             Ok(if is_done { Exit::Success } else { Exit::NotCommitted })
