@@ -130,7 +130,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
     let what = if verb == "discard" {
         "They end as cancelled, and no later policy waits for them."
     } else {
-        "Each restarts from the beginning."
+        "Each restarts from the beginning. A table that is already published only repeats its round."
     };
     if !confirm(&format!("{verb} {}? {what}", output::counted(total, "table", "tables")), action.yes)? {
         bail!("nothing was done");
