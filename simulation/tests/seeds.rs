@@ -75,6 +75,12 @@ fn an_upsert_is_planned_again_when_both_its_source_and_its_target_change() {
 }
 
 #[test]
+fn a_change_is_staged_again_after_its_source_has_returned_to_the_planned_files() {
+    let output = simulate(&["replay", "4000000228"]);
+    assert!(output.status.success(), "{}", said(&output));
+}
+
+#[test]
 fn tables_that_their_catalog_places_show_no_row_before_its_proof_or_after_a_rollback() {
     let size: &[&str] = sized(&["--seeds=6"], &["--seeds=100", "--demand=1"]);
     let output = simulate(&[&["run", "--from=5000000000", "--twice=1"], size].concat());

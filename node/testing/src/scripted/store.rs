@@ -58,6 +58,14 @@ pub(super) struct Metadata {
     pub(super) history: History,
 }
 
+impl Metadata {
+    /// Whether both would have the same bytes. The number of the source's version is only the simulator's note, and grows when a
+    /// source returns to the same files. The hash covers the plan, and so the files themselves.
+    fn is_same_file(&self, other: &Self) -> bool {
+        *self == Self { source: self.source.clone(), ..other.clone() }
+    }
+}
+
 /// Why a table exists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
@@ -200,7 +208,7 @@ impl Store {
     pub(super) fn create(&mut self, location: &str, object: Object) -> bool {
         let new = self.ever.insert(location.to_owned());
         let same = matches!((self.objects.get(location), &object),
-            (Some(Object::Metadata(one)), Object::Metadata(other)) if one == other);
+            (Some(Object::Metadata(one)), Object::Metadata(other)) if one.is_same_file(other));
         self.objects.insert(location.to_owned(), object);
         new || same
     }
