@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -29,7 +30,7 @@ const QUANTUM: Duration = Duration::from_millis(10);
 const AWAY: Duration = Duration::from_secs(4);
 /// Everything that is waited for happens within this time.
 const PATIENCE: Duration = Duration::from_secs(90);
-/// The policy is applied again after this time, because the machine that was asked may have been killed.
+/// A request is repeated after this time, because the machine that was asked may have been killed.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 /// The table that is published before the change.
 const EARLIER: &str = "earlier";
@@ -46,10 +47,18 @@ struct Progress {
     has_earlier_documents: bool,
 }
 
+/// The entry that causes the change of voters.
+struct Request {
+    entry: Entry,
+    is_acknowledged: Arc<AtomicBool>,
+    repeat_at: Duration,
+}
+
 struct Course {
     trial: VotersTrial,
     fleet: Fleet,
     holdings: Holdings,
+    request: Option<Request>,
     /// The machine that has left the fleet for good.
     gone: Option<usize>,
     /// The killed machine, and when it starts again.
@@ -75,7 +84,15 @@ pub(super) fn run(trial: VotersTrial) -> (Vec<String>, Result<()>) {
     if trial.cause == Cause::OldGrowth {
         fleet.machines.iter_mut().for_each(|machine| machine.config.reads = FORMAT_OF_RELEASE_0_3);
     }
-    let mut course = Course { trial, fleet, holdings: Holdings::default(), gone: None, back: None, trace: Vec::new() };
+    let mut course = Course {
+        trial,
+        fleet,
+        holdings: Holdings::default(),
+        request: None,
+        gone: None,
+        back: None,
+        trace: Vec::new(),
+    };
     let outcome = course.play().and_then(|()| {
         for table in &tables {
             ensure!(world.visible(table) == Some(world.source(table)), "{table} differs from its source");
@@ -180,6 +197,7 @@ impl Course {
                 self.post("/v1/policies", policy("later"))?;
                 ask_at = now + ASK_AGAIN;
             }
+            self.repeat_unanswered_request()?;
             let voters = leader.voters();
             let is_changed = voters.len() == VOTERS && leaver.is_none_or(|leaver| !voters.contains(&leaver));
             let is_published = leader.read(|state| state.count(Phase::Committed) == LATER.len() + 1);
@@ -241,12 +259,25 @@ impl Course {
         self.fleet.machines.iter().find(leads).context("no leader")
     }
 
-    fn propose(&self, entry: Entry) -> Result<()> {
+    fn propose(&mut self, entry: Entry) -> Result<()> {
         let ledger = self.leader().context("no leader")?.ledger().clone();
+        let is_acknowledged = Arc::new(AtomicBool::new(false));
+        let repeat_at = self.fleet.now + ASK_AGAIN;
+        self.request = Some(Request { entry: entry.clone(), is_acknowledged: is_acknowledged.clone(), repeat_at });
         self.leading_machine()?.spawn(async move {
-            ledger.propose(entry, "trial").await.expect("no machine is killed before the entry has changed the voters");
+            let answer = ledger.propose(entry, "trial").await;
+            is_acknowledged.store(answer.is_ok(), Ordering::Relaxed);
         });
         Ok(())
+    }
+
+    /// A leader can die before it has replicated the request. An acknowledged request is never repeated, so its loss fails the trial.
+    fn repeat_unanswered_request(&mut self) -> Result<()> {
+        let now = self.fleet.now;
+        match self.request.take_if(|request| request.repeat_at <= now) {
+            Some(request) if !request.is_acknowledged.load(Ordering::Relaxed) => self.propose(request.entry),
+            _ => Ok(()),
+        }
     }
 
     fn post(&self, path: &str, body: String) -> Result<Asking> {
