@@ -7,13 +7,13 @@ use skein_protocol::consumers::ViewMapping;
 
 fn view(name: &str) -> ViewMapping {
     ViewMapping {
-        old: format!("music.{name}").parse().unwrap(),
-        new: format!("music_v2.{name}").parse().unwrap(),
+        old: format!("music.{name}").parse().expect("the name is valid"),
+        new: format!("music_v2.{name}").parse().expect("the name is valid"),
         definition: ViewDefinition {
             query: "SELECT song FROM music.plays".to_owned(),
             database: "music".to_owned(),
             columns: Vec::new(),
-            reads: vec!["music.plays".parse().unwrap()],
+            reads: vec!["music.plays".parse().expect("the name is valid")],
         },
     }
 }
@@ -28,7 +28,7 @@ fn options() -> Options {
 
 /// The state of each view after the selected one was created.
 fn states_after_creation(options: &Options, earlier: &[Consumer]) -> Vec<(String, ConsumerState)> {
-    let mut created = views::migrate(options, None, false).unwrap();
+    let mut created = views::migrate(options, None, false).expect("no engine is asked");
     created[0].is_created = true;
     views::uses_to_record(options, earlier, &created).into_iter().map(|one| (one.file, one.state)).collect()
 }
