@@ -773,6 +773,15 @@ def roll_back_after_maintenance(life: Life) -> None:
     roll_back_change(life)
 
 
+def sync_commits(life: Life) -> bool:
+    """Whether a sync succeeds, at once or after the approval that a source with several partition specs may need."""
+    if life.run("sync", SOURCE, "--wait").code == 0:
+        return True
+    if life.status(SOURCE)["phase"] != "approval":
+        return False
+    return bool(life.settle(life.source.has_had_other_specs)["phase"] == "committed")
+
+
 def compact_together(life: Life) -> None:
     """The owners put Skein's rows and their own into one file. Rounds that add go on; one that removes pauses until that is undone."""
     if not life.policy.if_exists:
@@ -799,7 +808,7 @@ def compact_together(life: Life) -> None:
         life.sync()
         life.verify_healthy()
         overwrite_partition(life, row["dt"])
-        if life.policy.if_exists == "upsert" and life.run("sync", SOURCE, "--wait").code == 0:
+        if life.policy.if_exists == "upsert" and sync_commits(life):
             life.has_rewritten_their_file = True
             life.sync()  # An upsert may rewrite the file instead, if their row stays.
             return
