@@ -1,4 +1,4 @@
-//! What is recorded about the source's views after some of them were created.
+//! Tests the record of the source's views after some of the views were created.
 
 use skein_consumers::{Options, views};
 use skein_ledger::consumers::{Consumer, ConsumerState};
