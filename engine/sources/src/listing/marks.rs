@@ -7,7 +7,8 @@ use std::io;
 use std::path::Path;
 
 use skein_engine_storage::failure::is_outage;
-use skein_engine_storage::places::{Places, object};
+use skein_engine_storage::places::object;
+use skein_model::note::Warning;
 
 use super::Walk;
 use crate::description::known::keepers::ManagedFormat;
@@ -16,6 +17,10 @@ use crate::location::unreadable;
 
 /// Folders that formats put into a table's folder, as far as they can be asked for one by one.
 const MARKS: [&str; 5] = [LOG_FOLDER, ".hoodie", "metadata", "snapshot", "manifest"];
+
+/// Files that show such a folder to a connection that may read it, but not list it.
+const KNOWN_FILES: [(&str, &str); 3] =
+    [(LOG_FOLDER, "_last_checkpoint"), (LOG_FOLDER, "00000000000000000000.json"), (".hoodie", "hoodie.properties")];
 
 impl Walk<'_> {
     /// Whether another format knows which files of `folder` count; then the table is refused.
@@ -78,34 +83,117 @@ impl Walk<'_> {
             }
             // Delta's data files may be in folders of any name.
             let marks: &[&str] = if is_part { &MARKS } else { &[LOG_FOLDER] };
-            match mark(self.roots.places(), around, marks) {
-                Ok(Some((ManagedFormat::Iceberg, _))) if self.subfolders.may_be_migrated && around == self.root => {}
-                Ok(Some((keeper, name))) => self.keep(&keeper, &format!("{} has {name:?}", around.display())),
-                Ok(None) => {}
+            let places = self.roots.places();
+            let has_folder = |name: &str| places.has_subfolder(around, name);
+            let stat_file = |path: &str| places.identity(&around.join(path)).map(drop);
+            let search = match search_marks(marks, has_folder, stat_file) {
+                Ok(search) => search,
                 Err(error) => return self.findings.add(unreadable(around, &error)),
+            };
+            let within = |name: &str| {
+                let entries = places.entries(&around.join(name)).unwrap_or_default();
+                texts(entries.into_iter().map(|entry| entry.name).collect())
+            };
+            match ManagedFormat::of_names(search.found.iter().copied(), within) {
+                Some((ManagedFormat::Iceberg, _)) if self.subfolders.may_be_migrated && around == self.root => {}
+                Some((keeper, name)) => self.keep(&keeper, &format!("{} has {name:?}", around.display())),
+                None if is_part && search.is_incomplete => self.findings.note(unchecked_surroundings(self.root)),
+                None => {}
             }
         }
     }
+}
+
+/// Names only the table's folder, so that all partitions share one warning.
+fn unchecked_surroundings(table: &Path) -> Warning {
+    let text = format!(
+        "Skein cannot list a folder above {} or above one of its partitions, so it cannot tell whether the files \
+         belong to a Delta, Hudi, Iceberg or Paimon table. If they do, deleted rows may be copied too. Allow the \
+         connection to list those folders, and plan again",
+        table.display()
+    );
+    Warning::Other { text }
 }
 
 fn texts(names: Vec<OsString>) -> Vec<String> {
     names.into_iter().filter_map(|name| name.into_string().ok()).collect()
 }
 
-/// The format's mark in a folder that is not listed: it may have a hundred thousand partitions.
-fn mark(places: &Places, folder: &Path, marks: &[&'static str]) -> io::Result<Option<(ManagedFormat, &'static str)>> {
-    let mut found = Vec::new();
-    for name in marks {
-        match places.has_subfolder(folder, name) {
-            Ok(true) => found.push(*name),
+#[derive(Debug, Default)]
+struct MarkSearch {
+    found: Vec<&'static str>,
+    /// Whether some mark was neither found nor ruled out.
+    is_incomplete: bool,
+}
+
+/// Asks for the marks one by one, because their folder may have a hundred thousand partitions.
+fn search_marks(
+    marks: &[&'static str],
+    has_folder: impl Fn(&str) -> io::Result<bool>,
+    stat_file: impl Fn(&str) -> io::Result<()>,
+) -> io::Result<MarkSearch> {
+    let mut search = MarkSearch::default();
+    for &mark in marks {
+        match has_folder(mark) {
+            Ok(true) => search.found.push(mark),
+            Ok(false) => {}
             Err(error) if is_outage(&error) => return Err(error),
             // The connection need not have any right above its tables, and a denied listing has no error kind of its own.
-            Ok(false) | Err(_) => {}
+            Err(_) if has_known_file(mark, &stat_file)? => search.found.push(mark),
+            Err(_) => search.is_incomplete = true,
         }
     }
-    let within = |name: &str| {
-        let entries = places.entries(&folder.join(name)).unwrap_or_default();
-        texts(entries.into_iter().map(|entry| entry.name).collect())
-    };
-    Ok(ManagedFormat::of_names(found.iter().copied(), within))
+    Ok(search)
+}
+
+/// False rules nothing out: a Delta log can lack both of its known files, and S3 answers alike for missing and forbidden ones.
+fn has_known_file(mark: &str, stat_file: &impl Fn(&str) -> io::Result<()>) -> io::Result<bool> {
+    for (folder, file) in KNOWN_FILES.into_iter().filter(|(folder, _)| *folder == mark) {
+        match stat_file(&format!("{folder}/{file}")) {
+            Ok(()) => return Ok(true),
+            Err(error) if is_outage(&error) => return Err(error),
+            Err(_) => {}
+        }
+    }
+    Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn denied<T>(_: &str) -> io::Result<T> {
+        Err(io::Error::other("403 Forbidden"))
+    }
+
+    #[test]
+    fn a_known_file_shows_a_mark_that_cannot_be_listed() {
+        for (file, mark) in [
+            ("_delta_log/_last_checkpoint", "_delta_log"),
+            ("_delta_log/00000000000000000000.json", "_delta_log"),
+            (".hoodie/hoodie.properties", ".hoodie"),
+        ] {
+            let stat_file = |path: &str| if path == file { Ok(()) } else { denied(path) };
+            assert_eq!(search_marks(&MARKS, denied, stat_file).unwrap().found, [mark]);
+        }
+    }
+
+    #[test]
+    fn a_search_without_any_right_is_incomplete() {
+        let search = search_marks(&MARKS, denied, denied).unwrap();
+        assert!(search.found.is_empty());
+        assert!(search.is_incomplete);
+    }
+
+    #[test]
+    fn an_outage_is_not_taken_for_a_denial() {
+        let error = search_marks(&MARKS, denied, |_| Err(io::ErrorKind::ConnectionRefused.into())).unwrap_err();
+        assert!(is_outage(&error));
+    }
+
+    #[test]
+    fn no_file_is_asked_for_where_listing_works() {
+        let search = search_marks(&MARKS, |_| Ok(false), |path| panic!("{path} was asked for")).unwrap();
+        assert!(!search.is_incomplete);
+    }
 }

@@ -23,16 +23,18 @@ use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 
 use super::{Catalog, Known, Listed};
+use crate::glue::Glue;
 use crate::iceberg::head;
 use crate::iceberg::names::table_place;
 use client::{Answer, Client, Effect};
 use endpoints::Endpoint;
 use namespace::make_namespace;
-use vending::{Located, staging, vacate};
+use vending::{Located, is_below, staging, vacate};
 
 mod abilities;
 mod client;
 mod endpoints;
+mod lake_formation;
 mod listing;
 mod namespace;
 mod placing;
@@ -50,6 +52,8 @@ pub(super) struct RestCatalog {
     warehouse: String,
     /// The options for buckets of S3 Tables. Without an AWS login there are none, or a catalog could have the machine's identity used.
     aws_storage: Option<StorageOptions>,
+    /// Glue's own API, if this is its REST endpoint.
+    glue: Option<Glue>,
     /// Namespaces that are known to exist.
     namespaces: Mutex<Known>,
 }
@@ -68,11 +72,14 @@ impl RestCatalog {
     pub(super) fn new(files: Files, config: Config, target: &IcebergTarget, runtime: Arc<IoRuntime>) -> Self {
         let warehouse = files.published(target.warehouse.trim_end_matches('/'));
         let aws_storage = matches!(config.login, Some(CloudLogin::Sigv4 { .. })).then(|| target.storage.clone());
+        let glue = lake_formation::catalog_behind(&config)
+            .map(|catalog| Glue::new(catalog, target.storage.clone(), Arc::clone(&runtime)));
         Self {
             files,
             client: Client::new(config, &target.storage, runtime),
             warehouse,
             aws_storage,
+            glue,
             namespaces: Mutex::default(),
         }
     }
@@ -175,6 +182,16 @@ impl Catalog for RestCatalog {
             Answer::NotFound(_) => Ok(None),
             Answer::Conflict(why) => Err(self.client.refused(&why)),
         }
+    }
+
+    fn load_source(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+        let Some(table) = self.load(name)? else { return Ok(None) };
+        // Lake Formation itself decides who gets vended credentials, but those are used only inside the warehouse.
+        let is_vended = self.client.vends() && is_below(&table.metadata_location, &self.warehouse);
+        if !is_vended && let Some(glue) = &self.glue {
+            lake_formation::check(glue, name)?;
+        }
+        Ok(Some(table))
     }
 
     fn tables(&self) -> Result<Vec<Listed>, Failure> {

@@ -270,7 +270,7 @@ impl Delegated {
 }
 
 /// Whether `location` is the folder or object `prefix`, or lies in it.
-fn is_below(location: &str, prefix: &str) -> bool {
+pub(super) fn is_below(location: &str, prefix: &str) -> bool {
     let (Some((root, key)), Some((of, prefix))) = (in_store(location), in_store(prefix)) else { return false };
     root == of
         && key.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || prefix.is_empty() || rest.starts_with('/'))
