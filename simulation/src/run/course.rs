@@ -10,7 +10,7 @@ use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
 use skein_ledger::{Migration, Standing, State};
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::plan::change::ChangeMode;
-use skein_model::problem::ProblemKind;
+use skein_model::problem::{Code, ProblemKind};
 use skein_protocol::api::MAX_PAGE;
 use skein_testing::memory::MemoryLog;
 use skein_testing::scripted::{Arrival, Change, LEGACY, SPARK, Storm, Weather, World, spark_connection};
@@ -169,6 +169,7 @@ impl Course {
         loop {
             self.tick()?;
             let now = self.now();
+            self.restore_keys();
             self.people.take_care(&self.fleet, now, &mut self.outside);
             if self.is_time_to_look() && self.people.are_done() && self.is_done() {
                 if self.cut_over_a_damaged_table(now) || self.write_late(now) || self.cut_over_the_rest(now) {
@@ -188,6 +189,19 @@ impl Course {
             if now > healed + DONE_WITHIN {
                 return Err(format!("liveness: not everything has ended: {}", self.describe()));
             }
+        }
+    }
+
+    /// An upsert pauses before it deletes a key that its target had. Its team then puts the rows back into the source.
+    fn restore_keys(&self) {
+        let Some(node) = self.fleet.machines[0].node() else { return };
+        let lacks_keys = |table: &&Migration| {
+            table.is_published() && table.problem.as_ref().is_some_and(|problem| problem.code == Code::RuleInapplicable)
+        };
+        let sources: Vec<_> = node
+            .read(|state| state.migrations().values().filter(lacks_keys).map(|table| table.dataset.clone()).collect());
+        for source in sources {
+            self.world.restore_rows(&source);
         }
     }
 

@@ -21,6 +21,10 @@ STOPPED = ("paused", "quarantined")
 FIRST_POLL_SECONDS = 70
 
 
+class KeysProtected(Fault):
+    """An upsert has paused instead of deleting keys of the table. That ends the move."""
+
+
 class Disturbance(Enum):
     KILL = "kill"
     COMMIT = "commit of others"
@@ -52,7 +56,6 @@ class Life:
         self.their_columns: frozenset[str] = frozenset()  # those that an existing table has kept after a rollback
         self.annotation: str | None = None
         self.has_rewritten_their_file = False  # which an upsert cannot undo
-        self.has_displaced_rows = False  # since the first copy, even if a partial rollback has returned them
         self.first_poll_until = 0.0
         self.judged_snapshots: set[int] = set()
         self.concurrent_rows: Rows = []
@@ -150,22 +153,35 @@ class Life:
                 self.run("approve", table, "--yes").expect(0)
                 self.note("approval")
                 return False
+            if status["phase"] == "paused" and status["problem"] == "RULE_INAPPLICABLE" and self.their_leaving_keys():
+                raise KeysProtected
             is_busy = follow.get("step") or follow.get("task") or follow.get("syncsRequested") != follow.get("syncsAnswered")
             return status["phase"] in (*STOPPED, "rolled_back") or (status["phase"] == "committed" and not is_busy)
 
         wait_until(is_idle, "the migration to be idle")
         return status
 
-    def leaving_keys(self, after: Model) -> set[int]:
+    def leaving_keys(self) -> set[int]:
         """The keys of an upsert's rows that the source no longer gives."""
         if self.policy.if_exists != "upsert":
             return set()
-        written, _ = after.transform(after.files)
+        written, _ = replace(self.model, policy=self.policy, files=self.source.files).transform(self.source.files)
         return {row["id"] for row in self.model.ours} - {row["id"] for row in written}
 
+    def their_leaving_keys(self) -> set[int]:
+        return self.leaving_keys() & {row["id"] for row in self.model.displaced}
+
     def may_ask_about_keys(self) -> bool:
-        """An upsert that has displaced a row asks before any key leaves the table."""
-        return self.has_displaced_rows and bool(self.leaving_keys(replace(self.model, policy=self.policy, files=self.source.files)))
+        """After a compaction by others, an upsert cannot prove that a leaving key is its own."""
+        return bool(self.compactions) and bool(self.leaving_keys()) and not self.their_leaving_keys()
+
+    def restore_their_keys(self) -> None:
+        """Follows the advice of an upsert that has refused to delete keys."""
+        keys = sorted(self.their_leaving_keys())
+        self.note("upsert refused to delete their keys")
+        self.judge()
+        self.source.write(self.source.tables[0], self.source.new_partition(), [self.source.plain_row() | {"id": key} for key in keys])
+        self.sync(resume=True, may_ask=True)
 
     def is_caught_up(self, answer: Answer, held: frozenset[Partition]) -> bool:
         """Whether `sync --wait` has left nothing to do. While partitions are held, its exit code is 3 even so."""
@@ -248,7 +264,6 @@ class Life:
             # The first poll compacts, and would replace the files that the next move has chosen.
             self.run("sync", SOURCE, "--wait").expect(0)
         self.first_files = list(self.source.files)
-        self.has_displaced_rows = False
         self.batched = set() if self.policy.follow_every else after.partitions()
         self.compactions = []
         self.has_unproved_compaction = False
@@ -257,7 +272,7 @@ class Life:
         self.last_round = None
         self.judge([after])
 
-    def sync(self, *, resume: bool = False, may_ask: bool = False, changes_columns: bool = False, approvals_given: int = 0) -> None:
+    def sync(self, *, resume: bool = False, may_ask: bool = False, changes_columns: bool = False) -> None:
         """Brings the table in step. Held partitions excuse a pause, and so does a compaction that can no longer be proved."""
         before = self.model
         after = (replace(before, held=frozenset()) if resume else before).after_round(self.policy, self.source)
@@ -275,8 +290,8 @@ class Life:
         may_be_tied = self.policy.may_tie_partitions() or self.may_wait_for_other_spec()
         may_lag = bool(after.held) and (is_policy_changed or has_new_columns or changes_columns or may_be_tied)
         split_moves = before.moves_across(after.held, self.source.files)
-        their_keys = self.leaving_keys(after) & {row["id"] for row in before.displaced}
-        approvals = self.effects["approval"] - approvals_given
+        their_keys = set() if after.held else self.their_leaving_keys()
+        approvals = self.effects["approval"]
 
         if resume:
             self.run("resume", SOURCE).expect(0)
@@ -314,9 +329,7 @@ class Life:
         require(not split_moves, f"it does not pause although rows have moved to or from a held partition: {split_moves}")
         self.judge([after])
         self.has_unproved_compaction = False
-        if their_keys:
-            require(self.effects["approval"] > approvals, f"the upsert has deleted the table's own keys {their_keys} without an approval")
-            self.note("approved deletion of their keys")
+        require(not their_keys, f"the upsert has deleted the table's own keys {their_keys}")
         only_checks = all(RULES[name].only_checks for name in self.policy.rules - before.policy.rules)
         if asks_for_columns or (must_ask and not only_checks):
             require(self.effects["approval"] > approvals, "new rules or columns arrived without an approval")
@@ -388,7 +401,6 @@ class Life:
         self.judged_snapshots.update(snapshots)
         self.model = replace(model, theirs=model.theirs + self.concurrent_rows)
         self.concurrent_rows = []
-        self.has_displaced_rows |= bool(model.displaced)
         why = difference(rows, self.model.rows())
         require(not why, f"rows that others wrote during the command: {why}")
         if with_rejects and "rejects" in self.policy.rules:

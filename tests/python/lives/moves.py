@@ -595,7 +595,7 @@ def files_of_skein(life: Life, name: str | None = None) -> list[LiveFile]:
 
 def repair_may_ask(life: Life) -> bool:
     """An upsert cannot compare the keys of a damaged file, so it asks whenever source files have left."""
-    return life.policy.if_exists == "upsert" and life.has_displaced_rows and bool(life.model.shrunk_partitions(life.source.files))
+    return life.policy.if_exists == "upsert" and bool(life.compactions) and bool(life.model.shrunk_partitions(life.source.files))
 
 
 def repair(life: Life) -> None:
@@ -811,8 +811,6 @@ def compact_together(life: Life) -> None:
     life.lake.commit([ours.entry, *theirs], mixed)
     life.record_compaction(ours.rows)
     life.note("compaction with their rows", row["dt"])
-    # An upsert takes every row of the mixed file for theirs, so its next round displaces its own earlier copies.
-    life.has_displaced_rows |= life.policy.if_exists == "upsert"
     life.judge()
     is_one_class = life.policy.has_commits or not life.model.has_partitions
     add_partition(life, [life.source.plain_row()])
@@ -822,11 +820,10 @@ def compact_together(life: Life) -> None:
         life.sync()
         life.verify_healthy()
         overwrite_partition(life, row["dt"])
-        approvals = life.effects["approval"]
         # An upsert may rewrite the file instead, if their row stays.
         if life.policy.if_exists == "upsert" and sync_commits(life):
             life.has_rewritten_their_file = True
-            life.sync(approvals_given=life.effects["approval"] - approvals)
+            life.sync()
             return
     life.sync_must_stop("TARGET_MODIFIED", may_ask=life.source.has_had_other_specs)
     life.judge()

@@ -22,7 +22,7 @@ from pathlib import Path
 from random import Random
 
 from ledgers import lose_state, use_second_ledger
-from life import Disturbance, Life
+from life import Disturbance, KeysProtected, Life
 from moves import MOVES, begin, end
 from policy import SOURCE, Policy
 from rig import Fault, Node
@@ -46,7 +46,10 @@ def play(life: Life, seed: int) -> None:
         if move is begin and life.disturbance is Disturbance.COMMIT:
             life.disturbance = None
         life.log.append(f"{number}. {move.__name__}")
-        move(life)
+        try:
+            move(life)
+        except KeysProtected:
+            life.restore_their_keys()
         life.require_all_files()
         if number == second_ledger_after:
             use_second_ledger(life)

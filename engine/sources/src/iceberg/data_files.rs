@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use iceberg::spec::{
-    DataContentType, DataFile, DataFileFormat, Literal, ManifestContentType, PrimitiveLiteral, Transform,
+    DataContentType, DataFile, DataFileFormat, Literal, ManifestContentType, ManifestFile, PrimitiveLiteral, Snapshot,
+    Transform,
 };
 use skein_engine_catalogs::iceberg::manifest_reader::{ManifestSpec, read_list, read_manifest};
 use skein_engine_formats::kind::SelfDescribing;
@@ -102,7 +103,11 @@ impl DataFiles {
                 ambiguous_labels: BTreeSet::new(),
             });
         }
-        let mut named = match named(table, roots, &mut deletes, findings) {
+        let named = match scope {
+            PartitionScope::FormerFiles(_) => in_any_snapshot(table, roots, findings),
+            _ => in_current_snapshot(table, roots, &mut deletes, findings),
+        };
+        let mut named = match named {
             Ok(named) => named,
             Err(problem) => {
                 findings.add(problem);
@@ -112,7 +117,7 @@ impl DataFiles {
         if findings.prevented() {
             return None;
         }
-        if let PartitionScope::Files(names) = scope {
+        if let Some(names) = scope.file_names() {
             // Only a target is read by file, and its files are compared and replaced as they were written.
             if !deletes.is_empty() {
                 let what = "Rows of the table are deleted by delete files or deletion vectors";
@@ -219,18 +224,53 @@ fn in_store(table: &Table, roots: &Roots, wanted: &[Named]) -> Result<HashMap<Pa
 }
 
 /// The data files that the current snapshot's manifests name. Its deletes go to `deletes`.
-fn named(
+fn in_current_snapshot(
     table: &Table,
     roots: &Roots,
     deletes: &mut DeleteIndex,
     findings: &mut Findings,
 ) -> Result<Vec<Named>, Problem> {
-    let metadata = &table.metadata;
-    let Some(snapshot) = metadata.current_snapshot() else { return Ok(Vec::new()) };
+    let Some(snapshot) = table.metadata.current_snapshot() else { return Ok(Vec::new()) };
+    let list = manifests_of(snapshot, roots, findings)?;
+    let named = in_manifests(table, roots, list, deletes, findings)?;
+    if !findings.prevented() {
+        let rows = named.iter().map(|file| file.promised.rows).fold(0, u64::saturating_add);
+        counts::check_snapshot(snapshot, rows, findings);
+    }
+    Ok(named)
+}
+
+/// The data files of all snapshots as they were written, without deletes.
+fn in_any_snapshot(table: &Table, roots: &Roots, findings: &mut Findings) -> Result<Vec<Named>, Problem> {
+    let mut seen = BTreeSet::new();
+    let mut list = Vec::new();
+    for snapshot in table.metadata.snapshots() {
+        for manifest in manifests_of(snapshot, roots, findings)? {
+            if manifest.content == ManifestContentType::Data && seen.insert(manifest.manifest_path.clone()) {
+                list.push(manifest);
+            }
+        }
+    }
+    let mut named = in_manifests(table, roots, list, &mut DeleteIndex::default(), findings)?;
+    named.retain(|file| seen.insert(file.promised.facts.location.clone()));
+    Ok(named)
+}
+
+fn manifests_of(snapshot: &Snapshot, roots: &Roots, findings: &Findings) -> Result<Vec<ManifestFile>, Problem> {
     let location = snapshot.manifest_list();
     let bytes = read_file(roots, location)?;
     findings.progress().reading(0, location);
-    let list = parsed(location, || read_list(&bytes))?;
+    parsed(location, || read_list(&bytes))
+}
+
+fn in_manifests(
+    table: &Table,
+    roots: &Roots,
+    list: Vec<ManifestFile>,
+    deletes: &mut DeleteIndex,
+    findings: &mut Findings,
+) -> Result<Vec<Named>, Problem> {
+    let metadata = &table.metadata;
     let mut named = Vec::new();
     for listed in list {
         let location = &listed.manifest_path;
@@ -267,10 +307,6 @@ fn named(
             let promised = promised(&manifest.spec, &pruning_fields, file, &labels, facts, other_spec)?;
             named.push(Named { unlabelled: unlabelled(&manifest.spec, file, &labels), labels, promised });
         }
-    }
-    if !findings.prevented() {
-        let rows = named.iter().map(|file| file.promised.rows).fold(0, u64::saturating_add);
-        counts::check_snapshot(snapshot, rows, findings);
     }
     deletes.finish();
     Ok(named)

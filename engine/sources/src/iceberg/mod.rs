@@ -126,10 +126,10 @@ impl IcebergSource {
         scope: &PartitionScope,
         dropped: &[String],
     ) -> Result<Inspection, Failure> {
-        let metadata = match scope {
+        let metadata = match scope.file_names() {
             // Only a target is read by file, and its rows stay in it.
-            PartitionScope::Files(_) => Self::location_of(dataset, self.catalog.load(dataset)?)?,
-            _ => self.metadata_of(dataset)?,
+            Some(_) => Self::location_of(dataset, self.catalog.load(dataset)?)?,
+            None => self.metadata_of(dataset)?,
         };
         let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
         let roots = self.roots_of(&metadata);
@@ -189,7 +189,7 @@ impl IcebergSource {
                     }
                     inspection.files = live.into();
                 }
-                if !matches!(scope, PartitionScope::Files(_) | PartitionScope::NoFiles) {
+                if scope.file_names().is_none() && *scope != PartitionScope::NoFiles {
                     omit_unlisted(&table, &files, &roots, &mut findings);
                 }
                 inspection.format = Some(SourceFormat::Iceberg(format));

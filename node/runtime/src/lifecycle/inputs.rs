@@ -323,7 +323,9 @@ pub(crate) async fn inspect_rivals(
     if table.layout.is_err() || !table.deletes.is_empty() {
         return Ok(Some(None));
     }
-    Ok(inspect_files(core, connection, name, &table.files).await?.map(|rows| Some(Box::new(rows))))
+    Ok(inspect_files(core, connection, name, &table.files, PartitionScope::Files)
+        .await?
+        .map(|rows| Some(Box::new(rows))))
 }
 
 /// Inspects data files of a target as a source; `None` if it has lost one. The caller has checked that the team may write it.
@@ -332,6 +334,7 @@ pub(crate) async fn inspect_files(
     connection: &ConnectionName,
     name: &TableName,
     files: &[TargetFile],
+    scope: fn(BTreeSet<String>) -> PartitionScope,
 ) -> Result<Option<Inspection>, Failure> {
     let file_name = |path: &str| path.rsplit('/').next().unwrap_or(path).to_owned();
     let request = InspectRequest {
@@ -339,7 +342,7 @@ pub(crate) async fn inspect_files(
         dataset: name.clone(),
         target_connection: connection.clone(),
         target: name.clone(),
-        scope: PartitionScope::Files(files.iter().map(|file| file_name(&file.location)).collect()),
+        scope: scope(files.iter().map(|file| file_name(&file.location)).collect()),
         reading: Default::default(),
     };
     let mut rows = core.act(|plane| plane.inspect(request)).await?;

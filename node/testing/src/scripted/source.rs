@@ -189,6 +189,13 @@ impl Source {
         self.versions.iter().flatten().any(|table| table.values.contains(&value))
     }
 
+    /// The numbers of the rows that it has had and no longer has.
+    pub(super) fn former_rows(&self) -> Vec<u64> {
+        let present: BTreeSet<&u64> = self.files.iter().flatten().flat_map(|table| &table.values).collect();
+        let ever: BTreeSet<&u64> = self.versions.iter().flatten().flat_map(|table| &table.values).collect();
+        ever.difference(&present).map(|value| **value).collect()
+    }
+
     /// The partitions that jobs are writing.
     pub(super) fn jobs(&self) -> impl Iterator<Item = Option<u32>> {
         self.jobs.keys().copied()

@@ -70,7 +70,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         adoption: Default::default(),
     };
     match (existing, source) {
-        (Some(table), _) => Ok(existing::inspect(table, &scope, inspection)),
+        (Some(table), _) => Ok(existing::inspect(inner, table, &scope, inspection)),
         (None, Some(source)) => {
             let mut inspection = Inspection { format: Some(source.format(reading.spark)?), ..inspection };
             let limit = reading.scan.and_then(|scan| scan.defers_above_bytes);

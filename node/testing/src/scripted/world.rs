@@ -123,6 +123,14 @@ impl World {
         changed
     }
 
+    /// Puts all rows back that a source has lost.
+    pub fn restore_rows(&self, table: &TableName) {
+        let rows = self.lock().sources.get(table).map(Source::former_rows).unwrap_or_default();
+        if !rows.is_empty() {
+            self.grow(table, &rows);
+        }
+    }
+
     /// Adds a file to a source, as a late writer would.
     pub fn grow(&self, table: &TableName, values: &[u64]) {
         self.change(table, &Change::Append(values.to_vec()));

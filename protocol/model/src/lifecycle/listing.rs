@@ -46,14 +46,25 @@ pub enum PartitionScope {
     Files(BTreeSet<String>),
     /// None. An inspection then finds only the columns that the table declares.
     NoFiles,
+    /// Like `Files`, but from any snapshot that has not expired.
+    FormerFiles(BTreeSet<String>),
 }
 
 impl PartitionScope {
+    /// The names of the files, if the scope selects files. Only a target is read in this way.
+    #[must_use]
+    pub fn file_names(&self) -> Option<&BTreeSet<String>> {
+        match self {
+            Self::Files(names) | Self::FormerFiles(names) => Some(names),
+            _ => None,
+        }
+    }
+
     /// Whether it leaves out the partition with these values. The first values of a partition are never left out.
     #[must_use]
     pub fn skips(&self, values: &[Option<String>]) -> bool {
         match self {
-            Self::All | Self::Files(_) => false,
+            Self::All | Self::Files(_) | Self::FormerFiles(_) => false,
             Self::Only(set) => set.first().is_some_and(|one| one.len() == values.len()) && !set.contains(values),
             Self::Except(set) => set.contains(values),
             Self::Cold(set) => set.contains(values),

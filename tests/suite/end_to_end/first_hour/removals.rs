@@ -36,7 +36,7 @@ fn a_large_removal_is_told_and_undone_by_the_printed_command_and_waits_under_a_l
 }
 
 #[test]
-fn an_upsert_waits_before_it_deletes_a_key_that_the_table_had() {
+fn an_upsert_deletes_a_key_that_it_added_and_none_that_the_table_had() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     shell(folder, "mkdir -p t old/t; printf 'id,day\\n1,old\\n2,old\\n' >old/t/a.csv; skein copy old/t lake")
@@ -45,10 +45,11 @@ fn an_upsert_waits_before_it_deletes_a_key_that_the_table_had() {
         std::fs::write(folder.join("t/a.csv"), format!("id,day\n{row}\n")).unwrap();
         copy(folder, "target: { ifExists: upsert, upsert: { key: [id] } }", code)
     };
-    upsert("1,monday", 0);
+    upsert("1,monday\n9,monday", 0);
     upsert("1,tuesday", 0);
     let screen = upsert("2,wednesday", 3);
-    assert!(screen.contains("it would delete 1 key"), "{screen}");
+    assert!(screen.contains("it would delete 1 key that the table had before"), "{screen}");
+    assert!(!screen.contains("skein approve"), "{screen}");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use skein_decisions::lifecycle::loads;
 use skein_ledger::Entry;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_model::data_plane::{Failure, FileDelta};
-use skein_model::lifecycle::{LocationKey, TargetFile, TargetHead};
+use skein_model::lifecycle::{LocationKey, PartitionScope, TargetFile, TargetHead};
 use skein_model::plan::Plan;
 use skein_model::plan::change::{ExistingRequest, ExistingTable, PlannedChange};
 use skein_model::plan::trial::Trial;
@@ -106,7 +106,7 @@ impl Worker {
 
     /// Whether these data files of the table may have keys of the upsert's source.
     async fn may_match(&self, plan: &Plan, change: &PlannedChange, files: &[TargetFile]) -> Result<bool, Failure> {
-        match self.matching_rows(plan, change, files).await {
+        match self.matching_rows(plan, change, files, PartitionScope::Files).await {
             Ok(matched) => Ok(matched != Some(0)),
             // The planned keys can no longer be read, so only a new plan can tell.
             Err(failure) if failure.problem.code == Code::SourceChanged => Ok(true),
@@ -120,8 +120,9 @@ impl Worker {
         plan: &Plan,
         change: &PlannedChange,
         files: &[TargetFile],
+        scope: fn(BTreeSet<String>) -> PartitionScope,
     ) -> Result<Option<u64>, Failure> {
-        let rows = inspect_files(&self.core, &plan.target.connection, &plan.target.name, files).await?;
+        let rows = inspect_files(&self.core, &plan.target.connection, &plan.target.name, files, scope).await?;
         let rows = rows.filter(|rows| rows.problems.is_empty());
         let Some(change) = rows.and_then(|rows| existing::with_rows(change, files, &rows, &plan.target.columns)) else {
             return Ok(None);

@@ -1,11 +1,14 @@
 //! Gathers the facts about rounds that remove rows. `skein_decisions::lifecycle::removal` decides which need an approval.
 
-use skein_decisions::lifecycle::{RoundOutcome, RoundPlanner, RoundPlanning, removal};
+use std::collections::BTreeSet;
+
+use skein_decisions::lifecycle::removal::{DisplacedKeys, KeyCounts};
+use skein_decisions::lifecycle::{RoundOutcome, RoundPlanner, RoundPlanning};
 use skein_ledger::Entry;
 use skein_ledger::entry::RulesApproval;
 use skein_ledger::migration::RunKind;
 use skein_model::data_plane::{Class, Failure};
-use skein_model::lifecycle::SourceListing;
+use skein_model::lifecycle::{PartitionScope, SourceListing, TargetFile};
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
 
@@ -25,34 +28,63 @@ impl Worker {
         Ok(missing.map(|approval| Entry::ApprovalAsked(self.context.fence, Box::new(approval))))
     }
 
-    /// Adds a question to the plan of an upsert that would delete keys.
-    pub(super) async fn ask_about_keys(
+    /// Stops the round of an upsert that would delete keys of the table, or adds a question if that cannot be ruled out.
+    pub(super) async fn protect_keys(
         &self,
         planner: &RoundPlanner,
         listing: &SourceListing,
         mut plan: Box<Plan>,
         approval: RulesApproval,
     ) -> Result<RoundPlanning, WorkError> {
-        let files = planner.files_with_endangered_keys(&plan, listing);
-        let matched = match plan.change.as_deref() {
-            Some(change) if !files.is_empty() && !plan.source.files.is_empty() => {
-                self.matching_rows(&plan, change, &files).await
-            }
-            _ => Ok(Some(0)),
-        };
-        let is_sync = self.context.kind == RunKind::Sync;
-        let matched = match matched {
-            Err(failure) if is_sync && failure.code() == Code::SourceChanged => {
+        let replaced = planner.files_with_endangered_keys(&plan, listing);
+        let keys = DisplacedKeys::of(&planner.index);
+        let counts = match self.count_keys(&plan, &replaced, &keys).await {
+            Err(failure) if self.context.kind == RunKind::Sync && failure.code() == Code::SourceChanged => {
                 return Ok(RoundPlanning::Nothing(planner.behind.max(1)));
             }
-            // A repair must be able to replace files that cannot be read.
-            Err(failure) if !is_sync && failure.class == Class::Permanent => {
-                tracing::warn!(dataset = %self.context.dataset, why = %failure.problem.why, "keys cannot be compared");
-                None
-            }
-            matched => matched?,
+            counts => counts?,
         };
-        let approval = removal::with_deleted_keys(&mut plan, approval, &files, matched);
-        Ok(RoundPlanning::Ready(plan, approval))
+        Ok(match keys.judge(counts, &mut plan, approval) {
+            Ok(approval) => RoundPlanning::Ready(plan, approval),
+            Err(problem) => RoundPlanning::Paused(problem),
+        })
+    }
+
+    async fn count_keys(
+        &self,
+        plan: &Plan,
+        replaced: &[TargetFile],
+        keys: &DisplacedKeys,
+    ) -> Result<KeyCounts, Failure> {
+        let replaced = self.unmatched_rows(plan, replaced, PartitionScope::Files).await?;
+        let mut counts = KeyCounts { replaced, displaced: None, carried: None };
+        if counts.replaced != Some(0) {
+            counts.displaced = self.unmatched_rows(plan, &keys.displaced, PartitionScope::FormerFiles).await?;
+            counts.carried = self.unmatched_rows(plan, &keys.carried, PartitionScope::FormerFiles).await?;
+        }
+        Ok(counts)
+    }
+
+    /// How many rows of `files` have a key that the source lacks. `None` if that cannot be counted.
+    async fn unmatched_rows(
+        &self,
+        plan: &Plan,
+        files: &[TargetFile],
+        scope: fn(BTreeSet<String>) -> PartitionScope,
+    ) -> Result<Option<u64>, Failure> {
+        let rows: u64 = files.iter().map(|file| file.rows).sum();
+        let change = match plan.change.as_deref() {
+            Some(change) if rows > 0 && !plan.source.files.is_empty() => change,
+            _ => return Ok(Some(rows)),
+        };
+        let must_wait = |failure: &Failure| self.context.kind == RunKind::Sync && failure.code() == Code::SourceChanged;
+        match self.matching_rows(plan, change, files, scope).await {
+            // A repair replaces files that cannot be read, and nothing repairs a displaced file.
+            Err(failure) if failure.class == Class::Permanent && !must_wait(&failure) => {
+                tracing::warn!(dataset = %self.context.dataset, why = %failure.problem.why, "keys cannot be compared");
+                Ok(None)
+            }
+            matched => Ok(matched?.map(|matched| rows.saturating_sub(matched))),
+        }
     }
 }

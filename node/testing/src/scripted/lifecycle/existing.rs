@@ -52,12 +52,24 @@ pub(in crate::scripted) fn table(inner: &Inner, name: &Name, lists_files: bool) 
 }
 
 /// Gives an inspection the columns and the wanted files of an upsert's target.
-pub(in crate::scripted) fn inspect(table: &Metadata, scope: &PartitionScope, blank: Inspection) -> Inspection {
-    let is_wanted = |location: &str| match scope {
-        PartitionScope::Files(names) => location.rsplit('/').next().is_some_and(|name| names.contains(name)),
-        _ => true,
+pub(in crate::scripted) fn inspect(
+    inner: &Inner,
+    table: &Metadata,
+    scope: &PartitionScope,
+    blank: Inspection,
+) -> Inspection {
+    let is_wanted = |location: &str| match scope.file_names() {
+        Some(names) => location.rsplit('/').next().is_some_and(|name| names.contains(name)),
+        None => true,
     };
-    let files = table.files.iter().filter(|file| is_wanted(&file.location)).map(|file| SourceFile {
+    let mut files: Vec<_> = table.files.iter().collect();
+    if let PartitionScope::FormerFiles(_) = scope {
+        let versions = inner.store.tables().filter(|(_, version)| version.uuid == table.uuid);
+        files.extend(versions.flat_map(|(_, version)| &version.files));
+        let mut seen = BTreeSet::new();
+        files.retain(|file| inner.store.get(&file.location).is_some() && seen.insert(file.location.clone()));
+    }
+    let files = files.into_iter().filter(|file| is_wanted(&file.location)).map(|file| SourceFile {
         path: file.location.clone(),
         bytes: file.bytes,
         modified_nanos: 0,

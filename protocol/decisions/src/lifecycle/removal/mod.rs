@@ -1,5 +1,6 @@
 //! Counts the rows that a round takes out of a table, and decides which removals a person must approve.
 
+mod keys;
 #[cfg(test)]
 mod tests;
 
@@ -10,12 +11,10 @@ use skein_ledger::entry::RulesApproval;
 use skein_model::data_plane::FileDelta;
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{FileGroup, GroupKind, Partition, PlannedRound, TargetFile};
-use skein_model::note::RoundNote;
-use skein_model::plan::Plan;
 use skein_model::shown;
 use skein_policy::{Approval, Percent};
 
-use super::rules;
+pub use keys::{DisplacedKeys, KeyCounts};
 
 /// The rows that a round takes out of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,31 +98,4 @@ pub(super) fn dropped_rows(group: &FileGroup, is_dropped: impl Fn(&Partition) ->
     let counts = dropped.iter().filter_map(|source| source.counts.as_ref());
     let kept: u64 = counts.map(|one| one.read.saturating_sub(one.filtered + one.cleaned + one.rejected)).sum();
     kept.min(group.rows())
-}
-
-/// The approval of an upsert's round that replaces `files`, if the source still has the keys of `matched` of their rows.
-///
-/// Skein does not record which of its rows displaced one of the table's, and the displaced files may have expired. So a person
-/// must approve every key that leaves, and also a round whose keys could not be compared.
-#[must_use]
-pub fn with_deleted_keys(
-    plan: &mut Plan,
-    approval: RulesApproval,
-    files: &[TargetFile],
-    matched: Option<u64>,
-) -> RulesApproval {
-    let rows: u64 = files.iter().map(|file| file.rows).sum();
-    let question = match matched {
-        Some(matched) if matched >= rows => return approval,
-        Some(matched) => format!(
-            "it would delete {} that the source no longer has, and that the table may have had before the upsert",
-            shown::counted(rows - matched, "key")
-        ),
-        None => "it may delete keys that the table had before the upsert: source files were replaced, and their keys could not \
-                 be compared"
-            .to_owned(),
-    };
-    plan.notes.push(RoundNote::Question { question: question.clone() });
-    let questions: Vec<String> = approval.question.into_iter().chain([question]).collect();
-    rules::approval(plan, approval.are_new, Some(questions.join("; ")))
 }

@@ -4,7 +4,7 @@ use skein_model::plan::change::ChangeMode;
 use skein_model::sums::RowCounts;
 
 use super::*;
-use crate::lifecycle::fixture::{files, head, plan};
+use crate::lifecycle::fixture::{files, head, index, plan};
 
 /// The removal by a round on a table of 100 rows. A file has ten rows, and the first letter of its name is its partition.
 fn removal(removed: &str, added: &str) -> Option<RowRemoval> {
@@ -75,11 +75,29 @@ fn an_approved_drop_needs_a_second_approval_only_if_other_partitions_change() {
     assert!(removal.missing_approval(&round, percent(0.0), &planned, Some(&planned.key)).is_some());
 }
 
+/// The question of an upsert's round, or why it is refused. `rest` is the kind of the file that it carried rows into.
+fn judge_keys(rest: GroupKind, [replaced, displaced, carried]: [Option<u64>; 3]) -> Result<Option<String>, String> {
+    let upsert = Some(ChangeMode::Upsert);
+    let keys = DisplacedKeys::of(&index(upsert, &[(GroupKind::Displaced, "a0"), (rest, "a1")]));
+    assert_eq!(keys.carried, files("a1"));
+    let judged = keys.judge(KeyCounts { replaced, displaced, carried }, &mut plan(upsert), unasked());
+    judged.map(|approval| approval.question).map_err(|problem| problem.why)
+}
+
 #[test]
-fn an_upsert_asks_unless_the_source_is_known_to_have_every_key() {
-    let question =
-        |matched| with_deleted_keys(&mut plan(Some(ChangeMode::Upsert)), unasked(), &files("a1"), matched).question;
-    assert_eq!(question(Some(10)), None);
-    assert!(question(Some(8)).unwrap().contains("delete 2 keys"));
-    assert!(question(None).is_some());
+fn an_upsert_deletes_its_own_keys_and_refuses_to_delete_those_of_the_table() {
+    assert_eq!(judge_keys(GroupKind::Carried, [Some(0), None, None]), Ok(None));
+    for replaced in [Some(3), None] {
+        assert_eq!(judge_keys(GroupKind::Carried, [replaced, Some(7), Some(7)]), Ok(None));
+        for rest in [GroupKind::Carried, GroupKind::Lost] {
+            assert!(judge_keys(rest, [replaced, Some(9), Some(7)]).unwrap_err().contains("delete 2 keys"));
+        }
+    }
+}
+
+#[test]
+fn an_upsert_asks_about_keys_of_unknown_origin() {
+    assert!(judge_keys(GroupKind::Carried, [Some(3), None, Some(7)]).unwrap().unwrap().contains("delete 3 keys"));
+    assert!(judge_keys(GroupKind::Carried, [None; 3]).unwrap().is_some());
+    assert!(judge_keys(GroupKind::Lost, [Some(3), Some(7), Some(7)]).unwrap().is_some());
 }

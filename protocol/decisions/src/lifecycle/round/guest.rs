@@ -51,6 +51,9 @@ impl RoundPlanner {
                 ..group.clone()
             });
             change.added.push(FileGroup::new(next, GroupKind::Lost, Vec::new()));
+            // These tell the upsert's earlier copies from the table's own rows, when it later counts the keys that it displaced.
+            change.added.extend(one_for_each(GroupId(run, next.1 + 1), GroupKind::Lost, &group.unmixed));
+            next.1 = change.added.last().map_or(next.1, |last| last.id.1);
             change.added.extend(one_for_each(GroupId(run, next.1 + 1), GroupKind::Others, &group.files));
             next.1 = change.added.last().map_or(next.1, |last| last.id.1) + 1;
         }

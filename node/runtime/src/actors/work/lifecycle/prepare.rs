@@ -166,7 +166,7 @@ impl Worker {
             match self.with(&planner, move |planner| guarded_plan(planner, &narrowed, inspection, is_complete)).await? {
                 RoundPlanning::NeedsAll if !is_complete => is_complete = true,
                 RoundPlanning::Ready(plan, approval) if planner.is_upsert() => {
-                    return Box::pin(self.ask_about_keys(&planner, &listing, plan, approval)).await;
+                    return Box::pin(self.protect_keys(&planner, &listing, plan, approval)).await;
                 }
                 planning => return Ok(planning),
             }
