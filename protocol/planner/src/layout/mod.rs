@@ -11,6 +11,8 @@ mod spark_ranges;
 #[cfg(test)]
 mod tests;
 
+use skein_model::connection::is_object;
+use skein_model::data_plane::is_placed;
 use skein_model::note::{NoteKind, WorkNote};
 use skein_model::pages::Granularity;
 use skein_model::plan::pack::{Pack, PackMode};
@@ -89,13 +91,18 @@ fn units(plan: &Plan, sizes: Option<&Granularity>) -> Vec<Unit> {
     let may_concatenate = WriteProperties(&plan.target.properties).bloom_filters().next().is_none();
     let mut units = Vec::new();
     let mut small = Vec::new();
+    // Joining files in a store would move every byte twice more, so each batch there publishes its own.
+    let is_remote = is_object(&plan.target.location) || is_placed(&plan.target.location);
     for pieces in classes.pieces(plan) {
         let bytes = bytes_of(&pieces);
         // A file may be a half larger than wanted, and only a quarter smaller, so the aim is above its size.
         let aim = plan.target.file_bytes / 4 * 5;
         let files = (written_bytes(plan, bytes) + aim / 2) / aim.max(1);
-        let direct_batches = files.clamp(1, bytes.div_ceil(most).max(1));
-        let is_direct = pieces.len() == 1 || bytes / direct_batches <= most_direct;
+        let mut direct_batches = files.clamp(1, bytes.div_ceil(most).max(1));
+        if is_remote {
+            direct_batches = direct_batches.max(bytes.div_ceil(most_direct));
+        }
+        let is_direct = is_remote || pieces.len() == 1 || bytes / direct_batches <= most_direct;
         let needs_runs = !fits_in_memory(plan, &pieces) || sizes.is_some_and(|sizes| bytes > sizes.regrouped_bytes);
         if classes.must_regroup && needs_runs || !is_direct && !may_concatenate {
             units.extend(regrouped(plan, pieces, most, sizes));

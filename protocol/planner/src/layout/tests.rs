@@ -71,6 +71,13 @@ fn a_partition_that_is_most_of_its_table_is_written_side_by_side_and_concatenate
 }
 
 #[test]
+fn pieces_in_an_object_store_are_published_without_being_joined() {
+    let mut plan = plan_of(&[14, 1]);
+    plan.target.location = "s3://lake/db/t".to_owned();
+    assert!(arranged(plan).unwrap_err() > 2);
+}
+
+#[test]
 fn another_partitioning_regroups_the_whole_table_and_of_a_followed_one_each_partition() {
     assert_eq!(arranged(in_buckets(plan_of(&[4, 4]))), Ok(vec![(PackMode::Regroup, 4)]));
     assert_eq!(arranged(followed(in_buckets(plan_of(&[4, 4])))), Ok(vec![(PackMode::Regroup, 2); 2]));
