@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 use skein_engine_batches::batch::BATCH_ROWS;
 use skein_engine_sources::{HiveSource, location_of, read_input};
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, WantedFile};
 use skein_model::ids::{Generation, MigrationId, TableName};
 use skein_model::inspection::TargetState;
 use skein_model::plan::{Plan, Planned};
@@ -25,8 +25,8 @@ pub(crate) fn plan(source: &HiveSource, dataset: &TableName) -> Result<Plan> {
 pub(crate) fn read(files: &Files, plan: &Plan) -> Result<usize> {
     let mut rows = 0;
     let inputs = plan.stages[0].batches.iter().flat_map(|batch| &batch.inputs);
-    let files = files
-        .reading(inputs.clone().map(|input| location_of(&plan.source, &plan.source.files.at(input.file as usize))));
+    let planned = inputs.clone().map(|input| plan.source.files.at(input.file as usize));
+    let files = files.reading(planned.map(|file| WantedFile::whole(location_of(&plan.source, &file), file.bytes)));
     for input in inputs {
         for batch in read_input(&files, plan, input, BATCH_ROWS)? {
             rows += batch?.num_rows();

@@ -9,6 +9,7 @@ use skein_engine_storage::blocking::work_for;
 use skein_engine_storage::files::Opened;
 use skein_engine_storage::places::{self, Places};
 use skein_engine_storage::progress::ReadProgress;
+use skein_engine_storage::scheduler::WAITING_THREADS;
 use skein_model::data_plane::activity::ActivityGauge;
 
 use super::kind::SelfDescribing;
@@ -18,8 +19,6 @@ use crate::schema::decoding::{DecodeFailure, guarded};
 
 /// Threads that read tails of one table. Tables are inspected beside each other, too, so few are enough.
 const TAIL_THREADS: usize = 4;
-/// The same for tails in a store, where a thread does little but wait for answers.
-const STORE_THREADS: usize = 24;
 /// Below this many files a thread is not worth its start.
 const FILES_A_THREAD: usize = 16;
 
@@ -73,9 +72,10 @@ pub fn beside_each_other_numbered<S: Default, T: Send>(
     read: impl Fn(usize, Opened, &mut S) -> Result<T, DecodeFailure> + Sync,
 ) -> Vec<Result<T, DecodeFailure>> {
     let threads = match paths.first().and_then(|path| places::object(path)) {
-        Some(_) => paths.len().clamp(1, STORE_THREADS),
+        Some(_) => paths.len().clamp(1, WAITING_THREADS),
         None => (paths.len() / FILES_A_THREAD).clamp(1, TAIL_THREADS),
     };
+    let places = places.reading_footers(paths);
     let next = AtomicUsize::new(0);
     let work = |reader: usize| {
         let (mut done, mut shapes) = (Vec::new(), S::default());

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, Read};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use skein_engine_storage::files::{Archived, Opened};
+use skein_engine_storage::files::{Archived, Cursor, Opened};
 
 /// The file, and the error that it met.
 #[derive(Clone)]
@@ -18,6 +18,11 @@ impl Watched {
     /// Starts to watch `file`, with no failure recorded.
     pub fn new(file: Opened) -> Self {
         Self { file, failure: Arc::default() }
+    }
+
+    /// Watches another view of the same file, and records its failures here.
+    pub fn through(&self, file: Opened) -> Self {
+        Self { file, failure: Arc::clone(&self.failure) }
     }
 
     /// The file itself.
@@ -37,64 +42,47 @@ impl Watched {
 
     /// Reads on from `start`.
     pub fn from(&self, start: u64) -> From {
-        From { watched: self.clone(), at: start }
+        From { failure: Arc::clone(&self.failure), cursor: self.file.from(start) }
     }
 
     /// `length` bytes from `start`.
     pub fn bytes(&self, start: u64, length: u64) -> io::Result<Bytes> {
         let end = start.saturating_add(length);
-        let ends = |at: u64| {
-            io::Error::new(
-                ErrorKind::UnexpectedEof,
-                format!("bytes {start} to {end} are wanted, and the file ends at {at}"),
-            )
-        };
-        // Checked before anything is allocated: a damaged footer may promise any length.
-        let wanted =
-            usize::try_from(length).ok().filter(|_| end <= self.length()).ok_or_else(|| ends(self.length()))?;
-        if let Some(bytes) = self.file.in_memory(start, wanted) {
-            return Ok(bytes);
-        }
-        let mut bytes = vec![0; wanted];
-        let mut filled = 0;
-        while filled < wanted {
-            match self.read_at(&mut bytes[filled..], start + filled as u64)? {
-                0 => return Err(ends(start + filled as u64)),
-                read => filled += read,
+        match self.file.range(start..end) {
+            // Within a remote file's length, an early end is a broken connection and no damage.
+            Err(error)
+                if error.kind() == ErrorKind::UnexpectedEof && (end > self.length() || self.file.stat().is_none()) =>
+            {
+                let why = format!("bytes {start} to {end} are wanted, and the file ends at {}", self.length());
+                Err(io::Error::new(ErrorKind::UnexpectedEof, why))
             }
+            read => read.inspect_err(|error| record(&self.failure, error)),
         }
-        Ok(bytes.into())
     }
+}
 
-    fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
-        loop {
-            match self.file.read_at(buffer, at) {
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => {
-                    let copy = match error.raw_os_error() {
-                        Some(number) => io::Error::from_raw_os_error(number),
-                        None if Archived::caused(&error) => io::Error::new(error.kind(), Archived),
-                        None => io::Error::new(error.kind(), error.to_string()),
-                    };
-                    *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = Some(copy);
-                    return Err(error);
-                }
-                read => return read,
-            }
-        }
-    }
+fn record(failure: &Mutex<Option<io::Error>>, error: &io::Error) {
+    let copy = match error.raw_os_error() {
+        Some(number) => io::Error::from_raw_os_error(number),
+        None if Archived::caused(error) => io::Error::new(error.kind(), Archived),
+        None => io::Error::new(error.kind(), error.to_string()),
+    };
+    *failure.lock().unwrap_or_else(PoisonError::into_inner) = Some(copy);
 }
 
 /// Reads on from a position.
 pub struct From {
-    watched: Watched,
-    at: u64,
+    failure: Arc<Mutex<Option<io::Error>>>,
+    cursor: Cursor,
 }
 
 impl Read for From {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let read = self.watched.read_at(buffer, self.at)?;
-        self.at += read as u64;
-        Ok(read)
+        loop {
+            match self.cursor.read(buffer) {
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                read => return read.inspect_err(|error| record(&self.failure, error)),
+            }
+        }
     }
 }

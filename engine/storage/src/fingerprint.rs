@@ -70,6 +70,11 @@ impl Identity {
         self.bytes == file.bytes && self.modified_nanos == file.modified_nanos && is_same_version
     }
 
+    /// The time and version as a [reading](skein_model::data_plane::FileReading) records them.
+    pub fn stamp(&self) -> String {
+        format!("{} {}", self.modified_nanos, self.version)
+    }
+
     /// What differs from `file`, in words.
     pub fn difference(&self, file: &SourceFile) -> String {
         if self.bytes != file.bytes {

@@ -37,6 +37,10 @@ impl IoRuntime {
     /// # Errors
     /// When the system gives no threads.
     pub fn wait<T>(&self, work: impl Future<Output = T>) -> io::Result<T> {
+        Ok(self.started()?.block_on(work))
+    }
+
+    pub(crate) fn started(&self) -> io::Result<&Runtime> {
         let held = match self.0.get() {
             Some(held) => held,
             None => {
@@ -48,6 +52,6 @@ impl IoRuntime {
                 self.0.get_or_init(|| Held(Some(made)))
             }
         };
-        Ok(held.0.as_ref().expect("it is taken only when it is dropped").block_on(work))
+        Ok(held.0.as_ref().expect("it is taken only when it is dropped"))
     }
 }

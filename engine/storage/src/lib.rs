@@ -14,5 +14,6 @@ pub mod kerberos;
 pub mod outgoing;
 pub mod places;
 pub mod progress;
+pub mod scheduler;
 pub mod sockets;
 pub mod transport;

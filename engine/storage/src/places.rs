@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use skein_model::connection::{in_store, is_hdfs, is_object};
 
-use crate::files::{BelowFolder, Files, FolderFilter, FolderVisitor, ListedFolder, Opened, Stat};
+use crate::files::{BelowFolder, Files, FolderFilter, FolderVisitor, ListedFolder, Opened, Stat, WantedFile};
 use crate::fingerprint::Identity;
 
 /// The ways to look at places: of a machine and of the stores that its connections name.
@@ -73,7 +73,13 @@ impl Places {
 
     /// The same places for one inspection, which asks a store only once about a small table.
     pub fn for_one_inspection(&self) -> Self {
-        Self { files: self.files.remembering(INSPECTED_BYTES), listed: Some(Arc::default()) }
+        Self { files: self.files.keeping_small_downloads(INSPECTED_BYTES), listed: Some(Arc::default()) }
+    }
+
+    /// The same places for a caller that will read the footers or headers of these files, in about this order.
+    pub fn reading_footers(&self, paths: &[&Path]) -> Self {
+        let remote = paths.iter().filter_map(|path| object(path));
+        Self { files: self.files.reading(remote.map(WantedFile::footer)), listed: self.listed.clone() }
     }
 
     /// As [`Files::list_below`].

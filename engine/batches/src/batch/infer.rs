@@ -4,14 +4,14 @@ use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::source::BatchSurvey;
 
+use super::input::wanted_file;
 use super::work::{Counters, Work};
 
 pub(super) fn infer(work: &Work<'_>, settings: &str) -> Result<BatchResult, Failure> {
     let source = &work.plan().source;
     let batch = work.batch()?;
-    let planned = batch.inputs.iter().map(|input| source.files.at(input.file as usize));
-    let locations = planned.map(|file| skein_engine_sources::location_of(source, &file));
-    let files = work.files.reading(locations).throttled(work.throttle.cloned());
+    let wanted = batch.inputs.iter().map(|input| wanted_file(source, &source.files.at(input.file as usize), input));
+    let files = work.files.clone().throttled(work.throttle.cloned()).reading(wanted);
     let _reading = Activity::Source.begin();
     let content = skein_engine_sources::survey_inputs(&files, source, settings, &batch.inputs, &|file| {
         work.progress.reading(0, &file.path);

@@ -7,12 +7,13 @@ use skein_engine_formats::parquet::audit::Audited;
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_sources::{InputReader, read_input_as};
 use skein_engine_storage::failure::internal;
+use skein_engine_storage::files::{Files, WantedFile};
 use skein_model::data_plane::Failure;
 use skein_model::data_plane::activity::Activity;
 use skein_model::evidence::ColumnReading;
 use skein_model::lifecycle::Partition;
-use skein_model::plan::BatchInput;
-use skein_model::source::{SourceFiles, SourceFormat};
+use skein_model::plan::{BatchInput, PlanSource};
+use skein_model::source::{SourceFile, SourceFiles, SourceFormat};
 use skein_model::sums::RowCounts;
 
 use super::spark::ExportReader;
@@ -56,11 +57,17 @@ fn read_apart(input: BatchInput, files: &SourceFiles) -> Vec<BatchInput> {
     }
 }
 
+/// The part of a source file that `input` needs first.
+pub(super) fn wanted_file(table: &PlanSource, file: &SourceFile, input: &BatchInput) -> WantedFile {
+    let location = skein_engine_sources::location_of(table, file);
+    if input.row_groups.is_some() { WantedFile::footer(location) } else { WantedFile::whole(location, file.bytes) }
+}
+
 /// The record batches of a batch's inputs, those of one partition together.
 pub(crate) struct Sources<'a> {
     work: &'a Work<'a>,
     /// They open the next inputs ahead.
-    files: skein_engine_storage::files::Files,
+    files: Files,
     texts: TextForm,
     inputs: std::vec::IntoIter<BatchInput>,
     reader: Option<(OpenInput<'a>, Place)>,
@@ -90,15 +97,15 @@ impl<'a> Sources<'a> {
                 .then(one.row_groups.cmp(&other.row_groups))
         });
         let inputs: Vec<BatchInput> = inputs.into_iter().flat_map(|input| read_apart(input, files)).collect();
-        let location = |input: &BatchInput| {
+        let wanted = |input: &BatchInput| {
             let (table, own) = work.plan().table_of(input.file)?;
             if matches!(table.format, SourceFormat::Opaque(_)) {
                 return None;
             }
-            Some(skein_engine_sources::location_of(table, &table.files.get(own as usize)?))
+            Some(wanted_file(table, &table.files.get(own as usize)?, input))
         };
         let throttle = if work.plan().is_rewrite() { None } else { work.throttle.cloned() };
-        let files = work.files.reading(inputs.iter().filter_map(location)).throttled(throttle);
+        let files = work.files.clone().throttled(throttle).reading(inputs.iter().filter_map(wanted));
         Self {
             work,
             files,

@@ -44,7 +44,7 @@ pub const BATCH_ROWS: usize = 16 * 1024;
 /// # Errors
 /// As the parts say; the outcome is always that nothing that counts was done: a file that was written is in no result.
 pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
-    Counters::time(&work.counters.batch_micros, || match work.kind()? {
+    let result = Counters::time(&work.counters.batch_micros, || match work.kind()? {
         BatchKind::Infer { settings } => infer::infer(work, settings),
         BatchKind::Identify { ranges } => identify::identify(work, ranges),
         BatchKind::Match { ranges } => matching::identify_matches(work, ranges),
@@ -58,5 +58,7 @@ pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
         BatchKind::Compact => pack::compact::compact(work),
         BatchKind::Verify { round, planned, side } => verify::verify(work, round, planned, side),
         BatchKind::Compare { planned, side } => compare::compare(work, planned, side),
-    })
+    });
+    let read_back = std::mem::take(&mut *work.counters.readings());
+    Ok(BatchResult { read_back, ..result? })
 }

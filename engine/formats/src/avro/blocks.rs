@@ -29,6 +29,8 @@ fn counts<R: Read>(stream: &mut Counted<R>) -> Result<(u64, u64), DecodeFailure>
 
 /// The rows of a file by its blocks' counts. Data is passed over; each block's end is looked at.
 pub(super) fn rows(watched: &Watched, header: &Header) -> Result<u64, DecodeFailure> {
+    // Blocks are usually too small for a request each.
+    let watched = watched.through(watched.file().for_range(header.end..watched.length()));
     let (mut at, mut all) = (header.end, 0_u64);
     while at < watched.length() {
         let mut stream = Counted::new(BufReader::with_capacity(COUNTS_BYTES, watched.from(at)));

@@ -150,6 +150,17 @@ impl OrcReader {
         // The decoder cannot leave out parts of a struct.
         let mask = if opened.events.is_some() { ProjectionMask::all() } else { ProjectionMask::roots(root, indices) };
         let metadata = Arc::new(opened.builder.file_metadata().clone());
+        // Only a stripe's footer says where its columns are. A reader of few columns therefore requests them one by one.
+        if opened.events.is_some() || 4 * positions.len() >= stored.len() {
+            let ranges = |stripe: &orc_rust::stripe::StripeMetadata| {
+                let footer = stripe.offset().saturating_add(stripe.index_length()).saturating_add(stripe.data_length());
+                vec![stripe.offset()..footer, footer..footer.saturating_add(stripe.footer_length())]
+            };
+            opened
+                .watched
+                .file()
+                .will_read(metadata.stripe_metadatas().iter().take(stripes.end).skip(stripes.start).map(ranges));
+        }
         let selection = OrcSelection { metadata, mask, fields: as_decoded, keyed, stripes, batch_rows };
         Ok(Self {
             batches: OrcBatches::new(opened.chunks.clone(), selection.clone()),

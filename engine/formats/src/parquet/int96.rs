@@ -9,6 +9,7 @@ use parquet::data_type::{Int96, Int96Type};
 use parquet::errors::ParquetError;
 use parquet::file::metadata::RowGroupMetaData;
 use parquet::file::serialized_reader::SerializedPageReader;
+use skein_engine_storage::files::chunk_range;
 
 use crate::watched::Watched;
 
@@ -42,7 +43,8 @@ impl Int96Survey {
             {
                 continue;
             }
-            let pages = SerializedPageReader::new(Arc::new(file.clone()), chunk, rows, None)?;
+            let preview = file.through(file.file().previewing(chunk_range(chunk)));
+            let pages = SerializedPageReader::new(Arc::new(preview), chunk, rows, None)?;
             let mut reader = ColumnReaderImpl::<Int96Type>::new(chunk.column_descr_ptr(), Box::new(pages));
             loop {
                 let (_, _, levels) =

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::{FieldRef, Fields, Schema};
+use parquet::arrow::ProjectionMask;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::schema::types::SchemaDescriptor;
 use roaring::RoaringTreemap;
@@ -44,8 +45,11 @@ pub struct ParquetReader {
     repaired: Option<Fields>,
     /// Present if the file is to be adopted: its audit so far, or why it has failed.
     audit: Option<Result<Audit, String>>,
-    /// The positions of the INT96 columns that are still to be surveyed, among those that are read.
-    int96: Vec<usize>,
+    /// The INT96 columns, by their positions among those that are read.
+    int96: Vec<(usize, Int96Survey)>,
+    /// How many of the selected row groups those surveys have read, and their rows.
+    surveyed_groups: usize,
+    surveyed_rows: usize,
     /// Present if the file has deleted rows.
     live: Option<LiveRows>,
 }
@@ -122,11 +126,25 @@ impl ParquetReader {
         let rows = groups.iter().map(|group| u64::try_from(metadata.row_group(*group).num_rows()).unwrap_or(0)).sum();
         let is_keyed = |index: &usize| texts == TextForm::Dictionary && adapted.keeps_strings(*index);
         let keyed = (0..positions.len()).filter(is_keyed).map(|index| positions[index]).collect();
-        let int96 = (0..positions.len()).filter(|index| file_schema.has_int96[positions[*index]]).collect();
+        let int96 = (0..positions.len()).filter(|index| file_schema.has_int96[positions[*index]]);
+        let int96 = int96.map(|index| (index, Int96Survey::default())).collect();
         let fields = file_schema.fields.clone();
         let selection = ParquetSelection { metadata, fields, groups, positions, keyed, batch_rows };
-        let batches = ParquetBatches::new(watched.clone(), selection.clone(), 0);
-        Ok(Self { batches, watched, adapted, rows, selection, done: 0, repaired: None, audit: None, int96, live: None })
+        let batches = batches_from(&watched, &selection, 0);
+        Ok(Self {
+            batches,
+            watched,
+            adapted,
+            rows,
+            selection,
+            done: 0,
+            repaired: None,
+            audit: None,
+            int96,
+            surveyed_groups: 0,
+            surveyed_rows: 0,
+            live: None,
+        })
     }
 
     /// Leaves out the rows at these positions of the whole file. No batch may have been read.
@@ -151,7 +169,7 @@ impl ParquetReader {
     pub fn begin_audit(&mut self) -> Result<(), DecodeFailure> {
         // Nested values are compared with the stored ones, which is slow through dictionaries.
         self.selection.keyed.retain(|position| !self.selection.fields[*position].data_type().is_nested());
-        self.batches = ParquetBatches::new(self.watched.clone(), self.selection.clone(), self.done);
+        self.batches = batches_from(&self.watched, &self.selection, self.done);
         self.adapted.is_as_stored = Some(true);
         self.audit = Some(Audit::begin(&self.watched, Arc::clone(&self.selection.metadata)));
         self.watched.take_failure().map_or(Ok(()), |error| Err(error.into()))
@@ -169,6 +187,7 @@ impl ParquetReader {
 
     /// The next batch; `None` at the end.
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+        self.survey_int96(self.done.saturating_add(self.selection.batch_rows))?;
         let batch = match self.decode() {
             Err(failure) if failure.is_of_stray_bytes() && self.repaired.is_none() => {
                 self.turn_to_bytes()?;
@@ -177,7 +196,7 @@ impl ParquetReader {
             other => other?,
         };
         let Some(mut batch) = batch else {
-            self.survey_int96()?;
+            self.count_int96()?;
             return Ok(None);
         };
         self.done += batch.num_rows();
@@ -207,20 +226,36 @@ impl ParquetReader {
         self.adapted.apply(&batch).map(Some)
     }
 
-    /// Counts the INT96 values that lost nanoseconds, and fails the audit if readers disagree on any.
-    fn survey_int96(&mut self) -> Result<(), DecodeFailure> {
+    /// Surveys the row groups that have the first `rows`. That precedes their decoding, so that both share one download.
+    fn survey_int96(&mut self, rows: usize) -> Result<(), DecodeFailure> {
         let ParquetSelection { metadata, groups, positions, .. } = &self.selection;
-        let about = metadata.file_metadata();
         // Spark has no nanoseconds, so a copy need not decode its columns twice.
-        if self.audit.is_none() && WriterCalendar::of_footer(about).is_spark {
-            return Ok(());
+        if !self.int96.is_empty()
+            && self.surveyed_groups == 0
+            && self.audit.is_none()
+            && WriterCalendar::of_footer(metadata.file_metadata()).is_spark
+        {
+            self.int96.clear();
         }
-        for index in std::mem::take(&mut self.int96) {
-            let mut survey = Int96Survey::default();
-            for group in groups.iter().map(|group| metadata.row_group(*group)).filter(|group| group.num_rows() > 0) {
-                guarded(|| survey.read(&self.watched, group, positions[index]))
+        while self.surveyed_rows < rows
+            && let Some(group) = groups.get(self.surveyed_groups)
+        {
+            let group = metadata.row_group(*group);
+            self.surveyed_groups += 1;
+            let Ok(group_rows @ 1..) = usize::try_from(group.num_rows()) else { continue };
+            self.surveyed_rows = self.surveyed_rows.saturating_add(group_rows);
+            for (index, survey) in &mut self.int96 {
+                guarded(|| survey.read(&self.watched, group, positions[*index]))
                     .map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))?;
             }
+        }
+        Ok(())
+    }
+
+    /// Counts the INT96 values that lost nanoseconds, and fails the audit if readers disagree on any.
+    fn count_int96(&mut self) -> Result<(), DecodeFailure> {
+        self.survey_int96(usize::MAX)?;
+        for (index, survey) in std::mem::take(&mut self.int96) {
             self.adapted.count_changed(index, &ColumnReading { shortened: survey.cut, ..ColumnReading::default() });
             if let (Some(audit), Some(why)) = (&mut self.audit, survey.obstacle()) {
                 *audit = Err(why.to_owned());
@@ -242,9 +277,16 @@ impl ParquetReader {
         let bytes = Arc::new(SchemaDescriptor::new(without_strings(&descriptor.root_schema_ptr())?));
         self.selection.metadata = Arc::new(with_schema(&self.selection.metadata, Arc::clone(&bytes)));
         self.selection.fields = FileSchema::of(&bytes)?.fields;
-        self.batches = ParquetBatches::new(self.watched.clone(), self.selection.clone(), self.done);
+        self.batches = batches_from(&self.watched, &self.selection, self.done);
         Ok(())
     }
+}
+
+fn batches_from(file: &Watched, selection: &ParquetSelection, first_row: usize) -> ParquetBatches<Watched> {
+    let ParquetSelection { metadata, groups, positions, .. } = selection;
+    let columns = ProjectionMask::roots(metadata.file_metadata().schema_descr(), positions.iter().copied());
+    file.file().will_decode(groups.iter().map(|group| metadata.row_group(*group)), &columns);
+    ParquetBatches::new(file.clone(), selection.clone(), first_row)
 }
 
 fn selected(metadata: &ParquetMetaData, row_groups: Option<(u32, u32)>) -> Result<Vec<usize>, DecodeFailure> {

@@ -8,6 +8,7 @@ use skein_engine_batches::checks;
 use skein_engine_batches::hiveserver2::LegacyServer;
 use skein_engine_batches::spark::{self, StagingFolder};
 use skein_engine_storage::blocking::{blocking, blocking_on};
+use skein_engine_storage::files::{Files, Throttle};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckResult, CheckTask, Failure, Service, SparkRequest, StagingScope,
@@ -19,10 +20,18 @@ use skein_model::problem::Code;
 
 use super::{Engine, Target};
 
-/// Bytes of its uploads that a batch remembers.
-const UPLOADED_BYTES: u64 = 4 << 20;
+/// A sample reads only the first rows of a file, so it must not download whole row groups.
+const SAMPLED_BYTES: u64 = 8 << 20;
 
 impl Engine {
+    /// The files of a batch. Its transfers get half of its memory and an eighth, unless it needs that memory for rows.
+    fn files_of(&self, request: &BatchRequest) -> Files {
+        let plan = &request.plan;
+        let only_streams = plan.stages.len() == 1 && plan.target.sort.is_empty();
+        let downloads = request.memory_bytes / if only_streams { 2 } else { 4 };
+        self.files.with_budgets(downloads, request.memory_bytes / 8)
+    }
+
     fn spark_of(&self, plan: &Plan) -> Option<Arc<LegacyServer>> {
         self.legacy.get(&plan.strategy.spark.as_ref()?.connection).cloned()
     }
@@ -73,17 +82,18 @@ impl BatchRunner for Engine {
         self.locate_data(&mut request.plan).await?;
         let keys = self.settings.masking_keys.clone();
         let counted = Arc::new(Counters::default());
+        let mut files = self.files_of(&request).noting_created();
         // The final checksum compares each object in the store with the hash of the bytes that were sent.
-        let is_hashed_later = request.plan.checks.final_checksum;
-        let files = if is_hashed_later { self.files.remembering_uploads(UPLOADED_BYTES) } else { self.files.clone() };
-        let files = files.noting_created();
+        if request.plan.checks.final_checksum {
+            files = files.keeping_small_uploads(request.memory_bytes / 32);
+        }
         let (counters, batch_rows) = (Arc::clone(&counted), self.settings.batch_rows);
         let target = self.target(&request.plan.target.connection)?;
         let progress = self.progress.clone();
         let witness = request.plan.checks.witness.as_ref();
         let legacy = witness.and_then(|witness| self.legacy.get(&witness.connection)).cloned();
         let rate = self.settings.batch_read_rates.get(&request.plan.source.connection);
-        let throttle = rate.map(|rate| Arc::new(skein_engine_storage::files::Throttle::new(*rate)));
+        let throttle = rate.map(|rate| Arc::new(Throttle::new(*rate)));
         let staging = self.spark_of(&request.plan).and_then(|server| server.config().staging.clone());
         let result = blocking("running a batch", move |cancel| {
             prepare_tables(&target, &request.plan)?;
@@ -123,7 +133,7 @@ impl BatchRunner for Engine {
         }
         self.locate_data(&mut request.plan).await?;
         let target = self.target(&request.plan.target.connection)?;
-        let files = self.files.clone();
+        let files = self.files_of(&request);
         blocking("running a check batch", move |cancel| {
             prepare_tables(&target, &request.plan)?;
             checks::run_check(&files, &request, &task, cancel)
@@ -150,7 +160,12 @@ impl BatchRunner for Engine {
             return workers.try_plan(&request, trial, vended).await;
         }
         self.locate_data(&mut request.plan).await?;
-        let (files, settings, progress) = (self.files.clone(), self.settings.clone(), self.progress.clone());
+        let files = match trial {
+            Trial::Touched | Trial::Measure => self.files_of(&request),
+            _ => self.files.with_budgets(SAMPLED_BYTES, 0),
+        };
+        let settings = self.settings.clone();
+        let progress = self.progress.clone();
         blocking_on(Activity::Source, "trying the rules", move |cancel| {
             let (request, files, counters, progress) = (&request, &files, &Counters::default(), &progress);
             let (batch_rows, keys) = (settings.batch_rows, &settings.masking_keys);

@@ -58,8 +58,6 @@ pub use serve::serve;
 
 /// Folders that are tried for one table: as many runs may have broken off.
 const MOST_FOLDERS: usize = 8;
-/// Bytes of small objects that a node remembers for its validations.
-const VALIDATED_BYTES: u64 = 16 << 20;
 
 /// Moves bytes between the connections of one node.
 #[derive(Debug)]
@@ -103,7 +101,7 @@ impl Engine {
         }
         let hdfs = Hdfs::new(Arc::clone(&runtime), connections.values(), settings.shared_folder.clone());
         let files = Files::with_objects(Arc::clone(&fsyncs), Arc::new(objects)).with_hdfs(hdfs);
-        let validating = files.remembering(VALIDATED_BYTES);
+        let validating = files.clone();
         let (mut sources, mut targets, mut legacy) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (name, connection) in connections.clone() {
             match connection {

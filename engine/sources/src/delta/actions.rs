@@ -141,6 +141,7 @@ pub(super) fn read_parquet(
         let schema = builder.parquet_schema();
         let needed = (0..schema.num_columns()).filter(|leaf| detail.needs(schema.column(*leaf).path().parts()));
         let mask = ProjectionMask::leaves(schema, needed);
+        watched.file().will_decode(builder.metadata().row_groups(), &mask);
         for batch in builder.with_projection(mask).build()? {
             let rows = StructArray::from(batch.map_err(damaged)?);
             for row in 0..rows.len() {

@@ -1,109 +1,89 @@
-//! Files in memory: those of a batch that is measured without writing anywhere, and small objects that need no second request.
+//! Files that one job keeps in memory, because it will read them again.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 
-use super::opened::{Ranges, TAIL_BYTES};
-use super::{Files, Opened, Stat};
+use super::reading::TAIL_BYTES;
+use super::{Files, Opened};
+use crate::scheduler::{Budget, Reservation};
 
-/// How long a small object is remembered: long enough for the steps of one validation.
-const REMEMBERED_FOR: Duration = Duration::from_secs(5);
-
-/// Finished files by location.
-#[derive(Debug, Default)]
-pub(super) struct MemoryFiles(Mutex<BTreeMap<String, Bytes>>);
-
-impl MemoryFiles {
-    pub(super) fn put(&self, location: String, bytes: Vec<u8>) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(location, bytes.into());
-    }
-
-    pub(super) fn get(&self, location: &str) -> Option<MemoryFile> {
-        let bytes = self.0.lock().unwrap_or_else(PoisonError::into_inner).get(location)?.clone();
-        Some(MemoryFile::from(bytes))
-    }
+/// Which files are kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Keeps {
+    /// All new files, which are not written anywhere else.
+    NewFiles,
+    SmallUploads,
+    SmallDownloads,
 }
 
-/// Small objects that were just fetched or sent, the oldest first.
+/// The first files that fit into a budget. They stay until the job ends.
 #[derive(Debug)]
-pub(super) struct RecentObjects {
-    most_bytes: u64,
-    objects: Mutex<VecDeque<(String, Instant, Opened)>>,
-}
-
-impl RecentObjects {
-    fn fresh(&self) -> MutexGuard<'_, VecDeque<(String, Instant, Opened)>> {
-        let mut objects = self.objects.lock().unwrap_or_else(PoisonError::into_inner);
-        while objects.pop_front_if(|(_, since, _)| since.elapsed() > REMEMBERED_FOR).is_some() {}
-        objects
-    }
+pub(super) struct KeptFiles {
+    keeps: Keeps,
+    budget: Arc<Budget>,
+    files: Mutex<BTreeMap<String, (Opened, Reservation)>>,
 }
 
 impl Files {
-    /// The same files for a caller that reads small objects several times. Up to `most_bytes` of them are fetched only once.
+    /// The same files, except that those of [`Files::create_new`] exist only in memory, as long as the result does.
     #[must_use]
-    pub fn remembering(&self, most_bytes: u64) -> Self {
-        Self { recent: Some(Arc::new(RecentObjects { most_bytes, objects: Mutex::default() })), ..self.clone() }
+    pub fn writing_to_memory(&self) -> Self {
+        self.keeping(Keeps::NewFiles, u64::MAX)
     }
 
-    /// The same, where a small object that is written is read from memory too. A later step must prove what the store has.
+    /// The same files for a batch, which then decodes its small objects from memory. The request for such an object's footer
+    /// brings all of it, so the validation must compare those bytes with the hash of the ones that were decoded.
     #[must_use]
-    pub fn remembering_uploads(&self, most_bytes: u64) -> Self {
-        Self { remembers_uploads: true, ..self.remembering(most_bytes) }
+    pub fn keeping_small_uploads(&self, most_bytes: u64) -> Self {
+        self.keeping(Keeps::SmallUploads, most_bytes)
     }
 
-    /// Makes the next read of `location` ask the store.
-    pub fn forget(&self, location: &str) {
-        self.recent.iter().for_each(|recent| recent.fresh().retain(|(known, ..)| known != location));
+    /// The same files for one inspection, which opens a table's first files for their format and again for their columns.
+    pub(crate) fn keeping_small_downloads(&self, most_bytes: u64) -> Self {
+        self.keeping(Keeps::SmallDownloads, most_bytes)
     }
 
-    pub(super) fn recall(&self, location: &str) -> Option<Opened> {
-        let objects = self.recent.as_ref()?.fresh();
-        objects.iter().rev().find(|(known, ..)| known == location).map(|(.., opened)| opened.clone())
-    }
-
-    pub(super) fn remember(&self, location: &str, opened: &Opened) {
-        /// An object counts as at least this, so that the list stays short.
-        const LEAST_BYTES: u64 = 16 << 10;
-        let Some(recent) = self.recent.as_ref().filter(|_| opened.length() <= TAIL_BYTES) else { return };
-        let mut objects = recent.fresh();
-        objects.push_back((location.to_owned(), Instant::now(), opened.clone()));
-        while objects.iter().map(|(.., opened)| opened.length().max(LEAST_BYTES)).sum::<u64>() > recent.most_bytes {
-            objects.pop_front();
+    fn keeping(&self, keeps: Keeps, most_bytes: u64) -> Self {
+        Self {
+            kept: Some(Arc::new(KeptFiles { keeps, budget: Budget::new(most_bytes), files: Mutex::default() })),
+            ..self.clone()
         }
     }
 
-    pub(super) fn remember_bytes(&self, location: &str, bytes: &[u8]) {
-        if self.recent.is_some() && bytes.len() as u64 <= TAIL_BYTES {
-            let bytes = Bytes::copy_from_slice(bytes);
-            self.remember(location, &Opened::with_tail(MemoryFile::from(bytes.clone()), bytes));
+    pub(super) fn writes_to_memory(&self) -> bool {
+        self.keeps(Keeps::NewFiles)
+    }
+
+    pub(super) fn kept(&self, location: &str) -> Option<Opened> {
+        let files = self.kept.as_ref()?.files.lock().unwrap_or_else(PoisonError::into_inner);
+        files.get(location).map(|(file, _)| file.clone())
+    }
+
+    pub(super) fn keep_upload(&self, location: &str, bytes: &[u8]) {
+        if self.keeps(Keeps::SmallUploads) && bytes.len() as u64 <= TAIL_BYTES {
+            self.keep(location, Opened::loaded(Bytes::copy_from_slice(bytes)));
         }
     }
-}
 
-#[derive(Debug)]
-pub(super) struct MemoryFile {
-    stat: Stat,
-    bytes: Bytes,
-}
-
-impl From<Bytes> for MemoryFile {
-    fn from(bytes: Bytes) -> Self {
-        Self { stat: Stat { bytes: bytes.len() as u64, ..Stat::default() }, bytes }
-    }
-}
-
-impl Ranges for MemoryFile {
-    fn stat(&self) -> &Stat {
-        &self.stat
+    pub(super) fn keep_download(&self, location: &str, file: &Opened) {
+        if self.keeps(Keeps::SmallDownloads) && file.is_in_memory() {
+            self.keep(location, file.clone());
+        }
     }
 
-    fn range(&self, start: u64, end: u64) -> io::Result<Bytes> {
-        let position = |at: u64| usize::try_from(at).map_err(io::Error::other);
-        Ok(self.bytes.slice(position(start)?..position(end)?))
+    pub(super) fn keep(&self, location: &str, file: Opened) {
+        /// The memory of an entry besides its bytes.
+        const ENTRY_BYTES: u64 = 4 << 10;
+        if let Some(kept) = &self.kept
+            && let Some(reservation) = kept.budget.try_reserve(file.length() + ENTRY_BYTES)
+        {
+            kept.files.lock().unwrap_or_else(PoisonError::into_inner).insert(location.to_owned(), (file, reservation));
+        }
+    }
+
+    fn keeps(&self, which: Keeps) -> bool {
+        self.kept.as_ref().is_some_and(|kept| kept.keeps == which)
     }
 }

@@ -18,11 +18,10 @@ use skein_model::connection::{StorageOptions, is_hdfs, is_object};
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::sums::Sum128;
 use tempfile::{NamedTempFile, TempPath};
-use twox_hash::XxHash3_128;
 
+use crate::scheduler::Budget;
 use folders::Folders;
 
-mod ahead;
 mod aws;
 mod connector;
 mod deletion;
@@ -32,17 +31,18 @@ mod folders;
 mod hdfs;
 mod memory;
 mod objects;
-mod opened;
 mod prefixes;
+mod reading;
 mod stat;
 #[cfg(test)]
 mod tests;
 mod throttle;
 mod unsynced;
+mod upload;
 mod vended;
 mod writer;
 
-pub use ahead::side_by_side;
+pub use crate::scheduler::side_by_side;
 pub use aws::AwsSigner;
 pub use deletion::{DRAFT_SUFFIX, Unpublished};
 pub use environment::{CredentialsFault, check_credentials};
@@ -50,15 +50,15 @@ pub use environment::{glue_identity, identity};
 pub use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;
 pub use objects::{Archived, google_tokens};
-pub use opened::{Cursor, Opened};
+pub use reading::{Cursor, Opened, WantedFile, chunk_range};
 pub use stat::{BelowFolder, FolderFilter, FolderVisitor, Stat};
 pub use throttle::Throttle;
 pub use unsynced::Unsynced;
 pub use vended::{BESIDE, Vended, Vendor, table_bucket};
 pub use writer::StagedWriter;
 
-/// Bytes that are read at once when a file is hashed: large enough that system calls do not count.
-const HASH_BUFFER_BYTES: usize = 256 * 1024;
+/// The memory for the downloads of a process outside batches, and again for its uploads.
+const SHARED_BUDGET_BYTES: u64 = 64 << 20;
 /// A listing that ends after so many objects is not worth splitting.
 const LISTED_SERIALLY: usize = 10_000;
 
@@ -71,15 +71,14 @@ pub struct Files {
     folders: Arc<Folders>,
     objects: Arc<ObjectStores>,
     hdfs: Arc<Hdfs>,
-    /// Present if new files are kept in memory.
-    memory: Option<Arc<memory::MemoryFiles>>,
+    downloads: Arc<Budget>,
+    uploads: Arc<Budget>,
+    /// Present if some files are kept in memory.
+    kept: Option<Arc<memory::KeptFiles>>,
     /// Present if the next files to be opened are known.
-    ahead: Option<Arc<ahead::Ahead>>,
-    /// Present if small objects are fetched only once.
-    recent: Option<Arc<memory::RecentObjects>>,
+    queue: Option<Arc<reading::FileQueue>>,
     /// Present if the locations of new files are noted.
     created: Option<Arc<Mutex<Vec<String>>>>,
-    remembers_uploads: bool,
     reads_whole_files: bool,
     throttle: Option<Arc<Throttle>>,
 }
@@ -118,11 +117,11 @@ impl Files {
             folders: Arc::default(),
             objects,
             hdfs: Arc::default(),
-            memory: None,
-            ahead: None,
-            recent: None,
+            downloads: Budget::new(SHARED_BUDGET_BYTES),
+            uploads: Budget::new(SHARED_BUDGET_BYTES),
+            kept: None,
+            queue: None,
             created: None,
-            remembers_uploads: false,
             reads_whole_files: false,
             throttle: None,
         }
@@ -140,10 +139,10 @@ impl Files {
         Self { throttle, ..self }
     }
 
-    /// The same files, except that those of [`Files::create_new`] exist only in memory, as long as the result does.
+    /// The same files for one batch, whose downloads and uploads may hold so many bytes.
     #[must_use]
-    pub fn writing_to_memory(&self) -> Self {
-        Self { memory: Some(Arc::default()), ..self.clone() }
+    pub fn with_budgets(&self, downloads: u64, uploads: u64) -> Self {
+        Self { downloads: Budget::new(downloads), uploads: Budget::new(uploads), ..self.clone() }
     }
 
     /// The same files, which note each file that [`Files::create_new`] creates on a disk or on HDFS.
@@ -205,7 +204,7 @@ impl Files {
     /// When the name exists (even as a dangling link), or the file or a folder cannot be made. For an object it may be
     /// the writer that tells.
     pub fn create_new(&self, location: &str) -> io::Result<StagedWriter> {
-        if self.memory.is_some() {
+        if self.writes_to_memory() {
             return Ok(StagedWriter::memory(self.clone(), location));
         }
         if is_hdfs(location) {
@@ -213,7 +212,7 @@ impl Files {
         }
         if is_object(location) {
             let object = self.objects.object(location)?;
-            return Ok(StagedWriter::object(self.clone(), Arc::clone(&self.objects), object));
+            return Ok(StagedWriter::object(self.clone(), object));
         }
         let path = local(location)?;
         let file = self.open_new(&path)?;
@@ -226,21 +225,11 @@ impl Files {
     /// # Errors
     /// When it is not there or cannot be read.
     pub fn open(&self, location: &str) -> io::Result<Opened> {
-        if let Some(file) = self.memory.as_ref().and_then(|memory| memory.get(location)) {
-            return Ok(Opened::remote(file));
-        }
-        if let Some(opened) = self.ahead.as_ref().and_then(|ahead| ahead.open(self, location)) {
-            return opened;
-        }
-        if is_hdfs(location) {
-            return Ok(Opened::remote(self.hdfs.open(location)?).throttled(self.throttle.as_ref()));
+        if let Some(file) = self.kept(location) {
+            return Ok(file);
         }
         if is_object(location) {
-            let fetch = || {
-                let opened = Opened::object(Arc::clone(&self.objects), self.objects.object(location)?);
-                opened.map(|opened| opened.throttled(self.throttle.as_ref()))
-            };
-            return self.recall(location).map_or_else(|| fetch().inspect(|opened| self.remember(location, opened)), Ok);
+            return self.open_remote(location).inspect(|file| self.keep_download(location, file));
         }
         self.open_local(&local(location)?)
     }
@@ -256,14 +245,12 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn read(&self, location: &str) -> io::Result<Vec<u8>> {
-        if is_hdfs(location) || self.recall(location).is_some() {
-            let mut bytes = Vec::new();
-            return self.open(location)?.from(0).read_to_end(&mut bytes).map(|_| bytes);
+        if is_hdfs(location) || self.kept(location).is_some() {
+            let file = self.open(location)?;
+            return file.range(0..file.length()).map(Vec::from);
         }
         if is_object(location) {
-            let bytes = self.objects.read(&self.objects.object(location)?)?;
-            self.remember_bytes(location, &bytes);
-            return Ok(bytes.into());
+            return self.objects.read(&self.objects.object(location)?).map(Vec::from);
         }
         fs::read(local(location)?)
     }
@@ -284,26 +271,7 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn hash(&self, location: &str) -> io::Result<(u64, Sum128)> {
-        let mut hasher = XxHash3_128::new();
-        if is_object(location) && !is_hdfs(location) && self.memory.is_none() && self.recall(location).is_none() {
-            let bytes = self.objects.stream(&self.objects.object(location)?, |chunk| hasher.write(chunk))?;
-            return Ok((bytes, Sum128(hasher.finish_128())));
-        }
-        let opened = self.open(location)?.reading_ahead();
-        let mut buffer = vec![0; usize::try_from(opened.length()).unwrap_or(usize::MAX).clamp(1, HASH_BUFFER_BYTES)];
-        let mut from = opened.from(0);
-        let mut bytes = 0;
-        loop {
-            match from.read(&mut buffer) {
-                Ok(0) => return Ok((bytes, Sum128(hasher.finish_128()))),
-                Ok(read) => {
-                    hasher.write(&buffer[..read]);
-                    bytes += read as u64;
-                }
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
-            }
-        }
+        self.open(location)?.hash()
     }
 
     /// The objects directly in the folder `location` of a store.
@@ -374,7 +342,8 @@ impl Files {
         if is_hdfs(location) {
             return self.hdfs.visit_below(location, filter, visitor);
         }
-        self.objects.wait(prefixes::visit(&self.objects.object(location)?, filter, visitor))
+        let folder = self.objects.object(location)?;
+        self.objects.wait(&folder, prefixes::visit(&folder, filter, visitor))
     }
 
     /// What the store says of the object at `location`.
@@ -410,7 +379,7 @@ impl Files {
                 let mut writer = self.hdfs.create(location)?;
                 return writer.append(bytes).and_then(|()| writer.finish());
             }
-            self.objects.create_or_equal(&self.objects.object(location)?, bytes.to_vec())
+            self.send_whole(self.objects.object(location)?, bytes.to_vec().into())?.wait()
         };
         side_by_side(remote.first().map_or("", |(location, _)| location), &remote, upload)
             .into_iter()

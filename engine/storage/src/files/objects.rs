@@ -20,8 +20,8 @@ use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::{GcpCredential, GcpCredentialProvider, GoogleCloudStorage, GoogleCloudStorageBuilder};
 use object_store::path::Path as Key;
 use object_store::{
-    GetOptions, GetRange, GetResult, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, ObjectStoreScheme,
-    PutMode, PutOptions, PutPayload, RetryConfig, StaticCredentialProvider,
+    GetOptions, GetResult, ObjectMeta, ObjectStore, ObjectStoreExt, ObjectStoreScheme, RetryConfig,
+    StaticCredentialProvider,
 };
 use skein_model::connection::{Connection, StorageOptions, in_store, published};
 use skein_model::ids::TableName;
@@ -33,6 +33,7 @@ use super::prefixes::KeyLister;
 use super::stat::Stat;
 use super::vended::{Vended, VendedStores, Vendor, table_bucket};
 use crate::io_runtime::IoRuntime;
+use crate::scheduler::Scheduler;
 
 /// How long a request is tried again by the client itself; the control plane tries again later anyway.
 const RETRY_FOR: Duration = Duration::from_secs(45);
@@ -65,20 +66,20 @@ pub struct ObjectStores {
     table_buckets: Mutex<BTreeMap<String, StorageOptions>>,
     /// Warehouses whose catalogs give out credentials.
     vended: Vec<VendedStores>,
-    runtime: Arc<IoRuntime>,
+    pub(super) scheduler: Arc<Scheduler>,
 }
 
 /// An object: the store that has it, and its key.
 #[derive(Debug, Clone)]
 pub(super) struct Object {
-    store: Arc<dyn ObjectStore>,
-    key: Key,
+    pub(super) store: Arc<dyn ObjectStore>,
+    pub(super) key: Key,
     /// As it was asked for.
     pub(super) location: String,
 }
 
 impl Object {
-    async fn get(&self, options: GetOptions) -> object_store::Result<GetResult> {
+    pub(super) async fn get(&self, options: GetOptions) -> object_store::Result<GetResult> {
         download::get(&self.store, &self.key, options).await
     }
 
@@ -138,7 +139,13 @@ impl ObjectStores {
                 options.insert(root, storage.clone());
             }
         }
-        Self { options, open: Mutex::default(), table_buckets: Mutex::default(), vended: Vec::new(), runtime }
+        Self {
+            options,
+            open: Mutex::default(),
+            table_buckets: Mutex::default(),
+            vended: Vec::new(),
+            scheduler: Arc::new(Scheduler::new(runtime)),
+        }
     }
 
     /// From now on, what lies in the warehouse `location` is reached with the credentials that `vendor` gives out.
@@ -208,9 +215,21 @@ impl ObjectStores {
         Ok(store)
     }
 
-    /// Runs `work` to its end on the runtime for input and output.
-    pub(super) fn wait<T>(&self, work: impl Future<Output = object_store::Result<T>>) -> io::Result<T> {
-        self.runtime.wait(work)?.map_err(|error| self.without_credentials(of_store(error)))
+    /// Runs a request about `object` in its turn, and waits for the answer.
+    pub(super) fn wait<T>(
+        &self,
+        object: &Object,
+        request: impl Future<Output = object_store::Result<T>>,
+    ) -> io::Result<T> {
+        let answer = self.scheduler.runtime.wait(async {
+            let _turn = self.scheduler.turn(&object.location).await;
+            request.await
+        });
+        answer?.map_err(|error| self.io_error(error))
+    }
+
+    pub(super) fn io_error(&self, error: object_store::Error) -> io::Error {
+        self.without_credentials(of_store(error))
     }
 
     /// The error without credentials that catalogs gave out; those of connections are hidden for all errors (by the node).
@@ -222,115 +241,17 @@ impl ObjectStores {
 
     /// Length and entity tag of an object.
     pub(super) fn head(&self, object: &Object) -> io::Result<ObjectMeta> {
-        self.wait(object.store.head(&object.key))
-    }
-
-    /// Bytes `start..end` of an object, which must still be the one with this tag.
-    pub(super) fn range(&self, object: &Object, start: u64, end: u64, tag: Option<&String>) -> io::Result<Bytes> {
-        let options =
-            GetOptions { range: Some(GetRange::Bounded(start..end)), if_match: tag.cloned(), ..GetOptions::default() };
-        self.wait(async { object.get(options).await?.bytes().await })
-    }
-
-    /// An object's metadata, and up to `most` of its last bytes, in one request where the store can do that.
-    pub(super) fn tail(&self, object: &Object, most: u64) -> io::Result<(ObjectMeta, Bytes)> {
-        let options = GetOptions { range: Some(GetRange::Suffix(most)), ..GetOptions::default() };
-        self.wait(async {
-            match object.get(options).await {
-                Ok(found) => Ok((found.meta.clone(), found.bytes().await?)),
-                // Azure knows no such range, and an empty object has none.
-                Err(error)
-                    if matches!(error, object_store::Error::NotSupported { .. })
-                        || error.to_string().to_lowercase().contains("range") =>
-                {
-                    Ok((object.store.head(&object.key).await?, Bytes::new()))
-                }
-                Err(error) => Err(error),
-            }
-        })
-    }
-
-    /// Passes all bytes of an object to `take`, and counts them.
-    pub(super) fn stream(&self, object: &Object, mut take: impl FnMut(&[u8])) -> io::Result<u64> {
-        let count = |bytes: u64, chunk: Bytes| {
-            take(&chunk);
-            std::future::ready(Ok(bytes + chunk.len() as u64))
-        };
-        self.wait(async { object.get(GetOptions::default()).await?.into_stream().try_fold(0, count).await })
+        self.wait(object, object.store.head(&object.key))
     }
 
     /// All bytes of an object.
     pub(super) fn read(&self, object: &Object) -> io::Result<Bytes> {
-        self.wait(async { object.get(GetOptions::default()).await?.bytes().await })
-    }
-
-    /// Creates an object in one request.
-    ///
-    /// # Errors
-    /// `AlreadyExists` when there is one.
-    fn create(&self, object: &Object, bytes: Bytes) -> io::Result<()> {
-        let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
-        match self.wait(object.store.put_opts(&object.key, PutPayload::from(bytes.clone()), options)) {
-            // The connection has `aws_conditional_put: disabled`.
-            Err(error) if error.kind() == io::ErrorKind::Unsupported => {
-                self.check_absent(object)?;
-                self.wait(object.store.put(&object.key, PutPayload::from(bytes))).map(drop)
-            }
-            outcome => outcome.map(drop),
-        }
-    }
-
-    fn check_absent(&self, object: &Object) -> io::Result<()> {
-        match self.head(object) {
-            Ok(_) => Err(io::Error::new(io::ErrorKind::AlreadyExists, format!("{} exists", object.location))),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            Err(error) => Err(error),
-        }
-    }
-
-    /// Creates an object in one request. An equal one that is there already is as good: the answer to an earlier try of
-    /// the same request may have been lost.
-    ///
-    /// # Errors
-    /// `AlreadyExists` when there is another one.
-    pub(super) fn create_or_equal(&self, object: &Object, bytes: Vec<u8>) -> io::Result<()> {
-        let bytes = Bytes::from(bytes);
-        match self.create(object, bytes.clone()) {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                if self.head(object)?.size == bytes.len() as u64 && self.read(object)? == bytes {
-                    return Ok(());
-                }
-                let message = format!("another object already exists at {}", object.location);
-                Err(io::Error::new(io::ErrorKind::AlreadyExists, message))
-            }
-            other => other,
-        }
-    }
-
-    /// Begins an object that is sent in parts; nobody sees it before it is whole.
-    pub(super) fn begin(&self, object: &Object) -> io::Result<Box<dyn MultipartUpload>> {
-        self.check_absent(object)?;
-        self.wait(object.store.put_multipart(&object.key))
-    }
-
-    /// Sends a part.
-    pub(super) fn part(&self, upload: &mut Box<dyn MultipartUpload>, bytes: Vec<u8>) -> io::Result<()> {
-        self.wait(upload.put_part(PutPayload::from(bytes)))
-    }
-
-    /// Makes the parts one object.
-    pub(super) fn complete(&self, upload: &mut Box<dyn MultipartUpload>) -> io::Result<()> {
-        self.wait(upload.complete()).map(|_| ())
-    }
-
-    /// Gives the parts up.
-    pub(super) fn abort(&self, upload: &mut Box<dyn MultipartUpload>) -> io::Result<()> {
-        self.wait(upload.abort())
+        self.wait(object, async { object.get(GetOptions::default()).await?.bytes().await })
     }
 
     /// Removes an object; whether it was there is not told.
     pub(super) fn remove(&self, object: &Object) -> io::Result<()> {
-        match self.wait(object.store.delete(&object.key)) {
+        match self.wait(object, object.store.delete(&object.key)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             other => other,
         }
@@ -338,7 +259,7 @@ impl ObjectStores {
 
     /// Everything directly in a folder: objects and names of folders.
     pub(super) fn list(&self, folder: &Object) -> io::Result<(Vec<ObjectMeta>, Vec<String>)> {
-        let found = self.wait(folder.store.list_with_delimiter(Some(&folder.key)).map_err(of_listing))?;
+        let found = self.wait(folder, folder.store.list_with_delimiter(Some(&folder.key)).map_err(of_listing))?;
         let folders = found.common_prefixes.iter().filter_map(|key| key.filename().map(str::to_owned)).collect();
         Ok((found.objects, folders))
     }
@@ -348,7 +269,7 @@ impl ObjectStores {
     pub(super) fn list_below(&self, folder: &Object, most: usize) -> io::Result<Vec<(String, ObjectMeta)>> {
         let below = |meta: ObjectMeta| async { Ok(folder.path_to(&meta).map(|path| (path, meta))) };
         let found = folder.store.list(Some(&folder.key)).map_err(of_listing);
-        self.wait(found.try_filter_map(below).take(most).try_collect())
+        self.wait(folder, found.try_filter_map(below).take(most).try_collect())
     }
 }
 

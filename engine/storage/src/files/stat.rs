@@ -34,6 +34,12 @@ pub struct Stat {
 }
 
 impl Stat {
+    /// Whether other bytes always have another version. A weak entity tag does not promise that.
+    #[must_use]
+    pub fn has_dependable_version(&self) -> bool {
+        !self.version.trim_matches('"').is_empty() && !self.version.starts_with("W/")
+    }
+
     pub(super) fn of(meta: &ObjectMeta) -> Self {
         let seconds = u64::try_from(meta.last_modified.timestamp()).unwrap_or(0);
         let version = meta.e_tag.clone().unwrap_or_default();

@@ -14,7 +14,7 @@ pub struct Throttle {
     bytes_per_second: u64,
     /// When the bytes so far are paid for.
     paid_at: Mutex<Instant>,
-    /// The batch's gauge, because threads that fetch ahead have none.
+    /// The batch's gauge, because downloads in the background have none.
     gauge: ActivityGauge,
 }
 
@@ -32,6 +32,16 @@ impl Throttle {
     pub(super) fn take(&self, bytes: u64) {
         let _throttled = self.gauge.begin(Activity::ReadLimit);
         std::thread::sleep(self.wait_for(bytes, Instant::now()));
+    }
+
+    /// The same for a download in the background.
+    pub(super) async fn pay(&self, bytes: u64) {
+        let _throttled = self.gauge.begin(Activity::ReadLimit);
+        tokio::time::sleep(self.wait_for(bytes, Instant::now())).await;
+    }
+
+    pub(super) fn bytes_in(&self, seconds: u64) -> u64 {
+        self.bytes_per_second.saturating_mul(seconds)
     }
 
     fn wait_for(&self, bytes: u64, now: Instant) -> Duration {

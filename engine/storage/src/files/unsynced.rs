@@ -6,12 +6,10 @@ use std::io;
 use std::path::PathBuf;
 
 use super::Files;
-use super::ahead::joined;
+use crate::scheduler::Transfer;
 
 /// Files that wait at most: each holds a descriptor.
 pub(super) const MAX_WAITING: usize = 32;
-/// Uploads that run beside the writer: each holds at most one part.
-const MAX_UPLOADS: usize = 3;
 
 /// Files, and their folders, that nothing may rely on before [`Unsynced::sync`].
 #[derive(Debug)]
@@ -20,7 +18,7 @@ pub struct Unsynced {
     files: Files,
     waiting: Vec<File>,
     folders: BTreeSet<PathBuf>,
-    uploads: VecDeque<std::thread::JoinHandle<io::Result<()>>>,
+    uploads: VecDeque<Transfer<()>>,
 }
 
 impl Unsynced {
@@ -35,12 +33,10 @@ impl Unsynced {
         if self.waiting.len() < MAX_WAITING { Ok(()) } else { self.sync_files() }
     }
 
-    pub(super) fn upload(&mut self, upload: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
-        if self.uploads.len() == MAX_UPLOADS {
-            self.uploads.pop_front().map_or(Ok(()), joined)?;
-        }
-        self.uploads.push_back(std::thread::Builder::new().name("upload".to_owned()).spawn(upload)?);
-        Ok(())
+    /// Adds an upload. It fails if an earlier one has failed, so that a batch does not run on in vain.
+    pub(super) fn add_upload(&mut self, upload: Transfer<()>) -> io::Result<()> {
+        self.uploads.push_back(upload);
+        std::iter::from_fn(|| self.uploads.pop_front_if(|upload| upload.is_finished())).try_for_each(Transfer::wait)
     }
 
     /// Waits until all objects can be read.
@@ -48,7 +44,7 @@ impl Unsynced {
     /// # Errors
     /// When the store has refused one.
     pub fn await_uploads(&mut self) -> io::Result<()> {
-        std::iter::from_fn(|| self.uploads.pop_front()).try_for_each(joined)
+        std::iter::from_fn(|| self.uploads.pop_front()).try_for_each(Transfer::wait)
     }
 
     /// Forces all files and their names to the disk.
@@ -83,6 +79,6 @@ impl Unsynced {
 impl Drop for Unsynced {
     /// No upload outlasts its batch, or it could come after the collection of its garbage. The batch has failed already.
     fn drop(&mut self) {
-        self.uploads.drain(..).for_each(|upload| drop(upload.join()));
+        self.uploads.drain(..).for_each(|upload| drop(upload.wait()));
     }
 }

@@ -231,6 +231,9 @@ pub struct BatchResult {
     /// The sum of the rows' hashes of each adopted file, by location. Empty without checksums.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub adopted_sums: BTreeMap<String, crate::sums::Sum128>,
+    /// The version of each object whose bytes the batch has downloaded and compared with its hash. Nodes of format 9 leave it empty.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub read_back: FileReadings,
     /// Data files of the table of rejects.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rejects: Vec<StagedFile>,

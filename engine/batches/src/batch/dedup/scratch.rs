@@ -202,7 +202,7 @@ pub(crate) fn read_groups(
     let place = &staged.location;
     let lost = |why: &str| crate::batch::failures::changed(work.plan(), place, why);
     let file = work.files.open(place).map_err(|error| of_io("reading a scratch file", place, &error))?;
-    let builder = ParquetRecordBatchReaderBuilder::try_new(file).map_err(|error| lost(&error.to_string()))?;
+    let builder = ParquetRecordBatchReaderBuilder::try_new(file.clone()).map_err(|error| lost(&error.to_string()))?;
     let mut groups = Vec::new();
     let mut rows = 0_u64;
     for (number, group) in builder.metadata().row_groups().iter().enumerate() {
@@ -212,6 +212,10 @@ pub(crate) fn read_groups(
             rows = rows.wrapping_add(group.num_rows().cast_unsigned());
         }
     }
+    file.will_decode(
+        groups.iter().map(|group| builder.metadata().row_group(*group)),
+        &parquet::arrow::ProjectionMask::all(),
+    );
     let reader = builder.with_row_groups(groups).with_batch_size(READ_ROWS).build();
     let reader = reader.map_err(|error| lost(&error.to_string()))?;
     for batch in reader {

@@ -6,6 +6,7 @@ use skein_engine_catalogs::iceberg::read::Scan;
 use skein_engine_catalogs::iceberg::table::{metadata_at, spelt};
 use skein_engine_rows::checksum::RowHasher;
 use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::files::WantedFile;
 use skein_engine_storage::files::{Unpublished, table_bucket};
 use skein_model::data_plane::{BatchResult, Failure, FileReading};
 use skein_model::evidence::BatchEvidence;
@@ -71,7 +72,10 @@ fn read(
 ) -> Result<RowSum, Failure> {
     let locations: Vec<String> = bin.iter().map(|file| spelt(work.files, &file.location)).collect();
     let names: Vec<&str> = reader.target.columns.iter().map(|column| column.name.as_str()).collect();
-    let scan = Scan::of_files(&work.files.reading(locations.clone()), reader.metadata, locations, Some(&names))?;
+    let files = work
+        .files
+        .reading(locations.iter().zip(bin.iter()).map(|(location, file)| WantedFile::whole(location, file.bytes)));
+    let scan = Scan::of_files(&files, reader.metadata, locations, Some(&names))?;
     let all: Vec<usize> = (0..names.len()).collect();
     let mut hasher = RowHasher::new(&scan.schema(), &all).map_err(|error| refused(work, error))?;
     let mut sum = RowSum::default();

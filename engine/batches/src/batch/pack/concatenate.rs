@@ -6,7 +6,7 @@ use serde_json::Value;
 use skein_engine_catalogs::iceberg::schema::stored_schema;
 use skein_engine_rows::encode::{Codec, FileFormat, JoinedFile, footer_to_copy};
 use skein_engine_storage::failure::{internal, of_error, of_io};
-use skein_engine_storage::files::Unsynced;
+use skein_engine_storage::files::{Unsynced, WantedFile};
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::Pack;
 use skein_model::problem::Code;
@@ -70,13 +70,13 @@ fn join(
     let unwritten = |error| of_error("writing a data file", &place, &error, Code::Internal);
     let sink = work.files.create_new(&place).map_err(|error| of_io("writing a data file", &place, &error))?;
     let mut joined = JoinedFile::new(sink, format).map_err(unwritten)?;
-    let reading = work.files.reading(pieces.iter().map(|piece| piece.location.clone()));
+    let reading = work.files.reading(pieces.iter().map(|piece| WantedFile::whole(&piece.location, piece.bytes)));
     for piece in pieces {
         work.cancel.check()?;
         let unreadable = |why: String| changed(work.plan(), &piece.location, &why);
         let opened = reading.open(&piece.location).map_err(|error| unreadable(error.to_string()))?;
         let footer = footer_to_copy(&opened).map_err(|error| unreadable(error.to_string()))?;
-        joined.append(&opened, &footer).map_err(unwritten)?;
+        joined.append(&opened.for_range(0..piece.bytes), &footer).map_err(unwritten)?;
     }
     let sink = joined.finish().map_err(unwritten)?;
     let (bytes, content) = sink.finish_into(unsynced).map_err(|error| of_io("writing a data file", &place, &error))?;

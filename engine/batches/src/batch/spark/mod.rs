@@ -3,6 +3,7 @@
 mod exported;
 mod written;
 
+use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
 use skein_engine_storage::files::Opened;
 use skein_model::data_plane::Failure;
@@ -26,8 +27,9 @@ fn folder<'a>(work: &Work<'a>) -> Result<StagingFolder<'a>, Failure> {
 fn open(work: &Work<'_>, location: &str) -> Result<ParquetRecordBatchReaderBuilder<Opened>, Failure> {
     let opened = work.files.open(location).map_err(|error| unreadable(location, &error))?;
     let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
-    let builder = ParquetRecordBatchReaderBuilder::try_new_with_options(opened, options)
+    let builder = ParquetRecordBatchReaderBuilder::try_new_with_options(opened.clone(), options)
         .map_err(|error| unreadable(location, &error))?;
+    opened.will_decode(builder.metadata().row_groups(), &ProjectionMask::all());
     let batch_rows = skein_engine_rows::batch_size::rows_at_once(builder.metadata(), work.batch_rows);
     Ok(builder.with_batch_size(batch_rows))
 }

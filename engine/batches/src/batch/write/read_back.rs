@@ -7,15 +7,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
-use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
+use parquet::arrow::{PARQUET_FIELD_ID_META_KEY, ProjectionMask};
 use skein_engine_catalogs::iceberg::schema::writer_schema;
 use skein_engine_rows::checksum::{EvolvedHasher, RowHasher};
 use skein_engine_rows::decode::{ParquetBatches, ParquetSelection};
 use skein_engine_rows::extremes::Columns;
 use skein_engine_storage::failure::internal;
-use skein_engine_storage::files::Opened;
-use skein_model::data_plane::{Failure, StagedFile, StagedKind};
+use skein_engine_storage::files::{Opened, WantedFile};
+use skein_engine_storage::fingerprint::Identity;
+use skein_model::data_plane::{Failure, FileReading, StagedFile, StagedKind};
 use skein_model::evidence::{Difference, DifferenceKind};
 use skein_model::sums::{RowSum, Sum128};
 
@@ -62,7 +63,7 @@ type Batches<'a> = Box<dyn Iterator<Item = Result<RecordBatch, Failure>> + 'a>;
 fn rows_of<'a>(work: &'a Work<'a>, file: &'a StagedFile) -> Result<Batches<'a>, Failure> {
     Ok(match file.kind {
         StagedKind::Runs => Box::new(RunFile::open(work, file)?.into_rows()?),
-        _ => Box::new(Reading::at(work, &file.location)?),
+        _ => Box::new(Reading::at(work, &file.location)?.comparing_with(file)),
     })
 }
 
@@ -87,7 +88,7 @@ pub(crate) fn read_back<'a>(
     let mut told_apart = DistinctHashes::default();
     let evolved = EvolvedHasher::new(&schema, &plan.target.field_ids()).map_err(|error| refused(work, error))?;
     let mut evolved = Some(evolved).filter(EvolvedHasher::has_added);
-    let ahead = work.files.reading(ordered.iter().map(|file| file.location.clone()));
+    let ahead = work.files.reading(ordered.iter().map(|file| WantedFile::whole(&file.location, file.bytes)));
     let reading = Work { files: &ahead, ..*work };
     for (at, file) in ordered.iter().enumerate() {
         let (before, mut own) = (found.rows.sum.0, RowSum::default());
@@ -202,7 +203,10 @@ pub(crate) struct Reading<'a> {
     work: &'a Work<'a>,
     place: &'a str,
     reader: ParquetBatches<Opened>,
+    opened: Opened,
     footer_rows: i64,
+    /// Present if the bytes are compared with those that were written.
+    written: Option<&'a StagedFile>,
 }
 
 impl<'a> Reading<'a> {
@@ -235,8 +239,29 @@ impl<'a> Reading<'a> {
             keyed: (0..fields.len()).collect(),
             batch_rows: skein_engine_rows::batch_size::rows_at_once(metadata, work.batch_rows),
         };
-        let reader = ParquetBatches::new(opened, selection, 0);
-        Ok(Self { work, place, reader, footer_rows })
+        opened.will_decode(metadata.row_groups(), &ProjectionMask::all());
+        let reader = ParquetBatches::new(opened.clone(), selection, 0);
+        Ok(Self { work, place, reader, opened, footer_rows, written: None })
+    }
+
+    /// Also hashes the bytes of an object that has a dependable version. The validation then needs only to see that version again.
+    pub(super) fn comparing_with(mut self, written: &'a StagedFile) -> Self {
+        if self.opened.stat().is_some_and(|stat| stat.has_dependable_version()) {
+            self.opened.hash_while_reading();
+            self.written = Some(written);
+        }
+        self
+    }
+
+    fn compare_bytes(&mut self) -> Result<(), Failure> {
+        let Some((written, stat)) = self.written.take().zip(self.opened.stat()) else { return Ok(()) };
+        let differs = |why: &str| changed(self.work.plan(), self.place, why);
+        if self.opened.hash().map_err(|error| differs(&error.to_string()))? != (written.bytes, written.content) {
+            return Err(differs("the store has other bytes than were written"));
+        }
+        let reading = FileReading::Read { stamp: Identity::from(stat.clone()).stamp(), rows: None };
+        self.work.counters.readings().insert(written.location.clone(), reading);
+        Ok(())
     }
 }
 
@@ -247,7 +272,7 @@ impl Iterator for Reading<'_> {
         if let Err(stopped) = self.work.cancel.check() {
             return Some(Err(stopped));
         }
-        let batch = self.reader.next_batch().transpose()?;
+        let Some(batch) = self.reader.next_batch().transpose() else { return self.compare_bytes().err().map(Err) };
         Some(batch.map_err(|error| changed(self.work.plan(), self.place, &error.to_string())))
     }
 }

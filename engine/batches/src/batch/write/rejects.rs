@@ -94,7 +94,7 @@ impl<'a> RejectsWriter<'a> {
         let (files, unsynced) = self.sink.finish()?;
         let sum = |file: &StagedFile| {
             let mut found = RowSum::default();
-            for batch in Reading::of(self.work, self.target, &file.location)? {
+            for batch in Reading::of(self.work, self.target, &file.location)?.comparing_with(file) {
                 self.hasher.add(&batch?, &mut found).map_err(|error| refused(self.work, error))?;
             }
             Ok(found)

@@ -58,7 +58,6 @@ impl LocatedTables {
     fn newest(&self, table: &Path) -> Result<Vec<String>, Failure> {
         // A writer updates the hint after its commit, so a later listing has the file that the hint names.
         let hint = table.join("metadata/version-hint.text");
-        self.files.forget(&hint.to_string_lossy());
         let hint = self.read(&hint)?;
         let mut versions = MetadataVersions::new();
         for file in self.metadata_files(table)? {

@@ -277,8 +277,6 @@ fn compare_files(
 
 /// Whether a file has the length, time and version that it had before a batch hashed it.
 fn still_holds(from: &Files, file: &StagedFile, reading: &FileReading) -> Result<bool, Failure> {
-    // Bytes that the staging has fetched are older than the reading.
-    from.forget(&table_place(&file.location)?);
     let file = TargetFile::of(file);
     Ok(file.content.is_some() && stamp_of(from, &file)?.is_ok_and(|stamp| reading.holds_for(&file, &stamp)))
 }

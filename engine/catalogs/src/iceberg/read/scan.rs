@@ -131,7 +131,7 @@ impl Scan {
         let file =
             self.from.open(&location).map_err(|error| failure::of_io("reading a staged file", &location, &error))?;
         let builder = ParquetRecordBatchReaderBuilder::try_new_with_options(
-            file,
+            file.clone(),
             parquet::arrow::arrow_reader::ArrowReaderOptions::new().with_skip_arrow_metadata(self.mapping.is_some()),
         )
         .map_err(|error| unreadable(&location, &error))?;
@@ -149,6 +149,7 @@ impl Scan {
             }
         }
         let mask = ProjectionMask::roots(builder.parquet_schema(), roots.iter().flatten().copied());
+        file.will_decode(builder.metadata().row_groups(), &mask);
         let batch_rows = skein_engine_rows::batch_size::rows_at_once(builder.metadata(), BATCH_ROWS);
         let reader = builder
             .with_projection(mask)

@@ -217,8 +217,6 @@ fn of_footer(
     file: &StagedFile,
     place: &str,
 ) -> Result<statistics::FileStatistics, Failure> {
-    // The rest of the validation may use these bytes, but not those that an earlier attempt fetched.
-    files.forget(place);
     let opened = files.open(place).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => changed(file, "it is missing"),
         _ => failure::of_io("looking at a staged file", &file.location, &error),

@@ -55,7 +55,12 @@ impl TextPiece {
     }
 
     pub(super) fn stream(&self) -> Box<dyn Read + Send> {
-        Box::new(self.file.from(self.bytes.start).take(self.bytes.end.saturating_sub(self.bytes.start)))
+        Box::new(
+            self.file
+                .for_range(self.bytes.clone())
+                .from(self.bytes.start)
+                .take(self.bytes.end.saturating_sub(self.bytes.start)),
+        )
     }
 
     /// Turns the line number of an error within the piece into that of the file. This reads all lines before the piece.

@@ -10,7 +10,6 @@ use hdfs_native::{Client, HdfsError};
 use super::service::receive;
 use super::{HdfsPath, stat_of};
 use crate::files::Stat;
-use crate::files::opened::Ranges;
 use crate::io_runtime::IoRuntime;
 
 /// A file as it was when it was opened.
@@ -61,12 +60,12 @@ async fn locate(client: &Client, file: &HdfsPath) -> Result<(Arc<FileReader>, St
     Ok((Arc::new(blocks), stat_of(&status)))
 }
 
-impl Ranges for HdfsReader {
-    fn stat(&self) -> &Stat {
+impl HdfsReader {
+    pub(in crate::files) fn stat(&self) -> &Stat {
         &self.stat
     }
 
-    fn range(&self, start: u64, end: u64) -> io::Result<Bytes> {
+    pub(in crate::files) fn read_range(&self, start: u64, end: u64) -> io::Result<Bytes> {
         let size = |bytes: u64| usize::try_from(bytes).map_err(io::Error::other);
         let (start, length) = (size(start)?, size(end - start)?);
         self.runtime.wait(self.file.service.retrying(async |client| self.read(client, start, length).await))?

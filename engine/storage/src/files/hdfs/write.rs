@@ -15,7 +15,6 @@ use uuid::Uuid;
 
 use super::service::{NameService, send};
 use super::{HdfsPath, HdfsReader};
-use crate::files::opened::Ranges;
 use crate::io_runtime::IoRuntime;
 
 /// A longer file waits in the system's temporary folder instead of memory.
@@ -103,7 +102,7 @@ impl HdfsWriter {
         let mut at = 0;
         while let Some(chunk) = self.next_chunk()? {
             let end = at + chunk.len() as u64;
-            if end > existing.stat().bytes || existing.range(at, end)? != chunk {
+            if end > existing.stat().bytes || existing.read_range(at, end)? != chunk {
                 return Ok(false);
             }
             at = end;
