@@ -63,14 +63,17 @@ class Node:
         self.address = ""
         self.source_settings: dict[str, str] = {}
 
+    def connections(self) -> dict[str, Any]:
+        return {
+            "legacy": {"kind": "hive-files", "warehouse": str(self.warehouse), **self.source_settings},
+            "lake": {"kind": "iceberg", "catalogFile": str(self.lake / "catalog.db"), "warehouse": str(self.lake)},
+        }
+
     def start(self) -> None:
         with socket.socket() as probe:
             probe.bind(("127.0.0.1", 0))
             self.address = f"127.0.0.1:{probe.getsockname()[1]}"
-        connections = {
-            "legacy": {"kind": "hive-files", "warehouse": str(self.warehouse), **self.source_settings},
-            "lake": {"kind": "iceberg", "catalogFile": str(self.lake / "catalog.db"), "warehouse": str(self.lake)},
-        }
+        connections = self.connections()
         config = self.folder / "node.yaml"
         config.write_text(json.dumps({"node": {"listen": self.address, "dataDir": str(self.folder / "data")}, "connections": connections}))
         environment = os.environ | {"SKEIN_TEST_GRANULARITY": self.granularity}

@@ -5,6 +5,7 @@ mod column_types;
 mod cutover;
 mod damage;
 mod following;
+mod object_store;
 mod owners;
 mod random;
 mod retiring;

@@ -1,0 +1,42 @@
+"""Counts what a real node asks of an object store, and shows that the store's faults cause no wrong row."""
+
+import argparse
+import sys
+import tempfile
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1] / "lives"))
+
+from costs import idle_poll, row_group_beyond_memory, small_round, wide_row_group  # noqa: E402
+from faults import faulty_store  # noqa: E402
+from rig import Fault  # noqa: E402
+from scene import Scene, StoreWithGlue  # noqa: E402
+
+PARTS = {part.__name__: part for part in (wide_row_group, row_group_beyond_memory, small_round, idle_poll, faulty_store)}
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--programs", type=Path, required=True, help="the folder with skein and skein-node")
+    parser.add_argument("--only", nargs="+", choices=PARTS, default=list(PARTS))
+    options = parser.parse_args()
+    has_failed = False
+    for name in options.only:
+        print(name, flush=True)
+        # Each part has its own node and store, so that it counts no request of another part.
+        with (
+            tempfile.TemporaryDirectory(prefix="skein-store-") as folder,
+            StoreWithGlue() as store,
+            Scene(options.programs.resolve(), Path(folder), store) as scene,
+        ):
+            try:
+                PARTS[name](scene)
+            except Fault as fault:
+                has_failed = True
+                print(f"FAILED: {fault}\nThe node's log ends with:\n{(scene.folder / 'node.log').read_text()[-3000:]}")
+    return int(has_failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
