@@ -14,7 +14,7 @@ import socket
 import subprocess
 import time
 import urllib.request
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
 import measure
@@ -40,8 +40,6 @@ class Settings:
     isolation: str | None = None
     slots: int | None = None
     strategy: str = "auto"
-    # Keys of the target's connection.
-    lake: Json = field(default_factory=dict)
 
 
 def policy(clean: bool, validate: bool, strategy: str = "auto") -> Json:
@@ -75,7 +73,6 @@ def node_config(source: Path | Json, out: Path, port: int, settings: Settings) -
                 "catalogFile": str(out / "catalog.sqlite"),
                 "catalogName": CATALOG_NAME,
                 "warehouse": str(out / "warehouse"),
-                **settings.lake,
             },
         },
     }
