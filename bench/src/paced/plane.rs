@@ -13,12 +13,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CollectRequest,
-    Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable,
-    ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest,
-    Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedFile,
-    StagedKind, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
-    TargetStore, TombstoneRequest, WitnessRequest,
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
+    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest,
+    LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered,
+    ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
+    StageRoundRequest, StagedFile, StagedKind, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest,
+    TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::evidence::RuleCheck;
 use skein_model::hash::Hash256;
@@ -407,15 +407,16 @@ impl TargetStore for PacedPlane {
         Ok(())
     }
 
-    async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
-        self.call(about("stage", &request.plan), move |parts| parts.stage(&request)).await
+    async fn stage(&self, request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
+        let table = self.call(about("stage", &request.plan), move |parts| parts.stage(&request)).await?;
+        Ok((table, CheckedFiles::default()))
     }
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
         self.call(about("read_staged", &request.plan), move |parts| parts.read_staged(&request)).await
     }
 
-    async fn stage_round(&self, _: StageRoundRequest) -> Result<StagedRound, Failure> {
+    async fn stage_round(&self, _: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
         unsupported("stage_round")
     }
 

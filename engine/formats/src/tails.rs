@@ -22,17 +22,21 @@ const TAIL_THREADS: usize = 4;
 /// Below this many files a thread is not worth its start.
 const FILES_A_THREAD: usize = 16;
 
-/// The tails of all files at `paths`, in their order.
+/// The tails of all files at `paths`, in their order. `lengths` are theirs, or empty: Avro is read whole to count its rows.
 pub fn tails(
     places: &Places,
     format: SelfDescribing,
     paths: &[&Path],
+    lengths: &[u64],
     progress: &ReadProgress,
 ) -> Vec<Result<Tail, DecodeFailure>> {
     match format {
         SelfDescribing::Parquet => beside_each_other(places, paths, progress, parquet::tail),
         SelfDescribing::Orc => beside_each_other(places, paths, progress, orc::tail),
-        SelfDescribing::Avro => beside_each_other(places, paths, progress, avro::tail),
+        SelfDescribing::Avro => {
+            let length = |index: usize| lengths.get(index).copied();
+            read_each(places, paths, length, progress, |_, file, shapes| avro::tail(file, shapes))
+        }
     }
 }
 
@@ -71,11 +75,22 @@ pub fn beside_each_other_numbered<S: Default, T: Send>(
     progress: &ReadProgress,
     read: impl Fn(usize, Opened, &mut S) -> Result<T, DecodeFailure> + Sync,
 ) -> Vec<Result<T, DecodeFailure>> {
+    read_each(places, paths, |_| None, progress, read)
+}
+
+/// The same where `whole` gives the length of each file that is read to its end.
+pub fn read_each<S: Default, T: Send>(
+    places: &Places,
+    paths: &[&Path],
+    whole: impl Fn(usize) -> Option<u64>,
+    progress: &ReadProgress,
+    read: impl Fn(usize, Opened, &mut S) -> Result<T, DecodeFailure> + Sync,
+) -> Vec<Result<T, DecodeFailure>> {
     let threads = match paths.first().and_then(|path| places::object(path)) {
         Some(_) => paths.len().clamp(1, WAITING_THREADS),
         None => (paths.len() / FILES_A_THREAD).clamp(1, TAIL_THREADS),
     };
-    let places = places.reading_footers(paths);
+    let places = places.reading(paths.iter().zip((0..).map(whole)));
     let next = AtomicUsize::new(0);
     let work = |reader: usize| {
         let (mut done, mut shapes) = (Vec::new(), S::default());

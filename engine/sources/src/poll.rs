@@ -25,11 +25,15 @@ impl HiveSource {
     /// # Errors
     /// When any part of the table cannot be listed.
     pub fn list_partitions(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
+        self.list_within(request, self.roots())
+    }
+
+    /// The same with roots that may have listed the table's folder in this call.
+    pub(crate) fn list_within(&self, request: &ListRequest, roots: Roots) -> Result<SourceListing, Failure> {
         let dataset = &request.dataset;
         let failed = |problem: Problem| location::failure(problem.of(dataset));
         let (description, described_by) = self.told(dataset, false, &request.scope)?;
         let described = description.as_ref().and_then(|description| description.tables.get(dataset));
-        let roots = self.roots();
         // Asked after the files are listed, because a disk can go away meanwhile.
         let require_roots = || {
             if request.may_be_missing { Ok(()) } else { self.require_roots(dataset, described, &roots).map_err(failed) }

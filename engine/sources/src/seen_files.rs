@@ -11,7 +11,7 @@ use skein_engine_formats::magic::{self, Magic};
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::schema::reading::Reading;
 use skein_engine_formats::tail::Tail;
-use skein_engine_formats::tails::{IcebergTails, beside_each_other_numbered, tails};
+use skein_engine_formats::tails::{IcebergTails, read_each, tails};
 use skein_engine_storage::files::Archived;
 use skein_engine_storage::places::Places;
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -49,7 +49,7 @@ pub(crate) fn first_magic(places: &Places, listing: &Listing, findings: &mut Fin
 /// Reads the end of each file, whatever its format, so that people learn how many to restore.
 fn count_archived(places: &Places, files: &[Found], findings: &mut Findings) {
     let paths: Vec<&Path> = files.iter().map(|found| found.path.as_path()).collect();
-    for (path, tail) in paths.iter().zip(tails(places, SelfDescribing::Parquet, &paths, findings.progress())) {
+    for (path, tail) in paths.iter().zip(tails(places, SelfDescribing::Parquet, &paths, &[], findings.progress())) {
         if let Err(DecodeFailure::Io(error)) = tail {
             findings.add(unreadable(path, &error));
         }
@@ -110,7 +110,8 @@ impl Tails {
         findings: &mut Findings,
     ) -> Self {
         let progress = findings.progress().clone();
-        Self::read_with(places, listing, findings, |_| format, |_, paths| tails(places, format, paths, &progress))
+        let read = |_, paths: &[&Path], lengths: &[u64]| tails(places, format, paths, lengths, &progress);
+        Self::read_with(places, listing, findings, |_| format, read)
     }
 
     /// The same for an Iceberg table, where each file has a format of its own.
@@ -121,21 +122,22 @@ impl Tails {
         findings: &mut Findings,
     ) -> Self {
         let progress = findings.progress().clone();
-        let read = |first: usize, paths: &[&Path]| {
-            beside_each_other_numbered(places, paths, &progress, |index, file, known: &mut IcebergTails| {
+        let read = |first: usize, paths: &[&Path], lengths: &[u64]| {
+            let whole = |index: usize| (formats[first + index] == SelfDescribing::Avro).then(|| lengths[index]);
+            read_each(places, paths, whole, &progress, |index, file, known: &mut IcebergTails| {
                 known.read(file, formats[first + index])
             })
         };
         Self::read_with(places, listing, findings, |position| formats[position], read)
     }
 
-    /// `read_from` gets some of the files, with the position of the first of them.
+    /// `read_from` gets some of the files, with the position of the first of them, and their lengths.
     fn read_with(
         places: &Places,
         listing: &mut Listing,
         findings: &mut Findings,
         format_of: impl Fn(usize) -> SelfDescribing,
-        read_from: impl Fn(usize, &[&Path]) -> Vec<Result<Tail, DecodeFailure>>,
+        read_from: impl Fn(usize, &[&Path], &[u64]) -> Vec<Result<Tail, DecodeFailure>>,
     ) -> Self {
         let mut all = Self { kinds: Vec::with_capacity(listing.files.len()), ..Self::default() };
         // The old list is freed as the new one grows.
@@ -144,7 +146,8 @@ impl Tails {
             let files: Vec<SourceFile> = unread.by_ref().take(FILES_AT_ONCE).collect();
             let paths: Vec<PathBuf> = files.iter().map(|file| listing.files.place(file)).collect();
             let paths: Vec<&Path> = paths.iter().map(PathBuf::as_path).collect();
-            let read = read_from(all.kinds.len(), &paths);
+            let lengths: Vec<u64> = files.iter().map(|file| file.bytes).collect();
+            let read = read_from(all.kinds.len(), &paths, &lengths);
             for ((mut file, path), tail) in files.into_iter().zip(paths).zip(read) {
                 let has_events = listing.acid.roles.get(&file.path).is_some_and(|role| role.file.events);
                 let mut kind = UNREAD;

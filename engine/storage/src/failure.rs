@@ -10,6 +10,7 @@ use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
 
 use crate::kerberos::KerberosError;
+use crate::refusal::{StoreRefusal, cause_in};
 
 /// Sources of an error that are followed; chains are three or four long, a longer one is a cycle.
 const MAX_CHAIN: usize = 16;
@@ -19,11 +20,16 @@ const MAX_CHAIN: usize = 16;
 #[must_use]
 pub fn of_io(doing: &str, place: &str, error: &io::Error) -> Failure {
     // A catalog that gave no credentials has said why.
-    if let Some(failure) = failure_in(error) {
+    if let Some(failure) = cause_in::<Failure>(error) {
         return failure.clone();
     }
     if let Some(kerberos) = KerberosError::inside(error) {
         return Failure::transient(kerberos.problem(Code::Io)).outage_of(Service::Target);
+    }
+    // It uses up attempts. It is not permanent, which callers would take for a fact about the table.
+    if let Some(refusal) = StoreRefusal::inside(error) {
+        let why = format!("{place}: {refusal}");
+        return Failure::transient(Problem::new(Code::Io, format!("{doing} failed"), why, refusal.advice()));
     }
     let code = io_code(error);
     let next = match code {
@@ -96,22 +102,6 @@ pub fn io_error_in<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a io::Error
             return io.get_ref().and_then(|inner| io_error_in(inner)).or(Some(io));
         }
         current = error.source();
-    }
-    None
-}
-
-/// The failure among the causes of `error`, if any.
-fn failure_in<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a Failure> {
-    let mut current = Some(error);
-    for _ in 0..MAX_CHAIN {
-        let error = current?;
-        if let Some(failure) = error.downcast_ref::<Failure>() {
-            return Some(failure);
-        }
-        current = match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
-            Some(inner) => Some(inner),
-            None => error.source(),
-        };
     }
     None
 }

@@ -14,6 +14,8 @@ pub mod kerberos;
 pub mod outgoing;
 pub mod places;
 pub mod progress;
+pub mod refusal;
 pub mod scheduler;
 pub mod sockets;
+mod traffic;
 pub mod transport;

@@ -20,12 +20,23 @@ use crate::fingerprint::Identity;
 pub struct Places {
     files: Files,
     /// Present within one inspection: the last folder that was listed.
-    listed: Option<Arc<Mutex<Option<ListedObjects>>>>,
+    listed: Option<Arc<Mutex<Option<Arc<ListedObjects>>>>>,
+    /// Whether that listing is kept even if it took many requests.
+    keeps_large_listing: bool,
 }
 
-/// A folder in a store, and the objects below it: all of them, if they are fewer than [`ONE_PAGE`].
-type ListedObjects = (String, Vec<(String, Stat)>);
+/// The first objects below a folder in a store, or all of them.
+#[derive(Debug)]
+struct ListedObjects {
+    folder: String,
+    objects: Vec<(String, Stat)>,
+    is_complete: bool,
+}
 
+/// The objects of the largest listing that is kept, about 100 MB.
+const MOST_KEPT_OBJECTS: usize = 500_000;
+/// A larger file comes in ranges, because each of an inspection's threads may hold one.
+const MOST_WHOLE_BYTES: u64 = 2 << 20;
 /// Fewer objects than a store lists in one answer.
 const ONE_PAGE: usize = 900;
 /// Bytes of small objects that an inspection remembers: the first file is opened for its format, and again for its footer.
@@ -46,7 +57,7 @@ pub struct Entry {
 
 impl From<Files> for Places {
     fn from(files: Files) -> Self {
-        Self { files, listed: None }
+        Self { files, listed: None, keeps_large_listing: false }
     }
 }
 
@@ -73,27 +84,66 @@ impl Places {
 
     /// The same places for one inspection, which asks a store only once about a small table.
     pub fn for_one_inspection(&self) -> Self {
-        Self { files: self.files.keeping_small_downloads(INSPECTED_BYTES), listed: Some(Arc::default()) }
+        Self {
+            files: self.files.keeping_small_downloads(INSPECTED_BYTES),
+            listed: Some(Arc::default()),
+            keeps_large_listing: false,
+        }
     }
 
-    /// The same places for a caller that will read the footers or headers of these files, in about this order.
-    pub fn reading_footers(&self, paths: &[&Path]) -> Self {
-        let remote = paths.iter().filter_map(|path| object(path));
-        Self { files: self.files.reading(remote.map(WantedFile::footer)), listed: self.listed.clone() }
+    /// The same places for an inspection that walks its folder twice.
+    pub fn keeping_large_listing(&self) -> Self {
+        Self { keeps_large_listing: true, ..self.clone() }
+    }
+
+    /// The same places for a caller that will open these files, in about this order. A file that it reads whole has its length.
+    pub fn reading<P: AsRef<Path>>(&self, files: impl IntoIterator<Item = (P, Option<u64>)>) -> Self {
+        let wanted = files.into_iter().filter_map(|(path, length)| {
+            let location = object(path.as_ref())?;
+            Some(match length {
+                Some(bytes @ 1..=MOST_WHOLE_BYTES) => WantedFile::whole(location, bytes),
+                _ => WantedFile::footer(location),
+            })
+        });
+        Self { files: self.files.reading(wanted), ..self.clone() }
+    }
+
+    /// The same for files of unknown length, or of which only some parts are read.
+    pub fn opening<P: AsRef<Path>>(&self, paths: impl IntoIterator<Item = P>) -> Self {
+        self.reading(paths.into_iter().map(|path| (path, None)))
+    }
+
+    fn known(&self, location: &str) -> Option<Arc<ListedObjects>> {
+        let last = self.listed.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        last.filter(|listed| listed.folder == location)
+    }
+
+    fn known_completely(&self, location: &str) -> Option<Arc<ListedObjects>> {
+        self.known(location).filter(|listed| listed.is_complete)
+    }
+
+    fn keep(&self, listed: ListedObjects) {
+        if let Some(last) = &self.listed {
+            *last.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(listed));
+        }
+    }
+
+    /// Whether everything below a folder in a store is known without another request.
+    pub fn is_listed(&self, folder: &Path) -> bool {
+        object(folder).and_then(|location| self.known_completely(location)).is_some()
     }
 
     /// As [`Files::list_below`].
     pub fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
-        let Some(listed) = &self.listed else { return self.files.list_below(location, most) };
-        let mut listed = listed.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((folder, found)) = &*listed
-            && folder == location
-            && (found.len() < ONE_PAGE || most <= ONE_PAGE)
-        {
-            return Ok(found.iter().take(most).cloned().collect());
+        if self.listed.is_none() {
+            return self.files.list_below(location, most);
+        }
+        if let Some(known) = self.known(location).filter(|known| known.is_complete || most <= ONE_PAGE) {
+            return Ok(known.objects.iter().take(most).cloned().collect());
         }
         let mut found = self.files.list_below(location, most.max(ONE_PAGE))?;
-        *listed = Some((location.to_owned(), found.iter().take(ONE_PAGE).cloned().collect()));
+        let objects = found.iter().take(ONE_PAGE).cloned().collect();
+        self.keep(ListedObjects { folder: location.to_owned(), objects, is_complete: found.len() < ONE_PAGE });
         found.truncate(most);
         Ok(found)
     }
@@ -105,18 +155,43 @@ impl Places {
         filter: Option<FolderFilter<'_>>,
         visitor: FolderVisitor<'_>,
     ) -> io::Result<()> {
-        let known = self.listed.as_ref().and_then(|listed| {
-            let listed = listed.lock().unwrap_or_else(PoisonError::into_inner);
-            let (folder, found) = listed.as_ref()?;
-            (folder == location && found.len() < ONE_PAGE).then(|| found.clone())
-        });
-        let Some(known) = known else { return self.files.visit_below(location, filter, visitor) };
-        for (path, stat) in known {
-            if visitor(BelowFolder::Object(path, stat)).is_break() {
-                break;
+        if let Some(known) = self.known_completely(location) {
+            for (path, stat) in &known.objects {
+                if visitor(BelowFolder::Object(path.clone(), stat.clone())).is_break() {
+                    break;
+                }
             }
+            return Ok(());
+        }
+        let mut kept = (self.keeps_large_listing && self.known(location).is_some()).then(Vec::new);
+        self.files.visit_below(location, filter, &mut |entry| {
+            match (&mut kept, &entry) {
+                (Some(kept), BelowFolder::Object(path, stat)) if kept.len() < MOST_KEPT_OBJECTS => {
+                    kept.push((path.clone(), stat.clone()));
+                }
+                _ => kept = None,
+            }
+            let flow = visitor(entry);
+            if flow.is_break() {
+                kept = None;
+            }
+            flow
+        })?;
+        if let Some(objects) = kept {
+            self.keep(ListedObjects { folder: location.to_owned(), objects, is_complete: true });
         }
         Ok(())
+    }
+
+    /// The same for some folders below `location` in an object store. Their paths end with `/`, and none is inside another.
+    pub fn visit_folders(&self, location: &str, folders: Vec<String>, visitor: FolderVisitor<'_>) -> io::Result<()> {
+        self.files.visit_folders(location, folders, &self.list_below(location, ONE_PAGE)?, visitor)
+    }
+
+    /// All bytes of a file that may have been [stated](Places::reading).
+    pub fn read_stated(&self, place: &Path) -> io::Result<Vec<u8>> {
+        let file = self.open(place)?;
+        file.range(0..file.length()).map(Vec::from)
     }
 
     /// Opens a file, links followed.
@@ -169,12 +244,11 @@ impl Places {
     /// Whether `folder` has the folder `name`. A store is not asked again if all of `folder` was just listed.
     pub fn has_subfolder(&self, folder: &Path, name: &str) -> io::Result<bool> {
         let Some(location) = object(folder) else { return Ok(folder.join(name).is_dir()) };
-        if let Some(listed) = &self.listed
-            && let Some((known, found)) = &*listed.lock().unwrap_or_else(PoisonError::into_inner)
-            && known == location
-            && found.len() < ONE_PAGE
-        {
-            return Ok(found.iter().any(|(path, _)| path.split_once('/').is_some_and(|(first, _)| first == name)));
+        if let Some(known) = self.known_completely(location) {
+            return Ok(known
+                .objects
+                .iter()
+                .any(|(path, _)| path.split_once('/').is_some_and(|(first, _)| first == name)));
         }
         Self::from(self.files.clone()).exists(&folder.join(name))
     }
@@ -221,9 +295,12 @@ impl Places {
         Ok(files.map(|(path, stat)| (folder.join(path), stat.into())).collect())
     }
 
-    /// As [`Files::list_folder`].
-    pub fn list_folder(&self, location: &str) -> io::Result<ListedFolder> {
-        self.files.list_folder(location)
+    /// As [`Files::list_folder`], but the partition folders `key=…` may be left out, where that saves requests.
+    pub fn list_beside_partitions(&self, location: &str, key: &str) -> io::Result<ListedFolder> {
+        if is_hdfs(location) {
+            return self.files.list_folder(location);
+        }
+        self.files.list_beside_partitions(location, key, self.list_below(location, ONE_PAGE)?)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
@@ -41,7 +42,13 @@ impl Scheduler {
         requests.acquire_owned().await.expect("the semaphore is never closed")
     }
 
-    pub(crate) fn start<T: Send + 'static>(&self, work: BoxFuture<'static, io::Result<T>>) -> io::Result<Transfer<T>> {
+    /// Starts a transfer, whose requests count for the current job.
+    pub(crate) fn start<T: Send + 'static>(
+        &self,
+        mut work: BoxFuture<'static, io::Result<T>>,
+    ) -> io::Result<Transfer<T>> {
+        let gauge = ActivityGauge::current();
+        let work = async move { gauge.observe(Pin::new(&mut work)).await };
         Ok(Transfer { task: self.runtime.started()?.spawn(work), runtime: Arc::clone(&self.runtime) })
     }
 }

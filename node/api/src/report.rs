@@ -17,7 +17,7 @@ use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::lifecycle::drift;
 use skein_node_runtime::lifecycle::published::documents;
 use skein_planner::script::printable::printable_script;
-use skein_protocol::api::{EvidenceRows, Report};
+use skein_protocol::api::{EvidenceRows, Report, TrafficReport};
 
 use super::anomalies::anomalies;
 use super::rows::migration_detail;
@@ -74,6 +74,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
             // The command line of 0.4 prints them as they are.
             .map(|grant| printable_script(&grant, char::is_control, &[]).text)
             .collect(),
+        traffic: traffic(core, whole, plan.as_ref()),
         table,
     };
     if let Some(first) = plan.as_ref().filter(|plan| !plan.kind().is_round()) {
@@ -108,6 +109,16 @@ fn published_name(migration: &Migration) -> &skein_model::ids::TableName {
     } else {
         &migration.target
     }
+}
+
+fn traffic(core: &Core, migration: &Migration, plan: Option<&Plan>) -> Option<TrafficReport> {
+    let source = match plan {
+        Some(plan) => plan.source.connection.clone(),
+        None => {
+            core.ledger.read(|state| Some(state.policies().get(&migration.policy)?.policy.source_connection.clone()))?
+        }
+    };
+    TrafficReport::of(migration, &source)
 }
 
 fn strategy(plan: &Plan) -> String {

@@ -146,7 +146,7 @@ mod tests {
     fn opened(node: u64, session: u64) -> Proposal<Entry> {
         let seat = Seat { slots: 1, ..Seat::default() };
         let entry = Entry::SessionOpened { node: NodeId(node), session: SessionNo(session), seat };
-        Proposal { session: 1, sequence: session, at_millis: 1, actor: "test".to_owned(), entry }
+        Proposal { session: 1, sequence: session, at_millis: 1, actor: "test".to_owned(), entry, traffic: None }
     }
 
     #[test]

@@ -9,8 +9,10 @@ use std::fmt::Debug;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use skein_model::data_plane::traffic::Traffic;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
+use skein_model::ids::MigrationId;
 use skein_wire::{Format, Kind, RawBytes};
 
 /// Answers that are remembered for one session. A session has at most a quarter of this many proposals in
@@ -35,6 +37,17 @@ pub struct Proposal<E> {
     pub actor: String,
     /// What.
     pub entry: E,
+    /// Travels with the entry that ends a job, so that it needs no entry of its own and is counted once.
+    pub traffic: Option<Box<JobTraffic>>,
+}
+
+/// The requests and bytes that a migration's jobs have cost since their node last recorded any.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobTraffic {
+    /// The migration.
+    pub migration: MigrationId,
+    /// To be added to its totals.
+    pub counts: Traffic,
 }
 
 /// A piece of the frame of a proposal that is too large for one entry of the log.
@@ -270,7 +283,7 @@ mod tests {
     }
 
     fn proposal(session: u64, sequence: u64, entry: u64) -> Proposal<u64> {
-        Proposal { session, sequence, at_millis: 1_000, actor: "test".to_owned(), entry }
+        Proposal { session, sequence, at_millis: 1_000, actor: "test".to_owned(), entry, traffic: None }
     }
 
     fn answered(index: u64, answer: u64, repeated: bool) -> Folding<u64> {
@@ -367,6 +380,6 @@ mod tests {
     #[test]
     fn the_bytes_of_a_proposal_never_change() {
         let frame = skein_wire::encode(Kind::Proposal, &proposal(3, 300, 7)).unwrap();
-        assert_eq!(frame, [&[10, 7, 0, 3, 251, 44, 1, 251, 232, 3, 4][..], b"test", &[7]].concat());
+        assert_eq!(frame, [&[10, 7, 0, 3, 251, 44, 1, 251, 232, 3, 4][..], b"test", &[7, 0]].concat());
     }
 }

@@ -1,4 +1,5 @@
 use skein_model::data_plane::Class;
+use skein_model::data_plane::traffic::{StoreCounts, Traffic};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, Epoch, MigrationId, Run};
 use skein_model::plan::BatchTotals;
@@ -9,6 +10,7 @@ use super::entry::{Answer, Entry, Request};
 use super::migration::{HISTORY_LIMIT, Phase};
 use super::scenario::{NODE, Scenario, batch_id, opened};
 use crate::entry::Work;
+use crate::fold::{Fold, JobTraffic, Proposal};
 
 fn one() -> (Scenario, MigrationId) {
     let mut scenario = Scenario::default();
@@ -442,4 +444,19 @@ fn a_round_that_outlives_a_refused_rollback_does_not_end_a_later_task() {
         RecordedRound { record: Hash256::default(), index: None, table: TableState::default(), is_committed: true };
     scenario.fact(Entry::RoundClosed { fence: scenario.fence(id), recorded: Some(round), behind: Some(0) });
     assert_eq!(scenario.migration(id).task(), Some(&later));
+}
+
+#[test]
+fn traffic_adds_up_even_if_the_entry_that_brings_it_is_refused() {
+    let (mut scenario, id) = one();
+    let reads = |reads| Traffic { source: StoreCounts { reads, ..StoreCounts::default() }, ..Traffic::default() };
+    let mut fence = scenario.fence(id);
+    fence.epoch = Epoch(99);
+    for index in [2, 3] {
+        let entry = Entry::TombstoneReleased { fence };
+        let traffic = Some(Box::new(JobTraffic { migration: id, counts: reads(index) }));
+        let proposal = Proposal { session: 1, sequence: index, at_millis: 1, actor: "node".to_owned(), entry, traffic };
+        assert!(refused_with(&scenario.state.apply(index, &proposal), Code::Stale));
+    }
+    assert_eq!(scenario.migration(id).traffic.as_deref(), Some(&reads(5)));
 }

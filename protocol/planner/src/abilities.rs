@@ -64,6 +64,9 @@ pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> 
             _ => TargetNote::CatalogKeepsNoTags { property },
         });
     }
+    if found.hosted == Some(HostedCatalog::S3Tables) {
+        plan.notes.push(TargetNote::UnreferencedFilesInS3Tables);
+    }
     for warning in limits(&plan.target, found.hosted) {
         plan.notes.push_front(warning);
     }

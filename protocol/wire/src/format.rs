@@ -156,8 +156,12 @@ impl Format {
     pub const REMOVAL_LIMITS: Self = Self(10);
     /// The scan of a source's views records which definitions it has seen.
     pub const VIEW_FINGERPRINTS: Self = Self(10);
+    /// A cut-over drafts its backup in Glue early. Older nodes would take the draft for somebody else's table.
+    pub const DRAFT_BACKUPS: Self = Self(10);
     /// A comparison checks the partition of each file under that file's own spec.
     pub const COMPARED_SPECS: Self = Self(10);
+    /// Migrations record the requests and bytes that they cost.
+    pub const TRAFFIC: Self = Self(10);
 }
 
 impl Format {

@@ -12,7 +12,7 @@ use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::TableName;
 use skein_model::pages;
-use skein_testing::scripted::{Arrival, What};
+use skein_testing::scripted::{Arrival, Call, What};
 
 use super::course::Course;
 use super::inflict::is_strange;
@@ -39,6 +39,7 @@ impl Course {
         failures.extend(self.ends());
         failures.extend(self.lineage());
         failures.extend(self.pages());
+        failures.extend(self.traffic());
         if self.outside.is_quiet() {
             failures.extend(self.fleet.machines.iter().flat_map(warnings::judge));
             failures
@@ -97,6 +98,15 @@ impl Course {
             }
         }
         failures
+    }
+
+    /// Faults may lose counts, but never repeat them. Each scripted batch costs one write.
+    fn traffic(&self) -> Option<String> {
+        let node = self.fleet.machines.iter().find_map(Machine::node)?;
+        let writes = |migration: &Migration| migration.traffic.as_ref().map_or(0, |traffic| traffic.target.writes);
+        let recorded: u64 = node.read(|state| state.migrations().values().map(writes).sum());
+        let made = self.world.calls(Call::RunBatch);
+        (recorded > made).then(|| format!("traffic-counts-once: {recorded} writes are recorded, and {made} were made"))
     }
 
     /// All machines must have the same state at the same index.

@@ -235,7 +235,8 @@ impl<'a> Model<'a> {
         self.entries += 1;
         let index = self.entries;
         let at_millis = self.wall_millis();
-        let proposal = Proposal { session: 1, sequence: index, at_millis, actor: "skein".to_owned(), entry };
+        let proposal =
+            Proposal { session: 1, sequence: index, at_millis, actor: "skein".to_owned(), entry, traffic: None };
         let answer = self.state.apply(index, &proposal);
         if let Some(watch) = &mut self.watch {
             let mut violations = watch.feed(index, &proposal, &answer, &self.state);

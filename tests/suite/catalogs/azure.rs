@@ -61,7 +61,9 @@ fn a_table_is_copied_from_azure_to_azure_followed_verified_and_cut_over() {
         transfer("put", &place.world.warehouse().join(&folder), &format!("legacy/{folder}"));
     };
     transfer("put", &place.world.warehouse(), "legacy");
-    let source = json!({ "kind": "hive-files", "warehouse": location("legacy"), "storage": storage() });
+    let warehouse =
+        format!("wasbs://{}@{}.blob.core.windows.net/legacy", AZURITE.text("container"), AZURITE.text("account"));
+    let source = json!({ "kind": "hive-files", "warehouse": warehouse, "storage": storage() });
     let legacy = Some(format!("    {source}\n"));
     let node = place.world.start_with(&Options { legacy, lake: Some(place.connection()), ..Options::default() });
     let rules =

@@ -165,9 +165,12 @@ pub(crate) fn each_small_object_is_fetched_once_and_one_that_the_store_has_chang
     let lake = Lake::of(&place);
     let files = lake.batch(1);
     assert_eq!(cut.requests(), 0, "the batch decodes the bytes that it sent");
-    let table = lake.stage(files.clone(), 1);
-    assert_eq!(lake.read(&table, files.clone()).file_differences, Vec::<String>::new());
-    assert_eq!(cut.requests(), files.len() + 3, "data files, manifest, manifest list and metadata");
+    let validate = |attempt| {
+        let (table, findings) = lake.try_stage(files.clone(), attempt).expect("the footers are intact");
+        lake.read_with(&table, files.clone(), findings).file_differences
+    };
+    assert_eq!(validate(1), Vec::<String>::new());
+    assert_eq!(cut.requests(), files.len() + 4, "data files, manifest, manifest list, the absent draft and metadata");
 
     let (store, location) = (lake.files(), &files[0].location);
     let mut bytes = store.read(location).expect("the store answers");
@@ -176,6 +179,6 @@ pub(crate) fn each_small_object_is_fetched_once_and_one_that_the_store_has_chang
     let migration = location.rsplit('/').nth(2).and_then(|id| id.parse().ok()).expect("it is a staged file");
     store.delete(location, Unpublished::StagedFile(migration)).expect("the store answers");
     store.write_new(location, &bytes).expect("the store answers");
-    let differences = lake.read(&lake.stage(files.clone(), 2), files).file_differences;
+    let differences = validate(2);
     assert!(matches!(&differences[..], [one] if one.contains("the hash of its content")), "{differences:?}");
 }

@@ -7,9 +7,9 @@ use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
 use skein_model::connection::{Connection, HiveFiles, IcebergTarget};
 use skein_model::data_plane::{
-    BatchRequest, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, ReadRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest, StagedFile,
-    StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
+    BatchRequest, BatchRunner, CheckedFiles, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
+    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest,
+    StagedFile, StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName, TableUuid};
 use skein_model::plan::{Plan, Planned};
@@ -123,10 +123,14 @@ impl Lake {
 
     #[track_caller]
     pub(crate) fn stage(&self, files: Vec<StagedFile>, attempt: u32) -> StagedTable {
-        done(self.try_stage(files, attempt))
+        done(self.try_stage(files, attempt)).0
     }
 
-    pub(crate) fn try_stage(&self, files: Vec<StagedFile>, attempt: u32) -> Result<StagedTable, Failure> {
+    pub(crate) fn try_stage(
+        &self,
+        files: Vec<StagedFile>,
+        attempt: u32,
+    ) -> Result<(StagedTable, CheckedFiles), Failure> {
         let request = StageRequest {
             plan: Arc::clone(&self.plan),
             run: Run(1),
@@ -148,9 +152,13 @@ impl Lake {
     }
 
     pub(crate) fn read(&self, table: &StagedTable, files: Vec<StagedFile>) -> TableReading {
+        self.read_with(table, files, CheckedFiles::default())
+    }
+
+    pub(crate) fn read_with(&self, table: &StagedTable, files: Vec<StagedFile>, checked: CheckedFiles) -> TableReading {
         let (plan, table) = (Arc::clone(&self.plan), table.clone());
         let request =
-            ReadRequest { plan, table, files: Arc::new(files), checked: Arc::default(), memory_bytes: MEMORY_BYTES };
+            ReadRequest { plan, table, files: Arc::new(files), checked: Arc::new(checked), memory_bytes: MEMORY_BYTES };
         done(self.runtime.block_on(self.engine.read_staged(request)))
     }
 

@@ -1,6 +1,7 @@
 //! A table's whole life in each catalog, on a real node. The check of the connection must foretell what works.
 
 use serde_json::Value;
+use skein_model::connection::HostedCatalog;
 use skein_tests::{Cli, Options, policy};
 
 use crate::place::Place;
@@ -82,6 +83,8 @@ fn check_and_plan(place: &Place, cli: &Cli, lacks: &[&str]) {
     std::fs::write(&file, text).expect("it can be written");
     let plan = cli.run(&["plan", &file.display().to_string(), "-o", "json"]);
     assert!(plan.stdout.contains(&place.database), "{}", plan.stderr);
+    let is_s3_tables = place.target.rest.as_ref().and_then(|rest| rest.hosted()) == Some(HostedCatalog::S3Tables);
+    assert_eq!(plan.stdout.contains("within three days"), is_s3_tables, "{}", plan.stdout);
     let is_refused = plan.stdout.contains("does not take format version 3");
     assert_eq!(is_refused, lacks.contains(&"format3"), "{}", plan.stdout);
 }

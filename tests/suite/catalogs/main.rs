@@ -3,6 +3,7 @@
 //! The services run once for all tests of this program; every test has tables of its own in them.
 
 mod azure;
+mod clouds;
 mod contract;
 mod cut;
 mod glue;

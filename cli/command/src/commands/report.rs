@@ -5,7 +5,7 @@ use skein_ledger::Phase;
 use skein_model::evidence::{RuleCheck, TableEvidence};
 use skein_model::sums::RowSum;
 use skein_model::witness::{Testimony, pairs};
-use skein_protocol::api::{EvidenceRows, MigrationRow, Report, SkippedComparisons};
+use skein_protocol::api::{EvidenceRows, MigrationRow, Report, SkippedComparisons, TrafficReport};
 use skein_protocol::notes::sentences_beside;
 use skein_protocol::report;
 
@@ -75,6 +75,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         let anomalies = super::migrations::anomalies::render(&report.anomalies, SHOWN_ANOMALIES);
         text.push_str(&format!("\n{}\n{anomalies}", output::bold("anomalies")));
     }
+    text.extend(report.traffic.as_ref().map(traffic));
     if !report.grants.is_empty() {
         let head = output::bold("to give the source's grants on the new table");
         text.push_str(&format!("\n{head}\n{}\n", output::sql(&report.grants.join("\n"))));
@@ -114,6 +115,14 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text.push_str(&format!("\n{}", field("undo", 10, &report.undo)));
     }
     text
+}
+
+fn traffic(traffic: &TrafficReport) -> String {
+    let mut table = Table::new(&["CONNECTION", ">READS", ">WRITES", ">LISTINGS", ">DOWNLOADED", ">UPLOADED"]);
+    for row in &traffic.connections {
+        table.row(std::iter::once(row.connection.to_string()).chain(row.cells()).map(Into::into).collect());
+    }
+    format!("\n{}\n{}{}\n", output::bold("requests and bytes"), table.render(), fitted(&traffic.note))
 }
 
 fn tone(row: &MigrationRow) -> Tone {

@@ -2,13 +2,14 @@
 //! partition. It writes nothing.
 
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::compute::take_record_batch;
 use arrow::error::ArrowError;
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use serde_json::Value;
-use skein_engine_catalogs::iceberg::lifecycle::DataFileReader;
+use skein_engine_catalogs::iceberg::lifecycle::{DataFileReader, reading_data_files};
 use skein_engine_catalogs::iceberg::partition::Partitioner;
 use skein_engine_catalogs::iceberg::read::Scan;
 use skein_engine_catalogs::iceberg::schema::writer_schema;
@@ -16,6 +17,7 @@ use skein_engine_catalogs::iceberg::table::{metadata_at, spelt};
 use skein_engine_rows::checksum::{EvolvedHasher, RowHasher};
 use skein_engine_rows::dictionaries::unpack_batch;
 use skein_engine_storage::failure::internal;
+use skein_engine_storage::files::Opened;
 use skein_model::data_plane::{BatchResult, Failure, FileReading, PartitionSum, RowDetails, VerifiedBatch};
 use skein_model::evidence::BatchEvidence;
 use skein_model::lifecycle::{Partition, PlannedRound, PlannedVerification, Probe, TargetFile};
@@ -47,22 +49,19 @@ pub(super) fn verify(
         VerifiedSide::Source => evidence = read_source(work, &mut tally)?,
         VerifiedSide::Table { chunk } => {
             let metadata = metadata_at(work.files, &round.base.metadata_location)?;
-            let reader = DataFileReader {
-                files: work.files,
-                metadata: &metadata,
-                target: &work.plan().target,
-                cancel: work.cancel,
-            };
             let files = planned
                 .files
                 .get(chunk as usize)
                 .ok_or_else(|| internal("verifying", "the plan lacks the batch's files"))?;
-            for file in files {
-                if tally.wants(&file.partition) {
-                    verified.record(file, read_target(work, &reader, file, &mut tally)?);
-                }
+            let wanted: Vec<&TargetFile> = files.iter().filter(|file| tally.wants(&file.partition)).collect();
+            let outdated = planned.outdated_files.get(chunk as usize).into_iter().flatten();
+            let ahead = reading_data_files(work.files, wanted.iter().copied().chain(outdated.clone()));
+            let reader =
+                DataFileReader { files: &ahead, metadata: &metadata, target: &work.plan().target, cancel: work.cancel };
+            for file in wanted {
+                verified.record(file, read_target(work, &reader, file, &mut tally)?);
             }
-            for file in planned.outdated_files.get(chunk as usize).into_iter().flatten() {
+            for file in outdated {
                 verified.record(file, reader.read(file)?);
             }
         }
@@ -126,29 +125,58 @@ fn read_target(
     file: &TargetFile,
     tally: &mut Tally<'_>,
 ) -> Result<FileReading, Failure> {
-    let (stamp, summed) = match reader.read(file)? {
+    let (opened, stamp) = match reader.open(file)? {
+        Ok(found) => found,
+        Err(why) => return Ok(FileReading::Damaged(why)),
+    };
+    // A large remote file is decoded and hashed in one download. The decoder's outcome, even a panic, counts only if the hash is right.
+    let mut decoded = None;
+    if opened.stat().is_some() && !opened.is_in_memory() && file.content.is_some() && tally.probe.is_none() {
+        decoded = Some(catch_unwind(AssertUnwindSafe(|| decode(work, reader, file, &opened, tally))));
+        work.cancel.check()?;
+    }
+    let (stamp, summed) = match reader.read_opened(file, &opened, stamp)? {
         FileReading::Read { stamp, rows } => (stamp, rows),
         damaged @ FileReading::Damaged(_) => return Ok(damaged),
     };
     let mut rows = summed.unwrap_or_default();
-    if summed.is_none() || tally.probe.is_some() {
-        let location = spelt(work.files, &file.location);
-        let mut add = |batch: Result<RecordBatch, Failure>| {
-            work.cancel.check()?;
-            match tally.probe {
-                Some(_) => tally.add(None, &file.partition, &batch?),
-                None => tally.rows.add(&batch?, &mut rows).map_err(|error| refused(work, error)),
-            }
-        };
-        // Only Skein's own files are known to have every column by its name, which lets strings stay in their dictionaries.
-        if file.content.is_some() && work.plan().target.evolved_ids.is_empty() {
-            Reading::at(work, &location)?.try_for_each(&mut add)?;
-        } else {
-            Scan::of_files(work.files, reader.metadata, vec![location], None)?.try_for_each(&mut add)?;
-        }
+    if let Some(decoded) = decoded {
+        rows = decoded.unwrap_or_else(|panic| resume_unwind(panic))?;
+    } else if summed.is_none() || tally.probe.is_some() {
+        rows.merge(&decode(work, reader, file, &opened, tally)?);
     }
     tally.sums.entry((None, file.partition.clone())).or_default().merge(&rows);
     Ok(FileReading::Read { stamp, rows: Some(rows) })
+}
+
+/// The sum of a data file's rows. If the tally has a probe, that gets the rows instead.
+fn decode(
+    work: &Work<'_>,
+    reader: &DataFileReader<'_>,
+    file: &TargetFile,
+    opened: &Opened,
+    tally: &mut Tally<'_>,
+) -> Result<RowSum, Failure> {
+    let location = spelt(work.files, &file.location);
+    let files = work.files.with_open_file(&location, opened);
+    let mut rows = RowSum::default();
+    let add = |batch: Result<RecordBatch, Failure>| {
+        work.cancel.check()?;
+        match tally.probe {
+            Some(_) => tally.add(None, &file.partition, &batch?),
+            None => tally.rows.add(&batch?, &mut rows).map_err(|error| refused(work, error)),
+        }
+    };
+    // Only Skein's own files are known to have every column by its name, which lets strings stay in their dictionaries.
+    if file.content.is_some() && work.plan().target.evolved_ids.is_empty() {
+        let work = Work { files: &files, ..*work };
+        let mut reading = Reading::at(&work, &location)?;
+        opened.hash_while_reading();
+        reading.try_for_each(add)?;
+    } else {
+        Scan::of_files(&files, reader.metadata, vec![location], None)?.hashing_bytes().try_for_each(add)?;
+    }
+    Ok(rows)
 }
 
 /// The sums of a batch, and the details that a probe asks for.

@@ -54,7 +54,7 @@ impl Head {
 /// When the file is there and cannot be read.
 pub fn load(files: &Files, metadata_location: String) -> Result<LoadedTable, Failure> {
     let head = match table_place(&metadata_location) {
-        Ok(place) => match files.read(&place) {
+        Ok(place) => match files.read_metadata(&place) {
             Ok(bytes) => super::metadata::file::parse::<Head>(&bytes).ok(),
             // The bucket may be one that no connection of this node has.
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidInput) => None,
@@ -63,6 +63,7 @@ pub fn load(files: &Files, metadata_location: String) -> Result<LoadedTable, Fai
         Err(_) => None,
     };
     if head.is_none() {
+        files.forget_metadata(&metadata_location);
         tracing::info!(metadata_location, "a table's metadata cannot be read");
     }
     let uuid = head.as_ref().and_then(|head| head.table_uuid).unwrap_or(Uuid::nil());

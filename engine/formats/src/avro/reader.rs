@@ -117,15 +117,16 @@ pub struct AvroReader {
 }
 
 impl AvroReader {
-    /// A reader of `columns` of `file`.
+    /// A reader of `columns` of `file`. Without the plan's `counted_rows`, it first reads through the file to count them.
     pub fn open(
         file: files::Opened,
         columns: &[SourceColumn],
         format: &AvroFormat,
+        counted_rows: Option<u64>,
         batch_rows: usize,
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
-        let opened = Self::look_at(&watched, columns, format, batch_rows);
+        let opened = Self::look_at(&watched, columns, format, counted_rows, batch_rows);
         opened.map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
     }
 
@@ -145,7 +146,7 @@ impl AvroReader {
                 by_id::of_iceberg(columns, format, path, &stored.schema(), SelfDescribing::Avro)?;
             let made: Vec<StructField> = positions.iter().map(|position| stored.decoded[*position].clone()).collect();
             let step = stored.step(|position| positions.binary_search(&position).ok());
-            Self::of(&watched, &header, step, &made, adapted, batch_rows)
+            Self::of(&watched, &header, step, &made, adapted, None, batch_rows)
         };
         open().map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
     }
@@ -154,6 +155,7 @@ impl AvroReader {
         watched: &Watched,
         columns: &[SourceColumn],
         format: &AvroFormat,
+        counted_rows: Option<u64>,
         batch_rows: usize,
     ) -> Result<Self, DecodeFailure> {
         let header = Header::read(BufReader::new(watched.from(0)))?;
@@ -179,7 +181,15 @@ impl AvroReader {
             };
         }
         let (adapted, _) = Adapted::find(columns, &schema, &header.calendar, reading)?;
-        Self::of(watched, &header, resolved.step, &made, adapted.with_defaults(columns, &format.defaults)?, batch_rows)
+        Self::of(
+            watched,
+            &header,
+            resolved.step,
+            &made,
+            adapted.with_defaults(columns, &format.defaults)?,
+            counted_rows,
+            batch_rows,
+        )
     }
 
     /// A reader whose `step` decodes the columns `made`.
@@ -189,10 +199,11 @@ impl AvroReader {
         step: DecodeOp,
         made: &[StructField],
         adapted: Adapted,
+        counted_rows: Option<u64>,
         batch_rows: usize,
     ) -> Result<Self, DecodeFailure> {
         Ok(Self {
-            rows: rows(watched, header)?,
+            rows: counted_rows.map_or_else(|| rows(watched, header), Ok)?,
             blocks: Blocks::new(watched, header),
             watched: watched.clone(),
             step,

@@ -52,7 +52,7 @@ fn read(file: Opened, columns: &[(String, DataType)], format: &AvroFormat) -> Re
         partition: false,
     };
     let columns: Vec<SourceColumn> = columns.iter().map(column).collect();
-    let mut reader = AvroReader::open(file, &columns, format, 3)?;
+    let mut reader = AvroReader::open(file, &columns, format, None, 3)?;
     let mut rows = Vec::new();
     while let Some(batch) = reader.next_batch()? {
         let options = FormatOptions::default().with_null("null");

@@ -32,7 +32,7 @@ impl Engine {
         kind: FolderKind,
     ) -> Result<Option<String>, Failure> {
         let target = self.target(connection)?;
-        let files = self.validating.clone();
+        let files = self.files_with_cache();
         let name = name.clone();
         let find = move |_: &_| folders::folder(&files, &*target.catalog, &target.warehouse, &name, kind);
         blocking_on(Activity::Catalog, "asking for a table's location", find).await

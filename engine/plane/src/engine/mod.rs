@@ -30,14 +30,14 @@ use skein_engine_sources::{ConnectionStorage, HiveSource, IcebergSource, Source}
 use skein_engine_storage::blocking::{blocking, blocking_on};
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::{internal, of_io};
-use skein_engine_storage::files::{BESIDE, Files, Hdfs, ObjectStores, Vended, path_of, table_bucket};
+use skein_engine_storage::files::{BESIDE, Files, Hdfs, MetadataSource, ObjectStores, Vended, path_of, table_bucket};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, is_object};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
-    CheckAnswer, CheckRequest, Class, CollectRequest, Collected, Failure, FileReadings, FindRowsRequest, FoundRows,
-    InspectRequest, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, SelectRequest, Service,
+    CheckAnswer, CheckRequest, CheckedFiles, Class, CollectRequest, Collected, Failure, FileReadings, FindRowsRequest,
+    FoundRows, InspectRequest, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, SelectRequest, Service,
     SourceReader, StageRequest, StageRoundRequest, StagedRound, StagedTable, Survey, SurveyRequest, TableReading,
     TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest, is_placed,
 };
@@ -68,8 +68,6 @@ pub struct Engine {
     legacy: BTreeMap<ConnectionName, Arc<LegacyServer>>,
     runtime: Arc<IoRuntime>,
     files: Files,
-    /// The same for a validation and the publication after it, which read a small table's objects several times.
-    validating: Files,
     fsyncs: Arc<AtomicU64>,
     counters: Arc<Counters>,
     settings: EngineSettings,
@@ -101,7 +99,6 @@ impl Engine {
         }
         let hdfs = Hdfs::new(Arc::clone(&runtime), connections.values(), settings.shared_folder.clone());
         let files = Files::with_objects(Arc::clone(&fsyncs), Arc::new(objects)).with_hdfs(hdfs);
-        let validating = files.clone();
         let (mut sources, mut targets, mut legacy) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (name, connection) in connections.clone() {
             match connection {
@@ -118,7 +115,7 @@ impl Engine {
                     sources.insert(name, Ok(Arc::new(Source::Hive(source))));
                 }
                 Connection::Iceberg(config) => {
-                    let catalog = catalog::of(&config, &validating, &runtime);
+                    let catalog = catalog::of(&config, &files, &runtime);
                     let source = catalog.clone().map(|catalog| {
                         let source = IcebergSource::new(
                             name.clone(),
@@ -146,7 +143,6 @@ impl Engine {
             legacy,
             runtime,
             files,
-            validating,
             fsyncs,
             counters,
             settings,
@@ -230,6 +226,11 @@ impl Engine {
     #[must_use]
     pub fn files(&self) -> &Files {
         &self.files
+    }
+
+    /// The files for a call that does not vouch for the metadata that it reads. Read-backs, surveys and retirement ask the store.
+    fn files_with_cache(&self) -> Files {
+        self.files.with_metadata_from(MetadataSource::Cache)
     }
 
     /// What catalogs give out for the folders that a plan writes to.
@@ -458,28 +459,28 @@ impl TargetStore for Engine {
         blocking("checking the lake's folders", move |_| files.require_in_use(&connection)).await
     }
 
-    async fn stage(&self, mut request: StageRequest) -> Result<StagedTable, Failure> {
+    async fn stage(&self, mut request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
         self.check_placed_files(&request.plan.target, &request.files).await?;
         // A catalog that places its tables writes and numbers their metadata files itself.
         request.is_draft &= !is_placed(&request.plan.target.location);
         self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
-        let files = self.validating.clone();
+        let files = self.files.clone();
         blocking("staging a table", move |_| stage::stage(&files, &request)).await
     }
 
     async fn read_staged(&self, mut request: ReadRequest) -> Result<TableReading, Failure> {
         // After check batches, the staging may be hours ago.
-        if !request.checked.readings.is_empty() {
+        if !request.checked.readings.is_empty() && request.checked.present_stamps.is_empty() {
             self.check_placed_files(&request.plan.target, &request.files).await?;
         }
         self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
-        let from = self.validating.clone();
+        let from = self.files.clone();
         blocking("reading a staged table", move |_| read::read_staged(&from, &request)).await
     }
 
-    async fn stage_round(&self, mut request: StageRoundRequest) -> Result<StagedRound, Failure> {
+    async fn stage_round(&self, mut request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
         self.locate_target(&mut request.added.plan, FolderKind::Metadata).await?;
-        let files = self.files.clone();
+        let files = self.files_with_cache();
         blocking("staging a round", move |_| lifecycle::stage_round(&files, &request)).await
     }
 
@@ -516,13 +517,7 @@ impl TargetStore for Engine {
     }
 
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
-        // A first copy's files were read a moment ago. Those of a published table may have been damaged since.
-        let files = if request.plan.stages.is_empty() || request.plan.kind().is_round() {
-            &self.files
-        } else {
-            &self.validating
-        };
-        let files = files.clone();
+        let files = self.files_with_cache();
         blocking("checking a table", move |cancel| checks::check_table(&files, &request, cancel)).await
     }
 

@@ -14,6 +14,7 @@ use std::time::Duration;
 use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
+use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::data_plane::{BatchRequest, BatchRunner, Failure, StagedFile};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
@@ -43,7 +44,7 @@ pub fn serve(output: File, tell: fn(&str)) -> io::Result<()> {
     let (send, mut orders) = mpsc::channel(WAITING_ORDERS);
     std::thread::Builder::new().name("orders".to_owned()).spawn(move || read_orders(&send, tell))?;
     let reports = Arc::new(Reports(Mutex::new(output)));
-    let mut worker = Worker { engine: None, plan: None, prior: Arc::default(), reports };
+    let mut worker = Worker { engine: None, plan: None, prior: Arc::default(), meter: None, reports };
     runtime.block_on(async {
         // Service managers ask every process of a service to end. The node lets its work come to an end or stops it; the end of
         // the node is the end of the worker. Signals that are listened to do nothing else.
@@ -113,6 +114,7 @@ struct Worker {
     engine: Option<Engine>,
     plan: Option<Arc<Plan>>,
     prior: Arc<Vec<StagedFile>>,
+    meter: Option<Arc<TrafficMeter>>,
     reports: Arc<Reports>,
 }
 
@@ -136,6 +138,10 @@ impl Worker {
                 self.prior = Arc::new(files.into_owned());
                 Ok(())
             }
+            Order::Meter(places) => {
+                self.meter = Some(Arc::new(TrafficMeter::new(places.into_owned())));
+                Ok(())
+            }
             Order::Credentials { location, vended } => match &self.engine {
                 Some(engine) => engine.take_credentials(&location, vended),
                 None => Err(io::Error::other("credentials were told before the connections")),
@@ -149,6 +155,11 @@ impl Worker {
                     Ok(()) => self.answer_observed(order).await?,
                     Err(error) => Err(of_io("limiting a worker's memory", "its own process", &error)),
                 };
+                if let Some(meter) = self.meter.take()
+                    && let Some(traffic) = meter.take()
+                {
+                    self.reports.say(&Report::Traffic(traffic))?;
+                }
                 let after = self.engine.as_ref().map(Engine::metrics).unwrap_or_default();
                 let done = Done { outcome, moved: after.since(before), held_bytes: limits::held_bytes() };
                 self.reports.say_done(done)
@@ -158,7 +169,7 @@ impl Worker {
 
     /// Answers an order, and reports each change of activity meanwhile.
     async fn answer_observed(&self, order: Order<'static>) -> io::Result<Result<Answer, Failure>> {
-        let gauge = ActivityGauge::for_job();
+        let gauge = ActivityGauge::metered(self.meter.clone());
         let mut answer = pin!(self.answer(order));
         let mut reported = Activity::Cpu;
         loop {
@@ -197,7 +208,7 @@ impl Worker {
                 let plan = self.plan.clone().ok_or_else(|| untold("the plan to try"))?;
                 engine.try_plan(plan, trial, order.memory_bytes).await.map(|result| Answer::Trial(Box::new(result)))
             }
-            Order::Begin { .. } | Order::Plan(_) | Order::Prior(_) | Order::Credentials { .. } => {
+            Order::Begin { .. } | Order::Plan(_) | Order::Prior(_) | Order::Meter(_) | Order::Credentials { .. } => {
                 Err(untold("what to do"))
             }
         }

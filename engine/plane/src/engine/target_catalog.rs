@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 use skein_engine_catalogs::iceberg::lifecycle;
 use skein_engine_storage::blocking::blocking;
+use skein_engine_storage::files::MetadataSource;
 use skein_model::connection::{AbilitiesRequest, CatalogAbilities};
 use skein_model::data_plane::{
     CommitRequest, Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
@@ -36,7 +37,7 @@ impl TargetCatalog for Engine {
         let files = self.files.clone();
         in_catalog("looking at a target's name", move |_| {
             target.catalog.fit_for(&name)?;
-            let loaded = target.catalog.load(&name)?;
+            let loaded = target.catalog.load_from(&name, MetadataSource::Cache)?;
             let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
             let location = format!("{}/{}/{}", target.warehouse, name.database, name.table);
             let location = if target.catalog.places_tables()? {
@@ -58,12 +59,12 @@ impl TargetCatalog for Engine {
     }
 
     async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
-        let (target, files) = (self.target(&connection)?, self.files.clone());
+        let (target, files) = (self.target(&connection)?, self.files_with_cache());
         in_catalog("loading a table", move |_| lifecycle::head(&files, &*target.catalog, &name)).await
     }
 
     async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
-        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        let (target, files) = (self.target(&request.connection)?, self.files_with_cache());
         blocking("reading an existing table", move |_| {
             lifecycle::existing_table(&files, &*target.catalog, &target.warehouse, &request)
         })

@@ -10,6 +10,7 @@ use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_storage::files::Vended;
 use skein_model::connection::Connections;
 use skein_model::data_plane::activity::Activity;
+use skein_model::data_plane::traffic::{Traffic, TrafficPlaces};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, CheckResult, CheckTask, CompressionEffort, Failure, StagedFile,
 };
@@ -31,6 +32,8 @@ pub(crate) enum Order<'a> {
     Prior(Cow<'a, [StagedFile]>),
     /// What a catalog gave out for the folder of the table at `location`, for the batches that follow.
     Credentials { location: String, vended: Vended },
+    /// Count the traffic of the next order that is answered.
+    Meter(Cow<'a, TrafficPlaces>),
     /// Look at a table. Answered.
     Inspect {
         connection: ConnectionName,
@@ -80,6 +83,8 @@ pub(crate) enum Report {
     Reading { reader: usize, path: String },
     /// The activity has changed. Each order begins with [`Activity::Cpu`].
     Activity(Activity),
+    /// The order's traffic. It comes before the answer, if there was any.
+    Traffic(Traffic),
     /// The order is done.
     Done(Box<Done>),
 }

@@ -3,6 +3,7 @@
 //! In: orders. Out: what is done, or its [`Death`]. Holds: the process and its three streams. A worker that is dropped is
 //! killed: so is one whose caller went away in the middle of an order.
 
+use std::borrow::Cow;
 use std::io;
 use std::process::Stdio;
 use std::sync::{Arc, Weak};
@@ -10,7 +11,7 @@ use std::time::Duration;
 
 use skein_engine_storage::files::Vended;
 use skein_model::data_plane::StagedFile;
-use skein_model::data_plane::activity::Activity;
+use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::plan::Plan;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
@@ -86,7 +87,6 @@ impl WorkerProcess {
 
     /// Tells it what a batch refers to, unless it knows.
     pub(super) async fn learn(&mut self, plan: &Arc<Plan>, prior: &Arc<Vec<StagedFile>>) -> io::Result<()> {
-        use std::borrow::Cow;
         if !self.knows(plan) {
             self.send(&Order::Plan(Cow::Borrowed(plan))).await?;
             self.plan = Arc::downgrade(plan);
@@ -108,6 +108,10 @@ impl WorkerProcess {
     pub(super) async fn follow(&mut self, order: &Order<'_>) -> io::Result<Done> {
         self.reading.clear();
         let mark = Activity::Cpu.begin();
+        let meter = ActivityGauge::current_meter();
+        if let Some(meter) = &meter {
+            self.send(&Order::Meter(Cow::Borrowed(&meter.places))).await?;
+        }
         self.send(order).await?;
         self.orders.flush().await?;
         loop {
@@ -122,6 +126,11 @@ impl WorkerProcess {
                 }
                 Report::Reading { .. } => {}
                 Report::Activity(activity) => mark.change(activity),
+                Report::Traffic(traffic) => {
+                    if let Some(meter) = &meter {
+                        meter.merge(traffic);
+                    }
+                }
             }
         }
     }

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use serde_json::Value;
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::schema::partitions::decode;
+use skein_engine_storage::files::Opened;
 use skein_engine_storage::places;
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::problem::{Code, Problem};
@@ -114,16 +115,12 @@ impl<'a> DeltaLog<'a> {
     pub(super) fn replay(&self, detail: LogDetail, progress: &ReadProgress) -> Result<DeltaSnapshot, Problem> {
         let folder = self.folder();
         let mut replay = Replay::default();
-        for name in &self.segment.checkpoint {
-            self.read(&folder.join(name), detail, &mut replay, progress)?;
-        }
-        for sidecar in std::mem::take(&mut replay.sidecars) {
-            self.read(&sidecar, detail, &mut replay, progress)?;
-        }
+        let paths = |names: &[String]| -> Vec<PathBuf> { names.iter().map(|name| folder.join(name)).collect() };
+        self.read_all(&paths(&self.segment.checkpoint), detail, &mut replay, progress)?;
+        let sidecars = std::mem::take(&mut replay.sidecars);
+        self.read_all(&sidecars, detail, &mut replay, progress)?;
         replay.is_past_checkpoint = true;
-        for name in &self.segment.commits {
-            self.read(&folder.join(name), detail, &mut replay, progress)?;
-        }
+        self.read_all(&paths(&self.segment.commits), detail, &mut replay, progress)?;
         let snapshot = DeltaSnapshot {
             protocol: replay.protocol.ok_or_else(|| damaged(&folder, "it has no protocol action"))?,
             metadata: replay.metadata.ok_or_else(|| damaged(&folder, "it has no metaData action"))?,
@@ -136,15 +133,24 @@ impl<'a> DeltaLog<'a> {
         Ok(snapshot)
     }
 
-    fn read(
+    fn read_all(
         &self,
-        path: &Path,
+        paths: &[PathBuf],
         detail: LogDetail,
         replay: &mut Replay,
         progress: &ReadProgress,
     ) -> Result<(), Problem> {
-        progress.reading(0, &self.relative(path));
-        let file = self.roots.places().open(&allowed(self.roots, path)?).map_err(|error| unreadable(path, &error))?;
+        let resolved = paths.iter().map(|path| allowed(self.roots, path)).collect::<Result<Vec<_>, _>>()?;
+        let places = self.roots.places().opening(&resolved);
+        for (path, resolved) in paths.iter().zip(&resolved) {
+            progress.reading(0, &self.relative(path));
+            let file = places.open(resolved).map_err(|error| unreadable(path, &error))?;
+            self.read(file, path, detail, replay)?;
+        }
+        Ok(())
+    }
+
+    fn read(&self, file: Opened, path: &Path, detail: LogDetail, replay: &mut Replay) -> Result<(), Problem> {
         let mut visit = |action| self.apply(action, detail, replay);
         let read = if path.extension().is_some_and(|ending| ending == "json") {
             actions::read_json(&file, &mut visit)

@@ -19,6 +19,7 @@ use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::parquet::by_id;
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::schema::file_schema::leaves;
+use skein_engine_storage::places::object;
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
@@ -232,6 +233,12 @@ impl DeltaFiles {
             in_store.extend(
                 places.objects_below(log.table, MAX_DETAILED_FILES).map_err(|error| unreadable(log.table, &error))?,
             );
+        }
+        if object(log.table).is_some() {
+            // A shallow clone has its files elsewhere. The loop below reports those that are missing or not allowed.
+            let paths = live.iter().filter_map(|file| allowed(log.roots, &log.absolute(&file.path)).ok());
+            let unlisted: Vec<PathBuf> = paths.filter(|path| !in_store.contains_key(path)).collect();
+            in_store.extend(location::parallel::identities(places, &unlisted)?);
         }
         let mut files = Self::default();
         let mut found = Vec::new();

@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use skein_engine_storage::files::BelowFolder;
+use skein_engine_storage::files::{BelowFolder, side_by_side};
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::{self, Places};
 use skein_model::data_plane::Failure;
@@ -38,6 +38,23 @@ struct WalkedFile {
     changed_at: u64,
 }
 
+/// A file that may be a symlink manifest, or else a side file of an export.
+struct DoubtfulFile {
+    path: PathBuf,
+    may_be_manifest: bool,
+    stored: StoredFile,
+}
+
+impl DoubtfulFile {
+    /// A file that cannot be read may hold rows.
+    fn holds_no_rows(&self, locator: &TableLocator<'_>) -> bool {
+        if self.may_be_manifest {
+            return is_manifest(locator, &self.path);
+        }
+        matches!(SideFile::at(locator.roots.places(), &self.path), Ok(Some(_)))
+    }
+}
+
 pub(super) fn of_hive_table(
     source: &HiveSource,
     storage: &ConnectionStorage,
@@ -50,19 +67,28 @@ pub(super) fn of_hive_table(
     };
     let described = description.as_ref().and_then(|description| description.tables.get(dataset));
     let described = described.filter(|table| !table.properties.contains_key(METADATA_LOCATION));
-    let locator = TableLocator::new(source);
+    let mut locator = TableLocator::new(source);
+    locator.roots = locator.roots.with_places(locator.roots.places().keeping_large_listing());
     let failed = |problem: Problem| location::failure(problem.of(dataset));
     let declared = locator.folders(dataset, described).map_err(failed)?;
     let members = match described {
         Some(table) if request.is_opaque => OpaqueTable::open(source, dataset, table).map_err(failed)?.members()?,
         _ => BTreeMap::new(),
     };
-    Ok(SourceContents {
+    let mut contents = SourceContents {
         members,
         has_table: described.is_some() || !declared.is_empty(),
         is_relocated: declared.iter().any(|folder| folder.original.is_some()),
         ..list(&locator, storage, request, &declared).map_err(failed)?
-    })
+    };
+    if let Some(listing) = &request.listing
+        && contents.can_be_listed()
+        && declared.first().is_some_and(|folder| locator.roots.places().is_listed(&folder.path))
+    {
+        // After a failure the caller lists the table itself, with fresh answers, and reports what it finds then.
+        contents.listing = source.list_within(listing, locator.roots).ok();
+    }
+    Ok(contents)
 }
 
 fn list(
@@ -105,6 +131,8 @@ fn list(
         let stored_at = stored_at.unwrap_or_else(|| folder.clone());
         let logged = if has_log { LoggedFiles::read(&locator.roots, &stored_at)? } else { None };
         let mut single_file = None;
+        // Only their contents tell whether these hold rows, and no request can be made during a listing.
+        let mut doubtful = Vec::new();
         let mut add = |file: WalkedFile| {
             // `original` is where the table has the file, and `path` is how a message names it.
             let (original, path) = match file.path.strip_prefix(&stored_at) {
@@ -123,16 +151,20 @@ fn list(
                 has_any_manifests && original.ancestors().find_map(|above| has_manifests.get(above)) == Some(&true);
             let deleted = logged.as_ref().and_then(|logged| logged.deleted_rows(&path));
             let is_auxiliary = logged.as_ref().is_some_and(|logged| logged.is_auxiliary(&path));
-            // A file that cannot be read may hold rows.
-            let is_side_file = !may_be_manifest && matches!(SideFile::at(places, &file.path), Ok(Some(_)));
-            contents.files.push(StoredFile {
+            let stored = StoredFile {
                 key: storage.key(&file.path),
                 path,
                 id: SourceFile { deleted, ..file.as_listed(listed_as.unwrap_or(&original)) }.id(),
                 bytes: file.identity.bytes,
                 changed_at: file.changed_at,
-                is_manifest: is_auxiliary || is_side_file || may_be_manifest && is_manifest(locator, &file.path),
-            });
+                is_manifest: is_auxiliary,
+            };
+            let name = file.path.file_name().unwrap_or_default().to_string_lossy();
+            if !is_auxiliary && (may_be_manifest || SideFile::may_be_named(&name)) {
+                doubtful.push(DoubtfulFile { path: file.path, may_be_manifest, stored });
+            } else {
+                contents.files.push(stored);
+            }
         };
         for place in walked {
             if is_file && place == stored_at {
@@ -140,6 +172,10 @@ fn list(
             } else {
                 visit_files(places, &place, &mut add).map_err(failed)?;
             }
+        }
+        let verdicts = side_by_side(&folder.to_string_lossy(), &doubtful, |file| file.holds_no_rows(locator));
+        for (file, is_manifest) in doubtful.into_iter().zip(verdicts) {
+            contents.files.push(StoredFile { is_manifest, ..file.stored });
         }
         contents.folders.push(SourceFolder {
             location: folder.to_string_lossy().into_owned(),
@@ -160,10 +196,10 @@ fn is_present(places: &Places, place: &Path) -> io::Result<bool> {
 
 /// The hidden folder in which `place` is set aside, if there is one that the connection may read.
 fn existing_set_aside_folder(roots: &Roots, place: &Path) -> io::Result<Option<PathBuf>> {
+    // The roots must not forget their listing of the table.
+    let places = roots.places().for_one_inspection();
     match set_aside_folder(&place.to_string_lossy()).map(PathBuf::from) {
-        Some(hidden) if roots.hold(&hidden) && !hidden.is_symlink() && roots.places().exists(&hidden)? => {
-            Ok(Some(hidden))
-        }
+        Some(hidden) if roots.hold(&hidden) && !hidden.is_symlink() && places.exists(&hidden)? => Ok(Some(hidden)),
         _ => Ok(None),
     }
 }

@@ -59,6 +59,7 @@ impl TestWarehouse {
             location: self.location(path),
             folders: Vec::new(),
             is_opaque: false,
+            listing: None,
         };
         self.source.contents(&self.storage, &request).unwrap()
     }

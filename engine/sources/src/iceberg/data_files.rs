@@ -15,7 +15,7 @@ use skein_engine_catalogs::iceberg::manifest_reader::{ManifestSpec, read_list, r
 use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::schema::decoding::{DecodeFailure, guarded};
 use skein_engine_storage::failure::is_outage;
-use skein_engine_storage::files::{side_by_side, table_bucket};
+use skein_engine_storage::files::table_bucket;
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::object;
 use skein_model::lifecycle::{Partition, PartitionScope};
@@ -29,7 +29,7 @@ use super::table::{Table, damaged, locate, read_file};
 use super::{copies, counts, specs};
 use crate::findings::Findings;
 use crate::listing::{Found, FoundFiles, Listing, MAX_DETAILED_FILES};
-use crate::location::{Roots, unreadable};
+use crate::location::{Roots, parallel, unreadable};
 
 /// Data files and what manifests say of them, position by position.
 #[derive(Debug)]
@@ -194,32 +194,21 @@ pub(super) fn relative(table: &Path, file: &Path) -> String {
 
 /// The identities of a table's objects: from a listing where the store allows one, else by a request for each. Empty on a disk.
 fn in_store(table: &Table, roots: &Roots, wanted: &[Named]) -> Result<HashMap<PathBuf, Identity>, Problem> {
-    /// A store that fails gets no more requests than these.
-    const CHUNK: usize = 64;
     let mut known = HashMap::new();
     let Some(location) = object(&table.location).filter(|_| wanted.len() > 1) else { return Ok(known) };
     let places = roots.places();
     if table_bucket(location).is_none() {
         match places.objects_below(&table.location, MAX_DETAILED_FILES) {
-            Ok(found) => return Ok(found.into_iter().collect()),
+            Ok(found) => known.extend(found),
             // Reading an Iceberg table needs no right to list.
             Err(error) if !is_outage(&error) => tracing::debug!(location, %error, "files are checked one by one"),
             Err(error) => return Err(unreadable(Path::new(location), &error)),
         }
     }
     // The caller reports the files that are missing or outside of the roots.
-    for files in wanted.chunks(CHUNK) {
-        let paths: Vec<PathBuf> =
-            files.iter().filter_map(|file| locate(roots, &file.promised.facts.location).ok()).collect();
-        let identities = side_by_side(location, &paths, |path| places.identity(path));
-        for (path, identity) in paths.into_iter().zip(identities) {
-            match identity {
-                Ok(identity) => drop(known.insert(path, identity)),
-                Err(error) if error.kind() == ErrorKind::NotFound => {}
-                Err(error) => return Err(unreadable(&path, &error)),
-            }
-        }
-    }
+    let paths = wanted.iter().filter_map(|file| locate(roots, &file.promised.facts.location).ok());
+    let unlisted: Vec<PathBuf> = paths.filter(|path| !known.contains_key(path)).collect();
+    known.extend(parallel::identities(places, &unlisted)?);
     Ok(known)
 }
 
@@ -244,6 +233,8 @@ fn in_current_snapshot(
 fn in_any_snapshot(table: &Table, roots: &Roots, findings: &mut Findings) -> Result<Vec<Named>, Problem> {
     let mut seen = BTreeSet::new();
     let mut list = Vec::new();
+    let lists = table.metadata.snapshots().filter_map(|snapshot| locate(roots, snapshot.manifest_list()).ok());
+    let roots = &roots.with_places(roots.places().opening(lists));
     for snapshot in table.metadata.snapshots() {
         for manifest in manifests_of(snapshot, roots, findings)? {
             if manifest.content == ManifestContentType::Data && seen.insert(manifest.manifest_path.clone()) {
@@ -272,6 +263,11 @@ fn in_manifests(
 ) -> Result<Vec<Named>, Problem> {
     let metadata = &table.metadata;
     let mut named = Vec::new();
+    // The loop reports the locations that are not allowed.
+    let stated = |listed: &ManifestFile| {
+        Some((locate(roots, &listed.manifest_path).ok()?, u64::try_from(listed.manifest_length).ok()))
+    };
+    let roots = &roots.with_places(roots.places().reading(list.iter().filter_map(stated)));
     for listed in list {
         let location = &listed.manifest_path;
         let bytes = read_file(roots, location)?;

@@ -66,11 +66,12 @@ pub(super) fn read_file(roots: &Roots, location: &str) -> Result<Vec<u8>, Proble
     let place = locate(roots, location)?;
     let places = roots.places();
     let failed = |error: io::Error| unreadable(&place, &error);
-    let bytes = places.identity(&place).map_err(failed)?.bytes;
+    let file = places.open(&place).map_err(failed)?;
+    let bytes = file.length();
     if bytes > MAX_METADATA_BYTES {
         return Err(damaged(location, &format!("it has {bytes} bytes; the limit is {MAX_METADATA_BYTES}")));
     }
-    places.read(&place).map_err(failed)
+    file.range(0..bytes).map(Vec::from).map_err(failed)
 }
 
 /// The problem with a metadata file that is there and no metadata.

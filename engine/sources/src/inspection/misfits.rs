@@ -78,20 +78,15 @@ impl Inspector<'_> {
         };
         let read: Vec<SourceColumn> = columns[first..=unreadable.column].iter().map(column).collect();
         let read = with_unread_hidden(&read, &findings.unread());
+        let paths = files.iter().map(|number| listing.files.place(&listing.files.list.at(*number as usize)));
+        let places = self.roots.places().opening(paths);
         for number in files {
             let file = &listing.files.list.at(*number as usize);
             let path = &listing.files.place(file);
             findings.progress().reading(0, &file.path);
             let all = guarded(|| {
-                let mut decoder = decoder(
-                    format,
-                    self.roots.places().open(path)?,
-                    file,
-                    &read,
-                    None,
-                    DEFAULT_BATCH_ROWS,
-                    TextForm::Plain,
-                )?;
+                let mut decoder =
+                    decoder(format, places.open(path)?, file, &read, None, DEFAULT_BATCH_ROWS, TextForm::Plain)?;
                 while decoder.next_batch(DEFAULT_BATCH_ROWS)?.is_some() {}
                 Ok::<_, DecodeFailure>(())
             });

@@ -163,8 +163,8 @@ impl Inspector<'_> {
             acid,
             findings,
         );
-        // A metastore's statistics and transactions are checked against all files.
-        if self.described_by == DescribedBy::Description {
+        // Transactions and the formats of partitions are checked against all files.
+        if acid.is_none() && listing.files.own_formats.is_empty() {
             listing.files.thin_out(self.reading.sampled_files);
         }
         if projection::is_enabled(table) {
@@ -337,7 +337,7 @@ impl Inspector<'_> {
         }
         seen.misread = columns::adoption::misread(Some(&planned), (&columns, keys), &seen.files, tails.by_file());
         seen.format = Some(planned);
-        metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
+        self.compare_statistics(table, seen, findings);
         Some(columns)
     }
 
@@ -378,8 +378,14 @@ impl Inspector<'_> {
         }
         seen.format = Some(SourceFormat::Avro(format));
         seen.files = listing.files.planned();
-        metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
+        self.compare_statistics(table, seen, findings);
         Some(columns)
+    }
+
+    fn compare_statistics(&self, table: &TableDescription, seen: &Seen, findings: &mut Findings) {
+        if self.reading.sampled_files.is_none() {
+            metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
+        }
     }
 
     /// A table's own Avro schema, with its text.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use skein_engine_formats::schema::decoding::DecodeFailure;
-use skein_engine_formats::tails::beside_each_other_numbered;
+use skein_engine_formats::tails::read_each;
 use skein_engine_formats::text::plain::{
     self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError, TextFile,
 };
@@ -155,8 +155,13 @@ impl Inspector<'_> {
         findings: &Findings,
     ) -> Vec<Result<Result<FileSurvey, SurveyError>, DecodeFailure>> {
         let unknown = files.iter().zip(known).filter(|(_, known)| !matches!(known, KnownSurvey::Outline(..)));
-        let (paths, known): (Vec<&Path>, Vec<_>) = unknown.map(|(found, known)| (found.path.as_path(), known)).unzip();
-        beside_each_other_numbered(self.roots.places(), &paths, findings.progress(), |index, file, (): &mut ()| {
+        let (files, known): (Vec<&Found>, Vec<&KnownSurvey>) = unknown.unzip();
+        let paths: Vec<&Path> = files.iter().map(|found| found.path.as_path()).collect();
+        let whole = |index: usize| {
+            let is_read_whole = most_rows == u64::MAX && !matches!(known[index], KnownSurvey::Pieces(_));
+            is_read_whole.then(|| files[index].identity.bytes)
+        };
+        read_each(self.roots.places(), &paths, whole, findings.progress(), |index, file, (): &mut ()| {
             let name = &paths[index].to_string_lossy();
             let text = TextFile { file: &file, name, settings: &settings.plain, piece_bytes: settings.piece_bytes };
             let has_key = |sample: &FileSurvey| settings.partition_keys.iter().any(|key| sample.fields.has(key));

@@ -6,7 +6,7 @@ use skein_engine_formats::kind::LineSerde;
 use skein_engine_formats::magic;
 use skein_engine_formats::text::{LinePattern, unclear_type};
 use skein_engine_rows::types::is_same_name;
-use skein_engine_storage::places::Places;
+use skein_engine_storage::files::side_by_side;
 use skein_model::connection::HiveVersion;
 use skein_model::note::{TextNote, TimestampNote};
 use skein_model::omission::{Omission, OmissionKind};
@@ -22,6 +22,7 @@ use crate::description::{TableDescription, properties};
 use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::location::unreadable;
+use crate::seen_files::FILES_AT_ONCE;
 
 /// Columns by their names.
 pub(super) type Columns = Vec<(String, DataType)>;
@@ -63,8 +64,16 @@ impl Inspector<'_> {
                 return None;
             }
         };
-        for found in listing.files.iter() {
-            check_packing(self.roots.places(), &found, findings);
+        let places = self.roots.places();
+        for files in listing.files.chunks(FILES_AT_ONCE) {
+            let read = |found: &Found| magic::packing_of(places, &found.path, &found.relative);
+            for (found, packing) in files.iter().zip(side_by_side(&files[0].path.to_string_lossy(), &files, read)) {
+                match packing {
+                    Ok(Ok(_)) => {}
+                    Ok(Err(other)) => refuse_packing(found, other, findings),
+                    Err(error) => findings.add(unreadable(&found.path, &error)),
+                }
+            }
         }
         if findings.prevented() {
             return None;
@@ -311,12 +320,7 @@ pub(super) fn report_unclear(columns: &Columns, version: HiveVersion, findings: 
     }
 }
 
-fn check_packing(places: &Places, found: &Found, findings: &mut Findings) {
-    let other = match magic::packing_of(places, &found.path, &found.relative) {
-        Ok(Ok(_)) => return,
-        Ok(Err(name)) => name,
-        Err(error) => return findings.add(unreadable(&found.path, &error)),
-    };
+fn refuse_packing(found: &Found, other: &str, findings: &mut Findings) {
     let (why, next) = match other {
         magic::UTF_16 => {
             ("Hive splits lines by single bytes, so it cannot read this encoding", "Save the file as UTF-8")

@@ -55,6 +55,9 @@ pub(crate) fn snapshot(
         let role = &listed.roles[&file.path];
         buckets.entry((file.partition.clone(), role.file.bucket)).or_default().deletes.push(number);
     }
+    let deletes = buckets.values().flat_map(|bucket| &bucket.deletes);
+    let places = table.opening(deletes.map(|number| &snapshot.delete_files[*number as usize]));
+    let table = TableFiles { places: &places, ..table };
     for ((_, number), bucket) in buckets {
         count(&table, number, bucket, &mut snapshot)?;
     }
@@ -74,6 +77,9 @@ fn count(table: &TableFiles<'_>, number: u32, bucket: Bucket<'_>, snapshot: &mut
     }
     let mut filter = RowFilter::new(snapshot.state.write_ids.clone(), deletes);
     let mut plain_rows: BTreeMap<Option<&str>, u64> = BTreeMap::new();
+    let counted = bucket.data.iter().filter(|(_, role)| may_hide_events(&filter, role));
+    let places = table.opening(counted.map(|(file, _)| &**file));
+    let table = TableFiles { places: &places, ..*table };
     for (file, role) in bucket.data {
         let folder = role.folder.as_ref();
         let mut first_row = None;
@@ -84,7 +90,7 @@ fn count(table: &TableFiles<'_>, number: u32, bucket: Bucket<'_>, snapshot: &mut
             *before = before.saturating_add(file.rows.unwrap_or(0));
             file.row_groups = filter.count_plain(first, &file.row_groups);
             first_row = Some(first);
-        } else if folder.is_none_or(|folder| filter.may_hide(&folder.writes)) {
+        } else if may_hide_events(&filter, role) {
             let counted = table.read(file, |opened| filter.count_events(opened, &file.row_groups));
             file.row_groups = counted.map_err(|failure| failure.problem)?;
         }
@@ -95,6 +101,10 @@ fn count(table: &TableFiles<'_>, number: u32, bucket: Bucket<'_>, snapshot: &mut
         }
     }
     Ok(())
+}
+
+fn may_hide_events(filter: &RowFilter, role: &Role) -> bool {
+    role.file.events && role.folder.as_ref().is_none_or(|folder| filter.may_hide(&folder.writes))
 }
 
 fn note(state: &AcidState, listed: &AcidFiles, hidden: u64, findings: &mut Findings) {

@@ -13,11 +13,11 @@ use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::{Code, Problem};
 
 use super::{Walk, path_below};
+use crate::location::side_files::COMMITTED;
 use crate::location::tree::Kind;
 use crate::location::unreadable;
 
 const STARTED: &str = "_started_";
-const COMMITTED: &str = "_committed_";
 /// Longest marker that is read, in bytes: the names of half a million files.
 const MAX_MARKER_BYTES: u64 = 64 << 20;
 
@@ -107,7 +107,7 @@ impl Walk<'_> {
         if identity.bytes > MAX_MARKER_BYTES {
             return Ok(None);
         }
-        let bytes = self.roots.places().read(path).map_err(|error| unreadable(path, &error))?;
+        let bytes = self.roots.places().read_stated(path).map_err(|error| unreadable(path, &error))?;
         Ok(serde_json::from_slice(&bytes).ok())
     }
 }

@@ -146,7 +146,7 @@ pub(crate) fn manifest_text(roots: &Roots, path: &Path, identity: &Identity) -> 
     if identity.bytes > MAX_BYTES {
         return Err(invalid(format!("it has {} bytes; the limit is {MAX_BYTES}", identity.bytes)));
     }
-    let bytes = roots.places().read(path).map_err(|error| unreadable(path, &error))?;
+    let bytes = roots.places().read_stated(path).map_err(|error| unreadable(path, &error))?;
     String::from_utf8(bytes).map_err(|_| invalid("it is not UTF-8".to_owned()))
 }
 

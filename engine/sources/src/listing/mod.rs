@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 use skein_engine_formats::schema::partitions::{self, KeyValue};
 use skein_engine_storage::fingerprint::Identity;
-use skein_engine_storage::places::object;
+use skein_engine_storage::places::{Entry, object};
 use skein_model::lifecycle::{Partition, PartitionScope, Writer};
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -38,6 +38,7 @@ use super::description::known::keepers::ManagedFormat;
 use super::description::metastore::{self, PlacedPartition};
 use super::description::own_format::OwnFormat;
 use super::findings::Findings;
+use super::location::side_files::COMMITTED;
 use super::location::tree::{Kind, Tree};
 use super::location::{Located, Roots, unreadable};
 pub(crate) use found::{Found, FoundFiles};
@@ -116,8 +117,8 @@ impl Coverage<'_> {
         Coverage { scope: &PartitionScope::All, finds_signs: false, most_files: MAX_FILES };
 }
 
-/// Up to so many partitions of a store are listed one by one, instead of the whole table at once.
-const LISTED_SINGLY: usize = 200;
+/// So many partitions of a store are listed together by their locations. For more, the names in the table's folder are listed.
+const LISTED_BY_LOCATION: usize = 200;
 
 /// The folder of a skewed table's other rows, in upper case.
 const OF_OTHER_VALUES: &str = "HIVE_DEFAULT_LIST_BUCKETING_DIR_NAME";
@@ -158,13 +159,19 @@ pub(super) fn list(
     if *coverage.scope == PartitionScope::NoFiles {
         return Listing { keys, ..Listing::default() };
     }
-    let tree = match list_in_scope(&table.path, roots, partitions, coverage.scope) {
+    let mut tree = match list_in_scope(&table.path, roots, partitions, coverage.scope) {
         Ok(tree) => tree,
         Err(error) => {
             findings.add(unreadable(&table.path, &error));
             return Listing { keys, ..Listing::default() };
         }
     };
+    let mut side_files = tree.take_side_files();
+    side_files.retain(|(path, _)| {
+        will_open(path.strip_prefix(&table.path).unwrap_or(path), partitions, coverage, subfolders)
+    });
+    let roots =
+        &roots.with_places(roots.places().reading(side_files.into_iter().map(|(path, bytes)| (path, Some(bytes)))));
     let mut walk = Walk {
         root: &table.path,
         tree,
@@ -177,6 +184,7 @@ pub(super) fn list(
         findings,
         listing: Listing { keys, files: FoundFiles::of(&table.path, []), ..Listing::default() },
         unassigned: None,
+        acid_entries: BTreeMap::new(),
         files_found: 0,
         most_files: coverage.most_files,
         met: HashSet::new(),
@@ -205,6 +213,21 @@ pub(super) fn list(
     walk.finish()
 }
 
+/// Whether a walk is expected to open the side file at this relative path. A wrong guess only costs requests or time.
+fn will_open(path: &Path, partitions: &Partitions<'_>, coverage: Coverage<'_>, subfolders: &Subfolders) -> bool {
+    let first_hidden = path.iter().filter_map(|name| name.to_str()).find(|name| name.starts_with(['.', '_']));
+    let has_lists = match partitions {
+        Partitions::FromFolders => false,
+        Partitions::Described { lists, .. } => *lists,
+        Partitions::Placed { placed, .. } => placed.first().is_some_and(|partition| partition.lists),
+    };
+    match first_hidden {
+        _ if *coverage.scope != PartitionScope::All => false,
+        Some(name) => name.starts_with(COMMITTED) && !coverage.finds_signs,
+        None => has_lists || subfolders.may_be_export,
+    }
+}
+
 /// Lists in advance what a walk will read. A wrong guess only costs requests, because the walk lists the folders that it lacks.
 fn list_in_scope(
     table: &Path,
@@ -213,10 +236,10 @@ fn list_in_scope(
     scope: &PartitionScope,
 ) -> std::io::Result<Tree> {
     let places = roots.places();
-    if *scope == PartitionScope::All || object(table).is_none() {
+    if *scope == PartitionScope::All || object(table).is_none() || places.is_listed(table) {
         return Tree::list(places, table, MAX_OBJECTS, None);
     }
-    let Partitions::Placed { placed, .. } = partitions else {
+    let Partitions::Placed { columns, placed } = partitions else {
         let is_wanted = |folder: &str| match partitions::specification(folder) {
             Ok(levels) => !scope.skips(&levels.into_iter().map(|level| level.value).collect::<Partition>()),
             Err(_) => true,
@@ -224,8 +247,9 @@ fn list_in_scope(
         return Tree::list(places, table, MAX_OBJECTS, Some(&is_wanted));
     };
     let wanted = placed.iter().filter(|partition| !scope.skips(&partition.values));
-    if wanted.clone().count() <= LISTED_SINGLY {
-        return Tree::list_shallow(places, table, MAX_OBJECTS);
+    if wanted.clone().count() <= LISTED_BY_LOCATION {
+        let key = columns.first().map_or("", |(name, _)| name);
+        return Tree::list_shallow(places, table, key, MAX_OBJECTS);
     }
     let folders: BTreeSet<PathBuf> =
         wanted.filter_map(|partition| roots.path_of(&partition.location, metastore::root()).ok()).collect();
@@ -265,6 +289,8 @@ struct Walk<'a> {
     listing: Listing,
     /// Present within a base or a delta of a transactional table: its files, which may be data or deletes.
     unassigned: Option<Vec<Found>>,
+    /// The entries of the next partitions of a transactional table in an object store.
+    acid_entries: BTreeMap<PathBuf, std::io::Result<Vec<Entry>>>,
     files_found: usize,
     most_files: usize,
     /// Described partitions whose folder was met.

@@ -4,19 +4,24 @@
 //!
 //! The metastore decides: a folder that is no partition's holds no rows of the table.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
 use skein_engine_formats::schema::partitions;
+use skein_engine_storage::files::side_by_side;
 use skein_engine_storage::places;
+use skein_model::connection::is_hdfs;
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
 
-use super::{MAX_OBJECTS, Partitions, Walk};
+use super::{LISTED_BY_LOCATION, MAX_OBJECTS, Partitions, Walk};
 use crate::description::metastore::{self, PlacedPartition};
 use crate::location::tree::{FOLDER_MARK, Tree};
-use crate::location::{Located, unreadable};
+use crate::location::{Located, Roots, unreadable};
+
+/// The folder of a partition with its own tree. None if nothing is there.
+type OwnTree = Result<Option<(Located, Tree)>, Problem>;
 
 /// What was seen of all partitions.
 #[derive(Default)]
@@ -44,18 +49,22 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
         walk.note_sign(&table.path.join(name), name, &[]);
     }
     let mut seen = Seen::default();
-    for partition in placed {
-        if walk.is_refused {
-            return;
+    let (skipped, wanted): (Vec<_>, Vec<_>) = placed.iter().partition(|partition| walk.scope.skips(&partition.values));
+    walk.listing.skipped.extend(skipped.into_iter().map(|partition| partition.values.clone()));
+    for partitions in wanted.chunks(LISTED_BY_LOCATION) {
+        let mut trees = match list_ahead(walk, partitions) {
+            Ok(trees) => trees,
+            Err(error) => return walk.findings.add(unreadable(&table.path, &error)),
+        };
+        for partition in partitions {
+            if walk.is_refused {
+                return;
+            }
+            if let Some(signs) = &mut walk.signs {
+                signs.folders.insert(partition.values.clone());
+            }
+            one(walk, partition, &mut trees, &mut seen);
         }
-        if walk.scope.skips(&partition.values) {
-            walk.listing.skipped.push(partition.values.clone());
-            continue;
-        }
-        if let Some(signs) = &mut walk.signs {
-            signs.folders.insert(partition.values.clone());
-        }
-        one(walk, partition, &mut seen);
     }
     if seen.missing.0 == placed.len() && !placed.is_empty() && !table.exists {
         walk.findings.problem(
@@ -81,7 +90,47 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
     beside.tell(walk, &table.path);
 }
 
-fn one(walk: &mut Walk<'_>, partition: &PlacedPartition, seen: &mut Seen) {
+/// Lists those of the `partitions` in stores that the table's tree lacks: by ranges within the table's folder, and the others in
+/// parallel. The connection may have no right to list the folders around those.
+fn list_ahead(walk: &mut Walk<'_>, partitions: &[&PlacedPartition]) -> std::io::Result<BTreeMap<PathBuf, OwnTree>> {
+    let roots = walk.roots;
+    // The walk reports the locations that are not valid or not allowed.
+    let paths = partitions.iter().filter_map(|partition| roots.path_of(&partition.location, metastore::root()).ok());
+    let paths: BTreeSet<PathBuf> = paths.filter(|path| places::object(path).is_some() && roots.hold(path)).collect();
+    let mut trees = BTreeMap::new();
+    let Some(store) = paths.first().and_then(|path| places::object(path)) else { return Ok(trees) };
+    let is_on_hdfs = |path: &Path| path.to_str().is_some_and(is_hdfs);
+    let mut within: Vec<String> = Vec::new();
+    let mut apart = Vec::new();
+    for path in paths.iter().filter(|path| !walk.tree.covers(path)) {
+        let is_nested = path.ancestors().skip(1).any(|above| paths.contains(above));
+        match path.strip_prefix(walk.root) {
+            Ok(relative) if path != walk.root && !is_nested && !is_on_hdfs(path) => {
+                within.push(format!("{}/", relative.display()))
+            }
+            _ => apart.push(path.clone()),
+        }
+    }
+    if !within.is_empty() {
+        let mut found = Tree::list_each(roots.places(), walk.root, &within, MAX_OBJECTS)?;
+        for path in within.iter().map(|folder| walk.root.join(folder.trim_end_matches('/'))) {
+            let own = found.remove(&path).map(|tree| (Located { path: path.clone(), exists: true }, tree));
+            trees.insert(path, Ok(own));
+        }
+    }
+    // Places remember only one listing, so each thread has its own.
+    let listed =
+        side_by_side(store, &apart, |path| own_tree(&roots.with_places(roots.places().for_one_inspection()), path));
+    trees.extend(apart.into_iter().zip(listed));
+    if walk.acid.is_some() {
+        let folders: Vec<PathBuf> = paths.iter().filter(|path| !is_on_hdfs(path)).cloned().collect();
+        let entries = side_by_side(store, &folders, |folder| roots.places().entries(folder));
+        walk.acid_entries = folders.into_iter().zip(entries).collect();
+    }
+    Ok(trees)
+}
+
+fn one(walk: &mut Walk<'_>, partition: &PlacedPartition, trees: &mut BTreeMap<PathBuf, OwnTree>, seen: &mut Seen) {
     let name = || partition.name();
     let Partitions::Placed { columns, .. } = walk.partitions else { return };
     let fits = partition.values.len() == columns.len()
@@ -98,38 +147,35 @@ fn one(walk: &mut Walk<'_>, partition: &PlacedPartition, seen: &mut Seen) {
         Ok(path) => path,
         Err(problem) => return walk.findings.add(problem),
     };
-    let located = match place(walk, path) {
-        Ok(Some(located)) => located,
-        Ok(None) => return count(&mut seen.missing, name),
-        Err(problem) => return walk.findings.add(problem),
-    };
-    // A partition elsewhere has a tree of its own.
-    let tree = if walk.tree.covers(&located.path) {
-        None
-    } else {
-        match Tree::list(walk.roots.places(), &located.path, MAX_OBJECTS, None) {
-            Ok(tree) => Some(tree),
-            Err(error) => return walk.findings.add(unreadable(&located.path, &error)),
+    if walk.tree.covers(&path) {
+        if !walk.tree.is_folder(&path) {
+            return count(&mut seen.missing, name);
         }
-    };
-    let of_table = tree.map(|tree| std::mem::replace(&mut walk.tree, tree));
-    walk_partition(walk, partition, located, seen);
-    if let Some(tree) = of_table {
-        walk.tree = tree;
+        // It is below the table's folder, which is under the roots.
+        return walk_partition(walk, partition, Located { path, exists: true }, seen);
+    }
+    match trees.remove(&path).unwrap_or_else(|| own_tree(walk.roots, &path)) {
+        Ok(Some((located, tree))) => {
+            let of_table = std::mem::replace(&mut walk.tree, tree);
+            walk_partition(walk, partition, located, seen);
+            walk.tree = of_table;
+        }
+        Ok(None) => count(&mut seen.missing, name),
+        Err(problem) => walk.findings.add(problem),
     }
 }
 
-/// Where a partition lies; none if nothing is there.
-fn place(walk: &Walk<'_>, path: PathBuf) -> Result<Option<Located>, Problem> {
-    if walk.tree.covers(&path) {
-        // It lies below the table's folder, which lies under the roots.
-        return Ok(walk.tree.is_folder(&path).then_some(Located { path, exists: true }));
-    }
-    if places::object(&path).is_none() && matches!(path.try_exists(), Ok(false)) {
+fn own_tree(roots: &Roots, path: &Path) -> OwnTree {
+    if places::object(path).is_none() && matches!(path.try_exists(), Ok(false)) {
         return Ok(None);
     }
-    let located = walk.roots.resolve(&path)?;
-    Ok(located.exists.then_some(located))
+    let located = roots.resolve(path)?;
+    if !located.exists {
+        return Ok(None);
+    }
+    let tree = Tree::list(roots.places(), &located.path, MAX_OBJECTS, None)
+        .map_err(|error| unreadable(&located.path, &error))?;
+    Ok(Some((located, tree)))
 }
 
 fn walk_partition(walk: &mut Walk<'_>, partition: &PlacedPartition, located: Located, seen: &mut Seen) {

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 
+use skein_engine_storage::places::object;
 use skein_model::note::ListingNote;
 
 use super::Walk;
@@ -44,11 +45,15 @@ impl Walk<'_> {
         batches.sort_unstable();
         let first = batches.iter().rposition(|(_, name)| name.ends_with(".compact")).unwrap_or(0);
         let mut listed = HashSet::new();
-        for (_, name) in &batches[first..] {
-            let path = self.roots.resolve(&log.join(name)).map_err(|problem| io::Error::other(problem.why))?.path;
+        let paths = batches[first..].iter().map(|(_, name)| log.join(name));
+        let places = self.roots.places().opening(paths.clone());
+        for mut path in paths {
+            // Only a link can lead out of the roots.
+            if object(&path).is_none() {
+                path = self.roots.resolve(&path).map_err(|problem| io::Error::other(problem.why))?.path;
+            }
             // The first line is the log's version.
-            for line in
-                self.roots.places().read(&path)?.split(|byte| *byte == b'\n').skip(1).filter(|line| !line.is_empty())
+            for line in places.read_stated(&path)?.split(|byte| *byte == b'\n').skip(1).filter(|line| !line.is_empty())
             {
                 let entry: serde_json::Value = serde_json::from_slice(line)?;
                 listed.extend(entry["path"].as_str().and_then(|path| path.rsplit('/').next()).map(str::to_owned));

@@ -118,11 +118,12 @@ impl Walk<'_> {
     }
 
     /// The bases and deltas in `path`.
-    fn acid_folders(&self, state: &AcidState, path: &Path, names: &[OsString]) -> Result<Vec<Folder>, Problem> {
+    fn acid_folders(&mut self, state: &AcidState, path: &Path, names: &[OsString]) -> Result<Vec<Folder>, Problem> {
         let mut names: BTreeSet<OsString> = names.iter().cloned().collect();
         if matches!(self.tree, Tree::Store(_)) && !path.to_str().is_some_and(is_hdfs) {
             // An object store's list of files does not show an empty base, which hides all earlier rows.
-            let entries = self.roots.places().entries(path).map_err(|error| unreadable(path, &error))?;
+            let entries = self.acid_entries.remove(path).unwrap_or_else(|| self.roots.places().entries(path));
+            let entries = entries.map_err(|error| unreadable(path, &error))?;
             names.extend(entries.into_iter().map(|entry| entry.name));
         }
         let mut folders: Vec<Folder> = names.iter().filter_map(folder_named).collect();

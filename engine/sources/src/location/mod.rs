@@ -4,6 +4,7 @@
 
 pub(crate) mod layout;
 pub(crate) mod names;
+pub(crate) mod parallel;
 pub(crate) mod recent;
 pub(crate) mod side_files;
 mod store_tree;
@@ -19,6 +20,7 @@ use skein_engine_storage::failure::is_outage;
 use skein_engine_storage::files::Archived;
 use skein_engine_storage::kerberos::KerberosError;
 use skein_engine_storage::places;
+use skein_engine_storage::refusal::StoreRefusal;
 use skein_model::connection::{HiveFiles, HiveMetastore, Relocation, is_object};
 use skein_model::data_plane::Failure;
 use skein_model::note::SourceNote;
@@ -88,6 +90,11 @@ impl Roots {
     /// The ways to look at what lies under them.
     pub(super) fn places(&self) -> &Places {
         &self.places
+    }
+
+    /// The same roots, read through other places.
+    pub(super) fn with_places(&self, places: Places) -> Self {
+        Self { places, ..self.clone() }
     }
 
     /// Whether the canonical `path` lies under a root.
@@ -161,14 +168,14 @@ pub(super) fn unreadable(path: &Path, error: &io::Error) -> Problem {
     }
     let is_in_store = places::object(path).is_some();
     if is_outage(error) || is_in_store && !matches!(error.kind(), InvalidInput | NotFound | PermissionDenied) {
-        let next = "Check that the store can be reached; Skein retries automatically";
+        let next = StoreRefusal::advice_or(error, "Check that the store can be reached; Skein retries automatically");
         return Problem::new(Code::Io, format!("{} cannot be read", path.display()), error.to_string(), next);
     }
     let problem = Problem::new(
         Code::SourceUnreadable,
         format!("{} cannot be read", path.display()),
         error.to_string(),
-        "Check that it exists and that the node's user may read it",
+        StoreRefusal::advice_or(error, "Check that it exists and that the node's user may read it"),
     );
     if Archived::caused(error) { problem.with_kind(ProblemKind::Archived) } else { problem }
 }

@@ -13,6 +13,8 @@ const MAX_BYTES: u64 = 64 << 20;
 /// Athena's metadata shows its form within so many bytes.
 const METADATA_HEAD_BYTES: u64 = 256;
 const ATHENA_MANIFEST: &str = "-manifest.csv";
+/// The beginning of the names of Databricks' commit markers.
+pub(crate) const COMMITTED: &str = "_committed_";
 
 /// A file of an export that holds no rows.
 #[derive(Debug)]

@@ -4,12 +4,14 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::{Bound, ControlFlow, Range};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use skein_engine_storage::files::{BelowFolder, FolderFilter, ListedFolder};
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::{Places, too_many_files};
 use skein_model::source::SourceFiles;
+
+use super::side_files::{COMMITTED, SideFile};
 
 /// What Hadoop's older connectors append to a folder's name to mark it.
 pub(crate) const FOLDER_MARK: &str = "_$folder$";
@@ -28,6 +30,8 @@ pub(crate) struct StoreTree {
     /// The objects in the order in which they came, under their names.
     segments: Vec<ObjectSegment>,
     objects: usize,
+    /// The objects that are named like manifests, side files or commit markers, with their lengths.
+    pub(super) side_files: Vec<(PathBuf, u64)>,
     /// The objects of the folder that was read last, and of those around it, to which a walk returns.
     decoded: RefCell<Vec<(String, BTreeMap<String, Identity>)>>,
 }
@@ -67,6 +71,7 @@ impl StoreTree {
             folders: BTreeMap::from([(Box::default(), StoreFolder::default())]),
             segments: Vec::new(),
             objects: 0,
+            side_files: Vec::new(),
             decoded: RefCell::default(),
         }
     }
@@ -115,6 +120,9 @@ impl StoreTree {
 
     fn add_file(&mut self, path: &str, identity: Identity) {
         let (folder, name) = split(path);
+        if identity.bytes > 0 && (SideFile::may_be_named(name) || name.starts_with(COMMITTED)) {
+            self.side_files.push((Path::new(&self.root).join(path), identity.bytes));
+        }
         let position = self.objects;
         self.objects += 1;
         let starts_segment = position.is_multiple_of(SEGMENT_OBJECTS);

@@ -3,13 +3,15 @@
 //!
 //! In: a folder, a store's listing. Out: names, kinds. Holds: [`Tree`]. Not here: what a name means to a table (`listing`).
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use skein_engine_storage::files::FolderFilter;
+use skein_engine_storage::files::{BelowFolder, FolderFilter};
 use skein_engine_storage::fingerprint::Identity;
-use skein_engine_storage::places::{Places, object};
+use skein_engine_storage::places::{Places, object, too_many_files};
 use skein_model::problem::Problem;
 
 pub(crate) use super::store_tree::FOLDER_MARK;
@@ -37,11 +39,11 @@ pub(crate) enum Kind {
 }
 
 impl Tree {
-    /// A table's folder, without what is below the folders in it.
-    pub(crate) fn list_shallow(places: &Places, folder: &Path, most: usize) -> io::Result<Self> {
+    /// A table's folder, without what is below the folders in it. The partition folders `key=…` may be missing.
+    pub(crate) fn list_shallow(places: &Places, folder: &Path, key: &str, most: usize) -> io::Result<Self> {
         let Some(location) = object(folder) else { return Ok(Self::Disk) };
         let mut store = StoreTree::new(location, most);
-        store.add_shallow(places.list_folder(location)?);
+        store.add_shallow(places.list_beside_partitions(location, key)?);
         Ok(Self::Store(store))
     }
 
@@ -56,6 +58,43 @@ impl Tree {
         let mut store = StoreTree::new(location, most);
         store.load(places, folder, filter)?;
         Ok(Self::Store(store))
+    }
+
+    /// Lists folders below `root` in an object store together. Their paths end with `/`, and none is inside another.
+    /// Returns the trees of those that hold something.
+    pub(crate) fn list_each(
+        places: &Places,
+        root: &Path,
+        folders: &[String],
+        most: usize,
+    ) -> io::Result<BTreeMap<PathBuf, Self>> {
+        let mut trees: BTreeMap<&str, Option<StoreTree>> =
+            folders.iter().map(|folder| (folder.as_str(), None)).collect();
+        let mut objects = 0;
+        places.visit_folders(&root.to_string_lossy(), folders.to_vec(), &mut |entry| {
+            let BelowFolder::Object(path, stat) = entry else { unreachable!("the listing has no filter") };
+            for (slash, _) in path.match_indices('/') {
+                let (folder, below) = path.split_at(slash + 1);
+                if let Some(tree) = trees.get_mut(folder) {
+                    let tree = tree.get_or_insert_with(|| StoreTree::new(&root.join(folder).to_string_lossy(), most));
+                    tree.add(below, stat.into());
+                    break;
+                }
+            }
+            objects += 1;
+            if objects > most { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        if objects > most {
+            return Err(too_many_files(most));
+        }
+        Ok(trees.into_iter().filter_map(|(folder, tree)| Some((root.join(folder), Self::Store(tree?)))).collect())
+    }
+
+    /// Takes the objects that are named like manifests, side files or commit markers, sorted and with their lengths.
+    pub(crate) fn take_side_files(&mut self) -> Vec<(PathBuf, u64)> {
+        let Self::Store(store) = self else { return Vec::new() };
+        store.side_files.sort_unstable();
+        std::mem::take(&mut store.side_files)
     }
 
     /// Lists a folder now if it was left out or released.

@@ -87,7 +87,7 @@ pub(crate) fn doubt(files: &[&Path]) -> Option<ListingNote> {
 fn columns(places: &Places, path: &Path) -> Option<Vec<String>> {
     let magic = magic_of(places, path).ok()?;
     if let Magic::SelfDescribing(format) = magic {
-        let tail = tails(places, format, &[path], &ReadProgress::default()).pop()?.ok()?;
+        let tail = tails(places, format, &[path], &[], &ReadProgress::default()).pop()?.ok()?;
         return Some(tail.schema.fields.iter().map(|field| field.name().to_lowercase()).collect());
     }
     let file = places.open(path).ok()?;

@@ -2,6 +2,7 @@
 
 use roaring::RoaringTreemap;
 use skein_engine_formats::vector;
+use skein_engine_storage::files::try_side_by_side;
 use skein_engine_storage::places::place_of;
 use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
@@ -13,22 +14,32 @@ use super::transactional::TableFiles;
 /// Checks the vectors of `files`, and lowers their footers' counts to the rows that are left.
 pub(crate) fn subtract_deleted(table: &TableFiles<'_>, files: &mut [SourceFile]) -> Result<(), Failure> {
     // A file without a count is a problem already.
-    for file in files.iter_mut().filter(|file| file.deleted.is_some() && file.rows.is_some()) {
-        let positions = positions(table, file)?;
-        let stored = file.rows.unwrap_or_default();
-        if let Some(last) = positions.max().filter(|last| *last >= stored) {
-            return Err(damaged(table, file, format!("position {last} is deleted, and the file has {stored} rows")));
-        }
-        let deleted_before = |row: u64| row.checked_sub(1).map_or(0, |last| positions.rank(last));
-        let mut start = 0;
-        for rows in &mut file.row_groups {
-            let end = start + *rows;
-            *rows -= deleted_before(end) - deleted_before(start);
-            start = end;
-        }
-        file.rows = Some(stored - positions.len());
+    let affected: Vec<&mut SourceFile> =
+        files.iter_mut().filter(|file| file.deleted.is_some() && file.rows.is_some()).collect();
+    let counts = try_side_by_side(table.location, &affected, |file| live_rows(table, file))?;
+    for (file, (rows, row_groups)) in affected.into_iter().zip(counts) {
+        file.rows = Some(rows);
+        file.row_groups = row_groups;
     }
     Ok(())
+}
+
+/// The rows that are left in a file, and in each of its row groups.
+fn live_rows(table: &TableFiles<'_>, file: &SourceFile) -> Result<(u64, Vec<u64>), Failure> {
+    let positions = positions(table, file)?;
+    let stored = file.rows.unwrap_or_default();
+    if let Some(last) = positions.max().filter(|last| *last >= stored) {
+        return Err(damaged(table, file, format!("position {last} is deleted, and the file has {stored} rows")));
+    }
+    let deleted_before = |row: u64| row.checked_sub(1).map_or(0, |last| positions.rank(last));
+    let mut start = 0;
+    let mut row_groups = file.row_groups.clone();
+    for rows in &mut row_groups {
+        let end = start + *rows;
+        *rows -= deleted_before(end) - deleted_before(start);
+        start = end;
+    }
+    Ok((stored - positions.len(), row_groups))
 }
 
 /// The positions of all deleted rows of `file`.

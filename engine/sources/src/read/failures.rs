@@ -11,6 +11,7 @@ use skein_engine_storage::files::{Archived, Opened};
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::kerberos::KerberosError;
 use skein_engine_storage::places::{self, Places};
+use skein_engine_storage::refusal::StoreRefusal;
 use skein_model::data_plane::{Failure, Service};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -32,6 +33,19 @@ pub(crate) fn open(places: &Places, path: &Path, file: &SourceFile, dataset: &Ta
     }
     verify(places, path, file, dataset)?;
     places.open(path).map_err(failed)
+}
+
+/// Checks that a file has not changed while it was read. Each request for an object names its entity tag, which HDFS and disks lack.
+pub(crate) fn verify_after_reading(
+    places: &Places,
+    path: &Path,
+    file: &SourceFile,
+    dataset: &TableName,
+) -> Result<(), Failure> {
+    if places::object(path).is_some() && !file.version.is_empty() {
+        return Ok(());
+    }
+    verify(places, path, file, dataset)
 }
 
 /// Holds the file at `path` against the plan.
@@ -60,8 +74,9 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
         return Failure::transient(kerberos.problem(Code::Io).of(dataset)).outage_of(Service::Source);
     }
     let what = format!("{} cannot be read", path.display());
+    let is_refused = StoreRefusal::inside(error).is_some();
     match error.kind() {
-        io::ErrorKind::NotFound => Failure::permanent(
+        io::ErrorKind::NotFound if !is_refused => Failure::permanent(
             Problem::new(
                 Code::SourceChanged,
                 what,
@@ -74,11 +89,12 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
             let problem = Problem::new(Code::SourceUnreadable, what, Archived.to_string(), RESTORE);
             Failure::permanent(problem.with_kind(ProblemKind::Archived).of(dataset))
         }
-        io::ErrorKind::PermissionDenied => Failure::permanent(
-            Problem::new(Code::SourceUnreadable, what, error.to_string(), "Let the node's user read it").of(dataset),
-        ),
+        kind if kind == io::ErrorKind::PermissionDenied || (kind == io::ErrorKind::InvalidInput && is_refused) => {
+            let next = StoreRefusal::advice_or(error, "Let the node's user read it");
+            Failure::permanent(Problem::new(Code::SourceUnreadable, what, error.to_string(), next).of(dataset))
+        }
         _ => {
-            let next = "Check the disk or the store; the batch is retried";
+            let next = StoreRefusal::advice_or(error, "Check the disk or the store; the batch is retried");
             let failure = Failure::transient(Problem::new(Code::Io, what, error.to_string(), next).of(dataset));
             if is_outage(error) { failure.outage_of(Service::Source) } else { failure }
         }

@@ -43,7 +43,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::source::{IcebergFormat, SourceColumn, SourceFile, SourceFormat};
 
 use converted::ConvertedPartition;
-use failures::{bad_partition, decode_failure, open, verify};
+use failures::{bad_partition, decode_failure, open, verify_after_reading};
 use pieces::{PieceDecoder, PieceRows};
 use transactional::TableFiles;
 
@@ -200,7 +200,7 @@ pub(super) fn decoder(
         SourceFormat::Orc(format) => {
             Box::new(OrcReader::open(opened, columns, format, row_groups, batch_rows, texts, None)?)
         }
-        SourceFormat::Avro(format) => Box::new(AvroReader::open(opened, columns, format, batch_rows)?),
+        SourceFormat::Avro(format) => Box::new(AvroReader::open(opened, columns, format, file.rows, batch_rows)?),
         SourceFormat::Text(format) => text(opened, Record::Delimited(format.clone()))?,
         SourceFormat::OpenCsv(format) => text(opened, Record::OpenCsv(format.clone()))?,
         SourceFormat::JsonLines(format) => text(opened, Record::JsonLines(format.clone()))?,
@@ -389,10 +389,7 @@ impl InputReader {
     fn read(&mut self) -> Result<Option<RecordBatch>, Failure> {
         let batch = guarded(|| self.decoder.next_batch(self.batch_rows)).map_err(|why| self.failure(why))?;
         let Some(batch) = batch else {
-            // Each request for an object names its entity tag, which HDFS and disks lack.
-            if skein_engine_storage::places::object(&self.path).is_none() || self.file.version.is_empty() {
-                verify(&self.places, &self.path, &self.file, &self.dataset)?;
-            }
+            verify_after_reading(&self.places, &self.path, &self.file, &self.dataset)?;
             if let Some(stated) = self.decoder.rows().filter(|stated| *stated != self.rows_read) {
                 let why = format!("its metadata states {stated} rows, and {} were read", self.rows_read);
                 return Err(self.failure(DecodeFailure::Damaged(why)));

@@ -11,7 +11,7 @@ use skein_model::ids::TableName;
 use skein_model::shown;
 use skein_model::source::{AcidSnapshot, SourceFile};
 
-use super::failures::{decode_failure, open, verify};
+use super::failures::{decode_failure, open, verify_after_reading};
 use crate::listing::transactional::refusal;
 
 /// Where the files of a table are.
@@ -23,18 +23,33 @@ pub(crate) struct TableFiles<'a> {
 }
 
 impl TableFiles<'_> {
+    /// The places for a caller that will read these files in this order.
+    pub(crate) fn opening<'f>(&self, files: impl Iterator<Item = &'f SourceFile>) -> Places {
+        self.places.opening(files.map(|file| place_of(self.location, &file.path)))
+    }
+
     /// What `decode` makes of `file`, if that is the listed one before and after.
     pub(crate) fn read<T>(
         &self,
         file: &SourceFile,
         decode: impl FnOnce(Opened) -> Result<T, DecodeFailure>,
     ) -> Result<T, Failure> {
+        let opened = open(self.places, &place_of(self.location, &file.path), file, self.dataset)?;
+        self.decode(file, opened, decode)
+    }
+
+    /// The same for a file that is open already.
+    pub(crate) fn decode<T>(
+        &self,
+        file: &SourceFile,
+        opened: Opened,
+        decode: impl FnOnce(Opened) -> Result<T, DecodeFailure>,
+    ) -> Result<T, Failure> {
         let path = place_of(self.location, &file.path);
         self.progress.reading(0, &file.path);
-        let opened = open(self.places, &path, file, self.dataset)?;
         let decoded = guarded(|| decode(opened))
             .map_err(|failure| decode_failure(failure, self.places, &path, file, self.dataset))?;
-        verify(self.places, &path, file, self.dataset)?;
+        verify_after_reading(self.places, &path, file, self.dataset)?;
         Ok(decoded)
     }
 
@@ -67,7 +82,9 @@ impl TableFiles<'_> {
         stripes: Option<(u32, u32)>,
     ) -> Result<ShownRows, Failure> {
         let deletions = snapshot.deletions.get(&file.path);
-        let deletes = self.deletes(snapshot, deletions.into_iter().flat_map(|deletions| &deletions.by).copied())?;
+        let numbers = deletions.into_iter().flat_map(|deletions| &deletions.by).copied();
+        let places = self.opening(numbers.clone().filter_map(|number| snapshot.delete_files.get(number as usize)));
+        let deletes = TableFiles { places: &places, ..*self }.deletes(snapshot, numbers)?;
         let (first, number) = stripes.unwrap_or((0, u32::MAX));
         Ok(ShownRows {
             filter: RowFilter::new(snapshot.state.write_ids.clone(), deletes),

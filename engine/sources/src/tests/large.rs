@@ -119,6 +119,7 @@ fn a_store_lists_every_file_once_and_only_the_names_of_skipped_partitions() {
         location: "s3://bucket/w/d.db/t".to_owned(),
         folders: Vec::new(),
         is_opaque: false,
+        listing: None,
     };
     let contents = source.contents(&ConnectionStorage { files, hadoop: Default::default() }, &request).unwrap();
     assert!(

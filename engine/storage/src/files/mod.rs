@@ -23,6 +23,7 @@ use crate::scheduler::Budget;
 use folders::Folders;
 
 mod aws;
+mod bookkeeping;
 mod connector;
 mod deletion;
 mod download;
@@ -44,6 +45,7 @@ mod writer;
 
 pub use crate::scheduler::side_by_side;
 pub use aws::AwsSigner;
+pub use bookkeeping::{MetadataSource, try_side_by_side};
 pub use deletion::{DRAFT_SUFFIX, Unpublished};
 pub use environment::{CredentialsFault, check_credentials};
 pub use environment::{glue_identity, identity};
@@ -73,6 +75,8 @@ pub struct Files {
     hdfs: Arc<Hdfs>,
     downloads: Arc<Budget>,
     uploads: Arc<Budget>,
+    metadata: Arc<Mutex<bookkeeping::MetadataCache>>,
+    metadata_source: MetadataSource,
     /// Present if some files are kept in memory.
     kept: Option<Arc<memory::KeptFiles>>,
     /// Present if the next files to be opened are known.
@@ -119,6 +123,8 @@ impl Files {
             hdfs: Arc::default(),
             downloads: Budget::new(SHARED_BUDGET_BYTES),
             uploads: Budget::new(SHARED_BUDGET_BYTES),
+            metadata: Arc::default(),
+            metadata_source: MetadataSource::Store,
             kept: None,
             queue: None,
             created: None,
@@ -149,6 +155,20 @@ impl Files {
     #[must_use]
     pub fn noting_created(self) -> Self {
         Self { created: Some(Arc::default()), ..self }
+    }
+
+    /// The same files, in which opening `location` gives a clone of `file` without a request.
+    #[must_use]
+    pub fn with_open_file(&self, location: &str, file: &Opened) -> Self {
+        let files = self.keeping_small_downloads(u64::MAX);
+        files.keep(location, file.clone());
+        files
+    }
+
+    /// Whether the caller has [stated](Files::reading) the files that it will open.
+    #[must_use]
+    pub fn has_stated_files(&self) -> bool {
+        self.queue.is_some()
     }
 
     fn note_created(&self, location: &str) {
@@ -328,24 +348,6 @@ impl Files {
         Ok(found.into_iter().map(|(path, meta)| (path, Stat::of(&meta))).collect())
     }
 
-    /// Shows `visitor` the objects below the folder `location` of a store, in any order and without holding them. A large
-    /// folder is listed in parallel. An empty object that has a folder's name may be shown twice.
-    ///
-    /// # Errors
-    /// As [`Files::list_objects`].
-    pub fn visit_below(
-        &self,
-        location: &str,
-        filter: Option<FolderFilter<'_>>,
-        visitor: FolderVisitor<'_>,
-    ) -> io::Result<()> {
-        if is_hdfs(location) {
-            return self.hdfs.visit_below(location, filter, visitor);
-        }
-        let folder = self.objects.object(location)?;
-        self.objects.wait(&folder, prefixes::visit(&folder, filter, visitor))
-    }
-
     /// What the store says of the object at `location`.
     ///
     /// # Errors
@@ -375,6 +377,7 @@ impl Files {
         let (remote, own): (Vec<(&str, &[u8])>, Vec<_>) =
             set.iter().copied().partition(|(location, _)| is_object(location));
         let upload = |(location, bytes): &(&str, &[u8])| {
+            self.forget_metadata(location);
             if is_hdfs(location) {
                 let mut writer = self.hdfs.create(location)?;
                 return writer.append(bytes).and_then(|()| writer.finish());

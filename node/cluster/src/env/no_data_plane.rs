@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use skein_model::data_plane::*;
-use skein_model::data_plane::{CheckResult, CheckTask};
+use skein_model::data_plane::{CheckResult, CheckTask, CheckedFiles};
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::lifecycle::*;
@@ -121,7 +121,7 @@ impl TargetStore for NoDataPlane {
         Ok(())
     }
 
-    async fn stage(&self, _: StageRequest) -> Result<StagedTable, Failure> {
+    async fn stage(&self, _: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
         refused()
     }
 
@@ -129,7 +129,7 @@ impl TargetStore for NoDataPlane {
         refused()
     }
 
-    async fn stage_round(&self, _: StageRoundRequest) -> Result<StagedRound, Failure> {
+    async fn stage_round(&self, _: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
         refused()
     }
 

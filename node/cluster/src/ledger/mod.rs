@@ -29,7 +29,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use openraft::Raft;
-use skein_ledger::fold::Fold;
+use skein_ledger::fold::{Fold, JobTraffic};
 use skein_model::pages::Granularity;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -145,9 +145,22 @@ impl<F: Fold> Ledger<F> {
     ///
     /// # Errors
     /// [`LedgerError::outcome`] says whether it may have happened all the same.
-    pub async fn propose(&self, mut entry: F::Entry, actor: &str) -> Result<(u64, F::Answer), LedgerError> {
+    pub async fn propose(&self, entry: F::Entry, actor: &str) -> Result<(u64, F::Answer), LedgerError> {
+        self.propose_with(entry, actor, None).await
+    }
+
+    /// Like [`Self::propose`], with the traffic of the job that the entry ends.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn propose_with(
+        &self,
+        mut entry: F::Entry,
+        actor: &str,
+        traffic: Option<Box<JobTraffic>>,
+    ) -> Result<(u64, F::Answer), LedgerError> {
         F::shorten(&mut entry);
-        self.0.proposer.propose(entry, actor).await
+        self.0.proposer.propose(entry, actor, traffic).await
     }
 
     /// Lets each commit wait a few milliseconds, so that more writes share its sync. That pays only while other work keeps the cores busy.

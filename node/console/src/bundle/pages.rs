@@ -79,6 +79,7 @@ fn one(report: &Report) -> Markup {
         (crate::parts::omissions::with_notes(&report.omissions, "Notes of the plan", &report.notes))
         @if let Some(table) = &report.table { (evidence(table, report.rows.skipped)) }
         @if report.table.is_some() { h2 { "Anomalies" } (migration::anomalies::findings(&report.anomalies, false)) }
+        (migration::traffic(report))
         (migration::grants(report))
         (batches(report))
         @if let Some(proof) = &report.outsider {

@@ -12,11 +12,14 @@ use futures::FutureExt;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use skein_decisions::machine::{Precondition, outcome};
 use skein_ledger::Entry;
+use skein_ledger::fold::Fold;
+use skein_model::data_plane::traffic::{TrafficMeter, TrafficPlaces};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, MigrationId, NodeId, Run, StageNo};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::panic_text;
+use skein_wire::Format;
 
 use super::context::{CheckCells, JobContext, PlanCell, PriorCell, RunCells};
 use super::job::{End, Job, JobError};
@@ -48,6 +51,8 @@ pub(super) struct MigrationState {
     prior: Option<((Run, StageNo), PriorCell)>,
     run_cells: Option<(Run, Arc<RunCells>)>,
     checks: (Option<Hash256>, Arc<CheckCells>),
+    /// Shared by all jobs, so that the next entry brings the traffic of a job that ends without one.
+    traffic: Option<Arc<TrafficMeter>>,
     jobs: BTreeMap<Job, Open>,
     /// Number of the last task: tells a late end from that of the present task.
     tasks: u64,
@@ -80,6 +85,7 @@ impl Actor for MigrationActor {
             prior: None,
             run_cells: None,
             checks: Default::default(),
+            traffic: None,
             jobs: BTreeMap::new(),
             tasks: 0,
         })
@@ -196,6 +202,9 @@ impl MigrationState {
             self.checks = (document, Arc::default());
         }
         let checks = self.checks.1.clone();
+        if self.traffic.is_none() {
+            self.traffic = self.core.ledger.read(|state| self.new_meter(state));
+        }
         Worker {
             core: self.core.clone(),
             context,
@@ -205,8 +214,21 @@ impl MigrationState {
             prior,
             run_cells,
             checks,
+            traffic: self.traffic.clone(),
             closing: Arc::default(),
         }
+    }
+
+    /// `None` while the fleet cannot record traffic, or if this node lacks one of the connections.
+    fn new_meter(&self, state: &skein_ledger::State) -> Option<Arc<TrafficMeter>> {
+        if state.format() < Format::TRAFFIC {
+            return None;
+        }
+        let migration = state.migration(self.id)?;
+        let connections = &self.core.config.connections;
+        let source = connections.get(&state.policies().get(&migration.policy)?.policy.source_connection)?;
+        let target = connections.get(&migration.target_connection)?;
+        Some(Arc::new(TrafficMeter::new(TrafficPlaces::new(source, target, &migration.target))))
     }
 
     async fn over(&mut self, job: Job, number: u64, outcome: Result<End, JobError>) -> Result<(), ActorProcessingErr> {

@@ -28,6 +28,7 @@ use futures::FutureExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use skein_ledger::documents::missing_document;
+use skein_ledger::fold::JobTraffic;
 use skein_ledger::{Answer, Entry, Migration, Seat, State};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{CompressionEffort, DataPlane, Failure};
@@ -279,11 +280,20 @@ impl Core {
 
     /// Records an entry of the node itself; returns when it was applied, or refused.
     pub async fn record(&self, entry: Entry) -> Result<Recorded, LedgerError> {
+        self.record_with(entry, None).await
+    }
+
+    /// Like [`Self::record`], with the traffic of the job that the entry ends.
+    pub(crate) async fn record_with(
+        &self,
+        entry: Entry,
+        traffic: Option<Box<JobTraffic>>,
+    ) -> Result<Recorded, LedgerError> {
         if let Entry::Differs { fence, problem, .. } = &entry {
             self.metrics.count(|stats| stats.differences += 1);
             tracing::warn!(migration = %fence.migration, code = %problem.code, why = %problem.why, "difference");
         }
-        let (index, answer) = self.ledger.propose(entry, ACTOR).await?;
+        let (index, answer) = self.ledger.propose_with(entry, ACTOR, traffic).await?;
         match answer {
             Answer::Refused(problem) => {
                 if problem.code == Code::Stale {

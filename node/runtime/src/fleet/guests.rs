@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::sync::{Arc, PoisonError};
 
 use serde::Serialize;
+use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, Outcome, StagedFile};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
@@ -97,11 +98,17 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
     let span = tracing::info_span!(
         "borrowed batch", %migration, owner, run = number, epoch, %batch, attempt = attempt.0, end = field::Empty
     );
+    let meter = call.places.clone().map(|places| Arc::new(TrafficMeter::new(places)));
     let running = pin!(run(core, call).instrument(span.clone()));
-    let answer = match core.slot_meter.observe(migration, running).await {
+    let outcome = core.slot_meter.observe(migration, meter.clone(), running).await;
+    let traffic = meter.as_deref().and_then(TrafficMeter::take);
+    let answer = match outcome {
         Ok(result) => {
             span.record("end", "done");
-            BatchAnswer::Done(result)
+            match traffic {
+                Some(traffic) => BatchAnswer::DoneWith(result, traffic),
+                None => BatchAnswer::Done(result),
+            }
         }
         // The owner may reach the catalog, or hold the keys of the table's folder, where this node does not. An owner of
         // another release can execute its own plan.
@@ -116,7 +123,10 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
             span.record("end", "failed");
             let Problem { code, why, .. } = &failure.problem;
             tracing::warn!(%migration, %batch, %attempt, %code, %why, "a batch for another node failed here");
-            BatchAnswer::Failed(json(&failure)?)
+            match traffic {
+                Some(traffic) => BatchAnswer::FailedWith(json(&failure)?, traffic),
+                None => BatchAnswer::Failed(json(&failure)?),
+            }
         }
     };
     encode_answer(frame, &answer)

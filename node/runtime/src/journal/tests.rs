@@ -23,7 +23,8 @@ impl Log {
     fn apply(&mut self, entry: Entry) {
         self.index += 1;
         let (session, sequence) = (1, self.index);
-        let proposal = Proposal { session, sequence, at_millis: self.index, actor: "test".to_owned(), entry };
+        let proposal =
+            Proposal { session, sequence, at_millis: self.index, actor: "test".to_owned(), entry, traffic: None };
         self.scribe.applying(&proposal, &self.state);
         let answer = self.state.apply(self.index, &proposal);
         self.scribe.applied(self.index, &proposal, &answer, &self.state);

@@ -28,7 +28,7 @@ use crate::core::Core;
 /// How often an upsert's target is read before its writers are given time to pause.
 const TARGET_READS: usize = 3;
 /// The files that [`Reach::FewFiles`] reads of each table.
-pub(super) const FEW_FILES: usize = 32;
+pub(crate) const FEW_FILES: usize = 32;
 
 /// The partitions that an inspection reads of each table.
 #[derive(Debug, Clone)]
@@ -36,8 +36,8 @@ pub(crate) enum Reach {
     Scope(PartitionScope),
     /// A few, which tell its columns.
     Sample,
-    /// A few files from all over the table, and only the first rows of text.
-    FewFiles,
+    /// A few files from all over these partitions, and only the first rows of text.
+    FewFiles(PartitionScope),
 }
 
 /// Knowledge about the tables that an inspection starts from.
@@ -108,7 +108,8 @@ impl Subject {
 
     /// Inspects a few files of its tables. The types may differ from those of the whole tables.
     pub async fn inspect_few_files(&self, core: &Core, policy: &Arc<Policy>) -> Result<Inspection, FollowError> {
-        let inspection = self.inspect_sources(core, policy, Reach::FewFiles, Known::Opaque(&[])).await?;
+        let inspection =
+            self.inspect_sources(core, policy, Reach::FewFiles(PartitionScope::All), Known::Opaque(&[])).await?;
         self.with_targets(core, policy, inspection, false).await
     }
 
@@ -148,8 +149,7 @@ impl Subject {
         let surveys = &surveys;
         let inspect = |dataset: TableName| async move {
             let scope = match reach {
-                Reach::Scope(scope) => scope.clone(),
-                Reach::FewFiles => PartitionScope::All,
+                Reach::Scope(scope) | Reach::FewFiles(scope) => scope.clone(),
                 Reach::Sample => few_partitions(core, policy, &dataset).await,
             };
             let name = original_name(&dataset);
@@ -167,7 +167,7 @@ impl Subject {
             };
             match reach {
                 Reach::Scope(_) => reading.scan = self.text_scan(core, policy, &dataset, surveys).map(Box::new),
-                Reach::FewFiles => reading.sampled_files = Some(FEW_FILES),
+                Reach::FewFiles(_) => reading.sampled_files = Some(FEW_FILES),
                 Reach::Sample => {}
             }
             let request = InspectRequest {

@@ -12,10 +12,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CollectRequest,
-    Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest,
-    LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered,
-    ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
+    CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FoundRows,
+    InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest,
+    Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
     StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
     TargetStore, TombstoneRequest, WitnessRequest,
 };
@@ -315,7 +315,7 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
         self.inner.require_lake(connection, has_tables).await
     }
 
-    async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
+    async fn stage(&self, request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
         let dataset = request.plan.source.dataset.clone();
         Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage(request)).await?.0)
     }
@@ -331,7 +331,7 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
         Ok(reading)
     }
 
-    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
         let dataset = request.added.plan.source.dataset.clone();
         Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage_round(request)).await?.0)
     }

@@ -9,14 +9,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
-use skein_model::data_plane::activity::Activity;
+use skein_model::data_plane::activity::{Activity, ActivityGauge};
+use skein_model::data_plane::traffic::{StoreCounts, TrafficSide};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CollectRequest,
-    Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest, LoadedTable,
-    ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest,
-    Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound,
-    StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
-    WitnessRequest,
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
+    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest,
+    LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered,
+    ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
+    StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
+    TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -83,7 +84,19 @@ impl ScriptedPlane {
         (self.strike(call, table).await, after)
     }
 
+    /// A batch costs one write, and an inspection one listing. Every other call costs one read of the target.
+    fn count(call: Call) {
+        let Some(meter) = ActivityGauge::current_meter() else { return };
+        let none = StoreCounts::default();
+        match call {
+            Call::RunBatch => meter.count(TrafficSide::Target, StoreCounts { writes: 1, ..none }),
+            Call::Inspect => meter.count(TrafficSide::Source, StoreCounts { listings: 1, ..none }),
+            _ => meter.count(TrafficSide::Target, StoreCounts { reads: 1, ..none }),
+        }
+    }
+
     async fn strike(&self, call: Call, table: Option<&TableName>) -> Option<Strike> {
+        Self::count(call);
         let strike = self.world.lock().enter(call, table)?;
         match &strike.effect {
             Effect::Hold(gate) => gate.clone().pass().await,
@@ -378,7 +391,7 @@ impl TargetStore for ScriptedPlane {
         Ok(())
     }
 
-    async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
+    async fn stage(&self, request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
         let plan = request.plan.clone();
         let stage = |inner: &mut Inner, strike: Option<&Strike>| {
             let staged = tables::stage(inner, self.machine, &request, None);
@@ -390,7 +403,7 @@ impl TargetStore for ScriptedPlane {
             }
             Ok(staged)
         };
-        self.call(Call::Stage, Some(&plan.source.dataset), stage).await
+        Ok((self.call(Call::Stage, Some(&plan.source.dataset), stage).await?, CheckedFiles::default()))
     }
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
@@ -399,9 +412,10 @@ impl TargetStore for ScriptedPlane {
         self.call(Call::ReadStaged, Some(&plan.source.dataset), read).await
     }
 
-    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
         let dataset = &request.added.plan.source.dataset;
-        self.call(Call::Stage, Some(dataset), |inner, _| Ok(rounds::stage(inner, self.machine, &request))).await
+        let staged = self.call(Call::Stage, Some(dataset), |inner, _| Ok(rounds::stage(inner, self.machine, &request)));
+        Ok((staged.await?, CheckedFiles::default()))
     }
 
     async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {

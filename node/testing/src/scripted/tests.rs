@@ -76,7 +76,7 @@ impl Hand {
             summary: BTreeMap::new(),
             is_draft: false,
         };
-        self.plane.stage(request).await.unwrap()
+        self.plane.stage(request).await.unwrap().0
     }
 
     async fn read(&self, table: &StagedTable, files: &[StagedFile]) {
@@ -281,7 +281,7 @@ fn a_second_publication_of_one_run_and_one_that_just_goes_are_violations() {
             summary: BTreeMap::new(),
             is_draft: false,
         };
-        let second = hand.plane.stage(request).await.unwrap();
+        let second = hand.plane.stage(request).await.unwrap().0;
         hand.register(&second.metadata_location).await;
         hand.assert_says("second publication of one run");
     });

@@ -9,4 +9,5 @@ mod removals;
 pub(crate) mod rounds;
 mod spread;
 mod tasks;
+mod traffic;
 mod wording;

@@ -68,6 +68,7 @@ pub use migrations::missing_rows::MissingRows;
 pub use migrations::rounds::{
     BehindTable, FollowStatus, LargeRemoval, LateRequest, PlanQuery, RoundRow, RoundsQuery, SyncRequest,
 };
+pub use migrations::traffic::{ConnectionTraffic, TrafficReport};
 pub use migrations::verification::{RollbackPreview, RollbackRequest, VerificationStatus, VerifyRequest};
 pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
 pub(crate) use next_step::is_plain_name;

@@ -19,7 +19,8 @@ fn event(scenario: &mut Scenario, entry: Entry) -> Option<Happened> {
     let before = Before::of(&entry, &scenario.state);
     let answer = scenario.apply(entry.clone());
     let index = scenario.entries;
-    let proposal = Proposal { session: 1, sequence: index, at_millis: index, actor: "test".to_owned(), entry };
+    let proposal =
+        Proposal { session: 1, sequence: index, at_millis: index, actor: "test".to_owned(), entry, traffic: None };
     Happened::of(index, &proposal, &answer, &before, &scenario.state)
 }
 
@@ -44,7 +45,8 @@ fn whatever_changes_a_migration_is_an_event_that_names_it_with_its_phase() {
         for index in 1..3_000 {
             let entry = founding.next().unwrap_or_else(|| entry(&mut chance, &state));
             let (before, old) = (Before::of(&entry, &state), shown(&state));
-            let proposal = Proposal { session: 1, sequence: index, at_millis: index, actor: "a".to_owned(), entry };
+            let proposal =
+                Proposal { session: 1, sequence: index, at_millis: index, actor: "a".to_owned(), entry, traffic: None };
             let answer = state.apply(index, &proposal);
             let happened = Happened::of(index, &proposal, &answer, &before, &state);
             let new = shown(&state);

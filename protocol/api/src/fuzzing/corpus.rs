@@ -78,6 +78,7 @@ fn seeds() -> Vec<(&'static str, Vec<u8>)> {
     let batch = BatchId { stage: StageNo(1), batch: BatchNo(300) };
     let call = BatchCall {
         check: None,
+        places: None,
         owner: node,
         migration: MigrationId(uuid::Uuid::from_u128(5)),
         plan: hash,
@@ -89,7 +90,8 @@ fn seeds() -> Vec<(&'static str, Vec<u8>)> {
         memory_bytes: 1 << 40,
     };
     let entry = Entry::MemberAdmitted { node, token: hash, address: "10.0.0.1:7401".to_owned() };
-    let proposal = Proposal { session: 1 << 16, sequence: 9, at_millis: 1 << 40, actor: "node".to_owned(), entry };
+    let proposal =
+        Proposal { session: 1 << 16, sequence: 9, at_millis: 1 << 40, actor: "node".to_owned(), entry, traffic: None };
     let mut folded = Folded::<State>::default();
     folded.apply(&proposal);
     let join = JoinRequest { secret: Secret([9; 32]), node, csr: csr.clone(), address: "10.0.0.1:7401".to_owned() };

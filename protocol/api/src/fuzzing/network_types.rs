@@ -62,6 +62,7 @@ fn batch_call() -> impl Strategy<Value = BatchCall> {
             batch: BatchId { stage: StageNo(stage), batch: BatchNo(batch) },
             attempt: Attempt(attempt),
             check: prior.first().map(|hash| hash.0.to_vec()),
+            places: prior.first().map(|_| Default::default()),
             prior,
             memory_bytes,
         }

@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 use skein_decisions::fleet::load::PeerLoad;
 pub use skein_ledger::logs::{LINE_CHARS, LogLevel, LogLine};
+use skein_model::data_plane::traffic::{Traffic, TrafficPlaces};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, Epoch, MigrationId, NodeId, Run, SessionNo};
 
@@ -68,6 +69,8 @@ pub struct BatchCall {
     pub check: Option<Vec<u8>>,
     /// Most working memory, bytes.
     pub memory_bytes: u64,
+    /// Present if the runner shall count the batch's traffic.
+    pub places: Option<TrafficPlaces>,
 }
 
 /// How a batch ended that was run for another node.
@@ -77,6 +80,10 @@ pub enum BatchAnswer {
     Done(Vec<u8>),
     /// Why it failed: JSON of [`Failure`](skein_model::data_plane::Failure).
     Failed(Vec<u8>),
+    /// Like `Done`, for a batch whose traffic was counted.
+    DoneWith(Vec<u8>, Traffic),
+    /// Like `Failed`, for a batch whose traffic was counted.
+    FailedWith(Vec<u8>, Traffic),
 }
 
 /// A node's last poll of a table. `Kind::Polls` asks with the number of the last poll that the caller knows, and is answered with the

@@ -58,7 +58,14 @@ fn recorded_by_chance() -> BTreeSet<&'static str> {
             let entry = founding.next().unwrap_or_else(|| entry(&mut chance, &state));
             state.apply(
                 index,
-                &Proposal { session: 1, sequence: index, at_millis: index, actor: "anna".to_owned(), entry },
+                &Proposal {
+                    session: 1,
+                    sequence: index,
+                    at_millis: index,
+                    actor: "anna".to_owned(),
+                    entry,
+                    traffic: None,
+                },
             );
             actions.extend(
                 state

@@ -514,7 +514,14 @@ fn the_ledger_keeps_every_invariant_whatever_is_proposed() {
 }
 
 fn step(index: u64, entry: Entry, state: &mut State, follower: &mut Follower) {
-    let proposal = Proposal { session: 1, sequence: index, at_millis: index * 1000, actor: "chance".to_owned(), entry };
+    let proposal = Proposal {
+        session: 1,
+        sequence: index,
+        at_millis: index * 1000,
+        actor: "chance".to_owned(),
+        entry,
+        traffic: None,
+    };
     let answer = state.apply(index, &proposal);
     let fed = follower.feed(index, &proposal, &answer);
     assert_eq!(fed, Fed::Checked(Vec::new()), "{:?} -> {answer:?}", proposal.entry);

@@ -2,10 +2,37 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_model::data_plane::{CheckPart, CheckPiece, CheckResult, CheckedFiles, PartialChecks, RangeCount};
+use skein_model::data_plane::{
+    CheckPart, CheckPiece, CheckResult, CheckedFiles, FileReadings, PartialChecks, RangeCount, StagedFile,
+};
 use skein_model::evidence::RuleCheck;
 use skein_model::plan::SqlCheck;
 use skein_model::sums::RowSum;
+
+/// The facts that a validation has about its new files without check batches.
+#[derive(Debug, Default)]
+pub struct KnownFiles {
+    /// The readings of the batches that wrote the files. The ledger keeps them.
+    pub read_back: FileReadings,
+    /// The findings of the staging. They are lost if the validation stops for check batches.
+    pub staging: CheckedFiles,
+}
+
+impl KnownFiles {
+    /// Whether the store still has the version that the file's batch has read back.
+    pub(super) fn is_read_back(&self, file: &StagedFile) -> bool {
+        self.read_back.get(&file.location).is_some_and(|reading| self.staging.shows_version(file, reading))
+    }
+
+    /// The latest finding about each file.
+    #[must_use]
+    pub fn with_check_batches(self, checked: CheckedFiles) -> CheckedFiles {
+        let mut all = CheckedFiles { readings: self.read_back, ..CheckedFiles::default() };
+        all.add(checked);
+        all.add(self.staging);
+        all
+    }
+}
 
 /// The results of all check batches of a validation. It is empty if there were none.
 #[derive(Debug, Default)]

@@ -18,7 +18,7 @@ use skein_model::plan::{Plan, SqlCheck};
 use skein_model::problem::Problem;
 use skein_model::witness::Answer;
 
-pub use findings::{CheckFindings, earlier_verdicts};
+pub use findings::{CheckFindings, KnownFiles, earlier_verdicts};
 pub use tasks::CheckTasks;
 
 /// The document of a validation with check batches.

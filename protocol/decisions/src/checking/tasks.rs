@@ -5,7 +5,7 @@ use skein_model::lifecycle::{Output, TargetFile};
 use skein_model::pages::Granularity;
 use skein_model::plan::{Plan, SqlCheck};
 
-use super::distinct_counts;
+use super::{KnownFiles, distinct_counts};
 
 /// A batch is this many times larger than the reading that an owner does itself, so that its two entries do not count.
 const BATCH_FACTOR: u64 = 4;
@@ -35,11 +35,28 @@ impl CheckTasks {
     }
 
     /// Adds the read-back of the files that a commit adds. The target of `plan` is the table that gets them.
-    pub fn read_back(&mut self, plan: &Plan, output: Output, table: &TableView, files: &[StagedFile]) {
-        if plan.checks.final_checksum {
-            let written = files.iter().filter(|file| file.adopted.is_none()).map(TargetFile::of);
-            self.read(output, &table.metadata_location, written.collect());
+    pub fn read_back(
+        &mut self,
+        plan: &Plan,
+        output: Output,
+        table: &TableView,
+        files: &[StagedFile],
+        known: &KnownFiles,
+    ) {
+        let mut unread = Vec::new();
+        let mut read_by_staging = Vec::new();
+        for file in files.iter().filter(|file| file.adopted.is_none() && !known.is_read_back(file)) {
+            if known.staging.readings.contains_key(&file.location) {
+                read_by_staging.push(TargetFile::of(file));
+            } else if plan.checks.final_checksum {
+                unread.push(TargetFile::of(file));
+            }
         }
+        self.read(output, &table.metadata_location, unread);
+        // These files need batches only if the validation stops for other ones, and so loses the staging's findings.
+        let was_large = self.is_large;
+        self.read(output, &table.metadata_location, read_by_staging);
+        self.is_large = was_large;
         if plan.target.partitioning.is_empty() {
             return;
         }

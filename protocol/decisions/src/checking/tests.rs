@@ -1,4 +1,7 @@
-use skein_model::data_plane::{CheckFile, CheckPart, CheckTask, HashFile, RangeCount, TableView};
+use skein_model::data_plane::{
+    BatchResult, CheckFile, CheckPart, CheckTask, FileReading, HashFile, RangeCount, StagedFile, TableView,
+};
+use skein_model::lifecycle::{Output, TargetFile};
 use skein_model::pages::Granularity;
 use skein_model::sums::{RowSum, Sum128};
 
@@ -72,4 +75,54 @@ fn distinct_counts_need_exactly_the_files_of_the_table_and_every_hash() {
     assert_eq!(applied(&all[..3], part(0..6, 100)), ("012345".to_owned(), 0, None));
     all[1] = CheckResult::Unreadable { files: vec!["4".to_owned()], why: String::new() };
     assert_eq!(applied(&all, part(0..6, 100)), ("401235".to_owned(), 0, None));
+}
+
+fn staged(location: &str) -> StagedFile {
+    let partition = "[]".to_owned();
+    TargetFile {
+        location: location.to_owned(),
+        rows: 1,
+        bytes: 1 << 30,
+        partition,
+        content: Some(Sum128(1)),
+        sum: None,
+    }
+    .to_staged()
+}
+
+fn reading(location: &str, stamp: &str) -> (String, FileReading) {
+    (location.to_owned(), FileReading::Read { stamp: stamp.to_owned(), rows: None })
+}
+
+#[test]
+fn a_file_is_read_again_unless_the_store_shows_the_version_that_was_read_back() {
+    let mut plan = skein_planner::samples::ready("");
+    plan.target.partitioning.clear();
+    plan.checks.final_checksum = true;
+    let mut known = KnownFiles::default();
+    known.read_back.extend([reading("same", "new"), reading("replaced", "old"), reading("unseen", "new")]);
+    known.staging.readings.extend([reading("small", "new")]);
+    for location in ["same", "replaced", "unread", "small"] {
+        known.staging.present_stamps.insert(location.to_owned(), "new".to_owned());
+    }
+    for (location, count, is_large) in
+        [("same", 0, false), ("small", 1, false), ("replaced", 1, true), ("unseen", 1, true), ("unread", 1, true)]
+    {
+        let mut tasks = CheckTasks::new(Granularity::NORMAL);
+        tasks.read_back(&plan, Output::Target, &TableView::default(), &[staged(location)], &known);
+        assert_eq!(tasks.tasks.len(), count, "{location}");
+        assert_eq!(tasks.is_large, is_large, "{location}");
+    }
+}
+
+#[test]
+fn a_packed_unit_has_the_readings_of_all_its_parts() {
+    let part = |data: &str, rejects: &str| BatchResult {
+        files: vec![staged(data)],
+        rejects: vec![staged(rejects)],
+        read_back: [reading(data, "1"), reading(rejects, "1")].into(),
+        ..BatchResult::default()
+    };
+    let unit = crate::packing::unit_of(vec![part("a", "b"), part("c", "d")], None);
+    assert_eq!(unit.read_back.into_keys().collect::<String>(), "abcd");
 }

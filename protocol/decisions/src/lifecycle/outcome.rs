@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::following::{OpenRound, TableState};
 use skein_model::anomaly::{PartitionProfile, Pattern, Scoring};
-use skein_model::data_plane::{Aggregates, BatchResult, CheckPart, FileDelta, StagedFile, StagedRound, TableReading};
+use skein_model::data_plane::{
+    Aggregates, BatchResult, CheckPart, FileDelta, FileReadings, StagedFile, StagedRound, TableReading,
+};
 use skein_model::defects::{self, Defect};
 use skein_model::evidence::{BatchEvidence, RuleCheck, SourceEvidence, TableEvidence};
 use skein_model::ids::{Run, TableUuid};
@@ -51,6 +53,8 @@ pub struct RoundOutcome {
     pub batches: Vec<BatchEvidence>,
     /// The rows that the batches wrote to the table of rejects.
     pub rejected_rows: u64,
+    /// The versions of the new objects that the batches have read back from the store.
+    pub read_back: FileReadings,
     /// A published file that a compaction has found damaged.
     pub damage: Option<String>,
     /// Empty for a new table, which gains every group of `index`.
@@ -78,6 +82,7 @@ impl RoundOutcome {
         let kind = plan.kind();
         let mut results = packing::joined(plan, results);
         let damage = results.iter().find_map(|result| result.damage.clone());
+        let read_back = results.iter_mut().flat_map(|result| std::mem::take(&mut result.read_back)).collect();
         let mut lost_in_packing = packing::differences(plan, &results);
         let first = PlannedRound::empty(0, TargetHead::of_table(TableUuid(uuid::Uuid::nil())));
         let round = plan.round().unwrap_or(&first);
@@ -185,6 +190,7 @@ impl RoundOutcome {
             properties,
             batches: copies.into_iter().map(|result| result.evidence).collect(),
             rejected_rows,
+            read_back,
             damage,
             change,
             is_new_table,

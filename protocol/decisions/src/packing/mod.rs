@@ -86,6 +86,7 @@ pub fn differences(plan: &Plan, joined: &[BatchResult]) -> Vec<String> {
 fn add_written(unit: &mut BatchResult, batch: &mut BatchResult, scope: Option<&Scope<'_>>) {
     add_evidence(&mut unit.evidence, &batch.evidence, scope);
     unit.counts.append(&mut batch.counts);
+    unit.read_back.extend(batch.rejects.iter().filter_map(|file| batch.read_back.remove_entry(&file.location)));
     unit.rejects.append(&mut batch.rejects);
     unit.reject_shares.append(&mut batch.reject_shares);
     if let Some((all, own)) = unit.profiles.as_mut().zip(batch.profiles.as_mut()) {
@@ -122,6 +123,7 @@ fn add_evidence(all: &mut BatchEvidence, batch: &BatchEvidence, scope: Option<&S
 /// Adds the files of a packing batch, and their read-back.
 fn add_part(unit: &mut BatchResult, part: BatchResult) {
     unit.files.extend(part.files);
+    unit.read_back.extend(part.read_back);
     if let Some(shares) = part.follow {
         unit.follow.get_or_insert_default().extend(shares);
     }

@@ -23,7 +23,8 @@ impl Watched {
     fn at(&mut self, at_millis: u64, entry: Entry) -> Answer {
         self.scenario.entries += 1;
         let index = self.scenario.entries;
-        let proposal = Proposal { session: 1, sequence: index, at_millis, actor: "test".to_owned(), entry };
+        let proposal =
+            Proposal { session: 1, sequence: index, at_millis, actor: "test".to_owned(), entry, traffic: None };
         let answer = self.scenario.state.apply(index, &proposal);
         self.found.extend(self.watch.feed(index, &proposal, &answer, &self.scenario.state));
         answer
@@ -151,7 +152,8 @@ fn a_proposal_that_is_applied_twice_and_a_gap_are_seen() {
     (10..5_000).for_each(|sequence| applied.once(1, sequence).expect("it is new"));
     assert!(applied.once(1, 3).is_err(), "it is too old to be new");
     let (mut watch, mut state) = (Watch::default(), State::default());
-    let proposal = Proposal { session: 1, sequence: 1, at_millis: 1, actor: "test".to_owned(), entry: opened(1) };
+    let proposal =
+        Proposal { session: 1, sequence: 1, at_millis: 1, actor: "test".to_owned(), entry: opened(1), traffic: None };
     let answer = state.apply(3, &proposal);
     let found = watch.feed(3, &proposal, &answer, &state);
     assert_eq!(found.iter().map(|violation| violation.invariant).collect::<Vec<_>>(), ["applied-once"]);
@@ -202,8 +204,14 @@ fn the_watch_remembers_the_answers_to_keys() {
     assert_eq!(watched.at(3_000, entry(b"document")), first);
     assert!(matches!(watched.at(4_000, entry(b"another")), Answer::Refused(_)));
     assert_eq!(watched.found, []);
-    let proposal =
-        Proposal { session: 1, sequence: 99, at_millis: 5_000, actor: "test".to_owned(), entry: entry(b"document") };
+    let proposal = Proposal {
+        session: 1,
+        sequence: 99,
+        at_millis: 5_000,
+        actor: "test".to_owned(),
+        entry: entry(b"document"),
+        traffic: None,
+    };
     let found =
         watched.watch.feed(watched.scenario.entries + 1, &proposal, &Answer::Unchanged, &watched.scenario.state);
     assert_eq!(found.iter().map(|violation| violation.invariant).collect::<Vec<_>>(), ["keys-honoured"]);
@@ -219,7 +227,7 @@ fn a_change_that_is_not_recorded_as_it_was_made_is_seen() {
     let answer = scenario.apply(entry.clone());
     let records = scenario.state.audit().recent()[1..].to_vec();
     let at_millis = 1000 * scenario.entries;
-    let proposal = Proposal { session: 1, sequence: 1, at_millis, actor: "test".to_owned(), entry };
+    let proposal = Proposal { session: 1, sequence: 1, at_millis, actor: "test".to_owned(), entry, traffic: None };
     let holds = |records: &[Record], proposal: &Proposal<Entry>, answer: &Answer| {
         let after = records.last().map_or(before, Record::head);
         let index = scenario.entries;
@@ -260,7 +268,8 @@ fn a_follower_folds_each_entry_once_and_sees_other_answers() {
     let mut follower = Follower::default();
     let mut told = Scenario::default();
     let mut tell = |index: u64, entry: Entry| {
-        let proposal = Proposal { session: 1, sequence: index, at_millis: index, actor: "test".to_owned(), entry };
+        let proposal =
+            Proposal { session: 1, sequence: index, at_millis: index, actor: "test".to_owned(), entry, traffic: None };
         (proposal.clone(), told.state.apply(index, &proposal))
     };
     let (first, answer) = tell(1, opened(1));

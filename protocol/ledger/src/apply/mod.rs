@@ -106,6 +106,12 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     {
         exports::reached(state, &milestone);
     }
+    // The stores have served these requests, even if the job's entry is refused.
+    if let Some(traffic) = &proposal.traffic
+        && let Some(migration) = state.migrations.get_mut(&traffic.migration)
+    {
+        **migration.traffic.get_or_insert_default() += traffic.counts;
+    }
     if state.format() != stamp.format {
         state.migrations.mark_all_changed();
     }

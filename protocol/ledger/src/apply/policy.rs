@@ -296,6 +296,7 @@ fn create(
         checking: None,
         inferred: Vec::new(),
         outage: None,
+        traffic: None,
     };
     let key = Claim::of(&policy.target_connection, target);
     let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));

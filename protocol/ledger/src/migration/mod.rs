@@ -12,6 +12,7 @@ pub mod tasks;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::data_plane::StagedTable;
+use skein_model::data_plane::traffic::Traffic;
 use skein_model::hash::Hash256;
 use skein_model::ids::{
     Attempt, BatchId, BatchNo, ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, StageNo,
@@ -347,6 +348,8 @@ pub struct Migration {
     /// The results of the batches that have inferred column types, until a plan is made from them.
     #[serde(default)]
     pub inferred: Vec<Hash256>,
+    /// The requests and bytes that all its runs have cost.
+    pub traffic: Option<Box<Traffic>>,
 }
 
 impl Migration {

@@ -70,7 +70,8 @@ impl Scenario {
     pub fn apply_as(&mut self, actor: &str, entry: Entry) -> Answer {
         self.entries += 1;
         let at_millis = 1000 * self.entries;
-        let proposal = Proposal { session: 1, sequence: self.entries, at_millis, actor: actor.to_owned(), entry };
+        let proposal =
+            Proposal { session: 1, sequence: self.entries, at_millis, actor: actor.to_owned(), entry, traffic: None };
         self.state.apply(self.entries, &proposal)
     }
 

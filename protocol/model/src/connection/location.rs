@@ -3,9 +3,10 @@
 use super::StorageOptions;
 
 /// Schemes of locations in stores. HDFS counts as one: it is remote and has no links.
-const OBJECT_SCHEMES: [&str; 10] = ["s3", "s3a", "s3n", "gs", "az", "azure", "abfs", "abfss", "hdfs", "viewfs"];
+const OBJECT_SCHEMES: [&str; 12] =
+    ["s3", "s3a", "s3n", "gs", "az", "azure", "abfs", "abfss", "wasb", "wasbs", "hdfs", "viewfs"];
 /// Those of Azure. With the account in it, `abfss://container@account.…`, every reader of Iceberg knows a location.
-const AZURE_SCHEMES: [&str; 4] = ["az", "azure", "abfs", "abfss"];
+const AZURE_SCHEMES: [&str; 6] = ["az", "azure", "abfs", "abfss", "wasb", "wasbs"];
 /// Where accounts of Azure's public cloud are.
 const AZURE_CLOUD: &str = "core.windows.net";
 /// The account of Azure's emulator.
@@ -35,13 +36,20 @@ pub(super) fn rest_below<'a>(location: &'a str, folder: &str) -> Option<&'a str>
 }
 
 /// The root of the store that a location lies in (`s3://bucket`) and its key there, spelt in one way: `s3a` and `s3n` are
-/// Hadoop's names for `s3`. None for what is no location in a store.
+/// Hadoop's names for `s3`, and `wasbs` is its older name for `abfss`. None for what is no location in a store.
 #[must_use]
 pub fn in_store(location: &str) -> Option<(String, &str)> {
     let (scheme, rest) = location.split_once("://").filter(|(scheme, _)| OBJECT_SCHEMES.contains(scheme))?;
     let (bucket, key) = rest.split_once('/').unwrap_or((rest, ""));
-    let scheme = if matches!(scheme, "s3a" | "s3n") { "s3" } else { scheme };
-    (!bucket.is_empty()).then(|| (format!("{scheme}://{bucket}"), key.trim_end_matches('/')))
+    (!bucket.is_empty()).then(|| (root_of(scheme, bucket), key.trim_end_matches('/')))
+}
+
+fn root_of(scheme: &str, bucket: &str) -> String {
+    match scheme {
+        "s3a" | "s3n" => format!("s3://{bucket}"),
+        "wasb" | "wasbs" => format!("abfss://{}", bucket.replacen(".blob.", ".dfs.", 1)),
+        _ => format!("{scheme}://{bucket}"),
+    }
 }
 
 /// A location as a table's metadata and its catalog have it, so that every reader opens it: `storage` says of which account a container
@@ -55,12 +63,13 @@ pub fn published(location: &str, storage: &StorageOptions) -> String {
     in_azure(location, storage).unwrap_or_else(|| location.to_owned())
 }
 
-/// The location with its account, if it is one in Azure that has none.
+/// The location with its account, if it is one in Azure.
 fn in_azure(location: &str, storage: &StorageOptions) -> Option<String> {
-    let (_, rest) = location.split_once("://").filter(|(scheme, _)| AZURE_SCHEMES.contains(scheme))?;
+    let (scheme, rest) = location.split_once("://").filter(|(scheme, _)| AZURE_SCHEMES.contains(scheme))?;
     let (container, key) = rest.split_once('/').map_or((rest, None), |(container, key)| (container, Some(key)));
+    let key = key.map(|key| format!("/{key}")).unwrap_or_default();
     if container.contains('@') {
-        return None;
+        return Some(root_of(scheme, container) + &key);
     }
     let said = |names: &[&str]| {
         let found = storage.iter().find(|(name, _)| names.contains(&name.to_ascii_lowercase().as_str()));
@@ -72,7 +81,6 @@ fn in_azure(location: &str, storage: &StorageOptions) -> Option<String> {
     let endpoint = said(&["azure_storage_endpoint", "azure_endpoint", "endpoint"]).unwrap_or_default();
     let host = endpoint.split_once("://").map_or(endpoint, |(_, rest)| rest).split('/').next().unwrap_or_default();
     let cloud = host.strip_prefix(account).and_then(|rest| rest.strip_prefix(".blob.").or(rest.strip_prefix(".dfs.")));
-    let key = key.map(|key| format!("/{key}")).unwrap_or_default();
     Some(format!("abfss://{container}@{account}.dfs.{}{key}", cloud.unwrap_or(AZURE_CLOUD)))
 }
 
@@ -89,6 +97,16 @@ mod tests {
         assert_eq!(in_store("/w/t"), None);
         assert_eq!(in_store("ftp://n/w"), None);
         assert_eq!(in_store("s3:///w"), None);
+    }
+
+    #[test]
+    fn wasbs_names_the_same_blobs_as_abfss() {
+        let usual = "abfss://lake@acme.dfs.core.windows.net/w/a.blob.b";
+        for scheme in ["wasb", "wasbs"] {
+            let location = format!("{scheme}://lake@acme.blob.core.windows.net/w/a.blob.b");
+            assert_eq!(in_store(&location), in_store(usual));
+            assert_eq!(published(&location, &StorageOptions::new()), usual);
+        }
     }
 
     fn storage(options: &[(&str, &str)]) -> StorageOptions {

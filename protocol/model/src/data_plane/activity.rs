@@ -11,8 +11,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
+use super::traffic::TrafficMeter;
+
 thread_local! {
-    static CURRENT: RefCell<ActivityGauge> = const { RefCell::new(ActivityGauge(None)) };
+    static CURRENT: RefCell<ActivityGauge> = const { RefCell::new(ActivityGauge { marks: None, meter: None }) };
 }
 
 /// The resource that a job uses or waits for.
@@ -51,7 +53,10 @@ type Marks = BTreeMap<u64, Mark>;
 
 /// The activity of one job. Clones share it. The default gauge belongs to no job, and ignores marks.
 #[derive(Clone, Default)]
-pub struct ActivityGauge(Option<Arc<Mutex<Marks>>>);
+pub struct ActivityGauge {
+    marks: Option<Arc<Mutex<Marks>>>,
+    meter: Option<Arc<TrafficMeter>>,
+}
 
 /// Holds until it is dropped.
 #[derive(Debug)]
@@ -68,7 +73,19 @@ impl ActivityGauge {
     /// The gauge of a new job.
     #[must_use]
     pub fn for_job() -> Self {
-        Self(Some(Arc::default()))
+        Self::metered(None)
+    }
+
+    /// The gauge of a new job whose requests to stores count on `meter`.
+    #[must_use]
+    pub fn metered(meter: Option<Arc<TrafficMeter>>) -> Self {
+        Self { marks: Some(Arc::default()), meter }
+    }
+
+    /// The meter of the job that this thread works for, if its requests are counted.
+    #[must_use]
+    pub fn current_meter() -> Option<Arc<TrafficMeter>> {
+        CURRENT.with_borrow(|gauge| gauge.meter.clone())
     }
 
     /// The gauge of the job that this thread works for.
@@ -130,7 +147,7 @@ impl ActivityGauge {
     }
 
     fn marks(&self) -> Option<MutexGuard<'_, Marks>> {
-        self.0.as_ref().map(|marks| marks.lock().unwrap_or_else(PoisonError::into_inner))
+        self.marks.as_ref().map(|marks| marks.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 

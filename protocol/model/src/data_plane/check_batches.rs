@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{CheckFile, FileReadings, PartialChecks, StagedFile, TableView};
+use super::{CheckFile, FileReading, FileReadings, PartialChecks, StagedFile, TableView};
 use crate::lifecycle::{Output, TargetFile};
 use crate::sums::RowSum;
 
@@ -104,13 +104,30 @@ pub enum CheckResult {
     },
 }
 
-/// The findings of check batches about single files, by the locations that the ledger has.
+/// The findings of batches and of a staging about single files, by the locations that the ledger has.
 #[derive(Debug, Clone, Default)]
 pub struct CheckedFiles {
     /// A reading saves hashing its file as long as the file has the same stamp.
     pub readings: FileReadings,
     /// The row counts of files whose rows are all in their recorded partition.
     pub partition_rows: BTreeMap<String, u64>,
+    /// The stamps with which the staging has just found files at their recorded lengths. They are never stored for a later job.
+    pub present_stamps: BTreeMap<String, String>,
+}
+
+impl CheckedFiles {
+    /// Adds later findings, which replace earlier ones about the same file.
+    pub fn add(&mut self, mut later: Self) {
+        self.readings.append(&mut later.readings);
+        self.partition_rows.append(&mut later.partition_rows);
+        self.present_stamps.append(&mut later.present_stamps);
+    }
+
+    /// Whether the staging has found the version of the file that `reading` is about.
+    #[must_use]
+    pub fn shows_version(&self, file: &StagedFile, reading: &FileReading) -> bool {
+        matches!(reading, FileReading::Read { stamp, .. } if self.present_stamps.get(&file.location) == Some(stamp))
+    }
 }
 
 /// The files of the smallest partition that has rows. A validation reads it through a filter.

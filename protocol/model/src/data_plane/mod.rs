@@ -13,6 +13,7 @@ mod reading;
 mod sketch;
 mod spark;
 mod target;
+pub mod traffic;
 mod traits;
 mod verify;
 

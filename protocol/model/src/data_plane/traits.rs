@@ -11,8 +11,8 @@ use super::{
 };
 use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
 use crate::data_plane::{
-    CheckAnswer, CheckRequest, CheckResult, CheckTask, CommitRequest, FileReadings, FindRowsRequest, FoundRows,
-    ReadFilesRequest, ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest,
+    CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles, CommitRequest, FileReadings, FindRowsRequest,
+    FoundRows, ReadFilesRequest, ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest,
 };
 use crate::evidence::testimonies::testimony::Answer;
 use crate::ids::{ConnectionName, MigrationId, TableName};
@@ -112,14 +112,15 @@ pub trait TargetStore: Send + Sync + 'static {
     /// missing or empty is an outage: this call fails, and so does any later one that would create a file there.
     async fn require_lake(&self, connection: ConnectionName, has_tables: bool) -> Result<(), Failure>;
 
-    /// Writes manifests and a metadata file, durable when it returns. Nothing becomes visible.
-    async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure>;
+    /// Writes manifests and a metadata file, durable when it returns. Nothing becomes visible. The findings are those of the
+    /// requests for the data files' footers, and save requests in a read-back that follows at once.
+    async fn stage(&self, request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure>;
 
     /// Reads a staged table through its metadata file: metadata, manifests, files.
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure>;
 
     /// Writes the manifests of a round's snapshot, durable when it returns. Nothing becomes visible.
-    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure>;
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure>;
 
     /// Reads a round's snapshot back. The reading's counts are of the files that it adds.
     async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure>;

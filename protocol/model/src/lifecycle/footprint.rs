@@ -116,6 +116,8 @@ pub struct ContentsRequest {
     pub folders: Vec<String>,
     /// Whether Spark has read it, so that its listings have pseudo files.
     pub is_opaque: bool,
+    /// A listing that the caller needs too. It may be made from the same answers of a store.
+    pub listing: Option<super::ListRequest>,
 }
 
 /// The folders of a source, and their files.
@@ -139,9 +141,17 @@ pub struct SourceContents {
     pub is_gc_disabled: bool,
     /// Whether it is an Iceberg table that was made from the files of another table in the same folder, as by `migrate`.
     pub is_migrated_in_place: bool,
+    /// The answer to [`ContentsRequest::listing`]. If it is absent, the caller must ask for it separately.
+    pub listing: Option<super::SourceListing>,
 }
 
 impl SourceContents {
+    /// Whether the table is still there to be listed.
+    #[must_use]
+    pub fn can_be_listed(&self) -> bool {
+        self.has_table && !self.is_set_aside()
+    }
+
     /// The keys of its folders, and of the hidden folders in which they are set aside.
     #[must_use]
     pub fn folder_keys(&self) -> BTreeSet<LocationKey> {

@@ -2,14 +2,14 @@ import { Text } from '@backstage/ui';
 import { counted, type Report } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
 import { Downloads } from '../parts/Downloads';
-import { number, sentence } from '../parts/format';
+import { bytes, number, sentence } from '../parts/format';
 import { Code, Rows } from '../parts/layout';
 import { Await, ProblemAlert } from '../parts/problems';
 
 export function Evidence({ id }: { id: string }): JSX.Element {
   return (
     <Await loaded={useRead<Report>(`/migrations/${id}/report`)}>
-      {({ verdict, difference, table, rows, outsider, readers, grants }) => (
+      {({ verdict, difference, table, rows, outsider, readers, grants, traffic }) => (
         <>
           <Text as="p">
             <strong>Verdict:</strong> {sentence(verdict)}
@@ -29,6 +29,23 @@ export function Evidence({ id }: { id: string }): JSX.Element {
                 sum {outsider.sum}.
               </Text>
               <Code>{outsider.query}</Code>
+            </>
+          )}
+          {traffic && (
+            <>
+              <Rows
+                title="Requests and bytes"
+                heads={['Connection', 'Reads', 'Writes', 'Listings', 'Downloaded', 'Uploaded']}
+                rows={traffic.connections.map(one => [
+                  one.connection,
+                  number(one.reads),
+                  number(one.writes),
+                  number(one.listings),
+                  bytes(one.downloadedBytes),
+                  bytes(one.uploadedBytes),
+                ])}
+              />
+              <Text as="p">{traffic.note}</Text>
             </>
           )}
           {grants?.length > 0 && (

@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use crate::iceberg::folder::write_metadata_files;
 use crate::iceberg::names::METADATA_FOLDER;
+use crate::iceberg::table::{read, unreadable};
 
 /// A conditional commit, in the forms that catalogs take.
 #[derive(Debug)]
@@ -47,7 +48,12 @@ impl TableCommit<'_> {
         let version = self.base.rsplit('/').next().and_then(|name| name.split('-').next()?.parse::<u64>().ok());
         let (version, uuid) = (version.unwrap_or(0) + 1, Uuid::new_v5(&self.next.uuid(), &bytes));
         let location = format!("{}/{METADATA_FOLDER}/{version:05}-{uuid}.metadata.json", self.next.location());
-        write_metadata_files(self.files, &[(location.clone(), bytes)])?;
+        write_metadata_files(self.files, &[(location.clone(), bytes.clone())])?;
+        // This also fills the cache for the load that follows the commit.
+        if read(self.files, &location)? != bytes {
+            self.files.forget_metadata(&location);
+            return Err(unreadable(&location, &"the store has other bytes than were written"));
+        }
         Ok(location)
     }
 }

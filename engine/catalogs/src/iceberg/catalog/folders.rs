@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use skein_engine_storage::files::{Files, table_bucket};
+use skein_engine_storage::files::{Files, MetadataSource, table_bucket};
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
@@ -29,7 +29,7 @@ pub fn folder(
     name: &TableName,
     kind: FolderKind,
 ) -> Result<Option<String>, Failure> {
-    let Some(table) = catalog.load(name)? else { return Ok(None) };
+    let Some(table) = catalog.load_from(name, MetadataSource::Cache)? else { return Ok(None) };
     let metadata = metadata_at(files, &table.metadata_location)?;
     let mut place = table_place(metadata.location())?;
     if kind == FolderKind::Data

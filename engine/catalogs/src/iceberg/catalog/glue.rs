@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use iceberg::spec::{NestedField, TableMetadata};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
@@ -82,9 +82,9 @@ impl GlueCatalog {
         Ok(table)
     }
 
-    fn loaded(&self, table: &GlueTable) -> Result<LoadedTable, Failure> {
+    fn loaded(&self, table: &GlueTable, source: MetadataSource) -> Result<LoadedTable, Failure> {
         match table.pointer() {
-            Some(location) => head::load(&self.files, location),
+            Some(location) => head::load(&self.files.with_metadata_from(source), location),
             None => Ok(LoadedTable::of_other_kind("not an Iceberg table")),
         }
     }
@@ -189,14 +189,14 @@ fn refused(name: &TableName, why: &str) -> Failure {
 }
 
 impl Catalog for GlueCatalog {
-    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
-        self.table(name)?.map(|table| self.loaded(&table)).transpose()
+    fn load_from(&self, name: &TableName, source: MetadataSource) -> Result<Option<LoadedTable>, Failure> {
+        self.table(name)?.map(|table| self.loaded(&table, source)).transpose()
     }
 
     fn load_source(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
         let Some(table) = self.table(name)? else { return Ok(None) };
         self.glue.check_lake_formation(&table)?;
-        self.loaded(&table).map(Some)
+        self.loaded(&table, MetadataSource::Store).map(Some)
     }
 
     fn tables(&self) -> Result<Vec<Listed>, Failure> {

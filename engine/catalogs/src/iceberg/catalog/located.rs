@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use skein_engine_storage::failure::of_io;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_engine_storage::places::Places;
 use skein_model::connection::CatalogAbilities;
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
@@ -184,14 +184,14 @@ fn version(path: &Path) -> Option<u64> {
 }
 
 impl Catalog for LocatedTables {
-    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+    fn load_from(&self, name: &TableName, source: MetadataSource) -> Result<Option<LoadedTable>, Failure> {
         let mut found = self.candidates(name)?;
         if let [one, other, ..] = found.as_slice() {
             let why = format!("both {one} and {other} may be its present metadata");
             let next = "name its catalog, or the metadata file that is meant";
             return Err(Failure::permanent(Problem::new(Code::LayoutUnsupported, format!("table {name}"), why, next)));
         }
-        found.pop().map(|location| head::load(&self.files, location)).transpose()
+        found.pop().map(|location| head::load(&self.files.with_metadata_from(source), location)).transpose()
     }
 
     fn tables(&self) -> Result<Vec<Listed>, Failure> {

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use iceberg::spec::TableMetadata;
 use serde_json::{Value, json};
 use skein_engine_storage::failure;
-use skein_engine_storage::files::{Files, Vendor};
+use skein_engine_storage::files::{Files, MetadataSource, Vendor};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_model::connection::{Ability, CatalogAbilities, IcebergCatalog, IcebergTarget};
 use skein_model::data_plane::{
@@ -72,7 +72,15 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     ///
     /// # Errors
     /// When the catalog or a metadata file cannot be read.
-    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure>;
+    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+        self.load_from(name, MetadataSource::Store)
+    }
+
+    /// The same with a choice of where the metadata file comes from. The catalog itself is always asked.
+    ///
+    /// # Errors
+    /// As [`Catalog::load`].
+    fn load_from(&self, name: &TableName, source: MetadataSource) -> Result<Option<LoadedTable>, Failure>;
 
     /// The same for a table whose rows will be copied or shown.
     ///
@@ -210,8 +218,12 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
 /// Reads a metadata file, for a catalog that repeats parts of it.
 fn metadata(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
     const DOING: &str = "reading a table's metadata";
-    let bytes = files.read(&table_place(location)?).map_err(|error| failure::of_io(DOING, location, &error))?;
-    super::metadata::file::parse(&bytes).map_err(|error| failure::internal(DOING, error.to_string()))
+    let files = files.with_metadata_from(MetadataSource::Cache);
+    let bytes =
+        files.read_metadata(&table_place(location)?).map_err(|error| failure::of_io(DOING, location, &error))?;
+    super::metadata::file::parse(&bytes)
+        .inspect_err(|_| files.forget_metadata(location))
+        .map_err(|error| failure::internal(DOING, error.to_string()))
 }
 
 /// The commit of a catalog whose `replace` is one conditional update.

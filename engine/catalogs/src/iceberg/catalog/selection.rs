@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use skein_engine_storage::blocking::work_for;
+use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::data_plane::{Class, Failure};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
@@ -46,9 +48,10 @@ pub fn source_tables(catalog: &dyn Catalog, scope: &DatabaseScope) -> Result<Vec
         Ok(found)
     };
     let mut found: Vec<(TableName, Option<Failure>)> = Vec::with_capacity(listed.len());
+    let gauge = ActivityGauge::current();
     std::thread::scope(|threads| {
-        let load = &load;
-        let threads: Vec<_> = (0..listed.len().min(THREADS)).map(|_| threads.spawn(load)).collect();
+        let threads: Vec<_> =
+            (0..listed.len().min(THREADS)).map(|_| threads.spawn(|| work_for(&gauge, load))).collect();
         for thread in threads {
             found.extend(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?);
         }

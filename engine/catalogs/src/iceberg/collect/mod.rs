@@ -11,7 +11,7 @@ use std::path::{Component, Path};
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, openat, statat};
 use rustix::io::Errno;
 use skein_engine_storage::failure;
-use skein_engine_storage::files::{Files, Listed, Unpublished, side_by_side, unfinished_name};
+use skein_engine_storage::files::{Files, Listed, Unpublished, try_side_by_side, unfinished_name};
 use skein_model::connection::is_object;
 use skein_model::data_plane::{CollectRequest, Collected, Failure};
 use skein_model::problem::{Code, Problem};
@@ -20,9 +20,6 @@ use super::names::{DATA_FOLDER, parse_staged_name, run_folder, table_place};
 
 #[cfg(test)]
 mod tests;
-
-/// Files that are removed in parallel. A store that fails is not asked for further ones.
-const REMOVED_AT_ONCE: usize = 8;
 
 /// Removes what the request allows. `warehouse` is the target connection's folder, which must contain the table.
 /// `referenced` returns the files that tables list, or `None` if they are unknown.
@@ -81,11 +78,7 @@ pub fn collect(
     }
     let delete =
         |file: &Listed| files.delete(&format!("{folder}/{}", file.name), Unpublished::StagedFile(request.migration));
-    for chunk in unpublished.chunks(REMOVED_AT_ONCE) {
-        for deleted in side_by_side(&folder, chunk, delete) {
-            deleted.map_err(failed)?;
-        }
-    }
+    try_side_by_side(&folder, &unpublished, delete).map_err(failed)?;
     Ok(Collected {
         left: (candidates - unpublished.len()) as u64,
         files: unpublished.len() as u64,

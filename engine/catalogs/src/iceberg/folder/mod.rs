@@ -47,14 +47,37 @@ pub(super) fn upload_draft(files: &Files, draft: &str, location: &str, bytes: &[
     }
 }
 
+/// Without the right to list, S3 denies the request for a missing object.
+fn may_be_missing(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied)
+}
+
 /// Reads a file of a table, or its draft.
 pub fn read(files: &Files, location: &str) -> io::Result<Vec<u8>> {
-    files.read(location).or_else(|error| match draft_of(location) {
-        Some(draft) if error.kind() == ErrorKind::NotFound => {
-            files.read(&draft).map_err(|other| if other.kind() == ErrorKind::NotFound { error } else { other })
+    files.read_metadata(location).or_else(|error| match draft_of(location) {
+        Some(draft) if may_be_missing(&error) => {
+            files.read(&draft).map_err(|other| if may_be_missing(&other) { error } else { other })
         }
         _ => Err(error),
     })
+}
+
+/// The same for a file that has just been staged, and so is most likely a draft.
+pub(super) fn read_unpublished(files: &Files, location: &str) -> io::Result<Vec<u8>> {
+    match draft_of(location).map(|draft| files.read(&draft)) {
+        Some(Ok(bytes)) => Ok(bytes),
+        // A store may refuse a draft's name with any status. A real fault is met again.
+        Some(Err(_)) | None => read(files, location),
+    }
+}
+
+/// Whether the metadata file has its real name.
+pub(super) fn is_revealed(files: &Files, location: &str) -> Result<bool, Failure> {
+    match files.length(location) {
+        Ok(_) => Ok(true),
+        Err(error) if may_be_missing(&error) => Ok(false),
+        Err(error) => Err(of_io("checking a table's metadata file", location, &error)),
+    }
 }
 
 /// Gives a draft its real name, before a catalog is told that name. It can be repeated.
@@ -64,15 +87,12 @@ pub fn read(files: &Files, location: &str) -> io::Result<Vec<u8>> {
 pub fn reveal(files: &Files, location: &str) -> Result<(), Failure> {
     let Some(draft) = draft_of(location) else { return Ok(()) };
     let failed = |error: io::Error| of_io("publishing a table's metadata file", location, &error);
-    match files.length(location) {
-        Ok(_) => return Ok(()),
-        Err(error) if error.kind() == ErrorKind::NotFound => {}
-        Err(error) => return Err(failed(error)),
-    }
     let bytes = match files.read(&draft) {
         Ok(bytes) => bytes,
         // Another call has just revealed it, or there never was a draft.
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+        // The store refuses the draft's name, or does not tell that it is missing.
+        Err(_) if is_revealed(files, location)? => return Ok(()),
         Err(error) => return Err(failed(error)),
     };
     write_metadata_files(files, &[(location.to_owned(), bytes)])?;

@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use iceberg::spec::TableMetadata;
 use serde_json::{Value, json};
 use skein_engine_storage::failure::of_io;
-use skein_engine_storage::files::{Files, table_bucket};
+use skein_engine_storage::files::{Files, MetadataSource, table_bucket, try_side_by_side};
 use skein_model::data_plane::{Class, CommitRequest, Failure, SnapshotExpiry};
 use skein_model::lifecycle::TagRequest;
 use skein_model::problem::{Code, Problem};
@@ -24,8 +24,11 @@ const SNAPSHOTS_KEPT: usize = 100;
 /// `STAGED_FILE_CHANGED` if it can never be sent; when the catalog refuses, or nobody knows whether it applied the commit.
 pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> Result<(), Failure> {
     let staged = &request.staged;
-    let Some(base) = catalog.load(&request.name)?.map(|table| table.metadata_location) else { return Ok(()) };
-    let bytes = read(files, &base)?;
+    let Some(base) = catalog.load_from(&request.name, MetadataSource::Cache)?.map(|table| table.metadata_location)
+    else {
+        return Ok(());
+    };
+    let bytes = read(&files.with_metadata_from(MetadataSource::Cache), &base)?;
     let head: Head = parse(&base, &bytes)?;
     if !head.at(&base).accepts_commit_on(&staged.base) {
         return Ok(());
@@ -69,7 +72,7 @@ pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result
     if catalog.load(name)?.is_none_or(|table| table.metadata_location != *base) {
         return Ok(());
     }
-    let metadata = metadata_at(files, base)?;
+    let metadata = metadata_at(&files.with_metadata_from(MetadataSource::Cache), base)?;
     let properties = json!({"action": "set-properties", "updates": request.properties});
     if let Some((tag, snapshot)) = &request.tag {
         if metadata.snapshot_by_id(*snapshot).is_none() {
@@ -105,10 +108,12 @@ fn check_files(files: &Files, request: &CommitRequest, next: &TableMetadata) -> 
         Err(error) => Err(of_io("checking a staged file", location, &error)),
     };
     let snapshot = request.staged.version.snapshot;
-    check(&request.staged.table.metadata_location)?;
-    let own = manifests_of(files, next, snapshot)?.into_iter().filter(|one| Some(one.added_snapshot_id) == snapshot);
-    own.map(|manifest| manifest.manifest_path).try_for_each(|manifest| check(&manifest))?;
-    request.files.iter().try_for_each(|file| check(file))
+    let list = &request.staged.table.metadata_location;
+    let manifests = manifests_of(files, next, snapshot).or_else(|failure| check(list).and(Err(failure)))?;
+    let mut unconfirmed = files.unconfirmed_by_listing(&request.files, |file| spelt(files, file), |_, _| true);
+    let own = manifests.iter().filter(|one| Some(one.added_snapshot_id) == snapshot);
+    unconfirmed.extend(own.map(|manifest| &manifest.manifest_path));
+    try_side_by_side(list, &unconfirmed, |location| check(location)).map(drop)
 }
 
 /// The snapshots that a commit expires.

@@ -14,7 +14,7 @@ use crate::iceberg::catalog::Catalog;
 use crate::iceberg::catalog::folders::writable;
 use crate::iceberg::names::table_place;
 use crate::iceberg::schema::plan_type;
-use crate::iceberg::table::{entries_of, manifests_of, parse, parse_for_reading, read};
+use crate::iceberg::table::{entries_of, manifests_of, parse, parse_for_reading, read, reading_manifests};
 
 /// The table under a name of the connection whose folder is `warehouse`.
 ///
@@ -61,9 +61,11 @@ pub fn existing_table(
     let kinds: Vec<PrimitiveType> =
         fields.iter().filter_map(|field| field.field_type.as_primitive_type().cloned()).collect();
     let snapshot = metadata.current_snapshot_id().filter(|_| request.lists_files && table.layout.is_ok());
-    for manifest in manifests_of(files, &metadata, snapshot)? {
+    let manifests = manifests_of(files, &metadata, snapshot)?;
+    let ahead = reading_manifests(files, &manifests);
+    for manifest in manifests {
         let is_current = manifest.partition_spec_id == metadata.default_partition_spec_id();
-        for entry in entries_of(files, &metadata, &manifest)?.iter().filter(|entry| entry.is_alive()) {
+        for entry in entries_of(&ahead, &metadata, &manifest)?.iter().filter(|entry| entry.is_alive()) {
             let (file, location) =
                 (is_current.then(|| target_file(entry, &kinds)).transpose()?, || entry.file_path().to_owned());
             match file {

@@ -5,26 +5,19 @@ use std::io::ErrorKind;
 use std::iter::successors;
 
 use iceberg::spec::{ManifestContentType, ManifestEntry, PrimitiveType, TableMetadata};
-use skein_engine_storage::failure::of_io;
-use skein_engine_storage::files::{Files, table_bucket};
-use skein_model::connection::is_object;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::data_plane::Failure;
 use skein_model::ids::{TableName, TableUuid};
-use skein_model::lifecycle::{
-    HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, LiveTable, LocationKey, LocationUse, TargetFile,
-};
+use skein_model::lifecycle::{HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, LiveTable, LocationKey, LocationUse};
 use skein_model::plan::PlanTarget;
 
 use super::survey::{damaged, target_file};
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::placed::{STAGED, known_uuid};
 use crate::iceberg::schema::TableShape;
-use crate::iceberg::table::{entries_of, manifests_of, metadata_at, parse, parse_for_reading, read, spelt, unreadable};
-
-/// Up to so many files of a store are checked one by one. For more, a listing is cheaper.
-const CHECKED_SINGLY: usize = 32;
-/// A listing ends after so many objects for each live file: the folder may hold far more files of old snapshots.
-const LISTED_PER_FILE: usize = 10;
+use crate::iceberg::table::{
+    entries_of, manifests_of, metadata_at, parse, parse_for_reading, read, reading_manifests, spelt, unreadable,
+};
 
 /// The table that has the name `name` now, and was published as `target`; `None` if the name is free.
 pub fn live_table(
@@ -48,7 +41,8 @@ pub fn live_table(
 }
 
 fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut LiveTable) -> Result<(), Failure> {
-    let metadata = metadata_at(files, location)?;
+    // The catalog has just read this file from the store.
+    let metadata = metadata_at(&files.with_metadata_from(MetadataSource::Cache), location)?;
     let shape = TableShape::of(target)?;
     let kinds = shape.partition_primitives();
     table.columns = metadata.current_schema().as_struct().fields().iter().map(|field| field.id).collect();
@@ -57,9 +51,11 @@ fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut
     let Some(snapshot) = metadata.current_snapshot() else { return Ok(()) };
     let manifests = || manifests_of(files, &metadata, Some(snapshot.snapshot_id()));
     let mut live = Vec::new();
-    for manifest in unless_damaged(files, snapshot.manifest_list(), manifests, table)? {
+    let manifests = unless_damaged(files, snapshot.manifest_list(), manifests, table)?;
+    let ahead = reading_manifests(files, &manifests);
+    for manifest in manifests {
         let entries =
-            unless_damaged(files, &manifest.manifest_path, || entries_of(files, &metadata, &manifest), table)?;
+            unless_damaged(files, &manifest.manifest_path, || entries_of(&ahead, &metadata, &manifest), table)?;
         for entry in entries.iter().filter(|entry| entry.is_alive()) {
             if manifest.content == ManifestContentType::Data {
                 count_rows(table, entry, manifest.partition_spec_id == shape.spec.spec_id(), &kinds);
@@ -72,8 +68,7 @@ fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut
         }
     }
     table.files = live.iter().map(|file| LocationKey::of(&file.location)).collect();
-    let unconfirmed = not_listed(files, &metadata, live)?;
-    table.damaged.extend(damaged(files, &unconfirmed)?.into_iter().map(|file| file.why));
+    table.damaged.extend(damaged(files, &live)?.into_iter().map(|file| file.why));
     Ok(())
 }
 
@@ -109,20 +104,6 @@ fn unless_damaged<T>(
             Vec::new()
         })),
     })
-}
-
-/// The files that a listing of the table's folder does not show with their lengths.
-fn not_listed(files: &Files, metadata: &TableMetadata, mut live: Vec<TargetFile>) -> Result<Vec<TargetFile>, Failure> {
-    let folder = spelt(files, metadata.location());
-    if is_object(&folder) && table_bucket(&folder).is_none() && live.len() > CHECKED_SINGLY {
-        let listed = files
-            .list_below(&folder, live.len() * LISTED_PER_FILE)
-            .map_err(|error| of_io("listing a table's folder", &folder, &error))?;
-        let lengths: BTreeMap<String, u64> =
-            listed.into_iter().map(|(path, stat)| (format!("{folder}/{path}"), stat.bytes)).collect();
-        live.retain(|file| lengths.get(&spelt(files, &file.location)) != Some(&file.bytes));
-    }
-    Ok(live)
 }
 
 /// The snapshots whose files count.

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::data_plane::Failure;
 use skein_model::data_plane::activity::Activity;
 use skein_model::ids::TableName;
@@ -25,11 +25,11 @@ use uuid::Uuid;
 
 use super::catalog::Catalog;
 use super::placed::{STAGED, known_uuid};
-use super::table::{parse, read};
+use super::table::{parse, read_decoded};
 pub use commit::{commit, tag};
 pub use existing::existing_table;
 pub use live::{Snapshots, live_table, visit_locations};
-pub use reading::{DataFileReader, find_rows, read_files};
+pub use reading::{DataFileReader, find_rows, read_files, reading_data_files};
 pub use referenced::referenced_files;
 pub use stage::stage_round;
 pub use survey::survey;
@@ -87,8 +87,10 @@ impl Head {
 /// # Errors
 /// When the catalog or the metadata file cannot be read. That says nothing about whose table it is.
 pub fn head(files: &Files, catalog: &dyn Catalog, name: &TableName) -> Result<Option<TargetHead>, Failure> {
-    let Some(location) = catalog.load(name)?.map(|table| table.metadata_location) else { return Ok(None) };
-    Ok(Some(parse::<Head>(&location, &read(files, &location)?)?.at(&location)))
+    let Some(location) = catalog.load_from(name, MetadataSource::Cache)?.map(|table| table.metadata_location) else {
+        return Ok(None);
+    };
+    Ok(Some(read_decoded(files, &location, |bytes| parse::<Head>(&location, bytes))?.at(&location)))
 }
 
 /// Loads a table within a call whose other waits count for the store.

@@ -6,7 +6,7 @@ use iceberg::spec::{Datum, ManifestContentType, ManifestEntry, ManifestFile, Pri
 use serde_json::{Value, json};
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{Failure, StageRoundRequest, StagedRound, StagedTable};
+use skein_model::data_plane::{CheckedFiles, Failure, StageRoundRequest, StagedRound, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{TargetFile, TargetVersion};
 use skein_model::plan::PlanKind;
@@ -20,9 +20,9 @@ use crate::iceberg::names::MetadataNames;
 use crate::iceberg::placed::STAGED;
 use crate::iceberg::read::may_contain;
 use crate::iceberg::schema::TableShape;
-use crate::iceberg::stage::{self, Pending};
+use crate::iceberg::stage::{self, Footers, Pending};
 use crate::iceberg::statistics::FileStatistics;
-use crate::iceberg::table::{entries_of, manifests_of, metadata_at, partition_of, spelt, updated};
+use crate::iceberg::table::{entries_of, manifests_of, metadata_at, partition_of, reading_manifests, spelt, updated};
 use crate::iceberg::{distinct, value};
 
 /// Manifests with fewer than half of the files that they may hold are merged when there are so many.
@@ -52,7 +52,7 @@ impl Snapshot<'_> {
 ///
 /// # Errors
 /// When a file is not as it was recorded, or the store refuses. Nothing is visible then.
-pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedRound, Failure> {
+pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
     let (added, base) = (&request.added, &request.base);
     let (plan, metadata) = (&added.plan, metadata_at(files, &base.metadata_location)?);
     // A change of an existing table is staged again on each new state of the table, within one attempt.
@@ -79,8 +79,9 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
     in_force.extend(
         edits::properties(request, &metadata).into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())),
     );
+    let mut footers = Footers::new(files, added);
     for chunk in added.files.chunks(most) {
-        snapshot.write(&stage::entries(files, &snapshot.shape, WriteProperties(&in_force), chunk)?)?;
+        snapshot.write(&footers.entries(&snapshot.shape, WriteProperties(&in_force), chunk)?)?;
     }
     let reused = rewrite(files, &metadata, &request.removed, (most, round.is_some()), &mut snapshot)?;
     let Snapshot { shape, names, mut pending, mut manifests, mut next_row_id, .. } = snapshot;
@@ -141,7 +142,8 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
         updates.push(json!({"action": "set-statistics", "snapshot-id": header.snapshot_id, "statistics": entry}));
     }
     let version = TargetVersion { snapshot: Some(header.snapshot_id), schema, ..base.version };
-    Ok(StagedRound { table, base: base.clone(), version, marker, updates })
+    let findings = footers.finish(|| Ok(updated(&metadata, &base.metadata_location, &updates)?.metadata))?;
+    Ok((StagedRound { table, base: base.clone(), version, marker, updates }, findings))
 }
 
 fn live_files(manifest: &ManifestFile) -> usize {
@@ -173,6 +175,7 @@ fn rewrite(
         |manifest: &ManifestFile| manifest.content == ManifestContentType::Data && manifest.partition_spec_id == spec;
     let is_small = |manifest: &ManifestFile| is_writable(manifest) && live_files(manifest) < most / 2;
     let merges = may_merge && manifests.iter().filter(|manifest| is_small(manifest)).count() >= MERGED_FROM;
+    let files = &reading_manifests(files, manifests.iter().filter(|manifest| merges && is_small(manifest)));
     let (mut reused, mut waiting) = (Vec::new(), Vec::new());
     for manifest in manifests {
         let summaries = manifest.partitions.as_deref().unwrap_or_default();
@@ -309,7 +312,7 @@ mod tests {
         let files = fixture::files();
         let plan = Arc::new(fixture::plan(fixture::target(&[("a", "int")]), folder.path()));
         let request = fixture::stage_request(&plan, fixture::write(&files, &plan, 0, &fixture::rows(&plan, 0, 5)));
-        let metadata = metadata_at(&files, &stage::stage(&files, &request).unwrap().metadata_location).unwrap();
+        let metadata = metadata_at(&files, &stage::stage(&files, &request).unwrap().0.metadata_location).unwrap();
         let parent = metadata.current_snapshot_id();
         let own = manifests_of(&files, &metadata, parent).unwrap().remove(0);
         let others = [

@@ -7,7 +7,7 @@ use iceberg::spec::{
 };
 use serde_json::Value;
 use skein_engine_storage::failure::internal;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, try_side_by_side};
 use skein_model::data_plane::{DamagedFile, Failure, Survey, SurveyRequest};
 use skein_model::lifecycle::TargetFile;
 
@@ -15,10 +15,10 @@ use super::history::History;
 use super::retention::ancestors;
 use crate::iceberg::read::stamp_of;
 use crate::iceberg::schema::TableShape;
-use crate::iceberg::table::{entries_of, has_columns, manifests_of, metadata_at, partition_of, spelt};
+use crate::iceberg::table::{
+    entries_of, has_columns, manifests_of, metadata_at, partition_of, reading_manifests, spelt,
+};
 use crate::iceberg::value;
-
-const CHECKED_AT_ONCE: usize = 32;
 
 /// Reads every manifest of one snapshot. No verdict of equality relies on snapshot history: it can be expired.
 ///
@@ -41,9 +41,11 @@ pub fn survey(files: &Files, request: &SurveyRequest) -> Result<Survey, Failure>
     let mut deletes = Vec::new();
     let mut checked = Vec::new();
     let mut added_by: BTreeMap<i64, Vec<String>> = BTreeMap::new();
-    for manifest in manifests_of(files, &metadata, surveyed_snapshot(&metadata, request))? {
+    let manifests = manifests_of(files, &metadata, surveyed_snapshot(&metadata, request))?;
+    let ahead = reading_manifests(files, &manifests);
+    for manifest in manifests {
         let has_planned_spec = manifest.partition_spec_id == shape.spec.spec_id();
-        for entry in entries_of(files, &metadata, &manifest)?.iter().filter(|entry| entry.is_alive()) {
+        for entry in entries_of(&ahead, &metadata, &manifest)?.iter().filter(|entry| entry.is_alive()) {
             let location = spelt(files, entry.file_path());
             if manifest.content != ManifestContentType::Data {
                 deletes.push(LiveEntry::of(entry, &manifest, has_planned_spec));
@@ -145,18 +147,12 @@ pub(super) fn target_file(entry: &ManifestEntry, kinds: &[PrimitiveType]) -> Res
 
 /// The files that are missing or have another length.
 pub(super) fn damaged(files: &Files, live: &[TargetFile]) -> Result<Vec<DamagedFile>, Failure> {
-    let check = |file: &TargetFile| match stamp_of(files, file) {
-        Ok(Ok(_)) => None,
-        Ok(Err(why)) => Some(Ok(DamagedFile::of(file, &why))),
-        Err(failure) => Some(Err(failure)),
-    };
-    std::thread::scope(|scope| {
-        let chunks = live.chunks(live.len().div_ceil(CHECKED_AT_ONCE).max(CHECKED_AT_ONCE));
-        let threads: Vec<_> =
-            chunks.map(|chunk| scope.spawn(|| chunk.iter().filter_map(check).collect::<Vec<_>>())).collect();
-        threads
-            .into_iter()
-            .flat_map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-            .collect()
-    })
+    let unconfirmed = files.unconfirmed_by_listing(
+        live,
+        |file| spelt(files, &file.location),
+        |file, listed| listed.bytes == file.bytes,
+    );
+    let store = unconfirmed.first().map_or("", |file| &file.location);
+    let stamps = try_side_by_side(store, &unconfirmed, |file| stamp_of(files, file))?;
+    Ok(unconfirmed.iter().zip(stamps).filter_map(|(file, stamp)| Some(DamagedFile::of(file, &stamp.err()?))).collect())
 }

@@ -11,16 +11,18 @@ use iceberg::spec::{
     DataContentType, FieldSummary, ManifestContentType, ManifestFile, PrimitiveLiteral, TableMetadata,
 };
 use skein_engine_storage::failure;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, Stat, try_side_by_side};
 use skein_model::data_plane::{Failure, FileReading, ReadRequest, StagedFile, TableReading};
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::TargetFile;
 use skein_model::problem::{Code, Problem};
+use skein_model::sums::Sum128;
 
 use super::manifest_reader::{read_list, read_manifest};
 use super::names::table_place;
 use super::partition::partition_of;
 use super::schema::TableShape;
+use super::table::reading_manifests;
 
 mod partition_read;
 mod round;
@@ -33,7 +35,7 @@ pub use partition_read::PartitionReader;
 pub(super) use partition_read::may_contain;
 pub use round::read_round;
 pub use scan::Scan;
-pub(super) use stamp::{OrDamage, stamp_of};
+pub(super) use stamp::{OrDamage, is_listed_as_read, open_stamped, stamp_of};
 
 /// Sentences about differences that are kept; the first few tell what is wrong.
 const MAX_SENTENCES: usize = 20;
@@ -94,8 +96,10 @@ impl Contents {
                 snapshot.summary().additional_properties.get("total-records").and_then(|total| total.parse().ok());
             summary_rows = total.ok_or_else(|| damaged(location, "its snapshot's summary has no total-records"))?;
             let list = snapshot.manifest_list();
-            for manifest in read_list(&read_file(files, list)?).map_err(|why| damaged(list, &why))? {
-                manifests.push(ReadManifest::read(files, &metadata, manifest)?);
+            let listed = read_list(&read_file(files, list)?).map_err(|why| damaged(list, &why))?;
+            let ahead = reading_manifests(files, &listed);
+            for manifest in listed {
+                manifests.push(ReadManifest::read(&ahead, &metadata, manifest)?);
             }
         }
         Ok(Self { metadata_hash: Hash256::of(&bytes), metadata, manifests, summary_rows })
@@ -258,21 +262,55 @@ fn compare_files(
         compared.push(file);
     }
     // Adopted files are compared with the plan when the source is listed again.
-    let written: Vec<&StagedFile> = compared.iter().copied().filter(|file| file.adopted.is_none()).collect();
-    let compare = |file: &&StagedFile| match request.checked.readings.get(&file.location) {
-        Some(FileReading::Damaged(why)) => Ok(Some(format!("{}: {why}", file.location))),
-        Some(reading) if still_holds(from, file, reading)? => Ok(None),
-        _ => compare_with_disk(from, file, request.plan.checks.final_checksum),
-    };
-    for sentence in skein_engine_storage::files::side_by_side(&request.plan.target.location, &written, compare) {
-        sentence?.into_iter().for_each(|sentence| differences.add(sentence));
-    }
+    compare_with_store(from, request, compared.iter().copied().filter(|file| file.adopted.is_none()), differences)?;
     let mut missing: Vec<&StagedFile> = recorded.into_values().collect();
     missing.sort_by(|one, other| one.location.cmp(&other.location));
     missing
         .iter()
         .for_each(|file| differences.add(format!("{}: the ledger has it, the manifests do not", file.location)));
     Ok(compared.len() as u64)
+}
+
+/// Compares written files with the store in the cheapest way that proves them: by the staging's findings, by a listing, by a
+/// request for the stamp, or by reading them.
+fn compare_with_store<'a>(
+    from: &Files,
+    request: &ReadRequest,
+    written: impl Iterator<Item = &'a StagedFile>,
+    differences: &mut Differences,
+) -> Result<(), Failure> {
+    let checked = &request.checked;
+    let needs_hash = request.plan.checks.final_checksum;
+    let mut listable = Vec::new();
+    let mut requested = Vec::new();
+    for file in written {
+        let was_seen = checked.present_stamps.contains_key(&file.location);
+        match checked.readings.get(&file.location) {
+            Some(FileReading::Damaged(why)) => differences.add(format!("{}: {why}", file.location)),
+            Some(reading) if checked.shows_version(file, reading) => {}
+            None if needs_hash => requested.push(file),
+            None if was_seen => {}
+            _ => listable.push(file),
+        }
+    }
+    let is_expected = |file: &&StagedFile, listed: &Stat| match checked.readings.get(&file.location) {
+        Some(reading) => is_listed_as_read(&TargetFile::of(file), reading, listed),
+        None => listed.bytes == file.bytes,
+    };
+    requested.extend(from.unconfirmed_by_listing(&listable, |file| file.location.clone(), is_expected));
+    let compare = |file: &&StagedFile| match checked.readings.get(&file.location) {
+        Some(reading) if still_holds(from, file, reading)? => Ok(None),
+        Some(_) => compare_with_disk(from, file, true),
+        None => compare_with_disk(from, file, needs_hash),
+    };
+    for sentence in try_side_by_side(&request.plan.target.location, &requested, compare)?.into_iter().flatten() {
+        differences.add(sentence);
+    }
+    Ok(())
+}
+
+pub(super) fn other_content(file: &StagedFile, found: Sum128) -> String {
+    format!("the hash of its content is {found}, that of what was written {}", file.content)
 }
 
 /// Whether a file has the length, time and version that it had before a batch hashed it.
@@ -288,10 +326,7 @@ fn compare_with_disk(from: &Files, file: &StagedFile, content: bool) -> Result<O
         Ok((bytes, _)) if bytes != file.bytes => {
             Ok(Some(format!("{}: it has {bytes} bytes, {} were written", file.location, file.bytes)))
         }
-        Ok((_, hash)) if hash != file.content => Ok(Some(format!(
-            "{}: the hash of its content is {hash}, that of what was written {}",
-            file.location, file.content
-        ))),
+        Ok((_, hash)) if hash != file.content => Ok(Some(format!("{}: {}", file.location, other_content(file, hash)))),
         Ok(_) => Ok(None),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             Ok(Some(format!("{}: it is missing", file.location)))
@@ -301,7 +336,7 @@ fn compare_with_disk(from: &Files, file: &StagedFile, content: bool) -> Result<O
 }
 
 fn read_file(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
-    super::folder::read(files, location).map_err(|error| match error.kind() {
+    super::folder::read_unpublished(files, location).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => damaged(location, "it is missing"),
         std::io::ErrorKind::InvalidInput => damaged(location, &error.to_string()),
         _ => failure::of_io("reading table metadata", location, &error),

@@ -3,31 +3,34 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use iceberg::spec::{ManifestFile, ManifestStatus};
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::data_plane::{Failure, ReadRoundRequest, TableReading};
 use skein_model::hash::Hash256;
 
 use super::{Contents, Differences, ListedFile, ReadManifest, compare_files, partition_read, read_file};
 use crate::iceberg::schema::TableShape;
-use crate::iceberg::table::{entries_of, has_columns, manifests_of, metadata_at, partition_of, spelt, updated};
+use crate::iceberg::table::{
+    entries_of, has_columns, manifests_of, metadata_at, partition_of, reading_manifests, spelt, updated,
+};
 
 fn by_path(manifests: &[ManifestFile]) -> BTreeMap<&String, &ManifestFile> {
     manifests.iter().map(|manifest| (&manifest.manifest_path, manifest)).collect()
 }
 
-/// Reads the manifests that the round wrote, and those that they replace.
+/// Reads the manifests that the round wrote from the store. Those that they replace may come from the cache.
 ///
 /// # Errors
 /// When the metadata cannot be read at all. What merely differs is in the reading.
 pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReading, Failure> {
     let (staged, shape) = (&request.staged, TableShape::of(&request.added.plan.target)?);
     let (base, list) = (&staged.base.metadata_location, &staged.table.metadata_location);
-    let metadata = updated(&metadata_at(from, base)?, base, &staged.updates)?.metadata;
+    let cached = &from.with_metadata_from(MetadataSource::Cache);
+    let metadata = updated(&metadata_at(cached, base)?, base, &staged.updates)?.metadata;
     let mut differences = Differences::default();
     if !has_columns(metadata.current_schema(), &shape.schema, request.added.plan.target.existing.is_some()) {
         differences.add(format!("{list}: the table's columns would not be the plan's"));
     }
-    let mut before = manifests_of(from, &metadata, staged.base.version.snapshot)?;
+    let mut before = manifests_of(cached, &metadata, staged.base.version.snapshot)?;
     let after = manifests_of(from, &metadata, metadata.current_snapshot_id())?;
     let after_by_path = by_path(&after);
     // A manifest that only got its row ids, after an upgrade to format 3, is still the same.
@@ -38,15 +41,17 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
     // The files of replaced manifests, each of which a new manifest must keep or delete.
     let mut carried: BTreeSet<(String, u64)> = BTreeSet::new();
     for manifest in before.iter().filter(|manifest| after_by_path.get(&manifest.manifest_path) != Some(manifest)) {
-        let live = entries_of(from, &metadata, manifest)?.into_iter().filter(|entry| entry.is_alive());
+        let live = entries_of(cached, &metadata, manifest)?.into_iter().filter(|entry| entry.is_alive());
         carried.extend(live.map(|entry| (entry.file_path().to_owned(), entry.record_count())));
     }
     let mut removed: BTreeSet<String> = request.removed.iter().map(|file| spelt(from, &file.location)).collect();
     let mut manifests = Vec::new();
     let before_by_path = by_path(&before);
-    for manifest in after.iter().filter(|manifest| before_by_path.get(&manifest.manifest_path) != Some(manifest)) {
+    let written = after.iter().filter(|manifest| before_by_path.get(&manifest.manifest_path) != Some(manifest));
+    let ahead = reading_manifests(from, written.clone());
+    for manifest in written {
         let mut files = Vec::new();
-        for entry in entries_of(from, &metadata, manifest)? {
+        for entry in entries_of(&ahead, &metadata, manifest)? {
             let (location, rows) = (entry.file_path().to_owned(), entry.record_count());
             if entry.status == ManifestStatus::Added {
                 files.push(ListedFile {
@@ -84,7 +89,8 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
         differences.add(format!("{list}: its manifests have {} rows, and its summary says {total:?}", rows(&after)));
     }
     let summary_rows = rows(&after).saturating_sub(kept);
-    let contents = Contents { metadata_hash: Hash256::of(&read_file(from, list)?), metadata, manifests, summary_rows };
+    let contents =
+        Contents { metadata_hash: Hash256::of(&read_file(cached, list)?), metadata, manifests, summary_rows };
     let files_compared = compare_files(from, &request.added, &shape, &contents, &mut differences)?;
     Ok(TableReading {
         metadata_hash: contents.metadata_hash,

@@ -17,7 +17,7 @@ use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchR
 use parquet::schema::types::SchemaDescriptor;
 use skein_engine_rows::types;
 use skein_engine_storage::failure;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, WantedFile};
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
 
@@ -32,6 +32,9 @@ const BATCH_ROWS: usize = 8_192;
 #[derive(Debug)]
 pub struct Scan {
     from: Files,
+    /// The same, with the next files stated.
+    ahead: Files,
+    hashes_bytes: bool,
     schema: SchemaRef,
     ids: Vec<i32>,
     mapping: Option<NameMapping>,
@@ -88,6 +91,8 @@ impl Scan {
         let schema = Arc::new(Schema::new(fields.collect::<Result<Fields, Failure>>()?));
         Ok(Self {
             from: from.clone(),
+            ahead: stating(from, &files),
+            hashes_bytes: false,
             schema,
             ids: chosen.iter().map(|field| field.id).collect(),
             mapping: NameMapping::of(metadata),
@@ -99,10 +104,17 @@ impl Scan {
 
     /// Goes on with other files of the table. Unlike a new scan, it need not read the manifests again for adopted files.
     pub fn over(&mut self, files: Vec<String>) -> &mut Self {
+        self.ahead = stating(&self.from, &files);
         self.files = files.into_iter();
         self.current = None;
         self.failed = false;
         self
+    }
+
+    /// Makes it hash what it downloads, for a caller that has [opened](Files::with_open_file) the file.
+    #[must_use]
+    pub fn hashing_bytes(self) -> Self {
+        Self { hashes_bytes: true, ..self }
     }
 
     /// The schema of the batches.
@@ -129,7 +141,7 @@ impl Scan {
 
     fn opened(&mut self, location: String) -> Result<Opened, Failure> {
         let file =
-            self.from.open(&location).map_err(|error| failure::of_io("reading a staged file", &location, &error))?;
+            self.ahead.open(&location).map_err(|error| failure::of_io("reading a staged file", &location, &error))?;
         let builder = ParquetRecordBatchReaderBuilder::try_new_with_options(
             file.clone(),
             parquet::arrow::arrow_reader::ArrowReaderOptions::new().with_skip_arrow_metadata(self.mapping.is_some()),
@@ -150,6 +162,9 @@ impl Scan {
         }
         let mask = ProjectionMask::roots(builder.parquet_schema(), roots.iter().flatten().copied());
         file.will_decode(builder.metadata().row_groups(), &mask);
+        if self.hashes_bytes {
+            file.hash_while_reading();
+        }
         let batch_rows = skein_engine_rows::batch_size::rows_at_once(builder.metadata(), BATCH_ROWS);
         let reader = builder
             .with_projection(mask)
@@ -175,6 +190,11 @@ impl Iterator for Scan {
         self.failed = matches!(next, Some(Err(_)));
         next
     }
+}
+
+/// A caller that has stated the files knows their lengths, or those of later scans too.
+fn stating(from: &Files, files: &[String]) -> Files {
+    if from.has_stated_files() { from.clone() } else { from.reading(files.iter().map(WantedFile::footer)) }
 }
 
 /// For each field id the top-level column of a file that has it.

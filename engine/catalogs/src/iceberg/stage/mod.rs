@@ -9,20 +9,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_engine_storage::failure;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{Failure, StageRequest, StagedFile, StagedKind, StagedTable};
+use skein_model::data_plane::{CheckedFiles, Failure, StageRequest, StagedFile, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::plan::Plan;
 use skein_model::plan::write_properties::WriteProperties;
-use skein_model::problem::{Code, Problem};
 
 use super::folder::{self, Version, write_metadata_files};
 use super::manifest::{self, Entry, Listed};
 use super::metadata::{FIRST_SEQUENCE_NUMBER, MetadataPart, SnapshotPart, document};
-use super::names::{MetadataNames, table_place};
-use super::partition::partition_of;
+use super::names::MetadataNames;
 use super::schema::TableShape;
-use super::{statistics, value};
+use super::table::parse;
+use super::value;
+pub(super) use footers::Footers;
 
+mod footers;
 #[cfg(test)]
 mod tests;
 
@@ -41,7 +42,7 @@ const MAX_PENDING_BYTES: usize = 16 * 1_024 * 1_024;
 ///
 /// # Errors
 /// When a staged file is missing or not as it was recorded, or the disk refuses. Nothing is visible then.
-pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failure> {
+pub fn stage(files: &Files, request: &StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
     let (plan, target) = (&request.plan, &request.plan.target);
     let shape = TableShape::of(target)?;
     let names = MetadataNames::of(
@@ -58,6 +59,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         files.note_durable(&written.location);
     }
 
+    let mut footers = Footers::new(files, request);
     let mut manifests = Vec::new();
     for (number, chunk) in request.files.chunks(entries_per_manifest(plan)).enumerate() {
         let path = names.manifest(number);
@@ -65,7 +67,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
             &shape,
             &names,
             &path,
-            &entries(files, &shape, WriteProperties(&target.properties), chunk)?,
+            &footers.entries(&shape, WriteProperties(&target.properties), chunk)?,
         )?;
         manifests.push(listed);
         pending.add(path, bytes)?;
@@ -99,6 +101,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         pending.write()?;
         metadata = with_distinct_counts(files, &metadata, names.statistics())?;
     }
+    let findings = footers.finish(|| parse(names.place(), &metadata))?;
     let metadata_hash = Hash256::of(&metadata);
     let version = if request.is_draft { folder::next_version(files, &names)? } else { None };
     let (metadata_location, draft) = match version {
@@ -109,7 +112,10 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         }
         None => (names.metadata(), None),
     };
+    let is_repeated = matches!(version, Some(Version::Own(_)));
     match draft {
+        // The read-back must find the file that readers get, and no new draft beside it.
+        _ if is_repeated && folder::is_revealed(files, &metadata_location)? => pending.write()?,
         Some(draft) if skein_model::connection::is_object(&draft) => {
             pending.write()?;
             folder::upload_draft(files, &draft, &metadata_location, &metadata)?;
@@ -119,14 +125,15 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
             pending.write()?;
         }
     }
-    Ok(StagedTable {
+    let table = StagedTable {
         metadata_location,
         metadata_hash,
         uuid: request.uuid,
         files: totals.files,
         rows: totals.rows,
         bytes: totals.bytes,
-    })
+    };
+    Ok((table, findings))
 }
 
 fn with_distinct_counts(files: &Files, metadata: &[u8], location: String) -> Result<Vec<u8>, Failure> {
@@ -168,19 +175,6 @@ impl<'a> Pending<'a> {
     }
 }
 
-pub(super) fn entries(
-    files: &Files,
-    shape: &TableShape,
-    properties: WriteProperties<'_>,
-    chunk: &[StagedFile],
-) -> Result<Vec<Entry>, Failure> {
-    let opened = chunk.iter().find(|file| file.adopted.is_none()).map_or("", |file| &file.location);
-    let entries = skein_engine_storage::files::side_by_side(opened, chunk, |file| entry(files, shape, file));
-    let mut entries: Vec<Entry> = entries.into_iter().collect::<Result<_, _>>()?;
-    entries.iter_mut().for_each(|entry| entry.statistics.restrict(&shape.schema, properties));
-    Ok(entries)
-}
-
 pub(super) fn write_manifest(
     shape: &TableShape,
     names: &MetadataNames,
@@ -194,54 +188,6 @@ pub(super) fn write_manifest(
     let rows = entries.iter().map(|entry| entry.statistics.rows).sum();
     let listed = Listed { location: path.to_owned(), bytes: bytes.len(), files: entries.len(), rows, partitions };
     Ok((listed, bytes))
-}
-
-/// What the manifest says of a staged file. Its length and row count are compared with the record here; its content
-/// is when the table is read back.
-fn entry(files: &Files, shape: &TableShape, file: &StagedFile) -> Result<Entry, Failure> {
-    if file.kind != StagedKind::Data {
-        return Err(failure::internal("staging a table", format!("{} holds no rows of the target", file.location)));
-    }
-    let place = table_place(&file.location)?;
-    let statistics = match &file.adopted {
-        Some(columns) => super::adopted::statistics(file.rows, columns, file.layout.as_deref()),
-        None => of_footer(files, shape, file, &place)?,
-    };
-    let (location, partition) = (files.published(&place), partition_of(shape, file)?);
-    Ok(Entry { location, bytes: file.bytes, partition, statistics, history: None })
-}
-
-fn of_footer(
-    files: &Files,
-    shape: &TableShape,
-    file: &StagedFile,
-    place: &str,
-) -> Result<statistics::FileStatistics, Failure> {
-    let opened = files.open(place).map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => changed(file, "it is missing"),
-        _ => failure::of_io("looking at a staged file", &file.location, &error),
-    })?;
-    if opened.length() != file.bytes {
-        return Err(changed(file, &format!("it has {} bytes instead of {}", opened.length(), file.bytes)));
-    }
-    let statistics = statistics::read(&opened, &shape.schema).map_err(|error| {
-        failure::of_error("reading a staged file's footer", &file.location, &error, Code::StagedFileChanged)
-    })?;
-    if statistics.rows != file.rows {
-        return Err(changed(file, &format!("it has {} rows instead of {}", statistics.rows, file.rows)));
-    }
-    Ok(statistics)
-}
-
-fn changed(file: &StagedFile, why: &str) -> Failure {
-    let next =
-        "Find out what changed files below the target's warehouse; then retry the migration, which writes them again";
-    Failure::permanent(Problem::new(
-        Code::StagedFileChanged,
-        "a staged file is not as it was recorded",
-        format!("{}: {why}", file.location),
-        next,
-    ))
 }
 
 /// Sums over data files.

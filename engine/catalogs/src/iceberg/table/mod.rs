@@ -21,6 +21,22 @@ pub(super) fn read(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
     super::folder::read(files, &table_place(location)?).map_err(|error| unreadable(location, &error))
 }
 
+/// Reads and decodes such a file. Bytes that cannot be decoded do not stay in the cache.
+pub(super) fn read_decoded<T>(
+    files: &Files,
+    location: &str,
+    decode: impl FnOnce(&[u8]) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    decode(&read(files, location)?).inspect_err(|_| files.forget_metadata(location))
+}
+
+/// The same files for a caller that will read these manifests in this order.
+pub(super) fn reading_manifests<'a>(files: &Files, manifests: impl IntoIterator<Item = &'a ManifestFile>) -> Files {
+    files.reading_metadata(
+        manifests.into_iter().map(|one| (one.manifest_path.as_str(), one.manifest_length.unsigned_abs())),
+    )
+}
+
 pub(super) fn parse<T: DeserializeOwned>(location: &str, bytes: &[u8]) -> Result<T, Failure> {
     super::metadata::file::parse(bytes).map_err(|error| unreadable(location, &error))
 }
@@ -43,12 +59,12 @@ pub(super) fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failu
 
 /// Reads and parses the metadata file at `location`.
 pub fn metadata_at(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
-    parse_for_writing(&read(files, location)?).map_err(|error| unreadable(location, &error))
+    read_decoded(files, location, |bytes| parse_for_writing(bytes).map_err(|error| unreadable(location, &error)))
 }
 
 /// The same for any writer's table. The result is only for reading.
 pub fn metadata_for_reading(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
-    parse_for_reading(location, &read(files, location)?)
+    read_decoded(files, location, |bytes| parse_for_reading(location, bytes))
 }
 
 pub(super) fn parse_for_writing(bytes: &[u8]) -> std::io::Result<TableMetadata> {
@@ -74,7 +90,7 @@ pub(super) fn manifests_of(
     else {
         return Ok(Vec::new());
     };
-    let mut manifests = read_list(&read(files, list)?).map_err(|why| unreadable(list, &why))?;
+    let mut manifests = read_decoded(files, list, |bytes| read_list(bytes).map_err(|why| unreadable(list, &why)))?;
     for manifest in &mut manifests {
         complete_counts(files, metadata, manifest)?;
     }
@@ -106,8 +122,8 @@ pub(super) fn entries_of(
     manifest: &ManifestFile,
 ) -> Result<Vec<ManifestEntry>, Failure> {
     let location = &manifest.manifest_path;
-    let parsed = read_manifest(&read(files, location)?, metadata, manifest);
-    Ok(parsed.map_err(|why| unreadable(location, &why))?.entries)
+    let decode = |bytes: &[u8]| read_manifest(bytes, metadata, manifest).map_err(|why| unreadable(location, &why));
+    Ok(read_decoded(files, location, decode)?.entries)
 }
 
 pub(super) fn partition_of(entry: &ManifestEntry) -> Vec<Option<PrimitiveLiteral>> {

@@ -50,7 +50,7 @@ impl Validation {
             summary: BTreeMap::new(),
             is_draft: true,
         };
-        let table = engine.stage(stage).await.unwrap();
+        let table = engine.stage(stage).await.unwrap().0;
         let check = check_request(&plan, &table, &files);
         let read = ReadRequest { plan, table, files, checked: Arc::default(), memory_bytes: MEMORY };
         Self { _warehouse: warehouse, engine, read, check }
@@ -60,7 +60,7 @@ impl Validation {
     async fn run_batches(&self, between: impl FnOnce(&[HashFile])) -> CheckFindings {
         let plan = &self.read.plan;
         let mut tasks = CheckTasks::new(Granularity { validated_files: 1, ..Granularity::TINY });
-        tasks.read_back(plan, Output::Target, &self.check.table, &self.read.files);
+        tasks.read_back(plan, Output::Target, &self.check.table, &self.read.files, &Default::default());
         tasks.aggregate(&plan.checks.sql, &self.check.table, &self.check.parts);
         let mut findings = CheckFindings::default();
         let mut files = Vec::new();

@@ -111,7 +111,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         summary: BTreeMap::new(),
         is_draft: false,
     };
-    let table = engine.stage(stage).await.unwrap();
+    let table = engine.stage(stage).await.unwrap().0;
     let read = ReadRequest {
         plan: Arc::clone(&plan),
         table: table.clone(),

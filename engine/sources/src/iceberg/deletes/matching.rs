@@ -103,25 +103,33 @@ impl DeleteMatcher<'_> {
         }
         let facts = |number: usize| &listed.promised[number].facts;
         let mut all = vec![RoaringTreemap::new(); files.len()];
+        let mut steps = Vec::new();
         for (scope, numbers) in by_scope {
             for (kind, deletes) in &index.files[&scope] {
                 let applying = |number: &usize| index.applying(kind, deletes, facts(*number)).len();
                 let affected: Vec<usize> = numbers.iter().copied().filter(|number| applying(number) > 0).collect();
                 let Some(needed) = affected.iter().map(applying).max() else { continue };
-                let begin = |&number: &usize| MatchedFile {
-                    file: &files[number],
-                    stored_as: listed.promised[number].stored_as,
-                    facts: facts(number),
-                    positions: RoaringTreemap::new(),
-                };
-                let mut data: Vec<_> = affected.iter().map(begin).collect();
-                match kind {
-                    DeleteKind::Positions => self.match_positions(&deletes[..needed], &mut data)?,
-                    DeleteKind::Equality(ids) => self.match_keys(ids, &deletes[..needed], &mut data)?,
-                }
-                for (number, file) in affected.into_iter().zip(data) {
-                    all[number] |= file.positions;
-                }
+                steps.push((kind, &deletes[..needed], affected));
+            }
+        }
+        // Reading a delete file reports a location that is not allowed.
+        let deletes = steps.iter().flat_map(|(_, deletes, _)| *deletes);
+        let places = self.reader.places.opening(deletes.filter_map(|delete| locate(self.roots, &delete.location).ok()));
+        let matcher = DeleteMatcher { reader: TableFiles { places: &places, ..self.reader }, ..*self };
+        for (kind, deletes, affected) in steps {
+            let begin = |&number: &usize| MatchedFile {
+                file: &files[number],
+                stored_as: listed.promised[number].stored_as,
+                facts: facts(number),
+                positions: RoaringTreemap::new(),
+            };
+            let mut data: Vec<_> = affected.iter().map(begin).collect();
+            match kind {
+                DeleteKind::Positions => matcher.match_positions(deletes, &mut data)?,
+                DeleteKind::Equality(ids) => matcher.match_keys(ids, deletes, &mut data)?,
+            }
+            for (number, file) in affected.into_iter().zip(data) {
+                all[number] |= file.positions;
             }
         }
         Ok(all)
@@ -195,6 +203,8 @@ impl DeleteMatcher<'_> {
     /// One pass over the key columns of the data files.
     fn find_keys(&self, ids: &[i32], keys: &DeletedKeys, data: &mut [MatchedFile<'_>]) -> Result<(), Problem> {
         let mut columns = self.key_columns(ids)?;
+        let places = self.reader.opening(data.iter().map(|matched| matched.file));
+        let table = TableFiles { places: &places, ..self.reader };
         for MatchedFile { file, stored_as, facts, positions } in data {
             if let Some(values) = self.format.partition_values.get(&file.path) {
                 columns.format.partition_values.insert(file.path.clone(), values.clone());
@@ -209,7 +219,7 @@ impl DeleteMatcher<'_> {
                 }
                 Ok(())
             };
-            self.reader.read(file, scan).map_err(|failure| failure.problem)?;
+            table.read(file, scan).map_err(|failure| failure.problem)?;
         }
         Ok(())
     }
@@ -256,7 +266,11 @@ impl DeleteMatcher<'_> {
         mut each: impl FnMut(&RecordBatch) -> Result<ControlFlow<Problem>, DecodeFailure>,
     ) -> Result<(), Problem> {
         let path = locate(self.roots, &delete.location)?;
-        let identity = self.roots.places().identity(&path).map_err(|error| unreadable(&path, &error))?;
+        let opened = self.reader.places.open(&path).map_err(|error| unreadable(&path, &error))?;
+        let identity = match opened.stat() {
+            Some(stat) => stat.clone().into(),
+            None => self.reader.places.identity(&path).map_err(|error| unreadable(&path, &error))?,
+        };
         let relative = relative(&self.table.location, &path);
         let file = identity.into_file(relative, Vec::new());
         let scan = |opened: Opened| {
@@ -283,7 +297,7 @@ impl DeleteMatcher<'_> {
             }
             Ok(Ok(()))
         };
-        self.reader.read(&file, scan).map_err(|failure| failure.problem)?
+        self.reader.decode(&file, opened, scan).map_err(|failure| failure.problem)?
     }
 }
 

@@ -132,6 +132,7 @@ fn a_name_mapping_reveals_files_that_were_imported_from_the_tables_own_data_fold
         location: String::new(),
         folders: Vec::new(),
         is_opaque: false,
+        listing: None,
     };
     assert!(crate::Source::Iceberg(site.source).contents(&storage, &request).unwrap().is_migrated_in_place);
 }

@@ -87,7 +87,7 @@ fn names_in_order(table: &TableDescription, description_folder: &Path, roots: &R
             .collect();
     let paths: Vec<&Path> = files.iter().map(PathBuf::as_path).collect();
     let names = |tail: Tail| tail.schema.fields.iter().map(|field| field.name().clone()).collect();
-    tails(roots.places(), format, &paths, &ReadProgress::default()).into_iter().flatten().map(names).collect()
+    tails(roots.places(), format, &paths, &[], &ReadProgress::default()).into_iter().flatten().map(names).collect()
 }
 
 /// The types that tables of the same database give to columns of these names, each set of types once.

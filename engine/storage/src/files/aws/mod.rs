@@ -3,12 +3,15 @@
 use std::sync::Arc;
 
 use object_store::StaticCredentialProvider;
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsAuthorizer, AwsCredential, AwsCredentialProvider};
+use object_store::aws::{
+    AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, AwsAuthorizer, AwsCredential, AwsCredentialProvider,
+};
 use object_store::client::HttpRequest;
 use skein_model::connection::{StorageOptions, is_region};
 use skein_model::secret::{Secret, Secrets};
 use skein_trust::Authorities;
 
+use super::connector::{BucketRegion, Connector};
 use super::environment::{CHECKSUM, Cloud, Purpose, STS_ENDPOINT, StoreSettings};
 use super::objects::{configured, generic};
 use crate::failure::sentence;
@@ -17,6 +20,9 @@ use temporary::KeyIssuer;
 
 pub(super) mod profile;
 mod temporary;
+
+/// The region of a connection that names none.
+const DEFAULT_REGION: &str = "us-east-1";
 
 /// Signs requests to a service of AWS.
 #[derive(Debug, Clone)]
@@ -74,13 +80,36 @@ fn check_fits_headers(credential: &AwsCredential) -> Result<(), String> {
     Ok(())
 }
 
+/// The client of the bucket at `root`, which finds the bucket's region.
+pub(super) fn s3_store(
+    root: &str,
+    settings: &StoreSettings,
+    vended: Option<AwsCredentialProvider>,
+) -> object_store::Result<AmazonS3> {
+    let builder = s3_builder(root, settings, vended.clone())?;
+    // A directory bucket has its zone in its name, and signatures of another kind.
+    if settings.is_set(AmazonS3ConfigKey::S3Express.as_ref()) {
+        return builder.build();
+    }
+    // The credentials keep a client of their own, whose requests do not follow the bucket.
+    let credentials = match vended {
+        Some(vended) => vended,
+        None => Arc::clone(builder.clone().build()?.credentials()),
+    };
+    let configured = builder.get_config_value(&AmazonS3ConfigKey::Region).unwrap_or_else(|| DEFAULT_REGION.to_owned());
+    let region = BucketRegion::new(root, settings, configured, Arc::clone(&credentials));
+    let connector = Connector::new(settings, root)?.in_region(region);
+    builder.with_credentials(credentials).with_http_connector(connector).build()
+}
+
 /// A builder for the bucket at `root`, with the credentials of a catalog, a profile, a role, or the library's own chain.
 pub(super) fn s3_builder(
     root: &str,
     settings: &StoreSettings,
     vended: Option<AwsCredentialProvider>,
 ) -> object_store::Result<AmazonS3Builder> {
-    let mut builder = configured!(AmazonS3Builder::new(), root, settings);
+    // Objects are removed one by one, and a batch would report a denial with the status 200.
+    let mut builder = configured!(AmazonS3Builder::new().with_disable_bulk_delete(true), root, settings);
     let checksum = settings.get(CHECKSUM).unwrap_or("sha256");
     if checksum != "none" {
         builder = builder.with_config(AmazonS3ConfigKey::Checksum, checksum);
@@ -100,7 +129,7 @@ pub(super) fn s3_builder(
         let signer = AwsSigner {
             credentials: Arc::clone(builder.clone().build()?.credentials()),
             service: "sts".to_owned(),
-            region: region.unwrap_or_else(|| "us-east-1".to_owned()),
+            region: region.unwrap_or_else(|| DEFAULT_REGION.to_owned()),
             authorities: settings.authorities()?,
         };
         let endpoint = settings.get(STS_ENDPOINT).map_or_else(|| signer.endpoint(), str::to_owned);

@@ -18,12 +18,15 @@ use super::{AwsSigner, check_fits_headers};
 use crate::failure::sentence;
 use crate::files::objects::generic;
 use crate::outgoing;
+use crate::refusal::RefusalReason;
 
 /// The longest session that a role may get from another role. Keys without an expiry are kept as long.
 const SESSION: Duration = Duration::from_secs(3_600);
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(60);
 /// Characters of a program's standard error that an error quotes.
 const QUOTED_CHARACTERS: usize = 400;
+
+type IssuerError = Box<dyn std::error::Error + Send + Sync>;
 
 #[derive(Debug)]
 pub(super) enum KeyIssuer {
@@ -51,12 +54,10 @@ impl KeyIssuer {
         Arc::new(RenewedKeys { issuer: self, held: Mutex::default() })
     }
 
-    async fn issue(&self) -> Result<IssuedKeys, String> {
-        match self {
+    async fn issue(&self) -> Result<IssuedKeys, IssuerError> {
+        let issued = match self {
             Self::Sts { role, signer, endpoint } => {
-                let refused = |why| format!("{} cannot be assumed: {why}", role.arn);
-                let credential = assume(role, signer, endpoint).await.map_err(refused)?;
-                IssuedKeys::new(credential, SystemTime::now(), SESSION)
+                IssuedKeys::new(assume(role, signer, endpoint).await?, SystemTime::now(), SESSION)
             }
             Self::Container { uri, token, authorities } => {
                 let issued = ask_container(uri, token.as_ref(), authorities).await;
@@ -66,7 +67,8 @@ impl KeyIssuer {
                 let issued = run(program).await.and_then(|printed| printed_keys(&printed, SystemTime::now()));
                 issued.map_err(|why| program.failure(&why))
             }
-        }
+        };
+        Ok(issued?)
     }
 }
 
@@ -90,7 +92,7 @@ impl CredentialProvider for RenewedKeys {
     }
 }
 
-async fn assume(role: &AwsRole, signer: &AwsSigner, endpoint: &str) -> Result<AwsCredential, String> {
+async fn assume(role: &AwsRole, signer: &AwsSigner, endpoint: &str) -> Result<AwsCredential, IssuerError> {
     let seconds = SESSION.as_secs().to_string();
     let mut form = vec![
         ("Action", "AssumeRole"),
@@ -100,19 +102,29 @@ async fn assume(role: &AwsRole, signer: &AwsSigner, endpoint: &str) -> Result<Aw
         ("DurationSeconds", &seconds),
     ];
     form.extend(role.external_id.as_deref().map(|id| ("ExternalId", id)));
-    let failed = |error: reqwest::Error| sentence(&error);
+    let about_role = |why: String| format!("{} cannot be assumed: {why}", role.arn);
+    let failed = |error: reqwest::Error| about_role(sentence(&error));
     let client = outgoing::client(&signer.authorities).build().map_err(failed)?;
     let mut request = client.post(endpoint).form(&form).build().map_err(failed)?;
-    let secrets = signer.sign(&mut request).await?;
+    let secrets = signer.sign(&mut request).await.map_err(about_role)?;
     let response = client.execute(request).await.map_err(failed)?;
     let status = response.status();
     let body = outgoing::body_of(response).await.map_err(failed)?.unwrap_or_default();
     let text = String::from_utf8_lossy(&body);
-    let document = roxmltree::Document::parse(&text).map_err(|_| format!("STS answered {status}, without XML"))?;
+    let document =
+        roxmltree::Document::parse(&text).map_err(|_| about_role(format!("STS answered {status}, without XML")))?;
     let field = |name: &str| Some(document.descendants().find(|node| node.has_tag_name(name))?.text()?.to_owned());
     match (field("AccessKeyId"), field("SecretAccessKey")) {
         (Some(key_id), Some(secret_key)) => Ok(AwsCredential { key_id, secret_key, token: field("SessionToken") }),
-        _ => Err(secrets.hide(&format!("STS answered {status}: {}", field("Message").unwrap_or_default()))),
+        _ => {
+            let why =
+                about_role(secrets.hide(&format!("STS answered {status}: {}", field("Message").unwrap_or_default())));
+            if status != reqwest::StatusCode::FORBIDDEN {
+                return Err(why.into());
+            }
+            let settings = "aws_assume_role_arn or a profile's role, which needs sts:AssumeRole";
+            Err(RefusalReason::Credentials { settings }.with(why).into())
+        }
     }
 }
 

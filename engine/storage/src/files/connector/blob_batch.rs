@@ -3,7 +3,25 @@
 
 use hyper::StatusCode;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
-use object_store::client::{HttpRequest, HttpRequestBody, HttpResponse};
+use object_store::client::{HttpError, HttpRequest, HttpRequestBody, HttpResponse};
+
+use super::{StoreClient, buffered};
+
+/// Sends a batch whose only request is `delete`. A denial of that request becomes the status of the batch.
+pub(super) async fn send(
+    client: &StoreClient,
+    batch: HttpRequest,
+    delete: HttpRequest,
+) -> Result<HttpResponse, HttpError> {
+    let (mut response, body) = buffered(client.send(batch).await?).await?;
+    if response.status() == StatusCode::BAD_REQUEST {
+        return client.send(delete).await.map(response_of);
+    }
+    if body.split(|byte| *byte == b'\n').any(|line| line.starts_with(b"HTTP/1.1 403 ")) {
+        *response.status_mut() = StatusCode::FORBIDDEN;
+    }
+    Ok(response)
+}
 
 /// The request in a Blob Batch that deletes exactly one object. `None` for any other request.
 pub(super) fn only_delete(batch: &HttpRequest) -> Option<HttpRequest> {
@@ -24,7 +42,7 @@ pub(super) fn only_delete(batch: &HttpRequest) -> Option<HttpRequest> {
 }
 
 /// The batch's response for that of its one request. A failure stays as it is, for the library to retry or report.
-pub(super) fn response_of(delete: HttpResponse) -> HttpResponse {
+fn response_of(delete: HttpResponse) -> HttpResponse {
     let status = delete.status();
     if !status.is_success() && status != StatusCode::NOT_FOUND {
         return delete;

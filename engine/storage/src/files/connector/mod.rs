@@ -1,5 +1,5 @@
-//! The HTTP client of object stores. It differs from the library's in three ways: its timeout measures stalls and not whole
-//! requests, redirects stay with the store, and a store cannot have a link-local address.
+//! The HTTP client of object stores. Unlike the library's, its timeout measures stalls and not whole requests, redirects stay with
+//! the store, and a store cannot have a link-local address. It also finds a bucket's region, and gives refusals their types.
 
 use std::io;
 use std::net::SocketAddr;
@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use bytes::Bytes;
+use hyper::header::{ACCEPT_ENCODING, HeaderValue, RANGE};
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
 };
@@ -16,12 +18,21 @@ use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::redirect::{Attempt, Policy};
 use skein_trust::Authorities;
 
-use super::environment::StoreSettings;
+use super::environment::{Cloud, StoreSettings};
 use super::objects::generic;
 use crate::outgoing::meant;
+use crate::refusal::RefusalReason;
+pub(super) use empty_names::EMPTY_NAME;
+pub(super) use refusals::denied_s3_head;
+use refusals::{Operation, without_retry};
+pub(super) use region::BucketRegion;
 
+mod billing;
 mod blob_batch;
+mod empty_names;
 mod progress;
+mod refusals;
+mod region;
 #[cfg(test)]
 mod tests;
 
@@ -35,14 +46,21 @@ const OF_ONE_STORE: [&str; 2] = [".amazonaws.com", ".amazonaws.com.cn"];
 /// Makes clients for one store each.
 #[derive(Debug)]
 pub(super) struct Connector {
+    root: Arc<str>,
     authorities: Authorities,
     addresses: AddressRule,
+    region: Option<Arc<BucketRegion>>,
 }
 
 impl Connector {
-    pub(super) fn new(settings: &StoreSettings) -> object_store::Result<Self> {
+    pub(super) fn new(settings: &StoreSettings, root: &str) -> object_store::Result<Self> {
         let addresses = AddressRule { identity_hosts: settings.identity_hosts.clone() };
-        Ok(Self { authorities: settings.authorities()?, addresses })
+        Ok(Self { root: root.into(), authorities: settings.authorities()?, addresses, region: None })
+    }
+
+    /// The same for clients that call only one bucket of S3.
+    pub(super) fn in_region(self, region: BucketRegion) -> Self {
+        Self { region: Some(Arc::new(region)), ..self }
     }
 }
 
@@ -90,32 +108,87 @@ impl HttpConnector for Connector {
             client = client.use_preconfigured_tls(authorities.tls());
         }
         let client = client.build().map_err(failed)?;
-        Ok(HttpClient::new(StoreClient { client, addresses: self.addresses.clone(), timeout }))
+        Ok(HttpClient::new(StoreClient {
+            client,
+            root: Arc::clone(&self.root),
+            addresses: self.addresses.clone(),
+            region: self.region.clone(),
+            allows_http: is(ClientConfigKey::AllowHttp),
+            timeout,
+        }))
     }
 }
 
 #[derive(Debug)]
 struct StoreClient {
     client: reqwest::Client,
+    /// The bucket, as in `s3://bucket`.
+    root: Arc<str>,
     addresses: AddressRule,
+    region: Option<Arc<BucketRegion>>,
+    allows_http: bool,
     /// How long a request may go without progress.
     timeout: Duration,
 }
 
 #[async_trait]
 impl HttpService for StoreClient {
-    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+    async fn call(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let allowed = self.addresses.check_literal(&request.uri().to_string());
         allowed.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?;
-        let delete = blob_batch::only_delete(&request);
-        let response = progress::send(&self.client, request, self.timeout).await?;
-        match delete {
-            Some(delete) if response.status() == reqwest::StatusCode::BAD_REQUEST => {
-                progress::send(&self.client, delete, self.timeout).await.map(blob_batch::response_of)
-            }
-            _ => Ok(response),
+        let host = request.uri().host().unwrap_or_default();
+        if request.uri().scheme_str() == Some("http") && !self.allows_http {
+            return Err(without_retry(RefusalReason::PlainHttp.with(format!("http://{host}"))));
         }
+        // The library chooses among the platform's ways to credentials by the status of these answers.
+        if self.addresses.identity_hosts.iter().any(|known| known == host) {
+            return self.send(request).await;
+        }
+        let operation = Operation::of(&request);
+        let has_range = request.headers().contains_key(RANGE);
+        let may_transcode =
+            Cloud::of_root(&self.root) == Cloud::Google && matches!(operation, Operation::Read | Operation::Head);
+        if may_transcode {
+            // Otherwise Google decompresses an object that has this encoding, and ignores the range.
+            request.headers_mut().insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip"));
+        }
+        let response = match (&self.region, blob_batch::only_delete(&request)) {
+            (Some(region), _) => region.send(self, request).await?,
+            (None, Some(delete)) => blob_batch::send(self, request, delete).await?,
+            (None, None) => self.send(request).await?,
+        };
+        if !response.status().is_success() {
+            return refusals::unless_refused(&self.root, operation, response).await;
+        }
+        if may_transcode {
+            refusals::check_encoding(&response, has_range)?;
+        }
+        if operation == Operation::List { empty_names::fill_in(response).await } else { Ok(response) }
     }
+}
+
+impl StoreClient {
+    /// Sends one request as it is.
+    async fn send(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        progress::send(&self.client, &self.root, request, self.timeout).await.map_err(refusals::of_transport)
+    }
+}
+
+/// Reads the body of a response, which keeps it for the library.
+async fn buffered(response: HttpResponse) -> Result<(HttpResponse, Bytes), HttpError> {
+    let (head, body) = response.into_parts();
+    let body = body.bytes().await?;
+    Ok((HttpResponse::from_parts(head, body.clone().into()), body))
+}
+
+fn header<'a>(response: &'a HttpResponse, name: &str) -> Option<&'a str> {
+    response.headers().get(name)?.to_str().ok()
+}
+
+/// The text of an element in the XML body of an error.
+fn error_field(body: &[u8], name: &str) -> Option<String> {
+    let document = roxmltree::Document::parse(std::str::from_utf8(body).ok()?).ok()?;
+    Some(document.descendants().find(|node| node.has_tag_name(name))?.text()?.to_owned())
 }
 
 /// The addresses that a store's clients may call. The library fetches a machine's credentials with these clients too.

@@ -12,6 +12,9 @@ use object_store::client::{HttpError, HttpErrorKind, HttpRequest, HttpRequestBod
 use tokio::sync::watch;
 use tokio::time::{Sleep, sleep};
 
+use super::billing::BilledRequest;
+use crate::traffic::TrafficCounter;
+
 /// An upload is handed to the connection in pieces of this size, and each piece that is taken counts as progress.
 const PIECE_BYTES: usize = 64 * 1024;
 /// Bytes that the connection has taken can still wait in the buffers of sockets and proxies, where their progress cannot be seen.
@@ -20,9 +23,11 @@ const BUFFERED_BYTES_PER_TIMEOUT: usize = 512 * 1024;
 /// The most that those buffers are assumed to hold: a whole part of an upload.
 const MAX_BUFFERED_BYTES: usize = 8 * 1024 * 1024;
 
-/// Sends a request. Both it and the body of its response fail after `timeout` without progress.
+/// Sends a request of the client for the bucket `root`, and counts it.
+/// Both it and the body of its response fail after `timeout` without progress.
 pub(super) async fn send(
     client: &reqwest::Client,
+    root: &str,
     request: HttpRequest,
     timeout: Duration,
 ) -> Result<HttpResponse, HttpError> {
@@ -33,13 +38,18 @@ pub(super) async fn send(
         None => reqwest::Body::wrap(UploadBody { body, rest: Bytes::new(), progress }),
     });
     let request = reqwest::Request::try_from(request).map_err(http_error)?;
+    let mut billed = BilledRequest::new(root, &request, sent.clone());
     let response = tokio::select! {
         biased;
-        response = client.execute(request) => response.map_err(http_error)?,
+        response = client.execute(request) => response,
         waited = until_stalled(sent, timeout) => return Err(stalled(waited)),
     };
-    let response = hyper::Response::<reqwest::Body>::from(response);
-    Ok(response.map(|body| HttpResponseBody::new(DownloadBody { body, timeout, silence: None })))
+    if response.as_ref().is_err_and(reqwest::Error::is_connect) {
+        billed.cancel();
+    }
+    let response = hyper::Response::<reqwest::Body>::from(response.map_err(http_error)?);
+    let counter = billed.counter.clone();
+    Ok(response.map(|body| HttpResponseBody::new(DownloadBody { body, counter, timeout, silence: None })))
 }
 
 /// Ends when the count of sent bytes has not grown for too long, and returns that time.
@@ -92,6 +102,7 @@ impl Body for UploadBody {
 /// The body of a response, which fails when its reader has waited `timeout` for the next bytes.
 struct DownloadBody<B> {
     body: B,
+    counter: TrafficCounter,
     timeout: Duration,
     /// Runs only while the reader waits, so a reader that is busy is no stall.
     silence: Option<Pin<Box<Sleep>>>,
@@ -107,6 +118,9 @@ impl<B: Body<Data = Bytes, Error = reqwest::Error> + Unpin> Body for DownloadBod
     ) -> Poll<Option<Result<Frame<Bytes>, HttpError>>> {
         if let Poll::Ready(frame) = Pin::new(&mut self.body).poll_frame(context) {
             self.silence = None;
+            if let Some(Ok(frame)) = &frame {
+                self.counter.downloaded(frame.data_ref().map_or(0, Bytes::len));
+            }
             return Poll::Ready(frame.map(|frame| frame.map_err(http_error)));
         }
         let timeout = self.timeout;
@@ -183,7 +197,14 @@ mod tests {
                 store.send(Bytes::from_static(b"x")).await.expect("the reader waits");
             }
         });
-        HttpResponseBody::new(DownloadBody { body: Arriving(arriving), timeout: TIMEOUT, silence: None }).bytes().await
+        HttpResponseBody::new(DownloadBody {
+            body: Arriving(arriving),
+            counter: TrafficCounter::default(),
+            timeout: TIMEOUT,
+            silence: None,
+        })
+        .bytes()
+        .await
     }
 
     #[tokio::test(start_paused = true)]

@@ -139,11 +139,11 @@ fn a_listing_that_gets_404_does_not_say_that_the_folder_is_gone() {
         let stores = without_bucket(root, endpoint_option, &keys);
         let folder = stores.object(&format!("{root}/orders")).unwrap();
         assert_eq!(stores.head(&folder).unwrap_err().kind(), io::ErrorKind::NotFound);
-        let first = |after| stores.wait(async { folder.objects("day", after).unwrap().next().await.unwrap() });
+        let first = |after| stores.wait(&folder, async { folder.objects("day", after).unwrap().next().await.unwrap() });
         for error in [
             stores.list(&folder).unwrap_err(),
             stores.list_below(&folder, 1).unwrap_err(),
-            stores.wait(folder.children("day")).unwrap_err(),
+            stores.wait(&folder, folder.children("day")).unwrap_err(),
             first(None).unwrap_err(),
             first(Some("day/1")).unwrap_err(),
         ] {

@@ -63,7 +63,7 @@ pub(super) enum Cloud {
 }
 
 impl Cloud {
-    fn of_root(root: &str) -> Self {
+    pub(super) fn of_root(root: &str) -> Self {
         match root.get(..2) {
             Some("s3") => Self::Aws,
             Some("gs") => Self::Google,
@@ -282,11 +282,16 @@ impl StoreSettings {
         STORE_ENDPOINTS.into_iter().find_map(|name| self.options.get(name))
     }
 
+    /// The store's endpoint, unless that is the cloud's own.
+    pub(super) fn endpoint(&self) -> Option<&str> {
+        self.store_endpoint().map(|endpoint| endpoint.value.as_str())
+    }
+
     pub(super) fn get(&self, name: &str) -> Option<&str> {
         self.options.get(name).map(|option| option.value.as_str())
     }
 
-    fn is_set(&self, name: &str) -> bool {
+    pub(super) fn is_set(&self, name: &str) -> bool {
         self.get(name).is_some_and(is_on)
     }
 

@@ -7,6 +7,7 @@ use futures::stream::FuturesUnordered;
 
 use super::{Hdfs, Resolved, stat_of};
 use crate::files::{BelowFolder, FolderFilter, FolderVisitor, ListedFolder, Stat};
+use crate::traffic::RequestClass;
 
 const CALLS_AT_ONCE: usize = 32;
 /// Entries of one answer: the default of `dfs.ls.limit`.
@@ -77,7 +78,7 @@ impl Hdfs {
             let (entries, mut listed) = (client.list_status_iter(&folder.path, false), ListedFolder::default());
             for index in 0_usize.. {
                 let next = async { entries.next().await.transpose() };
-                let entry = folder.service.call(index.is_multiple_of(PAGE).into(), next).await?;
+                let entry = folder.call(RequestClass::Listing, index.is_multiple_of(PAGE).into(), next).await?;
                 // A file lists itself.
                 let Some(entry) = entry.filter(|entry| entry.path != folder.path) else { break };
                 let name = entry.path.rsplit('/').next().unwrap_or_default().to_owned();

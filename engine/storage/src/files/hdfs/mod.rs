@@ -14,12 +14,14 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use hdfs_native::HdfsError;
 use hdfs_native::client::FileStatus;
 use skein_model::connection::{Connection, Hadoop, HdfsPlace, in_store};
 
 use super::Stat;
 use super::objects::invalid;
 use crate::io_runtime::IoRuntime;
+use crate::traffic::{RequestClass, TrafficCounter};
 pub(super) use read::HdfsReader;
 use service::NameService;
 pub(super) use write::HdfsWriter;
@@ -41,6 +43,7 @@ pub struct Hdfs {
 struct HdfsPath {
     service: Arc<NameService>,
     path: String,
+    counter: TrafficCounter,
 }
 
 enum Resolved {
@@ -79,7 +82,11 @@ impl Hdfs {
         let service = services
             .entry((root.clone(), name.clone()))
             .or_insert_with(|| Arc::new(NameService::new(name, hadoop.clone(), self.shared_folder.as_deref())));
-        Ok(Resolved::Path(HdfsPath { service: Arc::clone(service), path }))
+        Ok(Resolved::Path(HdfsPath {
+            service: Arc::clone(service),
+            path,
+            counter: TrafficCounter::for_reading(location),
+        }))
     }
 
     fn file(&self, location: &str) -> io::Result<HdfsPath> {
@@ -87,6 +94,10 @@ impl Hdfs {
             Resolved::Path(path) => Ok(path),
             Resolved::Links(_) => Err(no_file(location)),
         }
+    }
+
+    fn own_file(&self, location: &str) -> io::Result<HdfsPath> {
+        Ok(HdfsPath { counter: TrafficCounter::for_writing(), ..self.file(location)? })
     }
 
     pub(super) fn stat(&self, location: &str) -> io::Result<Stat> {
@@ -106,22 +117,35 @@ impl Hdfs {
     }
 
     pub(super) fn create(&self, location: &str) -> io::Result<HdfsWriter> {
-        Ok(HdfsWriter::new(self.file(location)?, Arc::clone(&self.runtime)))
+        Ok(HdfsWriter::new(self.own_file(location)?, Arc::clone(&self.runtime)))
     }
 
     pub(super) fn remove(&self, location: &str) -> io::Result<()> {
-        self.runtime.wait(self.file(location)?.remove())?
+        self.runtime.wait(self.own_file(location)?.remove())?
     }
 
     pub(super) fn remove_folder(&self, location: &str) -> io::Result<()> {
-        let folder = self.file(location)?;
+        let folder = self.own_file(location)?;
         self.runtime.wait(folder.remove_with_contents())?
     }
 }
 
 impl HdfsPath {
+    /// Counts `calls` calls to the name node, which `work` makes.
+    async fn call<T>(
+        &self,
+        class: RequestClass,
+        calls: u32,
+        work: impl Future<Output = Result<T, HdfsError>>,
+    ) -> Result<T, HdfsError> {
+        self.counter.requests(class, calls);
+        self.service.call(calls, work).await
+    }
+
     async fn status(&self) -> io::Result<FileStatus> {
-        self.service.retrying(async |client| self.service.call(1, client.get_file_info(&self.path)).await).await
+        self.service
+            .retrying(async |client| self.call(RequestClass::Read, 1, client.get_file_info(&self.path)).await)
+            .await
     }
 
     async fn stat(&self) -> io::Result<Stat> {
@@ -131,14 +155,14 @@ impl HdfsPath {
 
     async fn remove_with_contents(&self) -> io::Result<()> {
         self.service
-            .retrying(async |client| self.service.call(1, client.delete(&self.path, true)).await)
+            .retrying(async |client| self.call(RequestClass::Write, 1, client.delete(&self.path, true)).await)
             .await
             .map(drop)
     }
 
     async fn remove(&self) -> io::Result<()> {
         self.service
-            .retrying(async |client| self.service.call(1, client.delete(&self.path, false)).await)
+            .retrying(async |client| self.call(RequestClass::Write, 1, client.delete(&self.path, false)).await)
             .await
             .map(drop)
     }

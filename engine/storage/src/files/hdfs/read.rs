@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::{fmt, io};
 
 use bytes::Bytes;
+use futures::TryStreamExt;
 use hdfs_native::file::FileReader;
 use hdfs_native::{Client, HdfsError};
 
@@ -11,6 +12,7 @@ use super::service::receive;
 use super::{HdfsPath, stat_of};
 use crate::files::Stat;
 use crate::io_runtime::IoRuntime;
+use crate::traffic::{RequestClass, TrafficCounter};
 
 /// A file as it was when it was opened.
 pub(in crate::files) struct HdfsReader {
@@ -37,22 +39,30 @@ impl HdfsReader {
         if stat != self.stat {
             return Err(HdfsError::OperationFailed(format!("{} changed while it was read", self.file.path)));
         }
-        let bytes = fetch(Arc::clone(&blocks), start, length).await;
+        let bytes = fetch(Arc::clone(&blocks), self.file.counter.clone(), start, length).await;
         *kept() = bytes.is_ok().then_some(blocks);
         bytes
     }
 }
 
 /// Gathers the packets in a task beside the one that receives them: waking the caller's thread for each costs more than its bytes.
-async fn fetch(blocks: Arc<FileReader>, start: usize, length: usize) -> Result<Bytes, HdfsError> {
-    let task = tokio::spawn(async move { receive(blocks.read_range_stream(start, length), length).await });
+async fn fetch(
+    blocks: Arc<FileReader>,
+    counter: TrafficCounter,
+    start: usize,
+    length: usize,
+) -> Result<Bytes, HdfsError> {
+    let task = tokio::spawn(async move {
+        let packets = blocks.read_range_stream(start, length);
+        receive(packets.inspect_ok(move |packet: &Bytes| counter.downloaded(packet.len())), length).await
+    });
     task.await.map_err(|error| HdfsError::InternalError(error.to_string()))?
 }
 
 /// The blocks are asked for first, so a file that is replaced between the calls has the new file's time.
 async fn locate(client: &Client, file: &HdfsPath) -> Result<(Arc<FileReader>, Stat), HdfsError> {
-    let blocks = file.service.call(1, client.read(&file.path)).await?;
-    let status = file.service.call(1, client.get_file_info(&file.path)).await?;
+    let blocks = file.call(RequestClass::Read, 1, client.read(&file.path)).await?;
+    let status = file.call(RequestClass::Read, 1, client.get_file_info(&file.path)).await?;
     if status.length != blocks.file_length() {
         let why = format!("{} is still open for writing; stop its writer, or run `hdfs debug recoverLease`", file.path);
         return Err(HdfsError::OperationFailed(why));

@@ -13,9 +13,10 @@ use skein_model::connection::Hadoop;
 use tempfile::SpooledTempFile;
 use uuid::Uuid;
 
-use super::service::{NameService, send};
+use super::service::send;
 use super::{HdfsPath, HdfsReader};
 use crate::io_runtime::IoRuntime;
+use crate::traffic::RequestClass;
 
 /// A longer file waits in the system's temporary folder instead of memory.
 const MEMORY_BYTES: usize = 8 << 20;
@@ -54,14 +55,14 @@ impl HdfsWriter {
 
     /// Creates the file. An equal one that is there already is as good: the answer to a rename may have been lost.
     pub(in crate::files) fn finish(&self) -> io::Result<()> {
-        let HdfsPath { service, path } = &self.file;
+        let HdfsPath { service, path, .. } = &self.file;
         let options = options(&service.hadoop)?;
         let (folder, name) = path.rsplit_once('/').unwrap_or_default();
         let uploaded = self.runtime.wait(service.retrying(async |client| {
             let hidden = format!("{folder}/.{name}.{}.part", Uuid::new_v4().simple());
             let uploaded = self.upload(client, &hidden, &options).await;
             if uploaded.is_err()
-                && let Err(error) = service.call(1, client.delete(&hidden, false)).await
+                && let Err(error) = self.file.call(RequestClass::Write, 1, client.delete(&hidden, false)).await
             {
                 tracing::debug!(path = hidden, %error, "unfinished_file_stays");
             }
@@ -74,20 +75,21 @@ impl HdfsWriter {
     }
 
     async fn upload(&self, client: &Client, hidden: &str, options: &WriteOptions) -> Result<(), HdfsError> {
-        let HdfsPath { service, path } = &self.file;
-        let mut writer = service.call(CALLS_A_FILE, client.create(hidden, options)).await?;
+        let HdfsPath { service, path, .. } = &self.file;
+        let mut writer = self.file.call(RequestClass::Write, CALLS_A_FILE, client.create(hidden, options)).await?;
         self.bytes.borrow_mut().rewind()?;
         let mut written = 0;
         while let Some(chunk) = self.next_chunk()? {
             written += chunk.len();
+            self.file.counter.uploaded(chunk.len());
             send(written, writer.write_bytes(chunk)).await?;
         }
         // The library asks the data nodes to sync each block with its last packet. Its `hsync` can hang when one of them dies.
         send(written, writer.close()).await?;
         if !service.hadoop.reed_solomon {
-            refuse_erasure_coding(service, client, hidden).await?;
+            refuse_erasure_coding(&self.file, client, hidden).await?;
         }
-        service.call(1, client.rename(hidden, path, false)).await
+        self.file.call(RequestClass::Write, 1, client.rename(hidden, path, false)).await
     }
 
     fn next_chunk(&self) -> io::Result<Option<Bytes>> {
@@ -113,11 +115,11 @@ impl HdfsWriter {
 
 /// The library writes Reed-Solomon parity whatever the folder's policy is, and does not say which one that is. Under another policy
 /// HDFS would later rebuild a lost block wrongly. An erasure-coded file has one replica and still takes more space than its length.
-async fn refuse_erasure_coding(service: &NameService, client: &Client, path: &str) -> Result<(), HdfsError> {
-    if service.call(1, client.get_file_info(path)).await?.replication > Some(1) {
+async fn refuse_erasure_coding(file: &HdfsPath, client: &Client, path: &str) -> Result<(), HdfsError> {
+    if file.call(RequestClass::Read, 1, client.get_file_info(path)).await?.replication > Some(1) {
         return Ok(());
     }
-    let summary = service.call(1, client.get_content_summary(path)).await?;
+    let summary = file.call(RequestClass::Read, 1, client.get_content_summary(path)).await?;
     let why = "the folder is erasure coded; if `hdfs ec -getPolicy` shows RS-n-m, set hadoop.reedSolomon: true, else use another folder";
     if summary.space_consumed > summary.length { Err(HdfsError::OperationFailed(why.to_owned())) } else { Ok(()) }
 }

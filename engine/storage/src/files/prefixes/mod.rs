@@ -9,17 +9,20 @@ mod tests;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
+use std::io;
 use std::ops::ControlFlow;
 
 use futures::stream::{FuturesUnordered, LocalBoxStream};
 use futures::{StreamExt, TryStreamExt};
 use object_store::Result;
+use skein_model::connection::is_hdfs;
 
 use super::stat::{BelowFolder, FolderFilter, FolderVisitor, Stat};
+use super::{Files, ListedFolder};
+use crate::scheduler::WAITING_THREADS;
 
 /// Keys in one answer of a store.
 const PAGE: usize = 1_000;
-const REQUESTS_AT_ONCE: usize = 16;
 /// A complete listing is split into at most so many parts, each of which costs a request or two.
 const MOST_PARTS: usize = 64;
 /// The same for the large folders of a filtered listing, which may each leave out most of their keys.
@@ -44,6 +47,8 @@ enum ListingPart {
     Folder { path: String, parts: usize },
     /// Subfolders of `parent` that are close to each other, in the order of their keys.
     Range { parent: String, names: Vec<String> },
+    /// Folders at any depth, in the order of their keys. Nothing is known of the keys between them.
+    Named(Vec<String>),
 }
 
 struct ParallelListing<'a, 'v, L> {
@@ -53,19 +58,112 @@ struct ParallelListing<'a, 'v, L> {
     is_stopped: Cell<bool>,
 }
 
-/// As [`super::Files::visit_below`].
-pub(super) async fn visit(
+impl Files {
+    /// Shows `visitor` the objects below the folder `location` of a store, in any order and without holding them. A large
+    /// folder is listed in parallel. An empty object that has a folder's name may be shown twice. The visitor must make no request.
+    ///
+    /// # Errors
+    /// When it is no location in a store, or the store refuses.
+    pub fn visit_below(
+        &self,
+        location: &str,
+        filter: Option<FolderFilter<'_>>,
+        visitor: FolderVisitor<'_>,
+    ) -> io::Result<()> {
+        if is_hdfs(location) {
+            return self.hdfs.visit_below(location, filter, visitor);
+        }
+        self.visit_parts(location, vec![ListingPart::root(filter)], filter, visitor)
+    }
+
+    /// The same for some folders below `location` in an object store. Their paths end with `/`, and none is inside another.
+    /// `first` are the first objects below `location`.
+    pub(crate) fn visit_folders(
+        &self,
+        location: &str,
+        folders: Vec<String>,
+        first: &[(String, Stat)],
+        visitor: FolderVisitor<'_>,
+    ) -> io::Result<()> {
+        self.visit_parts(location, ListingPart::named(folders, first), None, visitor)
+    }
+
+    fn visit_parts(
+        &self,
+        location: &str,
+        parts: Vec<ListingPart>,
+        filter: Option<FolderFilter<'_>>,
+        visitor: FolderVisitor<'_>,
+    ) -> io::Result<()> {
+        let folder = self.objects.object(location)?;
+        let scheduler = &self.objects.scheduler;
+        let turn = async || scheduler.turn(location).await;
+        let listed = scheduler.runtime.wait(visit(&folder, turn, parts, filter, visitor))?;
+        listed.map_err(|error| self.objects.io_error(error))
+    }
+
+    /// As [`Files::list_folder`], but the entries `key=…` may be left out. `first` are the first objects below the folder.
+    pub(crate) fn list_beside_partitions(
+        &self,
+        location: &str,
+        key: &str,
+        first: Vec<(String, Stat)>,
+    ) -> io::Result<ListedFolder> {
+        let folder = self.objects.object(location)?;
+        match self.objects.wait(&folder, beside_partitions(&folder, key, first))? {
+            Some(listed) => Ok(listed),
+            None => self.list_folder(location),
+        }
+    }
+}
+
+/// Finds the entries before and after the folders `key=…` with one request. None if that is not enough.
+async fn beside_partitions(
     store: &impl KeyLister,
+    key: &str,
+    first: Vec<(String, Stat)>,
+) -> Result<Option<ListedFolder>> {
+    let prefix = format!("{key}=");
+    let reaches_partitions = first.last().is_some_and(|(path, _)| path.starts_with(&prefix));
+    if !store.has_ranges() || !is_ordered(&first) || !reaches_partitions {
+        return Ok(None);
+    }
+    // `>` is the character after `=`.
+    let last: Vec<_> = store.objects("", Some(&format!("{key}>")))?.take(PAGE).try_collect().await?;
+    if last.len() == PAGE {
+        return Ok(None);
+    }
+    let mut objects = Vec::new();
+    let mut folders = BTreeSet::new();
+    for (path, stat) in first.into_iter().chain(last).filter(|(path, _)| !path.starts_with(&prefix)) {
+        match subfolder_of("", &path) {
+            Some(name) => _ = folders.insert(name.to_owned()),
+            None => objects.push((path, stat)),
+        }
+    }
+    Ok(Some(ListedFolder { objects, folders: folders.into_iter().collect() }))
+}
+
+/// Reads the `waiting` parts and those that they split into. Each holds a `turn` while it makes its requests.
+async fn visit<T>(
+    store: &impl KeyLister,
+    turn: impl AsyncFn() -> T,
+    mut waiting: Vec<ListingPart>,
     filter: Option<FolderFilter<'_>>,
     visitor: FolderVisitor<'_>,
 ) -> Result<()> {
     let listing = ParallelListing { store, filter, visitor: RefCell::new(visitor), is_stopped: Cell::new(false) };
-    let parts = if filter.is_some() { MOST_FILTERED_PARTS } else { MOST_PARTS };
-    let mut waiting = vec![ListingPart::Folder { path: String::new(), parts }];
+    let read = async |part: ListingPart| {
+        let _turn = turn().await;
+        listing.read(part).await
+    };
     let mut running = FuturesUnordered::new();
     while !listing.is_stopped.get() {
-        let free = REQUESTS_AT_ONCE - running.len();
-        running.extend(waiting.drain(waiting.len().saturating_sub(free)..).map(|part| listing.read(part)));
+        while running.len() < WAITING_THREADS
+            && let Some(part) = waiting.pop()
+        {
+            running.push(read(part));
+        }
         let Some(further) = running.next().await else { break };
         waiting.extend(further?);
     }
@@ -84,7 +182,44 @@ impl<L: KeyLister> ParallelListing<'_, '_, L> {
         match part {
             ListingPart::Folder { path, parts } => self.folder(&path, parts).await,
             ListingPart::Range { parent, names } => self.range(&parent, &names).await,
+            ListingPart::Named(folders) => self.named(&folders).await,
         }
+    }
+
+    /// Reads from the first of the `folders` until an answer ends outside of them, and divides the rest in two. Neighbours thus
+    /// share their requests, and 50 scattered folders take six requests in a row.
+    async fn named(&self, folders: &[String]) -> Result<Vec<ListingPart>> {
+        let alone = |folder: &String| ListingPart::Folder { path: folder.clone(), parts: 1 };
+        if folders.len() < 2 || !self.store.has_ranges() {
+            return Ok(folders.iter().map(alone).collect());
+        }
+        let mut objects = self.store.objects("", Some(folders[0].trim_end_matches('/')))?;
+        let mut seen: BTreeSet<usize> = BTreeSet::new();
+        let mut keys = 0_usize;
+        // The number of folders that the listing has come to.
+        let reached = loop {
+            let Some((path, stat)) = objects.try_next().await? else { break folders.len() };
+            keys += 1;
+            let reached = folders.partition_point(|folder| *folder <= path);
+            match reached.checked_sub(1).filter(|position| path.starts_with(&folders[*position])) {
+                _ if self.is_stopped.get() => return Ok(Vec::new()),
+                Some(position) if keys > LEAST_RANGE_KEYS && !seen.contains(&position) => break position,
+                Some(position) => {
+                    seen.insert(position);
+                    self.show(BelowFolder::Object(path, stat));
+                }
+                None if reached == folders.len() || keys.is_multiple_of(PAGE) => break reached,
+                None => {}
+            }
+        };
+        let mut parts = Vec::new();
+        let mut rest = Vec::new();
+        for (position, folder) in folders.iter().enumerate().filter(|(position, _)| !seen.contains(position)) {
+            // As in a range, a folder that was passed without a key may be elsewhere in the store's order.
+            if position < reached { parts.push(alone(folder)) } else { rest.push(folder.clone()) }
+        }
+        parts.extend(rest.chunks(rest.len().div_ceil(2).max(1)).map(|half| ListingPart::Named(half.to_vec())));
+        Ok(parts)
     }
 
     async fn folder(&self, folder: &str, parts: usize) -> Result<Vec<ListingPart>> {
@@ -165,6 +300,19 @@ impl<L: KeyLister> ParallelListing<'_, '_, L> {
 }
 
 impl ListingPart {
+    fn root(filter: Option<FolderFilter<'_>>) -> Self {
+        Self::Folder { path: String::new(), parts: if filter.is_some() { MOST_FILTERED_PARTS } else { MOST_PARTS } }
+    }
+
+    /// A range would lose files in a store whose `first` keys are in no order.
+    fn named(mut folders: Vec<String>, first: &[(String, Stat)]) -> Vec<Self> {
+        if !is_ordered(first) {
+            return folders.into_iter().map(|path| Self::Folder { path, parts: 1 }).collect();
+        }
+        folders.sort_unstable();
+        vec![Self::Named(folders)]
+    }
+
     fn subfolder(parent: &str, name: &str, parts: usize) -> Self {
         Self::Folder { path: format!("{parent}{name}/"), parts }
     }
@@ -176,14 +324,17 @@ fn subfolder_of<'a>(folder: &str, path: &'a str) -> Option<&'a str> {
 
 /// Estimates the size of a subfolder from the first keys of `folder`. None if splitting is of no use, or the keys are unordered.
 fn keys_per_subfolder(folder: &str, sample: &[(String, Stat)]) -> Option<usize> {
-    // Marks of folders have lost their `/`, and so their place in the order.
-    let is_ordered = sample.iter().filter(|(_, stat)| stat.bytes > 0).map(|(path, _)| path).is_sorted();
     let mut subfolders: Vec<&str> = sample.iter().filter_map(|(path, _)| subfolder_of(folder, path)).collect();
     let keys = subfolders.len();
     subfolders.dedup();
     // The answer to a request for children is held as a whole, so most keys must be in subfolders.
-    if !is_ordered || keys < sample.len() / 2 {
+    if !is_ordered(sample) || keys < sample.len() / 2 {
         return None;
     }
     keys.checked_div(subfolders.len()).filter(|keys| *keys >= LEAST_FOLDER_KEYS)
+}
+
+fn is_ordered(sample: &[(String, Stat)]) -> bool {
+    // Marks of folders have lost their `/`, and so their place in the order.
+    sample.iter().filter(|(_, stat)| stat.bytes > 0).map(|(path, _)| path).is_sorted()
 }

@@ -27,6 +27,24 @@ impl CountingStore {
 
     /// The sorted paths of the objects, and the number of unlisted folders.
     fn list(&self, filter: Option<FolderFilter<'_>>) -> (Vec<String>, usize) {
+        self.list_parts(vec![ListingPart::root(filter)], filter)
+    }
+
+    fn assert_named_listed_once(&self, folders: impl Iterator<Item = String>) {
+        let folders: BTreeSet<String> = folders.collect();
+        let is_wanted = |path: &String| path.match_indices('/').any(|(end, _)| folders.contains(&path[..=end]));
+        let mut expected: Vec<String> = self.keys.iter().map(|key| object(key).0).filter(is_wanted).collect();
+        expected.sort();
+        assert_eq!(self.list_parts(ListingPart::named(folders.into_iter().collect(), &[]), None).0, expected);
+    }
+
+    fn beside_partitions(&self) -> Option<ListedFolder> {
+        let first = self.keys.iter().take(900).map(|key| object(key)).collect();
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        runtime.block_on(beside_partitions(self, "n", first)).unwrap()
+    }
+
+    fn list_parts(&self, parts: Vec<ListingPart>, filter: Option<FolderFilter<'_>>) -> (Vec<String>, usize) {
         let mut paths = Vec::new();
         let mut unlisted = 0;
         let mut visitor = |entry| {
@@ -37,7 +55,7 @@ impl CountingStore {
             ControlFlow::Continue(())
         };
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        runtime.block_on(visit(self, filter, &mut visitor)).unwrap();
+        runtime.block_on(visit(self, async || (), parts, filter, &mut visitor)).unwrap();
         paths.sort();
         (paths, unlisted)
     }
@@ -107,7 +125,10 @@ fn no_key_is_lost_between_ranges_however_the_store_orders_folders() {
         keys.extend(["/", "/f", "-x/f", "!/f", ".txt", "_empty/", "é/f"].map(|rest| format!("n={number}{rest}")));
     }
     for slash in ["/", "\0", "~"] {
-        CountingStore::new(keys.clone(), slash).assert_listed_once();
+        let store = CountingStore::new(keys.clone(), slash);
+        store.assert_listed_once();
+        let folders = |number| ["", "-x", "_empty", "_gone"].map(|rest| format!("n={number}{rest}/"));
+        store.assert_named_listed_once((0..200).step_by(7).flat_map(folders));
     }
 }
 
@@ -117,4 +138,44 @@ fn a_filtered_listing_reads_only_the_names_of_other_folders() {
     let (paths, unlisted) = store.list(Some(&|folder| ["n=7", "n=597", "n=599"].contains(&folder)));
     assert_eq!((paths.len(), unlisted), (300, 597));
     assert_eq!(store.requests.get(), 4);
+}
+
+#[test]
+fn named_neighbours_share_a_request_and_scattered_folders_take_one_each() {
+    let store = CountingStore::new(partitioned(100_000, 1), "/");
+    let folder = |number: usize| format!("n={number}/");
+    store.assert_named_listed_once((99_950..100_000).map(folder));
+    assert_eq!(store.requests.take(), 1);
+    store.assert_named_listed_once((99_950..100_000).chain([17]).map(folder));
+    assert_eq!(store.requests.take(), 3);
+    store.assert_named_listed_once((10_000..100_000).step_by(1_800).map(folder));
+    assert_eq!(store.requests.take(), 50);
+}
+
+#[test]
+fn large_named_neighbours_are_listed_in_short_chains() {
+    let store = CountingStore::new(partitioned(35_000, 700), "/");
+    store.assert_named_listed_once((0..50).map(|number| format!("n={number}/")));
+    assert!(store.longest_chain.get() <= 7, "{:?}", store.longest_chain);
+}
+
+#[test]
+fn the_entries_beside_partitions_take_one_request_unless_they_are_many() {
+    let mut keys = partitioned(5_000, 1);
+    keys.extend(["_SUCCESS", "_delta_log/0.json", "snapshot/a", "snapshot/b"].map(str::to_owned));
+    let store = CountingStore::new(keys.clone(), "/");
+    let listed = store.beside_partitions().unwrap();
+    assert_eq!(listed.objects, [object("_SUCCESS")]);
+    assert_eq!(listed.folders, ["_delta_log", "snapshot"]);
+    assert_eq!(store.requests.get(), 1);
+    for large in [".hive-staging", "other"] {
+        let all = keys.iter().cloned().chain((0..PAGE).map(|file| format!("{large}/{file}")));
+        assert_eq!(CountingStore::new(all.collect(), "/").beside_partitions(), None);
+    }
+}
+
+#[test]
+fn a_store_without_an_order_is_not_listed_by_ranges() {
+    let parts = ListingPart::named(vec!["n=1/".to_owned(), "n=2/".to_owned()], &[object("n=2/a"), object("n=1/a")]);
+    assert!(matches!(parts[..], [ListingPart::Folder { .. }, ListingPart::Folder { .. }]));
 }

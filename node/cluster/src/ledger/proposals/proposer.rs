@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use openraft::{BasicNode, Raft, RaftMetrics};
-use skein_ledger::fold::{ANSWERS_PER_SESSION, Fold, Folding, Proposal, ProposalPiece};
+use skein_ledger::fold::{ANSWERS_PER_SESSION, Fold, Folding, JobTraffic, Proposal, ProposalPiece};
 use skein_model::ids::NodeId;
 use skein_wire::{Format, Kind, RawBytes};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -90,7 +90,12 @@ impl<F: Fold> Proposer<F> {
     }
 
     /// Proposes `entry`. Once this was polled, dropping it does not take the proposal back.
-    pub(crate) async fn propose(&self, entry: F::Entry, actor: &str) -> Result<Answered<F>, LedgerError> {
+    pub(crate) async fn propose(
+        &self,
+        entry: F::Entry,
+        actor: &str,
+        traffic: Option<Box<JobTraffic>>,
+    ) -> Result<Answered<F>, LedgerError> {
         let since = self.clock.monotonic();
         let _permit = self.permits.acquire().await.map_err(|_| LedgerError::Stopping)?;
         let proposal = Proposal {
@@ -99,6 +104,7 @@ impl<F: Fold> Proposer<F> {
             at_millis: self.clock.wall_millis(),
             actor: actor.to_owned(),
             entry,
+            traffic,
         };
         // An entry that does not read back would stop every voter at every start. What reads back is proposed: every node
         // folds the same.

@@ -148,14 +148,14 @@ fn the_bytes_of_stored_entries_and_votes_never_change() {
     let blank = skein_wire::check_storable(Kind::LogEntry, &entry(EntryPayload::Blank)).unwrap();
     assert_eq!(blank, [&[10, 1, 0], id, &[0]].concat());
 
-    let proposal = Proposal { session: 5, sequence: 6, at_millis: 7, actor: "a".to_owned(), entry: 8 };
+    let proposal = Proposal { session: 5, sequence: 6, at_millis: 7, actor: "a".to_owned(), entry: 8, traffic: None };
     let batch = Batch { session: 5, settled_below: 6, proposals: vec![Arc::new(proposal)], piece: None };
     let normal = skein_wire::check_storable(
         Kind::LogEntry,
         &entry(EntryPayload::Normal(Arc::new(Group { batches: vec![Arc::new(batch)] }))),
     )
     .unwrap();
-    assert_eq!(normal, [&[10, 1, 0], id, &[1, 1, 5, 6, 1, 5, 6, 7, 1], b"a", &[8, 0]].concat());
+    assert_eq!(normal, [&[10, 1, 0], id, &[1, 1, 5, 6, 1, 5, 6, 7, 1], b"a", &[8, 0, 0]].concat());
 
     let members = Membership::new(vec![[9].into()], BTreeMap::from([(9, BasicNode::new("x"))]));
     let membership = skein_wire::check_storable(Kind::LogEntry, &entry(EntryPayload::Membership(members))).unwrap();

@@ -72,10 +72,27 @@ fn evidence(report: &Report) -> Markup {
             h2 { "Read it yourself" }
             @for hint in &report.readers { h3 { (hint.reader) } pre.script tabindex="0" { code { (hint.command) } } }
         }
+        (traffic(report))
         (grants(report))
         h2 { "Undo" }
         p { (report.undo) }
     }
+}
+
+/// The requests and bytes that the migration has cost.
+pub(crate) fn traffic(report: &Report) -> Markup {
+    let heads = ["Reads", "Writes", "Listings", "Downloaded", "Uploaded"];
+    html! { @if let Some(traffic) = &report.traffic {
+        h2 { "Requests and bytes" }
+        div.scrolls tabindex="0" role="region" aria-label="Requests and bytes" { table {
+            thead { tr { th scope="col" { "Connection" } @for head in heads { th.number scope="col" { (head) } } } }
+            tbody { @for row in &traffic.connections { tr {
+                th scope="row" { (row.connection) }
+                @for (head, cell) in heads.iter().zip(row.cells()) { td.number data-label=(head) { (cell) } }
+            } } }
+        } }
+        p.hint { (traffic.note) }
+    } }
 }
 
 /// The statements that give the source's grants on the new table.

@@ -213,7 +213,7 @@ fn history(items: &[HistoryItem]) -> Markup {
     }
 }
 
-pub(crate) use evidence::{grants, report};
+pub(crate) use evidence::{grants, report, traffic};
 pub(crate) use lifecycle::{findings, retirement, verification};
 pub(crate) use log::log;
 pub(crate) use plan::plan;

@@ -48,6 +48,7 @@ impl Worker {
             attempt: self.attempt,
             prior: Vec::new(),
             check: None,
+            places: self.traffic.as_ref().map(|meter| meter.places.clone()),
             memory_bytes: self.context.memory_bytes,
         })
     }
@@ -58,9 +59,15 @@ impl Worker {
         call: BatchCall,
     ) -> Result<T, BatchError> {
         let batch = call.batch;
-        match self.core.fleet.peers.call(runner, Kind::RunBatch, &call, RUN_DEADLINE).await {
-            Ok(BatchAnswer::Done(json)) => Ok(read(&json)?),
-            Ok(BatchAnswer::Failed(json)) => Err(BatchError::Failed(read(&json)?)),
+        let answer = self.core.fleet.peers.call(runner, Kind::RunBatch, &call, RUN_DEADLINE).await;
+        if let Ok(BatchAnswer::DoneWith(_, traffic) | BatchAnswer::FailedWith(_, traffic)) = &answer
+            && let Some(meter) = &self.traffic
+        {
+            meter.merge(*traffic);
+        }
+        match answer {
+            Ok(BatchAnswer::Done(json) | BatchAnswer::DoneWith(json, _)) => Ok(read(&json)?),
+            Ok(BatchAnswer::Failed(json) | BatchAnswer::FailedWith(json, _)) => Err(BatchError::Failed(read(&json)?)),
             Err(error @ (CallError::Unreachable { .. } | CallError::Refused(_))) => {
                 Err(BatchError::Returned(error.to_string()))
             }

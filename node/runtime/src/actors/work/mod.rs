@@ -28,9 +28,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use skein_decisions::machine::outcome;
 use skein_ledger::entry::{Fence, Work};
+use skein_ledger::fold::JobTraffic;
 use skein_ledger::migration::RunKind;
 use skein_ledger::outage::BlockedJob;
 use skein_ledger::{Entry, Migration, Phase};
+use skein_model::data_plane::activity::ActivityGauge;
+use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::data_plane::{BatchResult, Failure, LoadedTable};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, NodeId, StageNo};
@@ -56,6 +59,7 @@ pub(super) struct Worker {
     pub(super) prior: PriorCell,
     pub(super) run_cells: Arc<RunCells>,
     pub(super) checks: Arc<CheckCells>,
+    pub(super) traffic: Option<Arc<TrafficMeter>>,
     /// Set when the outcome is being recorded.
     pub(super) closing: Arc<AtomicBool>,
 }
@@ -67,8 +71,8 @@ impl Worker {
         let work = pin!(self.perform(job).instrument(span.clone()));
         let end = match self.runner {
             // The runner counts the time of a lent batch.
-            Some(_) => work.await,
-            None => self.core.slot_meter.observe(self.context.id, work).await,
+            Some(_) => ActivityGauge::metered(self.traffic.clone()).observe(work).await,
+            None => self.core.slot_meter.observe(self.context.id, self.traffic.clone(), work).await,
         };
         // Work that is dropped before has no such field: nobody knows how it would have ended.
         span.record(
@@ -193,7 +197,9 @@ impl Worker {
     async fn close(&self, entry: Entry) -> Result<End, JobError> {
         self.closing.store(true, Ordering::Release);
         let outage = self.core.known_outage(self.context.id);
-        let recorded = self.core.record(entry).await?;
+        let counts = self.traffic.as_deref().and_then(TrafficMeter::take);
+        let traffic = counts.map(|counts| Box::new(JobTraffic { migration: self.context.id, counts }));
+        let recorded = self.core.record_with(entry, traffic).await?;
         self.core.log_end(self.context.id, outage);
         Ok(match recorded {
             Recorded::Fact => End::Done,

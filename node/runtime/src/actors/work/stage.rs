@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use skein_decisions::checking::{CheckTasks, Prepared};
+use skein_decisions::checking::{CheckTasks, KnownFiles, Prepared};
 use skein_decisions::lifecycle::others::JudgedTable;
 use skein_decisions::lifecycle::{RoundOutcome, loads};
 use skein_ledger::fold::Fold;
@@ -40,6 +40,8 @@ pub(super) struct Staged {
     pub(super) table: Option<StagedTable>,
     /// Absent for a new table.
     pub(super) snapshot: Option<StagedRound>,
+    /// The findings of the requests for its footers, if this job has staged it.
+    pub(super) findings: CheckedFiles,
     /// The plan whose target is this output.
     plan: Option<Arc<Plan>>,
     added: Arc<Vec<StagedFile>>,
@@ -61,9 +63,9 @@ impl Staged {
     }
 
     /// Adds the reading of its new files to `tasks`, and its metadata to the work that is kept until they are done.
-    pub(super) fn defer(&self, output: Output, tasks: &mut CheckTasks, prepared: &mut Prepared) {
+    pub(super) fn defer(&self, output: Output, known: &KnownFiles, tasks: &mut CheckTasks, prepared: &mut Prepared) {
         let (Some(plan), Some(table)) = (&self.plan, &self.table) else { return };
-        tasks.read_back(plan, output, &self.view(None), &self.added);
+        tasks.read_back(plan, output, &self.view(None), &self.added, known);
         match &self.snapshot {
             Some(snapshot) => prepared.snapshots.push(snapshot.clone()),
             None => prepared.tables.push((plan.target.name.clone(), table.clone())),
@@ -111,11 +113,11 @@ impl Worker {
     ) -> Result<Staged, Failure> {
         let request = self.stage_request(plan, files, uuid, self.context.staged_at);
         let added = request.files.clone();
-        let table = match prepared.tables.iter().find(|(name, _)| *name == plan.target.name) {
-            Some((_, table)) => table.clone(),
+        let (table, findings) = match prepared.tables.iter().find(|(name, _)| *name == plan.target.name) {
+            Some((_, table)) => (table.clone(), CheckedFiles::default()),
             None => self.core.act(|plane| plane.stage(request)).await?,
         };
-        Ok(Staged { table: Some(table), plan: Some(plan.clone()), added, ..Staged::default() })
+        Ok(Staged { table: Some(table), findings, plan: Some(plan.clone()), added, ..Staged::default() })
     }
 
     /// Stages a further snapshot of a table, unless the validation has done so on the same state before its batches.
@@ -138,13 +140,14 @@ impl Worker {
             properties,
             last_written,
         };
-        let staged = match prepared.snapshots.iter().find(|staged| staged.base == request.base) {
-            Some(staged) => staged.clone(),
+        let (staged, findings) = match prepared.snapshots.iter().find(|staged| staged.base == request.base) {
+            Some(staged) => (staged.clone(), CheckedFiles::default()),
             None => self.core.act(|plane| plane.stage_round(request)).await?,
         };
         Ok(Staged {
             table: Some(staged.table.clone()),
             snapshot: Some(staged),
+            findings,
             plan: Some(plan),
             added: files,
             removed,
@@ -179,8 +182,9 @@ impl Worker {
 
     /// Stages a snapshot outside of a validation. It fails unless it reads back as it was meant.
     pub(super) async fn stage_proved(&self, draft: SnapshotDraft<'_>) -> Result<StagedRound, Failure> {
-        let staged = self.stage_snapshot(draft, &Prepared::default()).await?;
-        let Some(why) = self.differences(&staged, Arc::default()).await?.into_iter().next() else {
+        let mut staged = self.stage_snapshot(draft, &Prepared::default()).await?;
+        let findings = Arc::new(std::mem::take(&mut staged.findings));
+        let Some(why) = self.differences(&staged, findings).await?.into_iter().next() else {
             return Ok(staged.snapshot.expect("a snapshot was staged"));
         };
         let next = "the table is as before; find out who writes to its folder";

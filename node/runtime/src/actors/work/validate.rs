@@ -2,10 +2,11 @@
 //! A large validation runs twice: it stops after the staging, and begins again when its check batches have read the files.
 //! `checks` runs the checks, and `intent` makes the entry of a run that has passed.
 
+use std::mem::take;
 use std::sync::Arc;
 
 use skein_decisions::anomaly;
-use skein_decisions::checking::Prepared;
+use skein_decisions::checking::{KnownFiles, Prepared};
 use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest};
 use skein_decisions::machine::outcome;
 use skein_ledger::Entry;
@@ -101,16 +102,18 @@ impl Worker {
 
         // Stage both outputs. A table without rows has had no batch that could have reserved it.
         self.reserve_tables(&plan).await?;
-        let Some(rejects) = self.stage_rejects(&plan, &outcome, &prepared).await? else {
+        let Some(mut rejects) = self.stage_rejects(&plan, &outcome, &prepared).await? else {
             return self.overtaken("another writer committed to the table of rejects");
         };
         // The target's marker tells the outcome of a round, so it gets a snapshot even if only its rejects change.
         let commits = outcome.changes_table || rejects.table.is_some();
-        let target = match base.clone() {
+        let mut target = match base.clone() {
             None => self.stage_new_target(&plan, &mut outcome, &prepared).await?,
             Some(base) if commits => self.stage_snapshot(self.draft(&plan, &outcome, base), &prepared).await?,
             Some(_) => Staged::default(),
         };
+        let mut known = KnownFiles { read_back: take(&mut outcome.read_back), staging: take(&mut target.findings) };
+        known.staging.add(take(&mut rejects.findings));
 
         let table = target.view(base.as_ref());
         let checked = outcome.check_parts(&plan);
@@ -120,13 +123,14 @@ impl Worker {
             outcome.free_groups();
         }
         if let Some(entry) =
-            Box::pin(self.spread(&plan, [&target, &rejects], &table, &mut parts, heard.as_ref())).await?
+            Box::pin(self.spread(&plan, [&target, &rejects], &mut known, &table, &mut parts, heard.as_ref())).await?
         {
             return Ok(entry);
         }
 
         // Gather the evidence about the staged table, and judge it.
         let DoneChecks { files, findings } = self.done_checks().await?;
+        let files = Arc::new(known.with_check_batches(files));
         let differences_in_rejects = self.differences(&rejects, files.clone()).await?;
         let reading = self.read_back(&target, files).await?;
         let mut checks = Vec::new();
@@ -172,6 +176,7 @@ impl Worker {
         &self,
         plan: &Arc<Plan>,
         staged: [&Staged; 2],
+        known: &mut KnownFiles,
         table: &TableView,
         parts: &mut Vec<CheckPart>,
         heard: Option<&Heard>,
@@ -180,16 +185,18 @@ impl Worker {
         let [target, rejects] = staged.map(Staged::clone);
         let checks = plan.checks.sql.clone();
         let table = table.clone();
-        let lent = std::mem::take(parts);
+        let lent = take(parts);
+        let files = take(known);
         let divide = move || {
             let mut prepared = Prepared::default();
-            target.defer(Output::Target, &mut tasks, &mut prepared);
-            rejects.defer(Output::Rejects, &mut tasks, &mut prepared);
+            target.defer(Output::Target, &files, &mut tasks, &mut prepared);
+            rejects.defer(Output::Rejects, &files, &mut tasks, &mut prepared);
             tasks.aggregate(&checks, &table, &lent);
-            (tasks, prepared, lent)
+            (tasks, prepared, lent, files)
         };
-        let (tasks, mut prepared, lent) = self.core.compute(divide).await?;
+        let (tasks, mut prepared, lent, files) = self.core.compute(divide).await?;
         *parts = lent;
+        *known = files;
         if !tasks.is_large {
             return Ok(None);
         }
@@ -262,7 +269,7 @@ impl Worker {
     ) -> Result<Staged, Failure> {
         let fence = self.context.fence;
         let uuid = TableUuid::derive(fence.migration, fence.run, &self.plan_hash()?);
-        let staged = self.stage_table(plan, std::mem::take(&mut outcome.target.added), uuid, prepared).await?;
+        let staged = self.stage_table(plan, take(&mut outcome.target.added), uuid, prepared).await?;
         if defects::is(Defect::PublishBeforeIntent) {
             let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());
             let request =

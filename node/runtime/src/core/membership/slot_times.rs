@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
+use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::ids::MigrationId;
 use skein_protocol::bottleneck::{FleetTimes, SAMPLES_PER_STEP, STEPS, SlotTimes, TableQueues};
 
@@ -34,9 +35,14 @@ struct MeteredJob<'a> {
 }
 
 impl SlotMeter {
-    /// Runs a job in sight of the sampler.
-    pub(crate) async fn observe<F: Future>(&self, migration: MigrationId, job: Pin<&mut F>) -> F::Output {
-        let gauge = ActivityGauge::for_job();
+    /// Runs a job in sight of the sampler. Its requests to stores count on `traffic`.
+    pub(crate) async fn observe<F: Future>(
+        &self,
+        migration: MigrationId,
+        traffic: Option<Arc<TrafficMeter>>,
+        job: Pin<&mut F>,
+    ) -> F::Output {
+        let gauge = ActivityGauge::metered(traffic);
         let _metered = self.enter(migration, gauge.clone());
         gauge.observe(job).await
     }

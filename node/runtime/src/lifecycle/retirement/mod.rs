@@ -114,6 +114,7 @@ pub(crate) async fn facts(
             location: source.location.clone(),
             is_opaque: source.format.is_opaque(),
             folders: folders.iter().map(|folder| folder.location.clone()).collect(),
+            listing: None,
         };
         let team = team_of(core, table);
         match read_source(core, &team, contents.clone(), usual.clone(), &mut facts).await {
@@ -153,9 +154,12 @@ async fn read_source(
 ) -> Result<(), Failure> {
     core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
     facts.entry = change_entry(core, facts, EntryChange::Read).await?;
+    let mut request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
+    request.reading.instants &= core.has_programme();
+    let contents = ContentsRequest { listing: Some(request.clone()), ..contents };
     facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
-    if facts.contents.has_table && !facts.contents.is_set_aside() {
-        let request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
+    facts.listing = facts.contents.listing.take();
+    if facts.listing.is_none() && facts.contents.can_be_listed() {
         facts.listing = Some(super::list(core, team, request).await?);
     }
     Ok(())

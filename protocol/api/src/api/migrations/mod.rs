@@ -5,6 +5,7 @@ pub(super) mod cutover;
 pub(super) mod evidence_rows;
 pub(super) mod missing_rows;
 pub(super) mod rounds;
+pub(super) mod traffic;
 pub(super) mod verification;
 
 use schemars::JsonSchema;
@@ -223,6 +224,9 @@ pub struct Report {
     /// The source's grants in its metastore, as statements for the new table. Only a swap of names gives them.
     #[serde(default)]
     pub grants: Vec<String>,
+    /// The requests and bytes that it has cost. Absent if none were counted, as on local disks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub traffic: Option<traffic::TrafficReport>,
 }
 
 impl Report {

@@ -21,7 +21,7 @@ fn find<'a>(readings: &'a [RecordedReading], table: &TableName) -> Option<&'a Re
     readings.iter().find(|reading| reading.table == name)
 }
 
-fn is_configured_alike(was: &RecordedReading, now: &RecordedReading) -> bool {
+pub(super) fn is_configured_alike(was: &RecordedReading, now: &RecordedReading) -> bool {
     was.definition == now.definition && was.settings == now.settings
 }
 

@@ -4,6 +4,7 @@ mod choice;
 mod guest;
 mod relocation;
 mod replacement;
+mod sampling;
 mod sections;
 #[cfg(test)]
 mod tests;

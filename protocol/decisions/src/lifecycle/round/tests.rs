@@ -1,7 +1,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
+use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{GroupChange, GroupId, GroupKind, GroupSource, PlannedRound, SourceListing};
 use skein_model::plan::change::ChangeMode;
 use skein_model::source::AcidSnapshot;
@@ -137,4 +139,48 @@ fn keys_are_endangered_only_if_the_upsert_has_displaced_rows_and_a_source_file_h
     assert_eq!(planner.files_with_endangered_keys(&plan, &listing), []);
     planner.index.groups[0] = groups::tainted(&planner.index.groups[0]);
     assert_eq!(planner.files_with_endangered_keys(&plan, &listing), [], "in a repair");
+}
+
+/// An unchanged table in a store, and an inspection of one of its two files.
+fn sampled_table() -> (RoundPlanner, SourceListing, Inspection) {
+    let (mut planner, listing) = upsert_with_rejects();
+    let mut sample = skein_planner::samples::inspection();
+    sample.location = "s3://old/plays".to_owned();
+    sample.files = sample.files.iter().take(1).collect();
+    sample.readings = vec![skein_planner::samples::reading()];
+    sample.readings[0].formats.insert(Hash256::of(b"parquet"));
+    planner.index.rules.change = None;
+    planner.index.rules.source.location.clone_from(&sample.location);
+    planner.index.rules.readings.clone_from(&sample.readings);
+    (planner, listing, sample)
+}
+
+#[test]
+fn a_sample_stands_only_for_copied_files_of_one_recorded_format() {
+    let (mut planner, mut listing, _) = sampled_table();
+    assert!(planner.may_verify_from_sample(&listing, true));
+    listing.files.update(|file| file.bytes += 1);
+    assert!(!planner.may_verify_from_sample(&listing, true));
+    assert!(planner.may_verify_from_sample(&listing, false));
+    planner.index.rules.readings[0].formats.insert(Hash256::of(b"another dialect"));
+    assert!(!planner.may_verify_from_sample(&listing, false));
+    planner.index.rules.readings.clear();
+    assert!(!planner.may_verify_from_sample(&listing, false));
+}
+
+#[test]
+fn a_sample_that_differs_from_the_record_is_not_completed() {
+    let (planner, listing, sample) = sampled_table();
+    assert_eq!(planner.completed_sample(&listing, sample.clone()).unwrap().files, listing.files);
+    let changes: [fn(&mut Inspection); 4] = [
+        |sample| sample.columns.swap(0, 1),
+        |sample| sample.location.push('2'),
+        |sample| sample.readings[0].settings = Hash256::of(b"another zone"),
+        |sample| sample.readings[0].formats = [Hash256::of(b"another dialect")].into(),
+    ];
+    for change in changes {
+        let mut changed = sample.clone();
+        change(&mut changed);
+        assert!(planner.completed_sample(&listing, changed).is_none());
+    }
 }

@@ -68,6 +68,7 @@ fn a_proposal_loses_the_kind_of_its_problem_at_the_closed_format_and_is_not_refu
         at_millis: 3,
         actor: "node".to_owned(),
         entry: Entry::Differs { fence: scenario.fence(id), batch: None, problem: problem.clone(), evidence: None },
+        traffic: None,
     };
     for (format, kept) in [(CLOSED, &plain), (Format::KINDS, &typed)] {
         let (_, read_back) = format.check_storable(Kind::Proposal, &proposal(&typed)).unwrap();

@@ -71,6 +71,10 @@ sentences! {
             "S3 Tables expires no snapshot of a table with a tag, so a hand-over names its snapshot only in the \
              property {property}",
         ),
+        UnreferencedFilesInS3Tables => (
+            "by default, S3 Tables removes files that are not committed within three days; if the copy may run or be \
+             paused for longer, raise unreferencedDays in the table bucket's maintenance configuration",
+        ),
         RowIdsNotKept => (
             "rows that Skein rewrites in a round, a compaction or an upsert get a new _row_id, so readers of row \
              lineage see them as deleted and inserted",

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, OnceLock};
 
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::connection::{HiveCatalog as Config, Kerberos};
 use skein_model::data_plane::{
     Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced, Service,
@@ -247,10 +247,10 @@ impl Catalog for HiveCatalog {
         session.locked(commit.name, WithoutLocks::Fail, advance).map_err(unlocked)?
     }
 
-    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+    fn load_from(&self, name: &TableName, source: MetadataSource) -> Result<Option<LoadedTable>, Failure> {
         match Self::standing(&mut self.session()?, name)? {
             Standing::Free => Ok(None),
-            Standing::Iceberg(location) => head::load(&self.files, location).map(Some),
+            Standing::Iceberg(location) => head::load(&self.files.with_metadata_from(source), location).map(Some),
             Standing::Other(kind) => Ok(Some(LoadedTable::of_other_kind(&format!("a {kind} of Hive")))),
         }
     }

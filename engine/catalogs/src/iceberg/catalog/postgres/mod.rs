@@ -8,7 +8,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_model::connection::PostgresCatalog as Config;
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, Service};
@@ -131,12 +131,12 @@ fn is_outage(state: &SqlState) -> bool {
 }
 
 impl Catalog for PostgresCatalog {
-    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+    fn load_from(&self, name: &TableName, source: MetadataSource) -> Result<Option<LoadedTable>, Failure> {
         let found = self.change(async |transaction, _| {
             let row = transaction.query_opt(LOCATION, &[&self.name, &name.database, &name.table]).await?;
             row.map(|row| row.try_get::<_, String>(0)).transpose()
         })?;
-        found.map(|location| head::load(&self.files, location)).transpose()
+        found.map(|location| head::load(&self.files.with_metadata_from(source), location)).transpose()
     }
 
     fn tables(&self) -> Result<Vec<Listed>, Failure> {

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex};
 
 use serde::Deserialize;
 use skein_engine_storage::failure::of_io;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_model::connection::{CatalogAbilities, CloudLogin, IcebergTarget, RestCatalog as Config, StorageOptions};
 use skein_model::data_plane::{
@@ -168,7 +168,7 @@ impl RestCatalog {
 }
 
 impl Catalog for RestCatalog {
-    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+    fn load_from(&self, name: &TableName, source: MetadataSource) -> Result<Option<LoadedTable>, Failure> {
         match self.client.get(&["namespaces", &name.database, "tables", &name.table])? {
             Answer::Ok(body) => {
                 let loaded: Loaded = self.client.parsed(&body)?;
@@ -177,7 +177,8 @@ impl Catalog for RestCatalog {
                 }
                 // The file tells whose table it is, as in every other catalog: what the answer says of it beyond the
                 // location is the catalog's own account, and not every catalog gives it right.
-                head::load(&self.files, loaded.metadata_location.unwrap_or_default()).map(Some)
+                head::load(&self.files.with_metadata_from(source), loaded.metadata_location.unwrap_or_default())
+                    .map(Some)
             }
             Answer::NotFound(_) => Ok(None),
             Answer::Conflict(why) => Err(self.client.refused(&why)),

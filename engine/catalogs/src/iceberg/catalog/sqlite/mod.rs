@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
 use skein_engine_storage::failure::internal;
-use skein_engine_storage::files::Files;
+use skein_engine_storage::files::{Files, MetadataSource};
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 
@@ -178,8 +178,8 @@ impl SqliteCatalog {
 }
 
 impl Catalog for SqliteCatalog {
-    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
-        self.location(name)?.map(|location| head::load(&self.files, location)).transpose()
+    fn load_from(&self, name: &TableName, source: MetadataSource) -> Result<Option<LoadedTable>, Failure> {
+        self.location(name)?.map(|location| head::load(&self.files.with_metadata_from(source), location)).transpose()
     }
 
     fn tables(&self) -> Result<Vec<Listed>, Failure> {

@@ -10,6 +10,7 @@ use skein_engine_sources::{is_vacant_root, vacant_root};
 use skein_engine_storage::blocking::blocking;
 use skein_engine_storage::failure::of_io;
 use skein_engine_storage::files::{Files, path_of};
+use skein_engine_storage::refusal::StoreRefusal;
 use skein_model::connection::{Connection, HostedCatalog, IcebergTarget, is_hdfs, is_object};
 use skein_model::data_plane::{Class, Failure, ProbeRequest};
 use skein_model::glob::DatabaseScope;
@@ -115,10 +116,10 @@ fn takes_files_outside_of_tables(config: &IcebergTarget, target: &Target) -> Res
     Ok(config.tables_at.is_none() && !is_vended && !target.catalog.places_tables()?)
 }
 
-/// Asks an object store for an absent object, because the error of a listing does not tell a denial from an outage.
+/// Asks an object store for an absent object, which needs no right to list. The answer to a HEAD request would have no error code.
 fn reach(files: &Files, place: &str) -> io::Result<()> {
     if is_object(place) && !is_hdfs(place) {
-        return files.stat_object(&format!("{}/_skein_check", place.trim_end_matches('/'))).map(drop);
+        return files.read(&format!("{}/_skein_check", place.trim_end_matches('/'))).map(drop);
     }
     list(files, place)
 }
@@ -135,10 +136,12 @@ fn list(files: &Files, place: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// A configuration that cannot be used is no outage: waiting does not mend it.
+/// A wrong setting or a missing right is no outage: waiting does not mend it.
 fn judge(doing: &str, place: &str, outcome: io::Result<()>) -> Result<(), Failure> {
     outcome.map_err(|error| match of_io(doing, place, &error) {
-        failure if error.kind() == ErrorKind::InvalidInput => Failure::permanent(failure.problem),
+        failure if error.kind() == ErrorKind::InvalidInput || StoreRefusal::inside(&error).is_some() => {
+            Failure::permanent(failure.problem)
+        }
         failure => failure,
     })
 }

@@ -74,6 +74,18 @@ async fn a_root_that_fails_is_an_outage_only_of_the_tables_in_it() {
     assert_eq!(class(&engine, reading_the_store()).await, Err(Class::Transient));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_root_with_a_wrong_endpoint_or_wrong_keys_is_no_outage() {
+    let refusals: [fn(&str) -> u16; 2] = [|_| 301, |_| 401];
+    for status_of in refusals {
+        let folder = tempfile::tempdir().unwrap();
+        assert_eq!(
+            class(&source_with_store(folder.path(), status_of), reading_the_store()).await,
+            Err(Class::Permanent)
+        );
+    }
+}
+
 #[tokio::test]
 async fn a_source_is_unavailable_while_its_folder_is_missing_or_empty() {
     let folder = tempfile::tempdir().unwrap();

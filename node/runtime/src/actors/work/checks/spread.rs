@@ -21,7 +21,7 @@ const READS_AT_ONCE: usize = 8;
 /// The results of a validation's check batches. They are empty if there were none.
 #[derive(Default)]
 pub(in crate::actors::work) struct DoneChecks {
-    pub(in crate::actors::work) files: Arc<CheckedFiles>,
+    pub(in crate::actors::work) files: CheckedFiles,
     pub(in crate::actors::work) findings: Arc<CheckFindings>,
 }
 
@@ -71,7 +71,7 @@ impl Worker {
         for stage in [checking.first_stage, checking.first_stage + 1] {
             self.each_check_result(StageNo(stage), |result| findings.add(result)).await?;
         }
-        let files = Arc::new(std::mem::take(&mut findings.files));
+        let files = std::mem::take(&mut findings.files);
         Ok(DoneChecks { files, findings: Arc::new(findings) })
     }
 

@@ -65,7 +65,7 @@ impl Worker {
             is_draft: false,
         };
         let table = match self.core.act(|plane| plane.stage(request)).await {
-            Ok(table) => table,
+            Ok((table, _)) => table,
             Err(failure) => return Ok(Err(failure)),
         };
         let request = ReplaceRequest { connection, name, expected, replacement: Some(table.metadata_location) };

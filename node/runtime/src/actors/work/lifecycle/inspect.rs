@@ -18,7 +18,7 @@ impl Worker {
         &self,
         planner: &RoundPlanner,
         sources: &SourceTables,
-        scope: PartitionScope,
+        reach: Reach,
         purpose: InspectionPurpose,
     ) -> Result<Inspection, WorkError> {
         let (core, policy, context) = (&self.core, &planner.policy, &self.context);
@@ -28,7 +28,6 @@ impl Worker {
         let inferred = (migration.step() == skein_ledger::Phase::Preparation).then_some(migration.inferred);
         let subject =
             Subject { id: context.id, dataset, merged, target: planner.index.rules.target.name.clone(), inferred };
-        let reach = Reach::Scope(sources.scope(scope));
         let known = Known::Published(planner.index.rules.sources(), purpose);
         let mut inspection = subject.inspect_sources(core, policy, reach, known).await?;
         inspection.dataset.clone_from(&context.dataset);

@@ -17,6 +17,7 @@ use skein_model::source::InspectionPurpose;
 
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
+use crate::lifecycle::inputs::Reach;
 use crate::lifecycle::published::Published;
 use crate::lifecycle::published::pages::with_sections;
 
@@ -154,7 +155,8 @@ impl Worker {
             }
             let mut inspection = None;
             if let Some(scope) = inspected {
-                let found = self.inspect(&planner, sources, scope.clone(), InspectionPurpose::Round).await?;
+                let reach = Reach::Scope(sources.scope(scope.clone()));
+                let found = self.inspect(&planner, sources, reach, InspectionPurpose::Round).await?;
                 // A file that a writer removed meanwhile is no problem of the table.
                 if !found.problems.is_empty()
                     && within(&*self.list(&planner, sources, scope.clone()).await?, &scope) != within(&listing, &scope)

@@ -9,6 +9,7 @@ use skein_ledger::tasks::{Comparison, Depth};
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure, FileReadings, Survey, TableView};
 use skein_model::ids::StageNo;
+use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{Output, PartitionScope, SourceListing};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{PlanKind, Planned, StageKind};
@@ -17,6 +18,7 @@ use skein_model::source::InspectionPurpose;
 use super::verify_source::{has_attempts_left, unreadable_source};
 use crate::actors::work::witness::{Heard, evidence_of_source};
 use crate::actors::work::{WorkError, Worker, defect};
+use crate::lifecycle::inputs::{FEW_FILES, Reach};
 use crate::lifecycle::others::{Judgement, RejectsTable};
 use crate::lifecycle::published::read_files;
 
@@ -44,7 +46,7 @@ impl Worker {
                 (planner.unchanged_scope(&listed, &outdated), Some(outdated))
             })
             .await?;
-        let inspection = match self.inspect(planner, sources, scope, InspectionPurpose::Verification).await {
+        let inspection = match Box::pin(self.inspect_to_verify(planner, sources, &listing, scope, !is_moving)).await {
             Err(WorkError::Failed(failure)) => return Ok(Err(unreadable_source(self, migration, failure).await?)),
             outcome => outcome?,
         };
@@ -70,6 +72,29 @@ impl Worker {
             }
             Err(why) => Ok(Err(why)),
         }
+    }
+
+    /// Inspects a few files if they can stand for the listed ones, and otherwise all in the `scope`.
+    async fn inspect_to_verify(
+        &self,
+        planner: &Arc<RoundPlanner>,
+        sources: &SourceTables,
+        listing: &Arc<SourceListing>,
+        scope: PartitionScope,
+        reads_changed: bool,
+    ) -> Result<Inspection, WorkError> {
+        let scope = sources.scope(scope);
+        let purpose = InspectionPurpose::Verification;
+        let listed = listing.clone();
+        if listing.files.len() > FEW_FILES
+            && self.with(planner, move |planner| planner.may_verify_from_sample(&listed, reads_changed)).await?
+        {
+            let sample = self.inspect(planner, sources, Reach::FewFiles(scope.clone()), purpose).await?;
+            if let Some(inspection) = planner.completed_sample(listing, sample) {
+                return Ok(inspection);
+            }
+        }
+        self.inspect(planner, sources, Reach::Scope(scope), purpose).await
     }
 
     /// Compares the sums of the batches, and runs the checks and the witness.

@@ -1,0 +1,165 @@
+//! Reads the footers of new data files for their manifest entries.
+//!
+//! The request for a footer also shows the version of a remote file, and brings all bytes of a small one. These findings save the
+//! read-back a second request for each file.
+
+use std::io::ErrorKind;
+
+use iceberg::spec::TableMetadata;
+use skein_engine_storage::cancel::Cancel;
+use skein_engine_storage::failure;
+use skein_engine_storage::files::{Files, Opened, WantedFile};
+use skein_engine_storage::fingerprint::Identity;
+use skein_model::connection::is_object;
+use skein_model::data_plane::{
+    CheckedFiles, Failure, FileReading, StageRequest, StagedFile, StagedKind, smallest_partition,
+};
+use skein_model::plan::PlanTarget;
+use skein_model::plan::write_properties::WriteProperties;
+use skein_model::problem::{Code, Problem};
+use skein_model::sums::Sum128;
+
+use crate::iceberg::adopted;
+use crate::iceberg::manifest::Entry;
+use crate::iceberg::names::table_place;
+use crate::iceberg::partition::partition_of;
+use crate::iceberg::read::{PartitionReader, other_content};
+use crate::iceberg::schema::TableShape;
+use crate::iceberg::statistics::{self, FileStatistics};
+
+/// Small files that stay in memory until the metadata exists through which their rows are counted.
+const MOST_HELD_FILES: usize = 16;
+
+/// Reads the footers of one staging.
+pub(in crate::iceberg) struct Footers<'a> {
+    files: &'a Files,
+    target: &'a PlanTarget,
+    findings: CheckedFiles,
+    /// The first files of the partition that the validation reads through a filter.
+    filtered: Vec<&'a StagedFile>,
+    /// Those of them that have come whole and intact.
+    held: Vec<(&'a StagedFile, Opened)>,
+}
+
+impl<'a> Footers<'a> {
+    pub(in crate::iceberg) fn new(files: &'a Files, request: &'a StageRequest) -> Self {
+        let target = &request.plan.target;
+        let mut filtered = Vec::new();
+        if is_object(&target.location) && !target.partitioning.is_empty() {
+            filtered.extend(smallest_partition(&request.files).into_iter().take(MOST_HELD_FILES));
+        }
+        Self { files, target, findings: CheckedFiles::default(), filtered, held: Vec::new() }
+    }
+
+    /// The entries of one manifest. It fails for a file that lacks its recorded length or row count.
+    pub(in crate::iceberg) fn entries(
+        &mut self,
+        shape: &TableShape,
+        properties: WriteProperties<'_>,
+        chunk: &'a [StagedFile],
+    ) -> Result<Vec<Entry>, Failure> {
+        let written = chunk.iter().filter(|file| file.adopted.is_none());
+        let ahead = self.files.reading(written.map(|file| WantedFile::footer(&file.location)));
+        let mut entries = Vec::with_capacity(chunk.len());
+        for file in chunk {
+            if file.kind != StagedKind::Data {
+                return Err(failure::internal(
+                    "staging a table",
+                    format!("{} holds no rows of the target", file.location),
+                ));
+            }
+            let place = table_place(&file.location)?;
+            let mut statistics = match &file.adopted {
+                Some(columns) => adopted::statistics(file.rows, columns, file.layout.as_deref()),
+                None => self.read(&ahead, shape, file, &place)?,
+            };
+            statistics.restrict(&shape.schema, properties);
+            let partition = partition_of(shape, file)?;
+            entries.push(Entry {
+                location: ahead.published(&place),
+                bytes: file.bytes,
+                partition,
+                statistics,
+                history: None,
+            });
+        }
+        Ok(entries)
+    }
+
+    fn read(
+        &mut self,
+        from: &Files,
+        shape: &TableShape,
+        file: &'a StagedFile,
+        place: &str,
+    ) -> Result<FileStatistics, Failure> {
+        let opened = from.open(place).map_err(|error| match error.kind() {
+            ErrorKind::NotFound => changed(file, "it is missing"),
+            _ => failure::of_io("looking at a staged file", &file.location, &error),
+        })?;
+        if opened.length() != file.bytes {
+            return Err(changed(file, &format!("it has {} bytes instead of {}", opened.length(), file.bytes)));
+        }
+        let statistics = statistics::read(&opened, &shape.schema).map_err(|error| {
+            failure::of_error("reading a staged file's footer", &file.location, &error, Code::StagedFileChanged)
+        })?;
+        if statistics.rows != file.rows {
+            return Err(changed(file, &format!("it has {} rows instead of {}", statistics.rows, file.rows)));
+        }
+        self.note_findings(file, opened)?;
+        Ok(statistics)
+    }
+
+    fn note_findings(&mut self, file: &'a StagedFile, opened: Opened) -> Result<(), Failure> {
+        let Some(stat) = opened.stat() else { return Ok(()) };
+        let stamp = Identity::from(stat.clone()).stamp();
+        self.findings.present_stamps.insert(file.location.clone(), stamp.clone());
+        // A file that another writer has compacted has no recorded hash.
+        if !opened.is_in_memory() || file.content == Sum128::default() {
+            return Ok(());
+        }
+        let (_, hash) =
+            opened.hash().map_err(|error| failure::of_io("reading a staged file", &file.location, &error))?;
+        if hash != file.content {
+            self.findings.readings.insert(file.location.clone(), FileReading::Damaged(other_content(file, hash)));
+            return Ok(());
+        }
+        self.findings.readings.insert(file.location.clone(), FileReading::Read { stamp, rows: None });
+        if self.filtered.iter().any(|filtered| filtered.location == file.location) {
+            self.held.push((file, opened));
+        }
+        Ok(())
+    }
+
+    /// Counts the rows of the held files as a check batch would. `metadata` gives the table as it will be.
+    pub(in crate::iceberg) fn finish(
+        mut self,
+        metadata: impl FnOnce() -> Result<TableMetadata, Failure>,
+    ) -> Result<CheckedFiles, Failure> {
+        if let Some((first, _)) = self.held.first()
+            && let Some(reader) = PartitionReader::new(self.target, &first.partition)?
+        {
+            let metadata = metadata()?;
+            for (file, opened) in &self.held {
+                let location = self.files.published(&file.location);
+                let mut scan = reader.scan(&self.files.with_open_file(&location, opened), &metadata)?;
+                let (rows, strangers) = reader.count(scan.over(vec![location]), &Cancel::default())?;
+                if strangers == 0 {
+                    self.findings.partition_rows.insert(file.location.clone(), rows);
+                }
+            }
+        }
+        Ok(self.findings)
+    }
+}
+
+fn changed(file: &StagedFile, why: &str) -> Failure {
+    let next =
+        "Find out what changed files below the target's warehouse; then retry the migration, which writes them again";
+    Failure::permanent(Problem::new(
+        Code::StagedFileChanged,
+        "a staged file is not as it was recorded",
+        format!("{}: {why}", file.location),
+        next,
+    ))
+}

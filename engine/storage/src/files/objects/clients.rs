@@ -1,0 +1,76 @@
+//! Makes the client of one bucket from a connection's options.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use object_store::aws::AwsCredentialProvider;
+use object_store::azure::MicrosoftAzureBuilder;
+use object_store::gcp::{GcpCredential, GcpCredentialProvider, GoogleCloudStorage, GoogleCloudStorageBuilder};
+use object_store::{ObjectStore, ObjectStoreScheme, RetryConfig, StaticCredentialProvider};
+use skein_model::connection::StorageOptions;
+
+use super::errors::generic;
+use crate::files::aws::s3_store;
+use crate::files::environment::{Cloud, Purpose, StoreSettings};
+
+/// How long a request is tried again by the client itself; the control plane tries again later anyway.
+const RETRY_FOR: Duration = Duration::from_secs(45);
+/// Tries within that time.
+const RETRIES: usize = 8;
+
+/// Gives a builder of any store its root and its [`StoreSettings`].
+macro_rules! configured {
+    ($builder:expr, $root:expr, $settings:expr) => {{
+        use $crate::files::{connector::Connector, objects};
+        let connector = Connector::new(&$settings, $root)?;
+        let mut builder = $builder.with_url($root).with_retry(objects::retries()).with_http_connector(connector);
+        for (name, value) in $settings.for_library() {
+            builder = builder.with_config(name.parse()?, value);
+        }
+        builder
+    }};
+}
+pub(in crate::files) use configured;
+
+pub(in crate::files) fn retries() -> RetryConfig {
+    RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_FOR, ..RetryConfig::default() }
+}
+
+/// A client of the store at `root`. Credentials come from `vended` where that is given, which is for S3 alone.
+pub(in crate::files) fn client(
+    root: &str,
+    options: &StorageOptions,
+    vended: Option<AwsCredentialProvider>,
+) -> object_store::Result<Arc<dyn ObjectStore>> {
+    let url = root.parse().map_err(|error| generic("location", error))?;
+    Ok(match ObjectStoreScheme::parse(&url).map_err(|error| generic("location", error))?.0 {
+        ObjectStoreScheme::AmazonS3 => {
+            let purpose = if vended.is_some() { Purpose::VendedStore } else { Purpose::Store };
+            let settings = StoreSettings::here(Cloud::Aws, options, purpose)?;
+            Arc::new(s3_store(root, &settings, vended)?)
+        }
+        ObjectStoreScheme::GoogleCloudStorage => Arc::new(google_store(root, options, Purpose::Store)?),
+        ObjectStoreScheme::MicrosoftAzure => {
+            let settings = StoreSettings::here(Cloud::Azure, options, Purpose::Store)?;
+            Arc::new(configured!(MicrosoftAzureBuilder::new(), root, settings).build()?)
+        }
+        _ => return Err(object_store::Error::NotSupported { source: format!("{root} is not a known store").into() }),
+    })
+}
+
+fn google_store(root: &str, options: &StorageOptions, purpose: Purpose) -> object_store::Result<GoogleCloudStorage> {
+    let settings = StoreSettings::here(Cloud::Google, options, purpose)?;
+    // Objects are removed one by one, and a failure inside a batch would not be retried.
+    let mut builder = configured!(GoogleCloudStorageBuilder::new().with_disable_bulk_delete(true), root, settings);
+    if settings.is_unsigned() {
+        // The library would still read the credentials in the home folder.
+        let none = GcpCredential { bearer: String::new() };
+        builder = builder.with_credentials(Arc::new(StaticCredentialProvider::new(none)));
+    }
+    builder.build()
+}
+
+/// The access tokens of the Google identity that `options` and the environment give.
+pub fn google_tokens(options: &StorageOptions) -> object_store::Result<GcpCredentialProvider> {
+    Ok(Arc::clone(google_store("gs://identity", options, Purpose::Catalog)?.credentials()))
+}

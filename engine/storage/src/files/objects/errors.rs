@@ -1,0 +1,87 @@
+//! Converts the errors of `object_store` into I/O errors that keep their typed causes.
+
+use std::error::Error;
+use std::io;
+
+use object_store::RetryError;
+
+use crate::files::connector::{EMPTY_NAME, denied_s3_head};
+use crate::refusal::{RefusalReason, StoreRefusal, cause_in};
+
+/// The name that the error of a listing has in place of its store's.
+const LISTING: &str = "listing";
+
+/// The error of reading an object in an archive storage class.
+#[derive(Debug, thiserror::Error)]
+#[error("it is archived, and must be restored before it can be read")]
+pub struct Archived;
+
+impl Archived {
+    /// Whether it is the cause of `error`, also where a decoder has wrapped it.
+    pub fn caused(error: &(dyn std::error::Error + 'static)) -> bool {
+        cause_in::<Self>(error).is_some()
+    }
+}
+
+pub(in crate::files) fn generic(
+    store: &'static str,
+    why: impl Into<Box<dyn Error + Send + Sync>>,
+) -> object_store::Error {
+    object_store::Error::Generic { store, source: why.into() }
+}
+
+pub(in crate::files) fn invalid(location: &str, why: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidInput, format!("{location}: {why}"))
+}
+
+pub(super) fn double_slash(location: &str) -> object_store::Error {
+    generic("key", RefusalReason::DoubleSlash.with(location.replace(EMPTY_NAME, "")))
+}
+
+/// A missing folder has an empty listing. So a refused listing is a fault of the bucket or the connection, and callers must not
+/// conclude from its status that the folder is gone.
+pub(super) fn of_listing(error: object_store::Error) -> object_store::Error {
+    use object_store::Error::{AlreadyExists, Generic, NotFound, PermissionDenied, Unauthenticated};
+    match error {
+        NotFound { source, .. }
+        | Generic { source, .. }
+        | AlreadyExists { source, .. }
+        | PermissionDenied { source, .. }
+        | Unauthenticated { source, .. } => generic(LISTING, source),
+        other => other,
+    }
+}
+
+/// The nearest kind of error of the operating system. `hide` removes credentials from the store's words.
+pub(super) fn of_store(error: object_store::Error, hide: impl Fn(&str) -> String) -> io::Error {
+    if Archived::caused(&error) {
+        return io::Error::new(io::ErrorKind::PermissionDenied, Archived);
+    }
+    if let Some(refusal) = refusal_of(&error) {
+        let is_listing = matches!(error, object_store::Error::Generic { store: LISTING, .. });
+        let kind = if is_listing { io::ErrorKind::Other } else { refusal.kind() };
+        return io::Error::new(kind, refusal.reason.with(hide(&refusal.detail)));
+    }
+    let kind = match &error {
+        object_store::Error::NotImplemented { .. } => io::ErrorKind::Unsupported,
+        object_store::Error::NotFound { .. } => io::ErrorKind::NotFound,
+        object_store::Error::AlreadyExists { .. } => io::ErrorKind::AlreadyExists,
+        object_store::Error::PermissionDenied { .. } | object_store::Error::Unauthenticated { .. } => {
+            io::ErrorKind::PermissionDenied
+        }
+        object_store::Error::InvalidPath { .. } => io::ErrorKind::InvalidInput,
+        _ => io::ErrorKind::Other,
+    };
+    let said = error.to_string();
+    let hidden = hide(&said);
+    if hidden == said { io::Error::new(kind, error) } else { io::Error::new(kind, hidden) }
+}
+
+fn refusal_of(error: &object_store::Error) -> Option<StoreRefusal> {
+    // The connector passes on only one denial without a body.
+    let has_no_body = cause_in::<RetryError>(error).and_then(RetryError::body) == Some("");
+    if has_no_body && matches!(error, object_store::Error::PermissionDenied { .. }) {
+        return Some(denied_s3_head());
+    }
+    StoreRefusal::inside(error).cloned()
+}

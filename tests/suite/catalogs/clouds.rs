@@ -1,0 +1,32 @@
+//! A real node on stand-ins for Google Cloud Storage, and for S3's regions and rights. The stories are in `tests/python/stores`.
+
+use skein_tests::{Program, Service, python, run, without_clouds};
+
+fn story(arguments: &[&str]) {
+    let mut command = without_clouds(python());
+    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/python/stores/cloud_stories.py"));
+    command.arg(Program::Node.path().with_file_name("")).args(arguments);
+    run(command, "").ended_with(0);
+}
+
+#[test]
+fn a_table_lives_on_google_and_encoded_objects_are_read_as_they_are_stored() {
+    story(&["google"]);
+}
+
+#[test]
+fn a_table_is_copied_between_unknown_regions_and_only_a_data_key_with_two_slashes_is_refused() {
+    story(&["regions"]);
+}
+
+#[test]
+fn a_missing_right_is_named_and_is_no_outage() {
+    story(&["rights"]);
+}
+
+#[test]
+fn a_wrong_setting_is_named_and_is_no_outage() {
+    // No client trusts its certificate, so it needs no store behind it.
+    let front = Service::start_with("tls", &["127.0.0.1:1"]);
+    story(&["settings", front.text("url")]);
+}
