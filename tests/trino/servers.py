@@ -58,15 +58,27 @@ connections:
         return done.stdout
 
 
+class TrinoError(RuntimeError):
+    def __init__(self, sql: str, error: dict) -> None:
+        super().__init__(f"{sql}: {json.dumps(error)[:2000]}")
+        self.name: str = error["errorName"]
+
+
 class Trino:
-    def __init__(self, stack: ExitStack, root: Path):
+    def __init__(self, stack: ExitStack, root: Path, catalogs: dict[str, str] | None = None):
+        """`catalogs` has the properties of further Hive or Iceberg catalogs, by their names."""
         (port,) = free_ports(1)
         self.url = f"http://127.0.0.1:{port}"
+        self.session = {"X-Trino-Catalog": "lake"}
         home = Path(os.environ["TRINO_HOME"])
         for name in ("plugin/iceberg", "etc/catalog"):
             (root / name).mkdir(parents=True)
         for jar in [*(home / "plugin/iceberg").iterdir(), Path(os.environ["SQLITE_DRIVER"])]:
             (root / "plugin/iceberg" / jar.name).symlink_to(jar)
+        if catalogs:
+            (root / "plugin/hive").symlink_to(home / "plugin/hive")
+            for name, properties in catalogs.items():
+                (root / f"etc/catalog/{name}.properties").write_text(properties)
         (root / "etc/config.properties").write_text(f"""
 coordinator=true
 node.environment=test
@@ -95,14 +107,17 @@ iceberg.jdbc-catalog.default-warehouse-dir=file://{root}/lake
 
     def rows(self, sql: str) -> list[list]:
         # Without this capability, timestamps are rounded to milliseconds.
-        headers = {"X-Trino-User": "tester", "X-Trino-Catalog": "lake", "X-Trino-Client-Capabilities": "PARAMETRIC_DATETIME"}
+        headers = {"X-Trino-User": "tester", "X-Trino-Client-Capabilities": "PARAMETRIC_DATETIME", **self.session}
         request = urllib.request.Request(f"{self.url}/v1/statement", sql.encode(), headers)
         rows = []
         while request:
             with HTTP.open(request, timeout=PATIENCE_SECONDS) as response:
                 page = json.load(response)
+                for part in ("Catalog", "Schema"):
+                    if chosen := response.headers[f"X-Trino-Set-{part}"]:
+                        self.session[f"X-Trino-{part}"] = chosen
             if "error" in page:
-                raise RuntimeError(f"{sql}: {json.dumps(page['error'])[:2000]}")
+                raise TrinoError(sql, page["error"])
             rows += page.get("data", [])
             request = page.get("nextUri")
         return rows

@@ -7,7 +7,7 @@ use serde::Serialize;
 use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository, view_file};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_protocol::consumers::{Mapping, TableMapping, ViewMapping};
+use skein_protocol::consumers::{ColumnFate, Mapping, TableMapping, ViewMapping};
 
 use crate::Options;
 use crate::edit::{Edit, applied_to_text};
@@ -148,6 +148,10 @@ pub fn uses(options: &Options) -> Vec<Consumer> {
                 rewrite.iter().flat_map(|all| &all.uses).filter(|one| one.table.old == table.old).collect();
             let changes: Vec<&str> = own.iter().flat_map(|one| &one.changes).map(String::as_str).collect();
             let (state, note) = match (&rewrite, widened_column(table, view)) {
+                // The node's readiness item judges the stored types of such a view, and has the statement that keeps them.
+                _ if view.definition.trino.is_some() && tables.keeps_name(table) && finds_its_columns(table, view) => {
+                    (ConsumerState::Fine, String::new())
+                }
                 _ if view.definition.is_of_trino && own.is_empty() => (ConsumerState::NeedsPerson, OF_TRINO.to_owned()),
                 (Err(why), _) => (ConsumerState::NeedsPerson, why.clone()),
                 _ if own.is_empty() => {
@@ -233,16 +237,32 @@ pub fn uses_to_record(options: &Options, earlier: &[Consumer], attempted: &[NewV
     all
 }
 
+/// Whether the new table has each column that a view may use, with the same name and values.
+fn finds_its_columns(table: &TableMapping, ViewMapping { definition, .. }: &ViewMapping) -> bool {
+    let is_timestamp =
+        |name: &String| table.new_columns.iter().any(|new| new.name == *name && new.data_type.starts_with("timestamp"));
+    let mut used = table.columns.iter().filter(|column| definition.may_use(&column.name));
+    let are_kept = used.all(|column| match &column.now {
+        ColumnFate::Kept(name) => *name == column.name,
+        // Only Spark needs this cast.
+        ColumnFate::Cast(name) => *name == column.name && column.data_type == "timestamp" && is_timestamp(name),
+        _ => false,
+    });
+    let has_same_names = table.columns.iter().map(|old| &old.name).eq(table.new_columns.iter().map(|new| &new.name));
+    // Trino's hidden columns and tables, such as "$partitions", differ between Hive and Iceberg.
+    let uses_hidden = definition.query.split('\'').step_by(2).any(|outside_strings| outside_strings.contains('$'));
+    table.obstacle.is_none() && are_kept && !uses_hidden && (has_same_names || !definition.has_star())
+}
+
 /// A column that a view may show in a narrower type than the new table has. A view keeps the types that it was created with.
 fn widened_column<'a>(table: &'a TableMapping, view: &ViewMapping) -> Option<&'a str> {
-    let has_star = view.definition.query.replace("(*)", "").contains('*');
     let narrow_types: &[&str] = if view.definition.is_of_trino {
         &["tinyint", "smallint", "char", "timestamp"]
     } else {
         &["tinyint", "smallint"]
     };
     let mut narrow = table.columns.iter().filter(|one| narrow_types.iter().any(|name| one.data_type.contains(name)));
-    narrow.find(|column| has_star || view.definition.has_word(&column.name)).map(|column| column.name.as_str())
+    narrow.find(|column| view.definition.may_use(&column.name)).map(|column| column.name.as_str())
 }
 
 /// A view's query with a database for each table, since the new view has another one.

@@ -84,3 +84,19 @@ fn a_view_of_trino_gets_no_statement_in_sparks_dialect() {
     assert_eq!(views::uses(&options)[0].state, ConsumerState::NeedsPerson);
     assert_eq!(views::migrate(&options, None, false).unwrap()[0].statement, None);
 }
+
+#[test]
+fn a_view_of_trino_needs_no_edit_under_the_old_name_if_its_columns_stay() {
+    let mut options = options();
+    options.mapping.keeps_names = true;
+    options.mapping.tables[0].columns[0].data_type = "smallint".to_owned();
+    for (columns, state) in
+        [("id", ConsumerState::Fine), ("song", ConsumerState::NeedsPerson), ("*", ConsumerState::NeedsPerson)]
+    {
+        let definition = &mut options.mapping.views[0].definition;
+        definition.query = format!("SELECT {columns} FROM music.plays");
+        definition.is_of_trino = true;
+        definition.trino = Some(Box::default());
+        assert_eq!(views::uses(&options)[0].state, state, "{columns}");
+    }
+}

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use skein_engine_formats::schema::scalars::strict_base64;
 use skein_model::ids::TableName;
 use skein_model::problem::Code;
-use skein_model::source::ViewDefinition;
+use skein_model::source::{TrinoView, ViewDefinition};
 use sqlparser::ast::{ObjectName, Query, Visit, Visitor};
 use sqlparser::dialect::{Dialect, GenericDialect, HiveDialect};
 use sqlparser::keywords::Keyword;
@@ -23,17 +23,20 @@ const SPARK_DATABASE: &str = "view.catalogAndNamespace.part.1";
 const MAX_READ_BYTES: usize = 256 << 10;
 
 /// Trino, Athena and Presto store a view as JSON in base64, inside a comment that begins in one of these ways.
-const TRINO_PREFIXES: [&str; 2] = ["/* Presto View:", "/* Presto Materialized View:"];
+const TRINO_PREFIXES: [&str; 2] = ["/* Presto View:", MATERIALIZED_PREFIX];
+const MATERIALIZED_PREFIX: &str = "/* Presto Materialized View:";
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct TrinoView {
+struct EncodedView {
     original_sql: String,
     /// The schema that was the current one when the view was made.
     schema: Option<String>,
+    #[serde(flatten)]
+    rest: TrinoView,
 }
 
-impl TrinoView {
+impl EncodedView {
     fn encoded(view: &TableDescription) -> Option<&str> {
         let text = view.view_text.as_deref()?.trim();
         TRINO_PREFIXES.iter().find_map(|prefix| text.strip_prefix(prefix))
@@ -41,13 +44,15 @@ impl TrinoView {
 
     fn of(view: &TableDescription) -> Option<Self> {
         let base64: String = Self::encoded(view)?.strip_suffix("*/")?.split_whitespace().collect();
-        serde_json::from_slice(&strict_base64(base64.as_bytes())?).ok()
+        let mut decoded: Self = serde_json::from_slice(&strict_base64(base64.as_bytes())?).ok()?;
+        decoded.rest.is_materialized = view.view_text.as_deref()?.trim().starts_with(MATERIALIZED_PREFIX);
+        Some(decoded)
     }
 }
 
 /// Whether an entry is defined by a query. Presto gives a materialized view the type of a table.
 pub(crate) fn reads_tables(entry: &TableDescription) -> bool {
-    entry.kind.to_ascii_uppercase().contains("VIEW") || TrinoView::encoded(entry).is_some()
+    entry.kind.to_ascii_uppercase().contains("VIEW") || EncodedView::encoded(entry).is_some()
 }
 
 /// Refuses a view.
@@ -77,10 +82,10 @@ pub(crate) fn refuse(dataset: &TableName, view: &TableDescription, findings: &mu
 
 pub(crate) fn definition(dataset: &TableName, view: &TableDescription) -> ViewDefinition {
     let is_of_trino =
-        TrinoView::encoded(view).is_some() || view.properties.get("presto_view").is_some_and(|value| value == "true");
-    let (query, database) = match TrinoView::of(view) {
-        Some(decoded) => (decoded.original_sql, decoded.schema),
-        None => (view.view_text.clone().unwrap_or_default(), view.properties.get(SPARK_DATABASE).cloned()),
+        EncodedView::encoded(view).is_some() || view.properties.get("presto_view").is_some_and(|value| value == "true");
+    let (query, database, trino) = match EncodedView::of(view) {
+        Some(decoded) => (decoded.original_sql, decoded.schema, Some(Box::new(decoded.rest))),
+        None => (view.view_text.clone().unwrap_or_default(), view.properties.get(SPARK_DATABASE).cloned(), None),
     };
     let database = database.as_ref().unwrap_or(&dataset.database).to_lowercase();
     let dialect: &dyn Dialect = if is_of_trino { &GenericDialect {} } else { &HiveDialect {} };
@@ -90,6 +95,7 @@ pub(crate) fn definition(dataset: &TableName, view: &TableDescription) -> ViewDe
     ViewDefinition {
         is_of_trino,
         is_unreadable,
+        trino,
         query,
         database,
         columns: view
@@ -218,6 +224,7 @@ mod tests {
             assert_eq!(found.query, r#"SELECT * FROM "Plays", hive.d.t"#);
             assert_eq!(found.reads, [TableName::new("d", "t"), TableName::new("radio", "plays")]);
             assert!(found.is_of_trino);
+            assert_eq!(found.trino.unwrap().is_materialized, prefix == MATERIALIZED_PREFIX);
         }
     }
 

@@ -174,6 +174,7 @@ pub(crate) fn readiness(items: &[ReadinessItem]) -> Markup {
             } }
             @if !met.is_empty() { li { span.badge.(tone(ReadinessState::Met)) { "met" } p { (met.join(", ")) } } }
         }
+        @for script in items.iter().flat_map(|item| &item.statements) { pre.script tabindex="0" { code { (script) } } }
     } } }
 }
 

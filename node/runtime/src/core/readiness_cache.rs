@@ -8,7 +8,7 @@ use skein_model::connection::Ability;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId};
 use skein_model::lifecycle::SourceViews;
-use skein_protocol::readiness::StoredTimes;
+use skein_protocol::readiness::{ColumnTypes, StoredTimes};
 
 #[derive(Debug, Default)]
 pub(crate) struct Remembered {
@@ -16,6 +16,8 @@ pub(crate) struct Remembered {
     pub(crate) views: BTreeMap<ConnectionName, (Duration, Arc<SourceViews>)>,
     /// With the monotonic time of the catalog's answer.
     pub(crate) commits: BTreeMap<MigrationId, (Duration, Ability)>,
+    /// With the monotonic time of their reading.
+    pub(crate) column_types: BTreeMap<MigrationId, (Duration, Arc<ColumnTypes>)>,
     /// With the plan that told them.
     pub(crate) times: BTreeMap<MigrationId, (Hash256, StoredTimes)>,
 }

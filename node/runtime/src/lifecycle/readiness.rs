@@ -13,7 +13,7 @@ use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::lifecycle::{EntryFacts, SourceViews};
 use skein_model::plan::Plan;
 use skein_policy::Policy;
-use skein_protocol::readiness::{Readiness, ReadinessFacts, ReadinessTable, StoredTimes};
+use skein_protocol::readiness::{ColumnTypes, Readiness, ReadinessFacts, ReadinessTable, StoredTimes};
 use tokio::time::timeout;
 
 use super::drift;
@@ -105,6 +105,10 @@ pub async fn judge(core: &Core, policy: &Policy, tables: &[ReadinessTable], fres
     let entries = stream::iter(parts).map(|names| entries(core, connection, names, freshness)).buffered(READS_AT_ONCE);
     let (entries, views) = futures::future::join(entries.concat(), views(core, connection, freshness)).await;
     let commits = commits(core, tables.iter().filter_map(|table| table.migration).collect(), freshness).await;
+    let column_types = match &views {
+        Ok(views) if policy.spec.renames() => types_under_trino_views(core, tables, views, freshness).await,
+        _ => BTreeMap::new(),
+    };
     let facts = ReadinessFacts {
         policy,
         source: core.config.connections.get(connection),
@@ -112,10 +116,44 @@ pub async fn judge(core: &Core, policy: &Policy, tables: &[ReadinessTable], fres
         target: core.config.connections.get(&policy.spec.target.connection),
         views: views.as_deref().map_err(String::as_str),
         entries: &BTreeMap::from_iter(entries),
+        column_types: &column_types,
         commits: &commits,
         now: core.now(),
     };
     core.ledger.read(|state| Readiness::of(state, &facts, tables))
+}
+
+async fn types_under_trino_views(
+    core: &Core,
+    tables: &[ReadinessTable],
+    views: &SourceViews,
+    freshness: Freshness,
+) -> BTreeMap<TableName, Arc<ColumnTypes>> {
+    let mut found = BTreeMap::new();
+    for table in tables {
+        if let (Some(id), [dataset]) = (table.migration, table.datasets.as_slice())
+            && views.values().any(|view| view.trino.is_some() && view.may_read(dataset))
+            && let Some(types) = column_types(core, id, freshness).await
+        {
+            found.insert(dataset.clone(), types);
+        }
+    }
+    found
+}
+
+/// The types are those of the table's index, because rounds may have added columns since the first plan.
+async fn column_types(core: &Core, id: MigrationId, freshness: Freshness) -> Option<Arc<ColumnTypes>> {
+    let table = core.ledger.read(|state| Published::of(state.migration(id)?))?;
+    let now = core.env.clock.monotonic();
+    let known = core.readiness.lock().column_types.get(&id).cloned();
+    if let Some((_, types)) = known.filter(|(at, _)| freshness == Freshness::Recent && now < *at + FACTS_KEPT) {
+        return Some(types);
+    }
+    let read = Box::pin(table.index_root(core)).await;
+    let index = read.inspect_err(|error| tracing::warn!(migration = %id, %error, "its index cannot be read")).ok()?;
+    let types = Arc::new(ColumnTypes::of(&index.rules));
+    core.readiness.lock().column_types.insert(id, (now, types.clone()));
+    Some(types)
 }
 
 /// Those of these migrations that are still to be handed over.

@@ -1,5 +1,7 @@
 //! Judges one item of readiness for one table.
 
+use std::collections::BTreeMap;
+
 use skein_ledger::consumers::MOVE_WRITERS;
 use skein_ledger::fold::Fold;
 use skein_ledger::tasks::{Comparison, Depth};
@@ -7,9 +9,10 @@ use skein_ledger::{Migration, Phase, State};
 use skein_model::connection::Connection;
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::shown;
+use skein_model::source::ViewDefinition;
 use skein_policy::ReadinessKey;
 
-use super::{ReadinessFacts, ReadinessState, ReadinessTable, ViewDoubt, ViewScan, catalog, timestamps};
+use super::{ReadinessFacts, ReadinessState, ReadinessTable, ViewDoubt, ViewScan, catalog, timestamps, trino};
 use crate::stage::{PolicyScans, is_in_step};
 use crate::usage::UsageEvidence;
 
@@ -109,7 +112,7 @@ impl<'a> Judge<'a> {
                     format!("merge the edits of `skein consumers rewrite FOLDER --policy {policy}`, and scan again");
                 both(self.recent_readers(table), moved(unmoved().has_readers, &cure))
             }
-            ReadinessKey::Views => worst(&|dataset| self.views(dataset)),
+            ReadinessKey::Views => worst(&|dataset| both(self.staleness(dataset), self.views(dataset))),
             ReadinessKey::Grants => worst(&|dataset| self.grants(dataset)),
             ReadinessKey::Timestamps => {
                 worst(&|dataset| timestamps::gap(table.times, self.facts.policy, self.facts.source, dataset))
@@ -151,6 +154,47 @@ impl<'a> Judge<'a> {
 
     fn check_command(&self) -> String {
         format!("`skein connections check {}`", self.facts.policy.spec.source.connection)
+    }
+
+    /// The views of Trino that will read the new table under the old name, as far as the policy's team may see them.
+    fn trino_views(&self, dataset: &TableName) -> Vec<(&'a TableName, &'a ViewDefinition)> {
+        if !self.renames {
+            return Vec::new();
+        }
+        let readers =
+            self.facts.views.into_iter().flatten().filter(|(_, view)| view.trino.is_some() && view.may_read(dataset));
+        readers.filter(|(name, _)| self.facts.rules.allow(&self.facts.policy.metadata.owner, name)).collect()
+    }
+
+    /// `None` if that depends on types that are not known.
+    fn stale_views(&self, dataset: &TableName) -> Option<Vec<(&'a TableName, &'a ViewDefinition)>> {
+        let mut views = self.trino_views(dataset);
+        if !views.is_empty() {
+            let types = self.facts.column_types.get(dataset)?;
+            views.retain(|(_, view)| types.may_make_stale(view));
+        }
+        Some(views)
+    }
+
+    fn staleness(&self, dataset: &TableName) -> Option<Gap> {
+        let Some(stale) = self.stale_views(dataset) else {
+            return unknown("its views of Trino or Athena are not compared with a published table's types yet");
+        };
+        if stale.is_empty() {
+            return None;
+        }
+        let names: Vec<String> = stale.iter().map(|(name, _)| name.to_string()).collect();
+        open(format!(
+            "column types change, so Trino or Athena may refuse {} as stale: run the statements that recreate each view before the cut-over",
+            shown::shortened(&names.join(", "), 300)
+        ))
+    }
+
+    /// A view that reads several of the tables is recreated once.
+    pub(super) fn view_statements(&self, tables: &[ReadinessTable]) -> Vec<String> {
+        let datasets = tables.iter().flat_map(|table| &table.datasets);
+        let stale: BTreeMap<_, _> = datasets.filter_map(|dataset| self.stale_views(dataset)).flatten().collect();
+        stale.into_iter().map(|(name, view)| trino::recreation(name, view)).collect()
     }
 
     fn views(&self, dataset: &TableName) -> Option<Gap> {

@@ -5,9 +5,11 @@ mod items;
 #[cfg(test)]
 mod tests;
 mod timestamps;
+mod trino;
 mod views;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,6 +24,7 @@ use skein_policy::{Policy, ReadinessKey};
 use crate::stage::PolicyScans;
 pub use catalog::{commit_obstacle, rename_obstacle, shares_names, source_obstacle};
 pub use timestamps::StoredTimes;
+pub use trino::ColumnTypes;
 pub use views::{ViewDoubt, ViewScan};
 
 /// Whether an item holds. The greatest is the worst.
@@ -64,6 +67,9 @@ pub struct ReadinessItem {
     pub cure: String,
     /// The tables for which it is not met.
     pub tables: Vec<TableName>,
+    /// The SQL that its cure refers to, in Trino's dialect: one script for each view that may become stale.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub statements: Vec<String>,
 }
 
 impl ReadinessItem {
@@ -100,6 +106,8 @@ pub struct ReadinessFacts<'a> {
     pub target: Option<&'a Connection>,
     /// The source's views, or why they could not be read.
     pub views: Result<&'a SourceViews, &'a str>,
+    /// The types of published tables that take their sources' names, and that views of Trino read.
+    pub column_types: &'a BTreeMap<TableName, Arc<ColumnTypes>>,
     /// The sources' entries, as far as they could be read.
     pub entries: &'a BTreeMap<TableName, EntryFacts>,
     /// Whether the catalog takes commits to each published table.
@@ -149,7 +157,8 @@ impl Readiness {
                 && state == ReadinessState::Met
                 && !tables.iter().all(|table| judge.usage(table).is_covered());
             let name = if lacks_usage { format!("{name} by scans alone") } else { name.to_owned() };
-            readiness.items.push(ReadinessItem { key, name, state, is_required, cure, tables: names });
+            let statements = if key == ReadinessKey::Views { judge.view_statements(tables) } else { Vec::new() };
+            readiness.items.push(ReadinessItem { key, name, state, is_required, cure, tables: names, statements });
         }
         readiness
     }

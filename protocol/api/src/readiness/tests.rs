@@ -1,6 +1,7 @@
 use ReadinessState::{Met, Open, Unknown};
 use serde_json::{Value, json};
 use skein_model::source::ViewDefinition;
+use skein_model::types::DataType;
 
 use super::*;
 use crate::usage::tests::{NOW, imported};
@@ -15,6 +16,8 @@ struct Case {
     times: StoredTimes,
     entry: EntryFacts,
     view: (&'static str, &'static str),
+    /// The stored type of its column, if it is a view of Trino.
+    trino_type: Option<&'static str>,
     state: State,
 }
 
@@ -26,6 +29,7 @@ fn usual() -> Case {
         times: StoredTimes::Absent,
         entry: EntryFacts { is_external: Some(true), has_grants: Some(true) },
         view: ("d.v", "SELECT 1"),
+        trino_type: None,
         state: State::default(),
     }
 }
@@ -44,7 +48,10 @@ fn item(key: ReadinessKey, mut case: Case) -> ReadinessItem {
         cutover: serde_json::from_value(json!({ "rename": true })).expect("they are rights"),
         ..Default::default()
     };
+    let stored = case.trino_type.map(|name| json!({ "columns": [{ "name": "n", "type": name }] }));
+    let column = trino::TypedColumn { name: "n".to_owned(), old: DataType::SmallInt, new: DataType::Int };
     let view = ViewDefinition {
+        trino: stored.map(|stored| serde_json::from_value(stored).expect("it is a view")),
         query: case.view.1.to_owned(),
         database: "d".to_owned(),
         is_unreadable: case.view.1.is_empty(),
@@ -58,6 +65,7 @@ fn item(key: ReadinessKey, mut case: Case) -> ReadinessItem {
         target: Some(&target),
         views: Ok(&[(case.view.0.parse().expect("it is a name"), view)].into()),
         commits: &BTreeMap::new(),
+        column_types: &[(dataset.clone(), Arc::new(ColumnTypes(vec![column])))].into(),
         now: NOW,
         entries: &[(dataset.clone(), case.entry)].into(),
     };
@@ -157,5 +165,17 @@ fn recent_readers_must_move_unless_the_new_table_takes_the_name() {
         scenario.fact(imported("a", "trino", rows));
         let found = item(key, Case { spec, state: scenario.state, ..usual() });
         assert!(found.state == state && found.cure.starts_with(cure), "{found:?}");
+    }
+}
+
+#[test]
+fn a_stale_view_gets_a_statement_only_if_the_name_is_kept_and_the_team_may_see_it() {
+    for (name, spec, state, statements) in
+        [("d.v", RENAME, Open, 1), ("d.v", INSTANTS, Unknown, 0), ("secret.v", RENAME, Unknown, 0)]
+    {
+        let case = Case { view: (name, "SELECT n FROM d.t"), trino_type: Some("smallint"), spec, ..usual() };
+        let found = item(ReadinessKey::Views, case);
+        assert_eq!(found.state, state, "{found:?}");
+        assert_eq!(found.statements.len(), statements, "{found:?}");
     }
 }

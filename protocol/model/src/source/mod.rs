@@ -428,6 +428,39 @@ pub struct ViewDefinition {
     /// Whether its text is missing, or is not a whole query. It may then read tables that the text does not name.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unreadable: bool,
+    /// The rest of the definition, if Trino, Athena or Presto has stored it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trino: Option<Box<TrinoView>>,
+}
+
+/// The fields that Trino, Athena and Presto store beside a view's query.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", default)]
+pub struct TrinoView {
+    /// The catalog of the names in its query that have none.
+    pub catalog: Option<String>,
+    /// Its columns, with the types that they had when it was created.
+    pub columns: Vec<TrinoViewColumn>,
+    /// Its comment.
+    pub comment: Option<String>,
+    /// The user whose rights it runs with.
+    pub owner: Option<String>,
+    /// Whether it runs with its reader's rights instead.
+    pub run_as_invoker: bool,
+    /// Whether it is a materialized view.
+    pub is_materialized: bool,
+}
+
+/// A column of a view of Trino.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TrinoViewColumn {
+    /// Its name.
+    pub name: String,
+    /// Its type, as Trino writes it.
+    #[serde(rename = "type")]
+    pub data_type: String,
+    /// Its comment.
+    pub comment: Option<String>,
 }
 
 impl ViewDefinition {
@@ -453,6 +486,18 @@ impl ViewDefinition {
         let name = table.to_string();
         let mut names = query.split(|letter: char| !letter.is_alphanumeric() && !"_.".contains(letter));
         names.any(|one| one.eq_ignore_ascii_case(&name))
+    }
+
+    /// Whether its query may select columns without naming them.
+    #[must_use]
+    pub fn has_star(&self) -> bool {
+        self.query.replace("(*)", "").contains('*')
+    }
+
+    /// Whether its query may use this column of a table that it reads.
+    #[must_use]
+    pub fn may_use(&self, column: &str) -> bool {
+        self.has_star() || self.has_word(column)
     }
 
     /// Whether its query has each word of this name, in any case.

@@ -2,7 +2,7 @@ import { Alert, Text } from '@backstage/ui';
 import { RiErrorWarningFill, RiQuestionLine } from '@remixicon/react';
 import { counted, type ReadinessItem } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
-import { Disclosure, Prose, Rows } from '../parts/layout';
+import { Code, Disclosure, Prose, Rows } from '../parts/layout';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 
@@ -18,6 +18,7 @@ export function Readiness({ items }: { items?: ReadinessItem[] }): JSX.Element |
   const open = items
     .filter(({ state }) => state !== 'met')
     .sort((left, right) => Number(right.isRequired) - Number(left.isRequired));
+  const statements = open.flatMap(item => item.statements ?? []);
   return (
     <>
       <Rows
@@ -25,6 +26,7 @@ export function Readiness({ items }: { items?: ReadinessItem[] }): JSX.Element |
         heads={['Item', 'State', 'What to do']}
         rows={open.map(item => [item.name, <State item={item} />, <Prose>{item.cure}</Prose>])}
       />
+      {statements.length > 0 && <Code>{statements.join('\n\n')}</Code>}
       {met.length > 0 && (
         <Disclosure title={`${counted(met.length, 'item is', 'items are')} met`}>
           <Text as="p">{met.map(({ name }) => name).join(', ')}</Text>

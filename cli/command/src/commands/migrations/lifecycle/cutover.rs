@@ -349,5 +349,9 @@ pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
         let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
         table.row(vec![name.into(), item.state.name().to_owned().into(), item.cure.clone().into()]);
     }
-    table.render()
+    let mut text = table.render();
+    for script in items.iter().flat_map(|item| &item.statements) {
+        text += &format!("\n{script}\n");
+    }
+    text
 }
