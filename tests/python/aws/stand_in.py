@@ -83,23 +83,35 @@ class Fault:
     stall      the write is applied; its connection and all later writes wait until the fault ends
     delay      the connection is closed, and the write is applied when the fault ends
     fail_item  the first partition of a BatchCreatePartition is not created
+    deny       every `Operation` on the `Table` (DATABASE.NAME) is denied, without a hint at the missing right
+
+    GetFault also tells how many listings of partitions have begun since SetFault, and how many partitions were sent.
     """
 
     def __init__(self) -> None:
         self.rule: Document = {}
         self.struck: tuple[str, Document] | None = None
+        self.listings = 0
+        self.partitions = 0
 
     def replace(self, rule: Document) -> Answer:
         if self.struck and self.rule["Kind"] == "delay":
             glue(*self.struck)
         self.rule = {"Skip": 0, **rule}
         self.struck = None
+        self.listings = 0
+        self.partitions = 0
         LOCK.notify_all()
         return 200, {}
 
     def write(self, operation: str, request: Document) -> Answer | None:
         LOCK.wait_for(lambda: not (self.struck and self.rule["Kind"] == "stall"))
         rule = self.rule
+        self.partitions += len(request.get("PartitionInputList", []))
+        if rule.get("Kind") == "deny":
+            if (operation, ".".join(table_of(request))) == (rule["Operation"], rule["Table"]):
+                return refusal("AccessDeniedException", "Access denied")
+            return glue(operation, request)
         if self.struck or "Kind" not in rule or rule.get("Except") == operation:
             return glue(operation, request)
         if rule["Skip"]:
@@ -151,12 +163,14 @@ class Front(BaseHTTPRequestHandler):
                 return refusal("AccessDeniedException", "Insufficient Lake Formation permission(s): Required Describe")
             if operation in (*LISTS, "GetTable") and next(CALLS) % 7 == 0:
                 return refusal("ThrottlingException", "Rate exceeded")
+            if operation == "GetPartitions" and "Segment" not in json.loads(body):
+                FAULT.listings += 1
             if not operation.startswith("Get"):
                 return FAULT.write(operation, json.loads(body))
         elif operation == "SetFault":
             return FAULT.replace(json.loads(body))
         elif operation == "GetFault":
-            return 200, {"Operation": FAULT.struck[0] if FAULT.struck else None}
+            return 200, {"Operation": FAULT.struck[0] if FAULT.struck else None, "Listings": FAULT.listings, "Partitions": FAULT.partitions}
         return glue(operation, json.loads(body))
 
     def do_POST(self):

@@ -1,5 +1,7 @@
 //! A table takes its source's name in Glue and gives it back, while `tests/python/aws/stand_in.py` disturbs each write.
 
+mod preparation;
+
 use std::process::Stdio;
 
 use serde_json::{Value, json};
@@ -16,6 +18,7 @@ use tokio::runtime::Runtime;
 use crate::glue::{call, crawled, folder};
 use crate::place::{Place, aws_keys};
 
+/// The writes of a swap that finds no draft of its backup.
 const SWAP_WRITES: [&str; 7] = [
     "CreateTable",
     "BatchCreatePartition",
@@ -108,6 +111,12 @@ impl Tables {
         let mut request = partitions_of(name);
         request["PartitionInputList"] = numbers.iter().map(|number| self.partition(*number)).collect();
         call(&self.aws, "BatchCreatePartition", request);
+    }
+
+    fn delete_partition(&self, name: &TableName, number: usize) {
+        let mut request = partitions_of(name);
+        request["PartitionValues"] = json!([number.to_string()]);
+        call(&self.aws, "DeletePartition", request);
     }
 
     fn partitions(&self, name: &TableName) -> Vec<Value> {
@@ -214,8 +223,13 @@ fn a_table_keeps_its_name_and_is_reverted_with_a_kill_or_a_lost_answer_at_each_s
     let original = tables.snapshot();
 
     node.cli.run(&["cutover", &name, "--yes"]).ended_with(3);
+    let backup = backup_name(&tables.source);
+    assert_eq!(json!(tables.partitions(&backup)), original["partitions"]);
+    // This leaves the swap one partition to copy.
+    tables.delete_partition(&backup, 1);
     let writes = tables.disturb(&mut node, "--confirm", |follow| follow["cutover"][1] == "done");
-    assert_eq!(writes[1..], SWAP_WRITES, "the tag comes first");
+    assert_eq!(writes[1..4], ["UpdateTable", "DeletePartitionIndex", "BatchCreatePartition"], "the tag comes first");
+    assert_eq!(writes[4..], SWAP_WRITES[3..]);
     tables.assert_after(&Swap, &original);
     assert_eq!(tables.rows(&tables.source), "4");
 
@@ -400,9 +414,7 @@ fn commits_and_partitions_that_come_between_the_steps_are_kept() {
     request["Entries"] = json!([{ "PartitionValueList": ["0"], "PartitionInput": tables.partition(0) }]);
     request["Entries"][0]["PartitionInput"]["Parameters"]["job"] = json!("backfill");
     call(&tables.aws, "BatchUpdatePartition", request);
-    let mut request = partitions_of(&tables.source);
-    request["PartitionValues"] = json!(["1"]);
-    call(&tables.aws, "DeletePartition", request);
+    tables.delete_partition(&tables.source, 1);
     let written = tables.partitions(&tables.source);
 
     tables.set_fault(json!({ "Kind": "fail_item" }));

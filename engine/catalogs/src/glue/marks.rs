@@ -1,4 +1,5 @@
-//! The parameters by which an entry says that it is an Iceberg table, is changing its name, is a backup, or is being deleted.
+//! The parameters by which an entry says that it is an Iceberg table, is changing its name, is a backup or its draft, or is
+//! being deleted.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +16,7 @@ const LOCATION: &str = "metadata_location";
 const PARKED: &str = "skein.parked";
 const DELETING: &str = "skein.deleting";
 pub(super) const BACKUP: &str = "skein.backup";
+pub(super) const DRAFT: &str = "skein.backup-draft";
 
 /// The pointer of an Iceberg table, kept where no engine reads it or commits to it.
 ///
@@ -143,6 +145,11 @@ impl GlueTable {
 
     pub(super) fn deletion_mark(&self) -> Option<DeletionMark> {
         self.mark(DELETING)
+    }
+
+    /// Whether it only holds partitions for a later backup. Nobody reads it, and nothing is restored from it.
+    pub fn is_draft_backup(&self) -> bool {
+        self.name.ends_with(skein_model::lifecycle::BACKUP_SUFFIX) && self.parameter(DRAFT).is_some()
     }
 
     pub(super) fn backup_mark(&self) -> Option<BackupMark> {

@@ -71,6 +71,9 @@ pub enum EntryChange {
     Read,
     /// None, but it fails where [`Self::Swap`] would.
     CheckSwap,
+    /// [`Self::CheckSwap`], and the work that can be done while the writers run. It changes neither the source nor the
+    /// target, and needs no undoing.
+    PrepareSwap,
     /// The source gets its [`backup_name`], and the target gets the source's.
     Swap,
     /// Both get their own names back.

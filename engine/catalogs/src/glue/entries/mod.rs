@@ -9,12 +9,13 @@
 mod deletion;
 mod names;
 mod partitions;
+mod preparation;
 #[cfg(test)]
 mod tests;
 
 use serde_json::{Value, json};
 use skein_engine_storage::cancel::Cancel;
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::{TableName, TableUuid};
 use skein_model::lifecycle::{BACKUP_SUFFIX, EntryChange, EntryRequest, SourceEntry, backup_name};
 use skein_model::problem::{Code, Problem};
@@ -22,6 +23,7 @@ use skein_model::problem::{Code, Problem};
 use super::marks::{BackupMark, ParkedPointer};
 use super::{ACCESS_DENIED, ALREADY_EXISTS, Glue, GlueCause, GlueError, NOT_FOUND};
 use names::{Names, PendingSwap, WholeEntry};
+use partitions::CopyInto;
 
 /// One try of a request about a source's entry.
 pub struct GlueEntries<'a> {
@@ -45,6 +47,7 @@ impl GlueEntries<'_> {
             EntryChange::Read => return self.read_or_drop(None),
             EntryChange::Drop(identity) => return self.read_or_drop(Some(identity)),
             EntryChange::CheckSwap => Self::check_swap,
+            EntryChange::PrepareSwap => Self::prepare_swap,
             EntryChange::Swap => Self::swap,
             EntryChange::SwapBack => Self::swap_back,
         };
@@ -92,7 +95,13 @@ impl GlueEntries<'_> {
             return Err(self.unfinished("its entry was changed again after the update"));
         }
         if let Some((entry, _)) = names.parked() {
-            self.delete_once(&self.request.target, entry)?;
+            match self.delete_once(&self.request.target, entry) {
+                // The right to delete cannot be tried beforehand. The table has its name, and no engine uses a parked entry.
+                Err(Failure { class: Class::Permanent, problem, .. }) => {
+                    tracing::warn!(name = %self.request.target, %problem, "an unused entry stays in Glue; delete it later");
+                }
+                outcome => outcome?,
+            }
         }
         Ok(())
     }
@@ -117,13 +126,16 @@ impl GlueEntries<'_> {
             indexes,
         };
         self.put(&backup, names.backup.as_ref(), mark.add_to(source.input.clone()))?;
-        if source.is_partitioned() {
-            self.copy_partitions(dataset, &backup)?;
-        }
         if !present.is_empty() {
+            // Without a draft the copy takes long, and the source's readers keep their indexes meanwhile.
+            if names.draft().is_none() {
+                self.copy_partitions(CopyInto::Backup)?;
+            }
             self.delete_indexes(source, &mark.indexes)?;
-            // A partition may have been added during the wait.
-            self.copy_partitions(dataset, &backup)?;
+        }
+        // This comes last, because a partition may have been added during the wait for the indexes.
+        if source.is_partitioned() {
+            self.copy_partitions(CopyInto::Backup)?;
         }
         Ok(())
     }
@@ -195,7 +207,7 @@ impl GlueEntries<'_> {
 
     fn restore_partitions(&self, names: &Names) -> Result<(), Failure> {
         if names.saved(self.request).is_some_and(|(backup, _)| backup.is_partitioned()) {
-            self.copy_partitions(&backup_name(&self.request.dataset), &self.request.dataset)?;
+            self.copy_partitions(CopyInto::Source)?;
         }
         Ok(())
     }

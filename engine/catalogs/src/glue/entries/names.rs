@@ -54,8 +54,12 @@ impl WholeEntry {
         Ok(Self { table, input: input_of(found, &TABLE_INPUT), is_new_table: false, is_link })
     }
 
+    pub(super) fn partition_key_count(&self) -> usize {
+        self.input["PartitionKeys"].as_array().map_or(0, Vec::len)
+    }
+
     pub(super) fn is_partitioned(&self) -> bool {
-        self.input["PartitionKeys"].as_array().is_some_and(|keys| !keys.is_empty())
+        self.partition_key_count() > 0
     }
 
     fn is_governed(&self) -> bool {
@@ -108,6 +112,11 @@ impl Names {
         self.own_backup(request).filter(|(entry, _)| entry.table.deletion_mark().is_none())
     }
 
+    /// A draft belongs to no migration, so any cut-over of the source may use it.
+    pub(super) fn draft(&self) -> Option<&WholeEntry> {
+        self.backup.as_ref().filter(|entry| entry.table.is_draft_backup())
+    }
+
     pub(super) fn own_backup(&self, request: &EntryRequest) -> Option<(&WholeEntry, BackupMark)> {
         let entry = self.backup.as_ref()?;
         Some((entry, entry.table.backup_mark().filter(|mark| mark.replaced_by == request.uuid)?))
@@ -125,7 +134,7 @@ impl Names {
         let source = self.source.as_ref().ok_or("Glue no longer has it")?;
         self.check_identity(request)?;
         let backup = backup_name(&request.dataset);
-        let why = if self.backup.is_some() && self.own_backup(request).is_none() {
+        let why = if self.backup.is_some() && self.own_backup(request).is_none() && self.draft().is_none() {
             format!("the name {backup} is taken")
         } else if backup.table.len() > MAX_NAME_CHARS {
             format!("the name of its backup would be longer than Glue's limit of {MAX_NAME_CHARS} bytes")

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
+use skein_model::lifecycle::backup_name;
 use skein_model::shown::shortened;
 
 use super::GlueEntries;
@@ -60,6 +61,34 @@ impl PartitionIndex {
     }
 }
 
+/// The entry that gets partitions. The source gets those of the backup, and the others get those of the source.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CopyInto {
+    Draft,
+    Backup,
+    Source,
+}
+
+/// The hash of each partition, by its values. Partitions themselves are not held, since each repeats the table's columns.
+type PartitionHashes = HashMap<Value, Hash256>;
+
+/// One copy of partitions between two entries.
+struct PartitionCopy {
+    into: CopyInto,
+    from: TableName,
+    to: TableName,
+    /// The last item that Glue has refused.
+    last_error: Option<String>,
+}
+
+impl PartitionCopy {
+    /// Further partitions may stay in the source, where they may be late writes.
+    fn is_complete(&self, wanted: &PartitionHashes, present: &PartitionHashes) -> bool {
+        let has_all = wanted.iter().all(|(values, hash)| present.get(values) == Some(hash));
+        has_all && (self.into == CopyInto::Source || present.len() == wanted.len())
+    }
+}
+
 /// The items that wait for one batch operation.
 struct PartitionBatch {
     operation: &'static str,
@@ -75,35 +104,49 @@ fn fingerprint(partition: &Value) -> Hash256 {
 }
 
 impl GlueEntries<'_> {
-    /// Ends only when a listing shows each partition of `from` in `to`, because a batch succeeds even if its items fail.
-    /// Further partitions are deleted only from the backup: in the source, they may be late writes.
-    pub(super) fn copy_partitions(&self, from: &TableName, to: &TableName) -> Result<(), Failure> {
-        let mut last_error = None;
+    /// Ends only when a listing shows each partition in its new place, because a batch succeeds even if its items fail.
+    /// Only a draft may lack the partitions that writers add meanwhile. Any other copy ends with a pass that finds no difference.
+    pub(super) fn copy_partitions(&self, into: CopyInto) -> Result<(), Failure> {
+        let source = self.request.dataset.clone();
+        let backup = backup_name(&source);
+        let (from, to) = if into == CopyInto::Source { (backup, source) } else { (source, backup) };
+        let mut copy = PartitionCopy { into, from, to, last_error: None };
+        let mut present = self.partition_hashes(&copy.to)?;
         for _ in 0..MAX_COPY_PASSES {
-            if !self.copy_differing(from, to, &mut last_error)? {
+            let wanted = self.copy_differing(&mut copy, &present)?;
+            if copy.is_complete(&wanted, &present) {
+                return Ok(());
+            }
+            present = self.partition_hashes(&copy.to)?;
+            if into == CopyInto::Draft && copy.is_complete(&wanted, &present) {
                 return Ok(());
             }
         }
+        let PartitionCopy { from, to, last_error, .. } = copy;
         let cause = last_error.map(|error| format!(": {}", shortened(&error, SHOWN_CHARS))).unwrap_or_default();
         Err(self.unfinished(&format!("the partitions of {to} still differ from those of {from}{cause}")))
     }
 
-    /// Says whether any differed. Only their hashes are held, since each partition repeats the table's columns.
-    fn copy_differing(
-        &self,
-        from: &TableName,
-        to: &TableName,
-        last_error: &mut Option<String>,
-    ) -> Result<bool, Failure> {
-        let mut present: HashMap<Value, Hash256> = HashMap::new();
-        self.glue.partitions_as(to, |found: Value| {
+    fn partition_hashes(&self, name: &TableName) -> Result<PartitionHashes, Failure> {
+        let mut hashes = PartitionHashes::new();
+        self.glue.partitions_as(name, |found: Value| {
             let partition = input_of(found, &PARTITION_INPUT);
-            present.insert(partition["Values"].clone(), fingerprint(&partition));
+            hashes.insert(partition["Values"].clone(), fingerprint(&partition));
         })?;
+        Ok(hashes)
+    }
+
+    /// Sends the differences from the `present` partitions, and returns those that it has listed.
+    fn copy_differing(&self, copy: &mut PartitionCopy, present: &PartitionHashes) -> Result<PartitionHashes, Failure> {
+        let PartitionCopy { into, from, to, last_error } = copy;
         let mut send = |batch: &mut PartitionBatch| -> Result<(), Failure> {
             let items = std::mem::take(&mut batch.items);
             if items.is_empty() {
                 return Ok(());
+            }
+            // A node that has stalled must not write its outdated listing into the finished backup.
+            if *into == CopyInto::Draft && !self.glue.table(to)?.is_some_and(|table| table.is_draft_backup()) {
+                return Err(self.unfinished(&format!("{to} was replaced while it was filled")));
             }
             self.cancel.check()?;
             let mut body = json!({ "DatabaseName": to.database, "TableName": to.table });
@@ -117,19 +160,20 @@ impl GlueEntries<'_> {
         let mut new =
             PartitionBatch { operation: "BatchCreatePartition", field: "PartitionInputList", items: Vec::new() };
         let mut changed = PartitionBatch { operation: "BatchUpdatePartition", field: "Entries", items: Vec::new() };
-        let mut any_differ = false;
+        let mut wanted = PartitionHashes::new();
         let mut sent: Result<(), Failure> = Ok(());
         self.glue.partitions_as(from, |found: Value| {
             let partition = input_of(found, &PARTITION_INPUT);
-            let (batch, item) = match present.remove(&partition["Values"]) {
+            let hash = fingerprint(&partition);
+            wanted.insert(partition["Values"].clone(), hash);
+            let (batch, item) = match present.get(&partition["Values"]) {
                 _ if sent.is_err() => return,
-                Some(known) if known == fingerprint(&partition) => return,
+                Some(known) if *known == hash => return,
                 Some(_) => {
                     (&mut changed, json!({ "PartitionValueList": partition["Values"], "PartitionInput": partition }))
                 }
                 None => (&mut new, partition),
             };
-            any_differ = true;
             batch.items.push(item);
             if batch.items.len() == PARTITIONS_PER_CALL {
                 sent = send(batch);
@@ -138,18 +182,18 @@ impl GlueEntries<'_> {
         sent?;
         send(&mut new)?;
         send(&mut changed)?;
-        if *to != self.request.dataset && !present.is_empty() {
+        let stale = present.keys().filter(|values| !wanted.contains_key(values));
+        let stale: Vec<Value> = stale.map(|values| json!({ "Values": values })).collect();
+        if *into != CopyInto::Source && !stale.is_empty() {
             // The delayed update of an earlier try may have replaced the source, whose listing then proves nothing.
             if !self.entry(from)?.is_some_and(|source| source.is_partitioned()) {
                 return Err(self.unfinished("its entry was replaced while the partitions were listed"));
             }
-            let stale: Vec<Value> = present.into_keys().map(|values| json!({ "Values": values })).collect();
             for items in stale.chunks(DELETIONS_PER_CALL).map(<[Value]>::to_vec) {
-                any_differ = true;
                 send(&mut PartitionBatch { operation: "BatchDeletePartition", field: "PartitionsToDelete", items })?;
             }
         }
-        Ok(any_differ)
+        Ok(wanted)
     }
 
     fn index_request(&self) -> Value {

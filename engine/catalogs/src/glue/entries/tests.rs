@@ -26,13 +26,18 @@ fn mark() -> BackupMark {
 }
 
 /// `h` is the Hive table, `r` one that was created again, `b` the backup, `i` our Iceberg table, `p` the same when it is parked,
-/// and `o` another Iceberg table.
+/// `o` another Iceberg table, and `d` a draft of the backup.
 fn entry(letter: u8) -> Option<WholeEntry> {
     let pointer = ParkedPointer::new("/m.json".to_owned(), &request().dataset);
     let found = match letter {
         b'h' => hive(),
         b'r' => return Some(hive_with("CreateTime", json!(6))),
         b'b' => mark().add_to(json!({ "Name": "t_skein_backup", "TableType": "EXTERNAL_TABLE", "CreateTime": 9 })),
+        b'd' => {
+            let mut draft = preparation::draft_of(&hive_with("Parameters", json!({ "external.table.purge": "TRUE" })));
+            draft["Name"] = json!("t_skein_backup");
+            draft
+        }
         b'i' | b'o' => pointer.unpark(hive()),
         b'p' => pointer.park(pointer.unpark(hive())),
         _ => return None,
@@ -49,7 +54,7 @@ fn names_of(letters: &str) -> Names {
 
 #[test]
 fn both_directions_go_on_from_every_state_that_a_crash_can_leave_and_refuse_others() {
-    for letters in ["h-i", "hbi", "hbp", "ibp", "ib-", "h-p"] {
+    for letters in ["h-i", "hdi", "hbi", "hbp", "ibp", "ib-", "h-p"] {
         let names = names_of(letters);
         assert_eq!(names.pending_swap(&request()).unwrap().is_some(), letters.starts_with('h'), "{letters}");
         assert_eq!(names.check_swap_back(&request()), Ok(()), "{letters}");
@@ -57,7 +62,7 @@ fn both_directions_go_on_from_every_state_that_a_crash_can_leave_and_refuse_othe
     for letters in ["hhi", "h--", "h-h", "h-o", "--i", "-bp", "o-i", "rbi"] {
         assert!(names_of(letters).pending_swap(&request()).is_err(), "{letters}");
     }
-    for letters in ["i--", "ih-", "ibh", "ibi", "ibo", "obp", "rbp", "-bp"] {
+    for letters in ["i--", "id-", "ih-", "ibh", "ibi", "ibo", "obp", "rbp", "-bp"] {
         assert!(names_of(letters).check_swap_back(&request()).is_err(), "{letters}");
     }
 }
@@ -99,4 +104,11 @@ fn only_an_external_entry_that_does_not_purge_keeps_its_files() {
     ] {
         assert_eq!(hive_with(field, value).kind(), SourceEntry::OwnsFiles);
     }
+}
+
+#[test]
+fn a_draft_keeps_the_files_and_blocks_neither_another_migration_nor_a_source_that_was_created_again() {
+    assert_eq!(entry(b'd').unwrap().kind(), SourceEntry::KeepsFiles);
+    let other = EntryRequest { uuid: TableUuid(uuid::Uuid::from_u128(8)), ..request() };
+    assert!(names_of("rdi").pending_swap(&other).unwrap().is_some());
 }

@@ -37,7 +37,10 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
         Failure::permanent(Problem::new(Code::CutoverFailed, format!("renaming {}", request.dataset), why, next))
     };
     let Some(metastore) = metastore else {
-        let renames = matches!(request.change, EntryChange::CheckSwap | EntryChange::Swap | EntryChange::SwapBack);
+        let renames = matches!(
+            request.change,
+            EntryChange::CheckSwap | EntryChange::PrepareSwap | EntryChange::Swap | EntryChange::SwapBack
+        );
         return if renames {
             Err(refused("its connection has no metastore".to_owned()))
         } else {
@@ -45,7 +48,9 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
         };
     };
     let catalog = match (&request.change, metastore.catalog.as_deref()) {
-        (EntryChange::CheckSwap | EntryChange::Swap, Some(other)) if !other.eq_ignore_ascii_case(DEFAULT_CATALOG) => {
+        (EntryChange::CheckSwap | EntryChange::PrepareSwap | EntryChange::Swap, Some(other))
+            if !other.eq_ignore_ascii_case(DEFAULT_CATALOG) =>
+        {
             return Err(refused(format!("it is in the catalog {other}, and Hive moves no table between catalogs")));
         }
         // Names were only ever swapped in the default catalog.
@@ -237,9 +242,12 @@ mod tests {
         assert_eq!(planned(EntryChange::Swap, "-hi").unwrap(), ["new>t"]);
         assert_eq!(planned(EntryChange::SwapBack, "ih-").unwrap(), ["t>new", "t_skein_backup>t"]);
         assert_eq!(planned(EntryChange::SwapBack, "-hi").unwrap(), ["t_skein_backup>t"]);
-        for (change, tables) in
-            [(EntryChange::Swap, "ih-"), (EntryChange::SwapBack, "h-i"), (EntryChange::CheckSwap, "h-i")]
-        {
+        for (change, tables) in [
+            (EntryChange::Swap, "ih-"),
+            (EntryChange::SwapBack, "h-i"),
+            (EntryChange::CheckSwap, "h-i"),
+            (EntryChange::PrepareSwap, "h-i"),
+        ] {
             assert_eq!(planned(change, tables), Ok(Vec::new()));
         }
         for tables in ["m-i", "hhi", "h--", "h-h", "--i"] {

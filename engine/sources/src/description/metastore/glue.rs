@@ -53,7 +53,12 @@ impl GlueTables {
         each: &mut dyn FnMut(TableName, TableDescription) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let mut tables = Vec::new();
-        self.glue.tables(&DatabaseScope::All, |name, table| tables.push((name, Table::from(table))))?;
+        self.glue.tables(&DatabaseScope::All, |name, table| {
+            // The draft of an aborted cut-over must not count as a user of its source's folders.
+            if !table.is_draft_backup() {
+                tables.push((name, Table::from(table)));
+            }
+        })?;
         for (name, table) in tables {
             let mut partitions = Vec::new();
             if !table.partition_columns.is_empty() {

@@ -56,6 +56,11 @@ pub(in crate::scripted) fn change(
             return Err(refuse(Code::CutoverFailed, "the swap", "its metastore does not have the target"));
         }
         EntryChange::CheckSwap => return Ok(SourceEntry::KeepsFiles),
+        EntryChange::PrepareSwap => {
+            let Some(Strike { effect: Effect::Conflict, name }) = strike else { return Ok(SourceEntry::KeepsFiles) };
+            inner.faults.count(name);
+            return Err(refuse(Code::CutoverFailed, "the swap", "its connection lacks a right"));
+        }
         EntryChange::Swap | EntryChange::SwapBack => {}
     }
     // Hive's renames have no condition, so nothing could stop one that arrives after a person has asked for its opposite.

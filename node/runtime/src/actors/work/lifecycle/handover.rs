@@ -1,15 +1,18 @@
 //! Hands a table over, and reverts that. Every effect here can be repeated.
 
+use skein_decisions::lifecycle::TableIndex;
 use skein_decisions::lifecycle::commit::HandoverMark;
 use skein_decisions::lifecycle::verify::{foreign_changes, target_name};
-use skein_ledger::cutover::Cutover;
+use skein_ledger::cutover::{Cutover, CutoverStep};
+use skein_ledger::fold::Fold;
 use skein_ledger::tasks::TaskEnd;
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::ConnectionName;
 use skein_model::lifecycle::{EntryChange, EntryRequest, Output, SourceEntry};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
+use skein_wire::Format;
 
 use crate::actors::work::WorkError;
 use crate::actors::work::{Worker, defect};
@@ -50,6 +53,31 @@ impl Worker {
         let request =
             EntryRequest { connection, dataset, target: self.context.target.clone(), uuid: published.uuid, change };
         self.core.act(|plane| plane.change_entry(request)).await
+    }
+
+    /// Prepares the swap of names during a cut-over's first verification. If the swap would fail, the returned entry refuses
+    /// the verification, and the leader gives the cut-over up before any writer is stopped.
+    pub(super) async fn prepare_swap(
+        &self,
+        migration: &Migration,
+        published: &Published,
+        index: &TableIndex,
+    ) -> Result<Option<Entry>, Failure> {
+        let is_due = self
+            .cutover(migration)
+            .is_some_and(|cutover| cutover.settings.rename && cutover.step == CutoverStep::Verify);
+        let keeps_own_name = index.is_guest() || !migration.merged.is_empty();
+        if !is_due || keeps_own_name || self.core.ledger.read(Fold::format) < Format::DRAFT_BACKUPS {
+            return Ok(None);
+        }
+        match self.change_entry(published, &index.rules.source.connection, EntryChange::PrepareSwap).await {
+            Err(Failure { class: Class::Permanent, mut problem, .. }) => {
+                // The cut-over repeats only the cause.
+                problem.why = format!("{}: {}", problem.what, problem.why);
+                Ok(Some(self.task_refused(problem)))
+            }
+            outcome => outcome.map(|_| None),
+        }
     }
 
     pub(super) async fn hand_over(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {

@@ -49,6 +49,9 @@ impl Worker {
             findings.add(if accepted.is_open { Comparison::Unknown } else { Comparison::Differs }, objection);
             return self.verified(migration, findings, depth).await;
         }
+        if let Some(refusal) = self.prepare_swap(migration, published, index).await? {
+            return Ok(refusal);
+        }
         // The source is listed after the files are read, so that a write during a long reading is seen.
         if depth == Depth::Final {
             let earlier = self.readings_of_cutover(migration).await?;
