@@ -55,7 +55,7 @@ fn may_be_missing(error: &io::Error) -> bool {
 /// Reads a file of a table, or its draft.
 pub fn read(files: &Files, location: &str) -> io::Result<Vec<u8>> {
     files.read_metadata(location).or_else(|error| match draft_of(location) {
-        Some(draft) if may_be_missing(&error) => {
+        Some(draft) if error.kind() == ErrorKind::NotFound => {
             files.read(&draft).map_err(|other| if may_be_missing(&other) { error } else { other })
         }
         _ => Err(error),

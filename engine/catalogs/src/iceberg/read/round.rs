@@ -17,7 +17,7 @@ fn by_path(manifests: &[ManifestFile]) -> BTreeMap<&String, &ManifestFile> {
     manifests.iter().map(|manifest| (&manifest.manifest_path, manifest)).collect()
 }
 
-/// Reads the manifests that the round wrote from the store. Those that they replace may come from the cache.
+/// Reads the manifests that the round wrote and those that they replace. The staging used the cache, so these come from the store.
 ///
 /// # Errors
 /// When the metadata cannot be read at all. What merely differs is in the reading.
@@ -30,7 +30,7 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
     if !has_columns(metadata.current_schema(), &shape.schema, request.added.plan.target.existing.is_some()) {
         differences.add(format!("{list}: the table's columns would not be the plan's"));
     }
-    let mut before = manifests_of(cached, &metadata, staged.base.version.snapshot)?;
+    let mut before = manifests_of(from, &metadata, staged.base.version.snapshot)?;
     let after = manifests_of(from, &metadata, metadata.current_snapshot_id())?;
     let after_by_path = by_path(&after);
     // A manifest that only got its row ids, after an upgrade to format 3, is still the same.
@@ -41,7 +41,7 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
     // The files of replaced manifests, each of which a new manifest must keep or delete.
     let mut carried: BTreeSet<(String, u64)> = BTreeSet::new();
     for manifest in before.iter().filter(|manifest| after_by_path.get(&manifest.manifest_path) != Some(manifest)) {
-        let live = entries_of(cached, &metadata, manifest)?.into_iter().filter(|entry| entry.is_alive());
+        let live = entries_of(from, &metadata, manifest)?.into_iter().filter(|entry| entry.is_alive());
         carried.extend(live.map(|entry| (entry.file_path().to_owned(), entry.record_count())));
     }
     let mut removed: BTreeSet<String> = request.removed.iter().map(|file| spelt(from, &file.location)).collect();

@@ -4,6 +4,8 @@
 //! unchanged, and an inspection of 32 of them finds the recorded columns, settings and format. The other footers would only add
 //! row counts, and each batch checks those itself. Every row is still read and compared.
 
+use std::collections::BTreeSet;
+
 use skein_model::connection::is_object;
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::SourceListing;
@@ -14,6 +16,8 @@ use crate::lifecycle::reading::is_configured_alike;
 
 /// A larger file must be divided among batches, which takes its row groups.
 const MOST_UNDIVIDED_BYTES: u64 = 256 << 20;
+/// A part of the names of Databricks' files. Only an inspection reads all the markers that say which of them count.
+const OF_DATABRICKS: &str = "-tid-";
 
 impl RoundPlanner {
     /// Whether a sample may be enough. `reads_changed` is whether the verification also reads files that were never copied.
@@ -37,7 +41,7 @@ impl RoundPlanner {
             && has_one_format
             && has_plain_files
             && !needs_counts
-            && listing.files.iter().all(|file| file.bytes <= MOST_UNDIVIDED_BYTES)
+            && listing.files.iter().all(|file| file.bytes <= MOST_UNDIVIDED_BYTES && !file.path.contains(OF_DATABRICKS))
             && (!reads_changed || self.index.changed(listing).is_empty())
     }
 
@@ -46,7 +50,12 @@ impl RoundPlanner {
     pub fn completed_sample(&self, listing: &SourceListing, sample: Inspection) -> Option<Inspection> {
         let rules = &self.index.rules;
         let ([was], [now]) = (&rules.readings[..], &sample.readings[..]) else { return None };
+        let mut unlisted: BTreeSet<_> = sample.files.iter().map(|file| file.id()).collect();
+        for file in listing.files.iter() {
+            unlisted.remove(&file.id());
+        }
         let is_as_recorded = sample.problems.is_empty()
+            && unlisted.is_empty()
             && sample.other_formats.is_empty()
             && sample.location == rules.source.location
             && sample.columns == rules.source.columns
