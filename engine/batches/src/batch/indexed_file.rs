@@ -89,6 +89,11 @@ impl<'a> IndexedFile<'a> {
         index.and_then(|index| decode(&index)).ok_or_else(|| self.damaged("its index is damaged"))
     }
 
+    /// States that the file will be read from its start to its end.
+    pub(super) fn will_read_all(&self) {
+        self.opened.will_read([std::iter::once(0..self.file.bytes).collect()]);
+    }
+
     pub(super) fn fetch(&self, bytes: Range<u64>) -> Result<Bytes, Failure> {
         self.work.cancel.check()?;
         self.opened.range(bytes).map_err(|error| of_io("reading a scratch file", &self.file.location, &error))

@@ -32,6 +32,10 @@ impl Engine {
         self.files.with_budgets(downloads, request.memory_bytes / 8)
     }
 
+    fn throttle_of(&self, plan: &Plan) -> Option<Arc<Throttle>> {
+        self.settings.batch_read_rates.get(&plan.source.connection).map(|rate| Arc::new(Throttle::new(*rate)))
+    }
+
     fn spark_of(&self, plan: &Plan) -> Option<Arc<LegacyServer>> {
         self.legacy.get(&plan.strategy.spark.as_ref()?.connection).cloned()
     }
@@ -92,8 +96,7 @@ impl BatchRunner for Engine {
         let progress = self.progress.clone();
         let witness = request.plan.checks.witness.as_ref();
         let legacy = witness.and_then(|witness| self.legacy.get(&witness.connection)).cloned();
-        let rate = self.settings.batch_read_rates.get(&request.plan.source.connection);
-        let throttle = rate.map(|rate| Arc::new(Throttle::new(*rate)));
+        let throttle = self.throttle_of(&request.plan);
         let staging = self.spark_of(&request.plan).and_then(|server| server.config().staging.clone());
         let result = blocking("running a batch", move |cancel| {
             prepare_tables(&target, &request.plan)?;
@@ -164,6 +167,8 @@ impl BatchRunner for Engine {
             Trial::Touched | Trial::Measure => self.files_of(&request),
             _ => self.files.with_budgets(SAMPLED_BYTES, 0),
         };
+        // This trial reads the whole source.
+        let throttle = if trial == Trial::Touched { self.throttle_of(&request.plan) } else { None };
         let settings = self.settings.clone();
         let progress = self.progress.clone();
         blocking_on(Activity::Source, "trying the rules", move |cancel| {
@@ -179,7 +184,7 @@ impl BatchRunner for Engine {
                     batch_rows,
                     legacy_engine: None,
                     keys,
-                    throttle: None,
+                    throttle: throttle.as_ref(),
                     staging: None,
                 },
                 &trial,

@@ -31,7 +31,8 @@ fn a_small_file_that_was_read_at_once_answers_as_one_on_the_disk() {
     fs::write(&path, b"0123456789").unwrap();
     let [on_disk, loaded] =
         [files(), files().reading([WantedFile::whole(text(&path), 0)])].map(|files| files.open(text(&path)).unwrap());
-    assert!(on_disk.in_memory(0, 1).is_none() && loaded.in_memory(0, 1).is_some());
+    assert!(!on_disk.is_in_memory());
+    assert!(loaded.is_in_memory());
     for (at, length) in [(0, 10), (3, 4), (8, 4), (10, 0), (10, 1), (11, 1), (1 << 40, 1)] {
         let read = |opened: &Opened| {
             let mut buffer = vec![0; length];

@@ -1,12 +1,11 @@
 //! A batch of a compaction: rewrites each bin of published files into one, and reads it back.
 
 use arrow::array::RecordBatch;
-use skein_engine_catalogs::iceberg::lifecycle::DataFileReader;
+use skein_engine_catalogs::iceberg::lifecycle::{DataFileReader, reading_data_files};
 use skein_engine_catalogs::iceberg::read::Scan;
 use skein_engine_catalogs::iceberg::table::{metadata_at, spelt};
 use skein_engine_rows::checksum::RowHasher;
 use skein_engine_storage::failure::{internal, of_io};
-use skein_engine_storage::files::WantedFile;
 use skein_engine_storage::files::{Unpublished, table_bucket};
 use skein_model::data_plane::{BatchResult, Failure, FileReading};
 use skein_model::evidence::BatchEvidence;
@@ -32,8 +31,10 @@ pub(in crate::batch) fn compact(work: &Work<'_>) -> Result<BatchResult, Failure>
     let mut expected = RowSum::default();
     // Scratch files are numbered after the data files.
     for (scratch_number, bin) in (0..).skip(bins.len()).zip(bins) {
+        let ahead = reading_data_files(work.files, bin);
+        let checker = DataFileReader { files: &ahead, ..reader };
         for file in bin {
-            if let FileReading::Damaged(why) = reader.read(file)? {
+            if let FileReading::Damaged(why) = checker.read(file)? {
                 let damage = Some(format!("{}: {why}", file.location));
                 return Ok(BatchResult { damage, follow: Some(Vec::new()), ..BatchResult::default() });
             }
@@ -72,9 +73,7 @@ fn read(
 ) -> Result<RowSum, Failure> {
     let locations: Vec<String> = bin.iter().map(|file| spelt(work.files, &file.location)).collect();
     let names: Vec<&str> = reader.target.columns.iter().map(|column| column.name.as_str()).collect();
-    let files = work
-        .files
-        .reading(locations.iter().zip(bin.iter()).map(|(location, file)| WantedFile::whole(location, file.bytes)));
+    let files = reading_data_files(work.files, bin);
     let scan = Scan::of_files(&files, reader.metadata, locations, Some(&names))?;
     let all: Vec<usize> = (0..names.len()).collect();
     let mut hasher = RowHasher::new(&scan.schema(), &all).map_err(|error| refused(work, error))?;

@@ -128,6 +128,7 @@ impl<'a> RunFile<'a> {
         self,
     ) -> Result<impl Iterator<Item = Result<RecordBatch, Failure>> + 'a, Failure> {
         let mut decoder = block_decoder(&self.file.work.plan().target)?;
+        self.file.will_read_all();
         let blocks: Vec<Block> = self.index.runs.iter().flatten().cloned().collect();
         Ok(blocks.into_iter().map(move |block| {
             let stored = self.decode(&mut decoder, &block, self.fetch(block.bytes.clone())?)?;

@@ -69,12 +69,16 @@ impl ReadPlan {
         Self { file: Arc::clone(file), slots, spans, is_read, next: 0, held_bytes: 0, starts_slowly: false, hash: None }
     }
 
-    /// Makes it hash what it downloads, which includes the magic number before a Parquet file's first column.
+    /// Makes it hash what it downloads. The pieces then include the bytes between them, such as Parquet's Bloom filters.
     pub(super) fn begin_hash(&mut self) {
-        if let Some(first) =
-            self.slots.first_mut().filter(|first| first.piece.bytes.start <= 4 && first.reservation.is_none())
-        {
-            first.piece.bytes.start = 0;
+        if self.held_bytes == 0 && self.slots.is_sorted_by(|one, next| one.piece.bytes.end <= next.piece.bytes.start) {
+            let mut end = 0;
+            for Slot { piece, .. } in &mut self.slots {
+                if piece.bytes.start - end <= self.file.limits.window() / 4 {
+                    piece.bytes.start = end;
+                }
+                end = piece.bytes.end;
+            }
         }
         self.hash = Some(PrefixHash::default());
     }
@@ -97,7 +101,7 @@ impl ReadPlan {
         }
         self.request_ahead(span.piece)?;
         if self.slots[span.piece].reservation.is_none() {
-            self.free_before(span.step);
+            self.free_before(&span);
         }
         self.hash_up_to(span.piece)?;
         let bytes = self.wait_for(span.piece)?;
@@ -174,9 +178,14 @@ impl ReadPlan {
         }
     }
 
-    /// Frees the pieces of ranges that the reader has left before their end. A record batch may still reach into the previous step.
-    fn free_before(&mut self, step: usize) {
-        let passed = self.slots.partition_point(|slot| slot.piece.step + 1 < step);
+    /// Frees the pieces of ranges that the reader has left before their end.
+    fn free_before(&mut self, present: &Span) {
+        /// One record batch can span many small row groups, and is decoded column by column.
+        const RECORD_BATCH_BYTES: u64 = 4 << 20;
+        let is_passed = |piece: &Piece| {
+            piece.step + 1 < present.step && piece.bytes.end + RECORD_BATCH_BYTES <= present.bytes.start
+        };
+        let passed = self.slots.iter().take_while(|slot| is_passed(&slot.piece)).count();
         (0..passed).for_each(|piece| self.free(piece));
         self.next = self.next.max(passed);
     }

@@ -9,6 +9,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use object_store::{GetOptions, GetRange, ObjectStoreExt};
 use skein_model::connection::is_hdfs;
+use skein_model::data_plane::activity::ActivityGauge;
 
 use super::pieces::length;
 use crate::files::hdfs::HdfsReader;
@@ -173,9 +174,10 @@ impl Ranges for ObjectVersion {
 /// The client of HDFS blocks on Kerberos and on the file of its rate limit, so it runs on the runtime's blocking threads.
 fn open_on_hdfs(files: &Files, location: &str) -> BoxFuture<'static, io::Result<Opening>> {
     let hdfs = Arc::clone(&files.hdfs);
+    let gauge = ActivityGauge::current();
     let location = location.to_owned();
     Box::pin(async move {
-        let reader = tokio::task::spawn_blocking(move || hdfs.open(&location)).await??;
+        let reader = tokio::task::spawn_blocking(move || gauge.within(|| hdfs.open(&location))).await??;
         Ok(Opening { stat: reader.stat().clone(), ranges: Arc::new(reader), tail: None })
     })
 }

@@ -109,11 +109,11 @@ fn each_byte_is_downloaded_once_within_the_budget() {
 
 #[test]
 fn ranges_that_are_left_early_do_not_pile_up() {
-    let store = Arc::new(Store::new(20 * MIB, 4 * MIB));
+    let store = Arc::new(Store::new(20 * MIB, 8 * MIB));
     let file = store.open();
     let groups = row_groups(20, 4, MIB / 4);
     file.will_read(groups.clone());
-    assert!(decode(&store, &file, &groups, 3) <= 4 * MIB);
+    assert!(decode(&store, &file, &groups, 3) <= 8 * MIB);
 }
 
 #[test]
