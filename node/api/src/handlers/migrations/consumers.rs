@@ -71,6 +71,12 @@ pub(crate) async fn mapping(
         mapping.views.extend(view);
     }
     mapping.other_views = other_views(core, &policy, &mapping).await;
+    // Older nodes do not judge a view's stored types, so the scan must not leave that to them.
+    if !mapping.records_views {
+        for view in mapping.views.iter_mut().chain(mapping.other_views.iter_mut().flatten()) {
+            view.definition.trino = None;
+        }
+    }
     Ok(Json(mapping))
 }
 
