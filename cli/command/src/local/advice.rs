@@ -24,7 +24,7 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
         Code::TargetNameInvalid => "Rename its folder, or set target.name in --policy FILE".to_owned(),
         Code::NoSchema if !given.contains("--") => format!("{given} (--description FILE; `skein docs table-description`)"),
         Code::SourceChanged => "Run the same command again when nothing writes the source".to_owned(),
-        Code::RuleInapplicable if is_published => format!("If the change is meant, {ANEW}"),
+        Code::RuleInapplicable if is_published => format!("Undo the change of the source or the rules, and run the same command again. If the change is meant, {ANEW}"),
         Code::AttemptsExhausted if is_published && problem.kind() == Some(ProblemKind::Exhausted { last: Code::SourceUnreadable }) => {
             "The published table stays. If its source is gone, or has another name in this layout, select the others with --include".to_owned()
         }
