@@ -35,7 +35,10 @@ impl CountingStore {
         let is_wanted = |path: &String| path.match_indices('/').any(|(end, _)| folders.contains(&path[..=end]));
         let mut expected: Vec<String> = self.keys.iter().map(|key| object(key).0).filter(is_wanted).collect();
         expected.sort();
-        assert_eq!(self.list_parts(ListingPart::named(folders.into_iter().collect(), &[]), None).0, expected);
+        let (mut listed, _) = self.list_parts(ListingPart::named(folders.iter().cloned().collect(), &[]), None);
+        // A folder that is listed alone also shows its own mark, which is an empty object.
+        listed.retain(|path| !folders.contains(&format!("{path}/")));
+        assert_eq!(listed, expected);
     }
 
     fn beside_partitions(&self) -> Option<ListedFolder> {
