@@ -228,8 +228,8 @@ fn a_table_keeps_its_name_and_is_reverted_with_a_kill_or_a_lost_answer_at_each_s
     // This leaves the swap one partition to copy.
     tables.delete_partition(&backup, 1);
     let writes = tables.disturb(&mut node, "--confirm", |follow| follow["cutover"][1] == "done");
-    assert_eq!(writes[1..4], ["UpdateTable", "DeletePartitionIndex", "BatchCreatePartition"], "the tag comes first");
-    assert_eq!(writes[4..], SWAP_WRITES[3..]);
+    assert_eq!(writes[..2], ["UpdateTable"; 2], "the tag, and the draft becomes the backup");
+    assert_eq!(writes[2..], SWAP_WRITES[1..]);
     tables.assert_after(&Swap, &original);
     assert_eq!(tables.rows(&tables.source), "4");
 

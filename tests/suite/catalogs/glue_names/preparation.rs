@@ -80,10 +80,10 @@ fn each_right_is_tried_and_the_swap_copies_only_the_last_changes() {
     let backup = backup_name(&tables.source);
     let before = tables.entries();
     for (operation, name) in [
+        ("CreateTable", &backup),
         ("UpdateTable", &tables.source),
         ("UpdateTable", &tables.target),
         ("DeletePartitionIndex", &tables.source),
-        ("CreateTable", &backup),
         ("UpdateTable", &backup),
         ("BatchCreatePartition", &backup),
         ("BatchUpdatePartition", &backup),
