@@ -276,12 +276,7 @@ fn tables_of_others_are_changed_kept_in_step_handed_over_and_restored(site: &Sit
         spark.run(&format!("INSERT INTO {} {LATER}", table(catalog, mode)));
     }
     spark.run("INSERT OVERWRITE fixes.rows PARTITION (dt = 'b') VALUES (4, 5)");
-    // The key 3 has left the source.
-    for (catalog, _) in cases.iter().filter(|(_, (mode, ..))| *mode == "upsert") {
-        let policy = format!("{catalog}-upsert");
-        cli.run(&["sync", "--policy", &policy, "--wait"]).ended_with(3);
-        cli.run(&["approve", "--policy", &policy, "--yes"]).ended_with(0);
-    }
+    // The key 3 has left the source. The table did not have it before, so the upsert deletes it without a question.
     each("sync", &["--wait"], 0);
     each("cutover", &["--yes"], 3);
     each("cutover", &["--confirm"], 0);
