@@ -15,6 +15,7 @@ const ICEBERG: &str = "ICEBERG";
 const LOCATION: &str = "metadata_location";
 const PARKED: &str = "skein.parked";
 const DELETING: &str = "skein.deleting";
+const UNCONFIRMED: &str = "skein.unconfirmed";
 pub(super) const BACKUP: &str = "skein.backup";
 pub(super) const DRAFT: &str = "skein.backup-draft";
 
@@ -75,6 +76,9 @@ pub(super) struct BackupMark {
     pub(super) created_at: Option<i32>,
     pub(super) has_parameters: bool,
     pub(super) indexes: PartitionIndexes,
+    /// Taken over from the draft.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) unconfirmed: Vec<BatchMark>,
 }
 
 impl BackupMark {
@@ -112,6 +116,27 @@ impl DeletionMark {
     }
 }
 
+/// The values of a partition, and the fingerprint that a batch gives it. A deletion has none.
+pub(super) type PartitionWrite = (Value, Option<u64>);
+
+/// Says that a batch of partitions for a draft may be on its way.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct BatchMark {
+    pub(super) sender: uuid::Uuid,
+    /// When the request can no longer be applied, in milliseconds since 1970.
+    pub(super) until: u64,
+    pub(super) writes: Vec<PartitionWrite>,
+}
+
+/// A draft's entry with exactly these marks.
+pub(super) fn with_batch_marks(mut input: Value, marks: &[BatchMark]) -> Value {
+    remove_parameters(&mut input, &[UNCONFIRMED]);
+    if !marks.is_empty() {
+        input["Parameters"][UNCONFIRMED] = json!(marks).to_string().into();
+    }
+    input
+}
+
 fn remove_parameters(input: &mut Value, keys: &[&str]) {
     if let Some(Value::Object(parameters)) = input.get_mut("Parameters") {
         parameters.retain(|key, _| !keys.contains(&key.as_str()));
@@ -145,6 +170,10 @@ impl GlueTable {
 
     pub(super) fn deletion_mark(&self) -> Option<DeletionMark> {
         self.mark(DELETING)
+    }
+
+    pub(super) fn batch_marks(&self) -> Vec<BatchMark> {
+        self.backup_mark().map(|mark| mark.unconfirmed).or_else(|| self.mark(UNCONFIRMED)).unwrap_or_default()
     }
 
     /// Whether it only holds partitions for a later backup. Nobody reads it, and nothing is restored from it.

@@ -114,7 +114,7 @@ fn each_right_is_tried_and_the_swap_copies_only_the_last_changes() {
 
 #[test]
 fn a_preparation_goes_on_after_each_write_and_replaces_a_draft_with_other_keys() {
-    const WRITES: usize = 9;
+    const WRITES: usize = 11;
     let swapper = Swapper::new(json!({}));
     let tables = &swapper.tables;
     let original = tables.snapshot();
@@ -135,4 +135,26 @@ fn a_preparation_goes_on_after_each_write_and_replaces_a_draft_with_other_keys()
     let name = backup_name(&tables.source).table;
     tables.create_in_source_database(json!({ "Name": name, "Parameters": { "skein.backup-draft": "true" } }));
     finish();
+}
+
+#[test]
+fn a_swap_is_refused_while_a_delayed_batch_could_bring_a_dropped_partition_back() {
+    let swapper = Swapper::new(json!({}));
+    let tables = &swapper.tables;
+    swapper.interrupt(&PrepareSwap, "delay", 9);
+    assert_eq!(tables.struck().as_deref(), Some("BatchCreatePartition"));
+    swapper.change(&PrepareSwap).unwrap();
+    tables.delete_partition(&tables.source, 0);
+    // The first try turns the draft into the backup, which must remember the batch.
+    for _ in 0..2 {
+        let refusal = swapper.change(&Swap).unwrap_err().problem;
+        assert!(refusal.why.contains("may still write outdated partitions"), "{refusal}");
+        assert_eq!(tables.pointers(), [json!(tables.target.database)]);
+    }
+
+    tables.add_partitions(&tables.source, &[0, 2]);
+    let original = tables.snapshot();
+    swapper.change(&Swap).unwrap();
+    tables.set_fault(json!({}));
+    tables.assert_after(&Swap, &original);
 }

@@ -19,11 +19,11 @@ use crate::glue::marks::DeletionMark;
 use crate::glue::{CONCURRENT, Glue, GlueCause, GlueError, GlueTable, NOT_FOUND};
 
 /// A try that has stalled for longer than this after making its mark sends nothing.
-const SEND_WITHIN_MILLIS: u64 = 3 * 60_000;
+pub(super) const SEND_WITHIN_MILLIS: u64 = 3 * 60_000;
 /// AWS accepts a signed request for at most 15 minutes.
-const MARK_MILLIS: u64 = 20 * 60_000;
+pub(super) const MARK_MILLIS: u64 = 20 * 60_000;
 
-fn now_millis() -> u64 {
+pub(super) fn now_millis() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 

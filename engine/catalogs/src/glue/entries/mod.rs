@@ -12,6 +12,7 @@ mod partitions;
 mod preparation;
 #[cfg(test)]
 mod tests;
+mod unconfirmed;
 
 use serde_json::{Value, json};
 use skein_engine_storage::cancel::Cancel;
@@ -24,6 +25,7 @@ use super::marks::{BackupMark, ParkedPointer};
 use super::{ACCESS_DENIED, ALREADY_EXISTS, Glue, GlueCause, GlueError, NOT_FOUND};
 use names::{Names, PendingSwap, WholeEntry};
 use partitions::CopyInto;
+use unconfirmed::unconfirmed_batches;
 
 /// One try of a request about a source's entry.
 pub struct GlueEntries<'a> {
@@ -124,6 +126,7 @@ impl GlueEntries<'_> {
             created_at: source.table.created_at(),
             has_parameters: source.table.parameters.is_some(),
             indexes,
+            unconfirmed: unconfirmed_batches(names.backup.as_ref()),
         };
         self.put(&backup, names.backup.as_ref(), mark.add_to(source.input.clone()))?;
         if !present.is_empty() {
@@ -135,7 +138,8 @@ impl GlueEntries<'_> {
         }
         // This comes last, because a partition may have been added during the wait for the indexes.
         if source.is_partitioned() {
-            self.copy_partitions(CopyInto::Backup)?;
+            let saved = self.copy_partitions(CopyInto::Backup)?;
+            self.check_harmless(&mark.unconfirmed, &saved)?;
         }
         Ok(())
     }

@@ -10,13 +10,15 @@ use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::lifecycle::backup_name;
 use skein_model::shown::shortened;
+use uuid::Uuid;
 
 use super::GlueEntries;
 use super::names::{WholeEntry, input_of};
-use crate::glue::marks::PartitionIndexes;
+use crate::glue::marks::{PartitionIndexes, PartitionWrite};
 use crate::glue::{ALREADY_EXISTS, FIRST_BACKOFF, MAX_BACKOFF, NOT_FOUND, SHOWN_CHARS};
 
 const PARTITION_INPUT: [&str; 5] = ["Values", "LastAccessTime", "StorageDescriptor", "Parameters", "LastAnalyzedTime"];
+const BATCH_DELETE: &str = "BatchDeletePartition";
 /// Glue's limits.
 const PARTITIONS_PER_CALL: usize = 100;
 const DELETIONS_PER_CALL: usize = 25;
@@ -70,10 +72,11 @@ pub(super) enum CopyInto {
 }
 
 /// The hash of each partition, by its values. Partitions themselves are not held, since each repeats the table's columns.
-type PartitionHashes = HashMap<Value, Hash256>;
+pub(super) type PartitionHashes = HashMap<Value, Hash256>;
 
 /// One copy of partitions between two entries.
 struct PartitionCopy {
+    id: Uuid,
     into: CopyInto,
     from: TableName,
     to: TableName,
@@ -96,6 +99,13 @@ struct PartitionBatch {
     items: Vec<Value>,
 }
 
+impl PartitionBatch {
+    fn write_of(&self, item: &Value) -> PartitionWrite {
+        let partition = item.get("PartitionInput").unwrap_or(item);
+        (partition["Values"].clone(), (self.operation != BATCH_DELETE).then(|| fingerprint(partition).first_word()))
+    }
+}
+
 /// Glue returns parameters in any order.
 fn fingerprint(partition: &Value) -> Hash256 {
     let mut content = Value::Array(vec![partition["StorageDescriptor"].clone(), partition["Parameters"].clone()]);
@@ -106,20 +116,23 @@ fn fingerprint(partition: &Value) -> Hash256 {
 impl GlueEntries<'_> {
     /// Ends only when a listing shows each partition in its new place, because a batch succeeds even if its items fail.
     /// Only a draft may lack the partitions that writers add meanwhile. Any other copy ends with a pass that finds no difference.
-    pub(super) fn copy_partitions(&self, into: CopyInto) -> Result<(), Failure> {
+    pub(super) fn copy_partitions(&self, into: CopyInto) -> Result<PartitionHashes, Failure> {
         let source = self.request.dataset.clone();
         let backup = backup_name(&source);
         let (from, to) = if into == CopyInto::Source { (backup, source) } else { (source, backup) };
-        let mut copy = PartitionCopy { into, from, to, last_error: None };
+        let mut copy = PartitionCopy { id: Uuid::new_v4(), into, from, to, last_error: None };
         let mut present = self.partition_hashes(&copy.to)?;
         for _ in 0..MAX_COPY_PASSES {
             let wanted = self.copy_differing(&mut copy, &present)?;
             if copy.is_complete(&wanted, &present) {
-                return Ok(());
+                return Ok(wanted);
+            }
+            if into == CopyInto::Draft {
+                self.mark_batch(copy.id, None)?;
             }
             present = self.partition_hashes(&copy.to)?;
             if into == CopyInto::Draft && copy.is_complete(&wanted, &present) {
-                return Ok(());
+                return Ok(wanted);
             }
         }
         let PartitionCopy { from, to, last_error, .. } = copy;
@@ -138,15 +151,14 @@ impl GlueEntries<'_> {
 
     /// Sends the differences from the `present` partitions, and returns those that it has listed.
     fn copy_differing(&self, copy: &mut PartitionCopy, present: &PartitionHashes) -> Result<PartitionHashes, Failure> {
-        let PartitionCopy { into, from, to, last_error } = copy;
+        let PartitionCopy { id, into, from, to, last_error } = copy;
         let mut send = |batch: &mut PartitionBatch| -> Result<(), Failure> {
             let items = std::mem::take(&mut batch.items);
             if items.is_empty() {
                 return Ok(());
             }
-            // A node that has stalled must not write its outdated listing into the finished backup.
-            if *into == CopyInto::Draft && !self.glue.table(to)?.is_some_and(|table| table.is_draft_backup()) {
-                return Err(self.unfinished(&format!("{to} was replaced while it was filled")));
+            if *into == CopyInto::Draft {
+                self.mark_batch(*id, Some(items.iter().map(|item| batch.write_of(item)).collect()))?;
             }
             self.cancel.check()?;
             let mut body = json!({ "DatabaseName": to.database, "TableName": to.table });
@@ -190,7 +202,7 @@ impl GlueEntries<'_> {
                 return Err(self.unfinished("its entry was replaced while the partitions were listed"));
             }
             for items in stale.chunks(DELETIONS_PER_CALL).map(<[Value]>::to_vec) {
-                send(&mut PartitionBatch { operation: "BatchDeletePartition", field: "PartitionsToDelete", items })?;
+                send(&mut PartitionBatch { operation: BATCH_DELETE, field: "PartitionsToDelete", items })?;
             }
         }
         Ok(wanted)

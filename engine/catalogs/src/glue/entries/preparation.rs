@@ -12,7 +12,8 @@ use skein_model::shown::shortened;
 use super::GlueEntries;
 use super::names::{Names, WholeEntry};
 use super::partitions::CopyInto;
-use crate::glue::marks::DRAFT;
+use super::unconfirmed::unconfirmed_batches;
+use crate::glue::marks::{DRAFT, with_batch_marks};
 use crate::glue::{ACCESS_DENIED, CONCURRENT, NOT_FOUND, SHOWN_CHARS};
 
 /// No entry has this version, so Glue applies no update that requires it.
@@ -82,7 +83,7 @@ impl GlueEntries<'_> {
         ] {
             self.try_right(operation, &backup, json!({ "TableName": backup.table, field: items }))?;
         }
-        self.copy_partitions(CopyInto::Draft)
+        self.copy_partitions(CopyInto::Draft).map(drop)
     }
 
     fn put_draft(&self, names: &Names, source: &WholeEntry) -> Result<(), Failure> {
@@ -93,7 +94,10 @@ impl GlueEntries<'_> {
                 self.delete_once(&backup, draft)?;
                 self.put(&backup, None, draft_of(source))
             }
-            _ => self.put(&backup, names.backup.as_ref(), draft_of(source)),
+            _ => {
+                let present = names.backup.as_ref();
+                self.put(&backup, present, with_batch_marks(draft_of(source), &unconfirmed_batches(present)))
+            }
         }
     }
 

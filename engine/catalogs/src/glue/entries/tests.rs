@@ -1,4 +1,5 @@
 use super::*;
+use crate::glue::marks::{BatchMark, with_batch_marks};
 use crate::metastore::Table;
 
 fn request() -> EntryRequest {
@@ -22,7 +23,13 @@ fn hive_with(field: &str, value: Value) -> WholeEntry {
 }
 
 fn mark() -> BackupMark {
-    BackupMark { replaced_by: request().uuid, created_at: Some(5), has_parameters: false, indexes: Default::default() }
+    BackupMark {
+        replaced_by: request().uuid,
+        created_at: Some(5),
+        has_parameters: false,
+        indexes: Default::default(),
+        unconfirmed: Vec::new(),
+    }
 }
 
 /// `h` is the Hive table, `r` one that was created again, `b` the backup, `i` our Iceberg table, `p` the same when it is parked,
@@ -111,4 +118,12 @@ fn a_draft_keeps_the_files_and_blocks_neither_another_migration_nor_a_source_tha
     assert_eq!(entry(b'd').unwrap().kind(), SourceEntry::KeepsFiles);
     let other = EntryRequest { uuid: TableUuid(uuid::Uuid::from_u128(8)), ..request() };
     assert!(names_of("rdi").pending_swap(&other).unwrap().is_some());
+}
+
+#[test]
+fn a_batch_is_unconfirmed_until_its_request_has_expired() {
+    let marks =
+        [1, u64::MAX].map(|until| BatchMark { sender: uuid::Uuid::nil(), until, writes: vec![(json!(["1"]), None)] });
+    let draft = WholeEntry::of(with_batch_marks(hive(), &marks)).unwrap();
+    assert_eq!(unconfirmed_batches(Some(&draft)), marks[1..]);
 }
