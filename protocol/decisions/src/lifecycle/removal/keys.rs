@@ -6,7 +6,8 @@
 //! had only 2, it would lack two keys of each file, and the round would delete only a key that the upsert had added.
 
 use skein_ledger::entry::RulesApproval;
-use skein_model::lifecycle::{GroupKind, TargetFile};
+use skein_model::hash::Hash256;
+use skein_model::lifecycle::{FileId, GroupKind, TargetFile};
 use skein_model::note::RoundNote;
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
@@ -55,21 +56,25 @@ impl DisplacedKeys {
     pub fn judge(&self, counts: KeyCounts, plan: &mut Plan, approval: RulesApproval) -> Result<RulesApproval, Problem> {
         let of_table =
             counts.displaced.zip(counts.carried).and_then(|(displaced, carried)| displaced.checked_sub(carried));
-        let question = match (counts.replaced, of_table) {
+        let cause = match (counts.replaced, of_table) {
             (Some(0), _) => return Ok(approval),
             (_, Some(0)) if self.is_exact => return Ok(approval),
             (_, Some(keys @ 1..)) => return Err(refusal(plan, keys)),
             (Some(keys), _) => format!(
-                "it would delete {} that the source no longer has, and that the table may have had before the upsert",
+                "it would delete {} that the source no longer has, and Skein cannot tell which keys the upsert added",
                 shown::counted(keys, "key")
             ),
-            (None, _) => "it may delete keys that the table had before the upsert: source files were replaced, and their keys could \
-                          not be compared"
-                .to_owned(),
+            (None, _) => "source files were replaced, and their keys could not be compared".to_owned(),
         };
+        let question = format!("it may delete rows that the table had before the migration: {cause}");
         plan.notes.push(RoundNote::Question { question: question.clone() });
         let questions: Vec<String> = approval.question.into_iter().chain([question]).collect();
-        Ok(rules::approval(plan, approval.are_new, Some(questions.join("; "))))
+        let asked = rules::approval(plan, approval.are_new, Some(questions.join("; ")));
+        // If the round is planned again with other files, the same question is about other keys.
+        let sources: Vec<FileId> = plan.source.files.iter().map(|file| file.id()).collect();
+        let replaced = plan.round().map(|round| &round.replaced);
+        let key = Hash256::of_document(&(asked.key, sources, replaced)).expect("ids have a JSON form");
+        Ok(RulesApproval { key, ..asked })
     }
 }
 

@@ -5,6 +5,7 @@ use skein_model::sums::RowCounts;
 
 use super::*;
 use crate::lifecycle::fixture::{files, head, index, plan};
+use crate::lifecycle::rules;
 
 /// The removal by a round on a table of 100 rows. A file has ten rows, and the first letter of its name is its partition.
 fn removal(removed: &str, added: &str) -> Option<RowRemoval> {
@@ -100,4 +101,23 @@ fn an_upsert_asks_about_keys_of_unknown_origin() {
     assert!(judge_keys(GroupKind::Carried, [Some(3), None, Some(7)]).unwrap().unwrap().contains("delete 3 keys"));
     assert!(judge_keys(GroupKind::Carried, [None; 3]).unwrap().is_some());
     assert!(judge_keys(GroupKind::Lost, [Some(3), Some(7), Some(7)]).unwrap().is_some());
+}
+
+#[test]
+fn the_question_about_keys_names_the_risk_and_its_approval_covers_no_other_files_or_round() {
+    let upsert = Some(ChangeMode::Upsert);
+    let keys = DisplacedKeys::of(&index(upsert, &[(GroupKind::Displaced, "a0")]));
+    for replaced in [Some(3), None] {
+        let ask = |round: u64, has_files: bool| {
+            let mut plan = plan(upsert);
+            plan.source.files.retain(|_| has_files);
+            rules::into_round(&mut plan, PlannedRound::empty(round, head()));
+            keys.judge(KeyCounts { replaced, displaced: None, carried: None }, &mut plan, unasked()).unwrap()
+        };
+        let first = ask(1, true);
+        assert!(first.question.unwrap().starts_with("it may delete rows that the table had before the migration"));
+        assert_eq!(ask(1, true).key, first.key);
+        assert_ne!(ask(1, false).key, first.key);
+        assert_ne!(ask(2, true).key, first.key);
+    }
 }
