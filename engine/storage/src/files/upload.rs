@@ -29,7 +29,7 @@ struct Parts {
     sending: VecDeque<Transfer<()>>,
 }
 
-/// What is not yet a part.
+/// Buffered bytes that do not fill a part yet.
 #[derive(Default)]
 struct Waiting(Vec<u8>);
 

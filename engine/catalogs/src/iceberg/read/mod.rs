@@ -344,12 +344,11 @@ fn read_file(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
 }
 
 fn damaged(location: &str, why: &str) -> Failure {
+    staged_file_changed("a table's metadata cannot be read back", location, why)
+}
+
+pub(super) fn staged_file_changed(what: &str, location: &str, why: &str) -> Failure {
     let next =
         "Find out what changed files below the target's warehouse; then retry the migration, which writes them again";
-    Failure::permanent(Problem::new(
-        Code::StagedFileChanged,
-        "a table's metadata cannot be read back",
-        format!("{location}: {why}"),
-        next,
-    ))
+    Failure::permanent(Problem::new(Code::StagedFileChanged, what, format!("{location}: {why}"), next))
 }

@@ -16,14 +16,14 @@ use skein_model::data_plane::{
 };
 use skein_model::plan::PlanTarget;
 use skein_model::plan::write_properties::WriteProperties;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Code;
 use skein_model::sums::Sum128;
 
 use crate::iceberg::adopted;
 use crate::iceberg::manifest::Entry;
 use crate::iceberg::names::table_place;
 use crate::iceberg::partition::partition_of;
-use crate::iceberg::read::{PartitionReader, other_content};
+use crate::iceberg::read::{PartitionReader, other_content, staged_file_changed};
 use crate::iceberg::schema::TableShape;
 use crate::iceberg::statistics::{self, FileStatistics};
 
@@ -154,12 +154,5 @@ impl<'a> Footers<'a> {
 }
 
 fn changed(file: &StagedFile, why: &str) -> Failure {
-    let next =
-        "Find out what changed files below the target's warehouse; then retry the migration, which writes them again";
-    Failure::permanent(Problem::new(
-        Code::StagedFileChanged,
-        "a staged file is not as it was recorded",
-        format!("{}: {why}", file.location),
-        next,
-    ))
+    staged_file_changed("a staged file is not as it was recorded", &file.location, why)
 }

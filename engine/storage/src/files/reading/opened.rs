@@ -184,7 +184,7 @@ impl Opened {
         self.length
     }
 
-    /// What the store said of a remote file when it was opened. Reading fails once the file is another one.
+    /// The length, time and version of a remote file when it was opened. Reading fails once the file is replaced.
     #[must_use]
     pub fn stat(&self) -> Option<&Stat> {
         match &self.kind {

@@ -11,7 +11,7 @@ use super::pieces::{Piece, Pieces, Span, length};
 use super::remote::RemoteFile;
 use crate::scheduler::{Reservation, Transfer};
 
-/// What a read says about the bytes that are still needed.
+/// The bytes that are still needed after a read.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Progress {
     /// All bytes will be read again.

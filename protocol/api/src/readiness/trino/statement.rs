@@ -1,5 +1,5 @@
-//! Writes the SQL that recreates a view of Trino with casts to its present types. Whoever can write to the metastore
-//! chooses the view's text, and somebody else runs this SQL, so no part of a view may become a statement of its own.
+//! Writes the SQL that recreates a view of Trino with casts to its present types. Any writer of the metastore
+//! chooses the view's text, and an operator runs this SQL, so no part of a view may become a statement of its own.
 
 use skein_model::ids::TableName;
 use skein_model::source::{TrinoView, ViewDefinition};
