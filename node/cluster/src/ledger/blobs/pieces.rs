@@ -3,6 +3,7 @@
 //! Pieces are blobs that the list names, just as pages are blobs that a document names. So they are copied, checked and removed by
 //! the same code, and no frame or commit holds a whole document. Documents are JSON, and so never begin like a piece or a list.
 
+use ring::digest::{SHA256, digest};
 use skein_model::hash::Hash256;
 use skein_model::pages;
 
@@ -23,7 +24,7 @@ impl PieceList {
     /// `None` for any other blob, and for a damaged list.
     pub(super) fn parse(blob: &[u8]) -> Option<Self> {
         let (checksum, body) = blob.strip_prefix(LIST_START)?.split_first_chunk()?;
-        if Hash256::of(body) != Hash256(*checksum) {
+        if sha256(body) != Hash256(*checksum) {
             return None;
         }
         let (count, hashes) = body.split_first_chunk()?;
@@ -36,15 +37,15 @@ impl PieceList {
     fn to_blob(&self) -> Vec<u8> {
         let mut body = (self.pieces.len() as u64).to_le_bytes().to_vec();
         body.extend([&self.document].into_iter().chain(&self.pieces).chain(&self.pages).flat_map(|hash| hash.0));
-        [LIST_START, &Hash256::of(&body).0, &body].concat()
+        [LIST_START, &sha256(&body).0, &body].concat()
     }
 }
 
 /// The blobs that stand for a document: its pieces, and last their list.
 pub(super) fn divide(document: &[u8], piece_bytes: usize) -> Vec<Vec<u8>> {
     let mut blobs: Vec<Vec<u8>> = document.chunks(piece_bytes).map(|piece| [PIECE_START, piece].concat()).collect();
-    let pieces = blobs.iter().map(|piece| Hash256::of(piece)).collect();
-    blobs.push(PieceList { document: Hash256::of(document), pieces, pages: pages_of(document) }.to_blob());
+    let pieces = blobs.iter().map(|piece| sha256(piece)).collect();
+    blobs.push(PieceList { document: sha256(document), pieces, pages: pages_of(document) }.to_blob());
     blobs
 }
 
@@ -65,7 +66,7 @@ pub fn is_part(bytes: &[u8]) -> bool {
 
 /// The hash under which a blob is stored.
 pub(super) fn hash_of(blob: &[u8]) -> Hash256 {
-    PieceList::parse(blob).map_or_else(|| Hash256::of(blob), |list| list.document)
+    PieceList::parse(blob).map_or_else(|| sha256(blob), |list| list.document)
 }
 
 /// Works out a blob's hash, and the blobs that it names.
@@ -81,4 +82,12 @@ pub(super) fn name(bytes: Vec<u8>) -> NamedBlob {
 
 fn pages_of(document: &[u8]) -> Vec<Hash256> {
     pages::named_by(document).into_iter().map(pages::PageRef::hash).collect()
+}
+
+/// The same value as [`Hash256::of`]. Every node hashes each large plan, and ring is about twice as fast on processors
+/// without SHA instructions.
+fn sha256(bytes: &[u8]) -> Hash256 {
+    let mut hash = [0; 32];
+    hash.copy_from_slice(digest(&SHA256, bytes).as_ref());
+    Hash256(hash)
 }
