@@ -14,6 +14,7 @@ use skein_model::connection::{in_store, is_hdfs, is_object};
 
 use crate::files::{BelowFolder, Files, FolderFilter, FolderVisitor, ListedFolder, Opened, Stat, WantedFile};
 use crate::fingerprint::Identity;
+use crate::refusal::{RefusalReason, StoreRefusal};
 
 /// The ways to look at places: of a machine and of the stores that its connections name.
 #[derive(Debug, Clone)]
@@ -222,7 +223,11 @@ impl Places {
     pub fn exists(&self, place: &Path) -> io::Result<bool> {
         match object(place) {
             Some(location) if is_hdfs(location) => self.files.has_folder(location),
-            Some(location) => Ok(!self.list_below(location, 1)?.is_empty()),
+            Some(location) => match self.list_below(location, 1) {
+                // An inspection lists a whole page, and a key that it refuses is in the folder all the same.
+                Err(error) if is_double_slash(&error) => self.files.has_folder(location),
+                found => Ok(!found?.is_empty()),
+            },
             None => place.try_exists(),
         }
     }
@@ -243,7 +248,7 @@ impl Places {
 
     /// Whether `folder` has the folder `name`. A store is not asked again if all of `folder` was just listed.
     pub fn has_subfolder(&self, folder: &Path, name: &str) -> io::Result<bool> {
-        let Some(location) = object(folder) else { return Ok(folder.join(name).is_dir()) };
+        let Some(location) = object(folder) else { return may_be_local_folder(&folder.join(name)) };
         if let Some(known) = self.known_completely(location) {
             return Ok(known
                 .objects
@@ -304,6 +309,20 @@ impl Places {
     }
 }
 
+fn is_double_slash(error: &io::Error) -> bool {
+    StoreRefusal::inside(error).is_some_and(|refusal| refusal.reason == RefusalReason::DoubleSlash)
+}
+
+/// A link that cannot be followed counts as a folder, so that the caller fails when it reads it.
+fn may_be_local_folder(path: &Path) -> io::Result<bool> {
+    match path.metadata() {
+        Ok(found) => Ok(found.is_dir()),
+        Err(_) if path.is_symlink() => Ok(true),
+        Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
 /// Refuses a listing that was cut at `most` entries. Hidden files count as entries, so a limit on data files would not notice it.
 pub fn complete<T>(found: Vec<T>, most: usize) -> io::Result<Vec<T>> {
     if found.len() < most { Ok(found) } else { Err(too_many_files(most - 1)) }
@@ -330,6 +349,19 @@ pub fn plain(location: &str) -> io::Result<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_subfolder_that_cannot_be_examined_is_not_taken_for_absent() {
+        let root = tempfile::tempdir().unwrap();
+        let has_log = |folder: &str| Places::local().has_subfolder(&root.path().join(folder), "_delta_log");
+        fs::write(root.path().join("file"), "").unwrap();
+        assert!(!has_log("").unwrap());
+        assert!(!has_log("file").unwrap());
+        // Unlike a missing permission, a link to itself also stops the root user.
+        std::os::unix::fs::symlink("_delta_log", root.path().join("_delta_log")).unwrap();
+        assert!(has_log("").unwrap());
+        assert!(has_log("_delta_log").is_err());
+    }
 
     #[test]
     fn a_listing_that_reached_its_limit_is_refused_instead_of_taken_for_whole() {

@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use skein_engine_storage::files::{BelowFolder, side_by_side};
+use skein_engine_storage::files::{BelowFolder, NAMELESS_FOLDER, side_by_side};
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::{self, Places};
 use skein_model::data_plane::Failure;
@@ -140,7 +140,7 @@ fn list(
                 Ok(below) => (folder.join(below), below),
                 Err(_) => (file.path.clone(), file.path.as_path()),
             };
-            let path = path.to_string_lossy().into_owned();
+            let path = path.to_string_lossy().replace(NAMELESS_FOLDER, "");
             let listed_as = if is_file && original == folder {
                 single_file = Some(file.id_across_renames(&folder));
                 None

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use skein_engine_storage::files::NAMELESS_FOLDER;
 use skein_model::omission::{Omission, OmissionKind, is_known_marker};
 
 use super::streaming::is_log_file;
@@ -20,7 +21,14 @@ impl Walk<'_> {
         if self.signs.is_some() {
             return;
         }
-        if !self.tree.is_folder(path) {
+        if name == NAMELESS_FOLDER {
+            let folder = relative.trim_end_matches(NAMELESS_FOLDER);
+            // The mark of such a folder is an empty object, which has no entries.
+            for name in self.tree.names(path).unwrap_or_default() {
+                let text = name.to_string_lossy();
+                self.omit_hidden(&path.join(&name), &text, &format!("{folder}/{text}"));
+            }
+        } else if !self.tree.is_folder(path) {
             if let Some(kind) = kind_of_hidden_file(name) {
                 self.findings.omit(Omission::file(kind, relative));
             }

@@ -7,6 +7,8 @@ use super::buffered;
 
 /// Stands for the empty name. Unicode reserves this character for a program's internal use.
 pub(in crate::files) const EMPTY_NAME: &str = "\u{fdd0}";
+/// Stands for the empty name once a listing has found no data file below it. It is hidden, and sorts just before `/`.
+pub const NAMELESS_FOLDER: &str = ".\u{fdd0}";
 /// The elements that hold keys. Tokens for the next page can have `//` too, and must not change.
 const KEY_TAGS: [&str; 3] = ["<Key>", "<Prefix>", "<Name>"];
 

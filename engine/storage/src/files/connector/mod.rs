@@ -23,6 +23,7 @@ use super::objects::generic;
 use crate::outgoing::meant;
 use crate::refusal::RefusalReason;
 pub(super) use empty_names::EMPTY_NAME;
+pub use empty_names::NAMELESS_FOLDER;
 pub(super) use refusals::denied_s3_head;
 use refusals::{Operation, without_retry};
 pub(super) use region::BucketRegion;

@@ -168,6 +168,13 @@ pub fn identity(root: &str, own: &StorageOptions) -> Result<String, String> {
     Ok(StoreSettings::resolve(cloud, own, Purpose::Store, &ProcessEnvironment::here())?.describe_identity())
 }
 
+/// The settings, from the connection or the environment, that decide which store has the bucket at `root`.
+pub fn store_address(root: &str, own: &StorageOptions) -> std::io::Result<String> {
+    let settings = StoreSettings::here(Cloud::of_root(root), own, Purpose::Store).map_err(std::io::Error::other)?;
+    let endpoint = settings.endpoint().unwrap_or_default().trim_end_matches('/');
+    Ok(format!("{endpoint} {}", settings.get("azure_storage_account_name").unwrap_or_default()))
+}
+
 impl StoreSettings {
     /// The settings of a connection in this process.
     pub(super) fn here(cloud: Cloud, own: &StorageOptions, purpose: Purpose) -> object_store::Result<Self> {

@@ -5,7 +5,7 @@ use std::io;
 
 use object_store::RetryError;
 
-use crate::files::connector::{EMPTY_NAME, denied_s3_head};
+use crate::files::connector::{EMPTY_NAME, NAMELESS_FOLDER, denied_s3_head};
 use crate::refusal::{RefusalReason, StoreRefusal, cause_in};
 
 /// The name that the error of a listing has in place of its store's.
@@ -35,7 +35,7 @@ pub(in crate::files) fn invalid(location: &str, why: &str) -> io::Error {
 }
 
 pub(super) fn double_slash(location: &str) -> object_store::Error {
-    generic("key", RefusalReason::DoubleSlash.with(location.replace(EMPTY_NAME, "")))
+    generic("key", RefusalReason::DoubleSlash.with(location.replace(NAMELESS_FOLDER, "").replace(EMPTY_NAME, "")))
 }
 
 /// A missing folder has an empty listing. So a refused listing is a fault of the bucket or the connection, and callers must not

@@ -11,7 +11,7 @@ use skein_model::connection::in_store;
 
 use super::errors::{double_slash, of_listing};
 use super::{Object, ObjectStores};
-use crate::files::connector::EMPTY_NAME;
+use crate::files::connector::{EMPTY_NAME, NAMELESS_FOLDER};
 use crate::files::prefixes::KeyLister;
 use crate::files::stat::Stat;
 
@@ -34,21 +34,17 @@ impl Object {
 
     /// The path under which a recursive listing shows an object. For keys with `//`:
     ///
-    /// * `_logs//a` is shown with [`EMPTY_NAME`], so callers see that the hidden folder has contents. It cannot be opened.
-    /// * `day=1//_SUCCESS` and empty objects have no rows, and are left out.
+    /// * `_logs//a`, `day=1//_old` and empty objects are shown in a [`NAMELESS_FOLDER`]. They cannot be opened.
     /// * `day=1//part-0` may have rows, so the listing fails.
     fn listed_path(&self, below: &ObjectMeta) -> object_store::Result<Option<String>> {
         let Some(path) = self.path_to(below) else { return Ok(None) };
-        match path.split_once(EMPTY_NAME) {
-            None => Ok(Some(path)),
-            Some((folder, _)) if is_hidden(folder) => Ok(Some(path)),
-            Some((_, rest)) if is_hidden(rest) || below.size == 0 => Ok(None),
-            Some(_) => Err(self.double_slash_at(&path)),
+        if !path.contains(EMPTY_NAME) {
+            Ok(Some(path))
+        } else if is_hidden(&path) || below.size == 0 {
+            Ok(Some(path.replace(EMPTY_NAME, NAMELESS_FOLDER)))
+        } else {
+            Err(double_slash(&format!("{}/{path}", self.location.trim_end_matches('/'))))
         }
-    }
-
-    fn double_slash_at(&self, path: &str) -> object_store::Error {
-        double_slash(&format!("{}/{path}", self.location.trim_end_matches('/')))
     }
 
     fn listed(&self, below: &ObjectMeta) -> object_store::Result<Option<(String, Stat)>> {
@@ -78,15 +74,7 @@ impl KeyLister for Object {
 
     async fn children(&self, folder: &str) -> object_store::Result<(Vec<(String, Stat)>, Vec<String>)> {
         let found = self.store.list_with_delimiter(Some(&self.key_of(folder)?)).await.map_err(of_listing)?;
-        let mut names = Vec::new();
-        for name in found.common_prefixes.iter().filter_map(Key::filename) {
-            if name != EMPTY_NAME {
-                names.push(name.to_owned());
-            } else if !is_hidden(folder) {
-                // A folder without a name cannot be listed, so it may have rows.
-                return Err(self.double_slash_at(&format!("{folder}/")));
-            }
-        }
+        let names = found.common_prefixes.iter().filter_map(Key::filename).map(str::to_owned).collect();
         let objects = found.objects.iter().filter_map(|meta| self.listed(meta).transpose());
         Ok((objects.collect::<object_store::Result<_>>()?, names))
     }

@@ -10,7 +10,6 @@ use skein_model::connection::HiveFiles;
 use skein_model::secret::Secret;
 
 use super::*;
-use crate::files::prefixes::KeyLister;
 use crate::refusal::{RefusalReason, StoreRefusal};
 
 /// A connection with keys and an endpoint on loopback, so that no identity of this machine is looked for.
@@ -138,8 +137,9 @@ fn refusals_keep_their_types_and_a_refused_listing_says_nothing_of_its_folder() 
 fn a_key_with_two_slashes_fails_a_listing_only_if_it_may_have_rows() {
     for (path, bytes, shown) in [
         ("_logs//a", 1, Some(1)),
-        ("day=1//.a.crc", 1, Some(0)),
-        ("day=1//", 0, Some(0)),
+        ("day=1//.a.crc", 1, Some(1)),
+        ("/_old", 1, Some(1)),
+        ("day=1//a", 0, Some(1)),
         ("day=1//a", 1, None),
         ("_day=1//a", 1, None),
         ("/day=1/a", 1, None),
@@ -159,16 +159,5 @@ fn a_key_with_two_slashes_fails_a_listing_only_if_it_may_have_rows() {
         for error in errors {
             assert_eq!(StoreRefusal::inside(&error).unwrap().detail, format!("s3://lake/_w/t/{path}"));
         }
-    }
-}
-
-#[test]
-fn a_split_listing_passes_over_a_folder_without_a_name_only_in_a_hidden_one() {
-    for (folder, expected) in [("_logs/", Ok(0)), ("day=1/", Err(io::ErrorKind::InvalidInput))] {
-        let page = format!("{OK}<R><CommonPrefixes><Prefix>_w/t/{folder}/</Prefix></CommonPrefixes></R>");
-        let (options, _requests) = scripted(&[&page]);
-        let (stores, table) = table_in(options);
-        let children = stores.wait(&table, table.children(folder));
-        assert_eq!(children.map(|(_, names)| names.len()).map_err(|error| error.kind()), expected);
     }
 }

@@ -17,6 +17,7 @@ use futures::{StreamExt, TryStreamExt};
 use object_store::Result;
 use skein_model::connection::is_hdfs;
 
+use super::connector::EMPTY_NAME;
 use super::stat::{BelowFolder, FolderFilter, FolderVisitor, Stat};
 use super::{Files, ListedFolder};
 use crate::scheduler::WAITING_THREADS;
@@ -231,7 +232,12 @@ impl<L: KeyLister> ParallelListing<'_, '_, L> {
             && (parts > 1 || self.filter.is_some())
             && let Some(folder_keys) = keys_per_subfolder(folder, &sample)
         {
-            return self.split(folder, parts, folder_keys).await;
+            let (files, names) = self.store.children(folder).await?;
+            // A subfolder without a name cannot be listed by itself, so only the serial listing shows its keys.
+            if !names.iter().any(|name| name == EMPTY_NAME) {
+                files.into_iter().for_each(|(path, stat)| self.show(BelowFolder::Object(path, stat)));
+                return Ok(self.split(folder, names, parts, folder_keys));
+            }
         }
         sample.into_iter().for_each(|(path, stat)| self.show(BelowFolder::Object(path, stat)));
         while !self.is_stopped.get()
@@ -243,9 +249,7 @@ impl<L: KeyLister> ParallelListing<'_, '_, L> {
     }
 
     /// Splits a folder whose subfolders are expected to have `folder_keys` keys each.
-    async fn split(&self, folder: &str, parts: usize, folder_keys: usize) -> Result<Vec<ListingPart>> {
-        let (objects, mut names) = self.store.children(folder).await?;
-        objects.into_iter().for_each(|(path, stat)| self.show(BelowFolder::Object(path, stat)));
+    fn split(&self, folder: &str, mut names: Vec<String>, parts: usize, folder_keys: usize) -> Vec<ListingPart> {
         names.sort_by(|one, other| one.bytes().chain(*b"/").cmp(other.bytes().chain(*b"/")));
         let mut wanted = Vec::new();
         for (position, name) in names.into_iter().enumerate() {
@@ -258,7 +262,7 @@ impl<L: KeyLister> ParallelListing<'_, '_, L> {
         }
         if folder_keys > PAGE / 2 && wanted.len() <= parts {
             let parts = parts / wanted.len().max(1);
-            return Ok(wanted.iter().map(|(_, name)| ListingPart::subfolder(folder, name, parts)).collect());
+            return wanted.iter().map(|(_, name)| ListingPart::subfolder(folder, name, parts)).collect();
         }
         let range_folders = wanted.len().div_ceil(parts).max(LEAST_RANGE_KEYS / folder_keys);
         // Reading past a few unwanted folders is cheaper than another request.
@@ -270,7 +274,7 @@ impl<L: KeyLister> ParallelListing<'_, '_, L> {
                 names: range.iter().map(|(_, name)| name.clone()).collect(),
             },
         };
-        Ok(neighbours.flat_map(|run| run.chunks(range_folders)).map(part).collect())
+        neighbours.flat_map(|run| run.chunks(range_folders)).map(part).collect()
     }
 
     async fn range(&self, parent: &str, names: &[String]) -> Result<Vec<ListingPart>> {
