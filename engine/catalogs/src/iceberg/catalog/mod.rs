@@ -146,6 +146,14 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
         Ok(())
     }
 
+    /// A value that tells the catalog's server from others at the same address. Only PostgreSQL has one.
+    ///
+    /// # Errors
+    /// When the catalog cannot be asked.
+    fn server_id(&self) -> Result<Option<String>, Failure> {
+        Ok(None)
+    }
+
     /// Whether the catalog is known to refuse or drop the tags of snapshots.
     ///
     /// # Errors

@@ -21,7 +21,7 @@ use super::names::{METADATA_FOLDER, MetadataNames};
 const PUBLISHED: &str = ".metadata.json";
 
 /// Where the metadata file `location` is stored until it is registered.
-pub(super) fn draft_of(location: &str) -> Option<String> {
+pub fn draft_of(location: &str) -> Option<String> {
     Some(format!("{}{DRAFT_SUFFIX}", location.strip_suffix(PUBLISHED)?))
 }
 

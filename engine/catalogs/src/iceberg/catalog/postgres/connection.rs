@@ -32,21 +32,38 @@ pub(super) struct Open {
     pub(super) has_type: bool,
 }
 
-/// Connects and sees to the tables.
-///
-/// # Errors
-/// A sentence without the password.
-pub(super) async fn open(config: &Config) -> Result<Open, String> {
+async fn connect(config: &Config) -> Result<Client, String> {
     let mut parsed: tokio_postgres::Config =
         config.url.expose().parse().map_err(|error: tokio_postgres::Error| format!("its url: {}", sentence(&error)))?;
     parsed.connect_timeout(CONNECT_TIMEOUT).application_name("skein");
     let tls = MakeRustlsConnect::new(Authorities::with_file(config.ca_file.as_ref())?.tls());
-    let (mut client, connection) = parsed.connect(tls).await.map_err(|error| sentence(&error))?;
+    let (client, connection) = parsed.connect(tls).await.map_err(|error| sentence(&error))?;
     tokio::spawn(async move {
         if let Err(error) = connection.await {
             tracing::debug!(error = sentence(&error), "catalog_connection_ended");
         }
     });
+    Ok(client)
+}
+
+/// The server's system identifier, if the user may read it. Unlike [`open`], this creates no tables, because the database may be a source.
+pub(super) async fn system_identifier(config: &Config) -> Result<Option<String>, String> {
+    const MAY_ASK: &str =
+        "SELECT 1 FROM pg_proc WHERE proname = 'pg_control_system' AND has_function_privilege(oid, 'execute')";
+    const IDENTIFIER: &str = "SELECT system_identifier::text FROM pg_control_system()";
+    let client = connect(config).await?;
+    if client.query(MAY_ASK, &[]).await.map_err(|error| sentence(&error))?.is_empty() {
+        return Ok(None);
+    }
+    client.query_one(IDENTIFIER, &[]).await.and_then(|row| row.try_get(0)).map_err(|error| sentence(&error))
+}
+
+/// Connects, and creates the catalog's tables if they are missing.
+///
+/// # Errors
+/// A sentence without the password.
+pub(super) async fn open(config: &Config) -> Result<Open, String> {
+    let mut client = connect(config).await?;
     let made = async {
         client.batch_execute(LOCK_TIMEOUT).await?;
         let there = client.query_one("SELECT to_regclass('iceberg_tables') IS NOT NULL", &[]).await?;

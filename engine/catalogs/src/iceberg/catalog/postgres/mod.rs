@@ -173,6 +173,18 @@ impl Catalog for PostgresCatalog {
         })
     }
 
+    /// Standbys have the identifier of their primary, so a failover keeps it.
+    fn server_id(&self) -> Result<Option<String>, Failure> {
+        let asking = async { tokio::time::timeout(STEP_TIMEOUT, connection::system_identifier(&self.config)).await };
+        let why = match self.runtime.wait(asking) {
+            Ok(Ok(Ok(identifier))) => return Ok(identifier),
+            Ok(Ok(Err(why))) => why,
+            Ok(Err(_)) => "no answer in time".to_owned(),
+            Err(error) => error.to_string(),
+        };
+        Err(Failure::transient(self.problem(&why)).outage_of(Service::Target))
+    }
+
     /// An update that matches no row still needs the right to update.
     fn probe_commit(&self, name: &TableName) -> Result<(), Failure> {
         const NO_LOCATION: &str = "skein_check";
