@@ -104,6 +104,10 @@ pub async fn plan(
         Planned::Ready(root) if inline.is_some() => stored_inline(&api.core, *root).await?,
         other => shown(other),
     };
+    // This field is not part of the API, and the command line of 0.5 approves no plan that has an unknown field.
+    if let Planned::Ready(plan) = &mut planned.planned {
+        plan.readings.clear();
+    }
     if let Some(Extension(HashingClient(release))) = hashing {
         note_true_hash(&mut planned, release);
     }
