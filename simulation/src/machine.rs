@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use skein_ledger::Standing;
 use skein_model::pages::Granularity;
 use skein_model::problem::ProblemKind;
 use skein_node::{Node, NodeHandle, founding};
@@ -323,6 +324,17 @@ impl Machine {
     /// The node, once it has started.
     pub(crate) fn node(&self) -> Option<&Arc<NodeHandle>> {
         self.running.as_ref()?.node.get()
+    }
+
+    /// The number of voters that its node knows, without removed members that still wait for a successor. Zero while the node
+    /// is down or the voters are changing.
+    pub(crate) fn settled_voters(&self) -> usize {
+        let Some(node) = self.node().filter(|node| !node.is_changing_voters()) else { return 0 };
+        let voters = node.voters();
+        node.read(|state| {
+            let members = voters.iter().filter_map(|voter| state.member(*voter));
+            members.filter(|member| member.standing != Standing::Removed).count()
+        })
     }
 
     /// Why the node gave up, if it did.

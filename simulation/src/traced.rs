@@ -13,7 +13,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_node_cluster::fabric::{Answering, CallError, Fabric, FabricSetup, Fabrics};
+use skein_node_cluster::fabric::{Answering, CallError, DialFault, Fabric, FabricSetup, Fabrics};
 use skein_testing::memory::{Links, MemoryStorage};
 
 use crate::tape::Tape;
@@ -88,6 +88,10 @@ impl Fabric for Traced {
         if !swallowed {
             self.inner.cast(to, frame);
         }
+    }
+
+    fn fault(&self, to: SocketAddr, expected: Option<NodeId>) -> Option<DialFault> {
+        self.inner.fault(to, expected)
     }
 
     fn forget(&self, node: NodeId) {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
+use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
     CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest,
@@ -346,6 +346,18 @@ impl SourceReader for PacedPlane {
     }
 
     async fn probe(&self, _: ProbeRequest) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    async fn identify(&self, _: ConnectionName) -> Result<StorageIdentity, Failure> {
+        Ok(StorageIdentity::default())
+    }
+
+    async fn identify_file(&self, _: String) -> Result<Option<StorageIdentity>, Failure> {
+        Ok(Some(StorageIdentity::default()))
+    }
+
+    async fn probe_scratch(&self) -> Result<(), Failure> {
         Ok(())
     }
 

@@ -32,8 +32,7 @@ const READS_AT_ONCE: usize = 16;
 
 /// The report of a migration as it is now.
 pub async fn report(core: &Core, migration: &Migration) -> Result<Report, DocumentError> {
-    let mut detail =
-        core.ledger.read(|state| migration_detail(state, &core.config, migration, core.env.clock.wall_millis()));
+    let mut detail = core.ledger.read(|state| migration_detail(state, &core.config, migration, core.now()));
     detail.row = core.poll_times.refresh(detail.row);
     drift::annotate(core, &mut detail.row).await;
     let (whole, migration) = (migration, &*migration.as_published());
@@ -131,6 +130,9 @@ async fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api:
     let Some(connection) = iceberg(&core.config, &migration.target_connection) else {
         return report::unknown_target(&migration.target_connection);
     };
+    if !core.ledger.read(|state| core.has_fleet_settings(state, &migration.target_connection)) {
+        return report::unknown_target(&migration.target_connection);
+    }
     let name = published_name(migration);
     let hints = |location: &str| report::readers(connection, name, location);
     if migration.first_publication().is_none() && !migration.is_change() {

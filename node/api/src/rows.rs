@@ -22,7 +22,10 @@ const MAX_BATCHES: usize = 1000;
 
 /// The code that lists show and filter by: that of the migration's own problem, or else that of its outage.
 pub(super) fn listed_code(state: &State, migration: &Migration) -> Option<Code> {
-    migration.problem_code().or_else(|| state.outage_of(migration).map(|_| Code::ConnectionResting))
+    migration
+        .problem_code()
+        .or_else(|| state.outage_of(migration).map(|_| Code::ConnectionResting))
+        .or_else(|| Some(state.stranded(migration)?.code))
 }
 
 pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
@@ -72,7 +75,12 @@ pub fn migration_detail(state: &State, config: &Config, migration: &Migration, n
     let row = migration_row(state, migration);
     let allowed = Action::ALL.into_iter().filter(|it| state.allows(migration, (*it).into()).is_ok()).collect();
     let problem = migration.problem.as_deref().cloned().or_else(|| state.documents_problem(migration));
-    let problem = problem.or_else(|| state.outage_of(migration).map(Outage::problem));
+    let problem =
+        problem.or_else(|| state.outage_of(migration).map(Outage::problem)).or_else(|| state.stranded(migration));
+    let problem = problem.map(|mut problem| {
+        problem.what = state.with_node_names(&problem.what);
+        problem
+    });
     let waits_for = course::waits_for(state, migration, Some(&config.connection_limits), now);
     let migration = &*migration.as_published();
     // Rounds write further metadata files, which only the catalog knows.
@@ -95,7 +103,7 @@ pub fn migration_detail(state: &State, config: &Config, migration: &Migration, n
         batches: batch_rows(migration),
         metadata_location: published.map(|intent| intent.table.metadata_location.clone()),
         empty_until: migration.tombstone.as_ref().filter(|standing| standing.placed).map(|standing| standing.until),
-        history: migration.history.clone(),
+        history: state.shown_history(&migration.history),
         next: None,
     }
 }

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use skein_ledger::definitions::Shared;
 use skein_ledger::entry::AppliedPolicy;
 use skein_model::connection::Connection;
 use skein_model::data_plane::SelectRequest;
@@ -25,6 +26,11 @@ const SQL_KINDS: [&str; 1] = ["hiveserver2"];
 /// The selected datasets and their targets, sorted by dataset.
 pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableName, TableName)>, Problem> {
     let (source, target) = (&policy.spec.source.connection, &policy.spec.target.connection);
+    core.require_policy(policy).await?;
+    // The first node defines a connection alone, so its definition may be the one with the mistake.
+    for item in Shared::of_policy(policy) {
+        core.ledger.read(|state| state.check_undisputed(&item))?;
+    }
     check_connection(&core.config, source, "source", &SOURCE_KINDS)?;
     check_connection(&core.config, target, "target", &TARGET_KINDS)?;
     if let Some(witness) = &policy.spec.validate.witness {

@@ -11,6 +11,7 @@ use serde_json::json;
 use skein_node::founding::{Founded, found};
 use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::env::system::SystemEnv;
+use skein_node_cluster::fabric::Address;
 use skein_node_cluster::pki::AUTHORITY;
 use skein_node_runtime::config::parse;
 
@@ -35,9 +36,9 @@ pub(crate) struct InitArguments {
     /// Where the first node listens for other nodes (UDP).
     #[arg(long, default_value = "127.0.0.1:7401")]
     fleet_listen: SocketAddr,
-    /// Where other nodes reach it, if that is another address: needed with 0.0.0.0.
+    /// The DNS name or IP address, with a port, at which other nodes reach it. Needed with 0.0.0.0.
     #[arg(long)]
-    advertise: Option<SocketAddr>,
+    advertise: Option<Address>,
     /// The node's failure zone, such as a rack or a room.
     #[arg(long, default_value = "")]
     zone: String,
@@ -68,7 +69,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<()> {
         "dataDir": data,
         "caFile": data.join(AUTHORITY),
         "listen": arguments.listen,
-        "fleetAddress": arguments.advertise.unwrap_or(arguments.fleet_listen),
+        "fleetAddress": arguments.advertise.clone().unwrap_or(Address::Ip(arguments.fleet_listen)).to_string(),
         "token": token,
         "expiresAt": expires_at,
     });
@@ -91,7 +92,7 @@ fleet:
         json!(data)
     );
     if let Some(advertise) = advertise {
-        text.push_str(&format!("  advertise: {advertise}\n"));
+        text.push_str(&format!("  advertise: {}\n", json!(advertise.to_string())));
     }
     if !zone.is_empty() {
         text.push_str(&format!("  zone: {}\n", json!(zone)));

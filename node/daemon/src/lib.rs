@@ -58,9 +58,9 @@ struct RunArguments {
     /// What is logged: a level (error, warn, info, debug, trace), or targets with levels (`warn,skein_engine=debug`).
     #[arg(long, env = "SKEIN_LOG", default_value = DEFAULT_LOG)]
     log: String,
-    /// Join the fleet of the node at this address (its fleet address, see `skein node list`). Needed once: a node that belongs
-    /// to a fleet ignores it.
-    #[arg(long, env = "SKEIN_JOIN", value_name = "HOST:PORT", requires = "token")]
+    /// Join the fleet of the node at this address (its fleet address, see `skein node list`). A member needs no token, and looks
+    /// there for its fleet if the addresses have changed.
+    #[arg(long, env = "SKEIN_JOIN", value_name = "HOST:PORT")]
     join: Option<String>,
     /// The join token, from `skein fleet token`. Better in the variable, where other users do not see it.
     #[arg(long, env = "SKEIN_JOIN_TOKEN", value_name = "TOKEN", hide_env_values = true)]

@@ -1,6 +1,5 @@
 //! Runs the node until a signal ends it.
 
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,9 +9,11 @@ use skein_model::data_plane::DataPlane;
 use skein_node::{Node, NodeError, founding};
 use skein_node_cluster::env::Env;
 use skein_node_cluster::env::system::SystemEnv;
+use skein_node_cluster::fabric::Address;
 use skein_node_cluster::host::Provider;
+use skein_node_cluster::ledger::LedgerError;
 use skein_node_cluster::pki::JoinToken;
-use skein_node_runtime::config::Config;
+use skein_node_runtime::config::{Config, FleetConfig};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::SubscriberExt;
@@ -32,7 +33,7 @@ const COMMAND_PATIENCE_MILLIS: u64 = 90_000;
 /// How a node joins a fleet.
 struct Joining {
     to: String,
-    token: JoinToken,
+    token: Option<String>,
 }
 
 /// Runs a node as the arguments say.
@@ -44,10 +45,7 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     if let Some(dir) = &arguments.machine_dir {
         provider::process::adapt(&mut config, dir);
     }
-    let joining = match (&arguments.join, &arguments.token) {
-        (Some(to), Some(token)) => Some(Joining { to: to.clone(), token: token.parse().context("--token")? }),
-        _ => None,
-    };
+    let joining = arguments.join.clone().map(|to| Joining { to, token: arguments.token.clone() });
     if joining.is_some() && config.fleet.is_none() {
         bail!(
             "--join needs the section `fleet` in {}: write at least `fleet: {{listen: HOST:PORT}}`",
@@ -89,15 +87,33 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
         traces.stop();
     }
     if let Err(error) = &outcome
-        && matches!(error.downcast_ref(), Some(NodeError::Ledger(_)))
         && !arguments.attached
-        && data_disk::outage(&data_folder).is_some()
+        && let Some(purpose) = restart_purpose(error, &data_folder)
     {
-        tracing::error!(error = format!("{error:#}"), "the node starts again, and waits for its disk");
+        tracing::error!(error = format!("{error:#}"), "the node starts again, and {purpose}");
         let failed = restart::start_again();
         tracing::error!(error = %failed, "the node cannot start itself again");
     }
     outcome
+}
+
+/// A running node has found out that its data folder is an older copy.
+#[derive(Debug)]
+struct MustRejoin;
+
+impl std::fmt::Display for MustRejoin {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("the node cannot continue under its id")
+    }
+}
+
+/// How another start would overcome the error, if it would.
+fn restart_purpose(error: &anyhow::Error, data_folder: &Path) -> Option<&'static str> {
+    if error.is::<MustRejoin>() {
+        return Some("rejoins as a new node");
+    }
+    let is_of_ledger = matches!(error.downcast_ref(), Some(NodeError::Ledger(_)));
+    (is_of_ledger && data_disk::outage(data_folder).is_some()).then_some("waits for its disk")
 }
 
 pub(crate) fn start_log(filter: &str, traces: Option<&Traces>, kept: Option<&Lines>) -> Result<()> {
@@ -110,7 +126,7 @@ pub(crate) fn start_log(filter: &str, traces: Option<&Traces>, kept: Option<&Lin
 }
 
 async fn serve(
-    config: Config,
+    mut config: Config,
     plane: Arc<dyn DataPlane>,
     provider: Option<Arc<dyn Provider>>,
     joining: Option<Joining>,
@@ -128,9 +144,8 @@ async fn serve(
         outbound: Arc::new(skein_node_cluster::env::system::SystemOutbound(config.outgoing_proxy.clone())),
         ..system.env(plane)
     };
-    if let (Some(joining), Some(part)) = (joining, &config.fleet) {
-        let advertise = part.advertise.unwrap_or(part.listen);
-        join(&env, &joining, advertise).await?;
+    if let (Some(joining), Some(part)) = (joining, &mut config.fleet) {
+        join(&env, &joining, part).await?;
     }
     let node =
         Node::start_with(config, env, skein_console::CONSOLE).await.map_err(|error| with_folder(error, &data))?;
@@ -150,6 +165,7 @@ async fn serve(
         _ = interrupt.recv() => tracing::info!(signal = "SIGINT", "stopping"),
         error = node.failed() => return match error {
             NodeError::Removed if node.is_pooled() => Ok(()),
+            error @ NodeError::Ledger(LedgerError::OutdatedCopy) => Err(error).context(MustRejoin),
             error => Err(with_folder(error, &data)),
         },
     }
@@ -182,14 +198,24 @@ fn with_folder(error: NodeError, data_folder: &str) -> anyhow::Error {
     }
 }
 
-async fn join(env: &Env, joining: &Joining, advertise: SocketAddr) -> Result<()> {
-    let found = tokio::net::lookup_host(&joining.to).await;
-    let addresses: Vec<SocketAddr> = found.with_context(|| format!("--join {}", joining.to))?.collect();
-    let to = addresses.first().copied().with_context(|| format!("--join {}: the name has no address", joining.to))?;
-    if founding::join(env, to, &joining.token, advertise).await? {
-        tracing::info!(%to, "this node was let into the fleet");
-    } else {
+/// Joins the fleet. For a member, `--join` is only a seed, and neither it nor the token can stop the start.
+async fn join(env: &Env, joining: &Joining, fleet: &mut FleetConfig) -> Result<()> {
+    let seed = joining.to.parse::<Address>();
+    fleet.seed = seed.clone().ok();
+    if founding::is_member(env).await? {
         tracing::info!("this node belongs to a fleet already");
+        if let Err(error) = seed {
+            tracing::warn!(%error, "--join is ignored");
+        }
+        return Ok(());
     }
+    let seed = seed.context("--join")?;
+    let token = joining
+        .token
+        .as_deref()
+        .context("a new node needs --token or SKEIN_JOIN_TOKEN to join; `skein fleet token` prints one")?;
+    let token: JoinToken = token.parse().context("--token")?;
+    founding::join_by_name(env, &seed, &token, fleet).await?;
+    tracing::info!(to = %seed, "this node was let into the fleet");
     Ok(())
 }

@@ -10,6 +10,8 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use skein_ledger::{Entry, State};
+use skein_model::secret::Secrets;
+use skein_node_cluster::host::OutboundAnswer;
 use skein_protocol::alert::retry_after;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -24,6 +26,8 @@ const DELIVERIES_AT_ONCE: usize = 8;
 pub(crate) const LONGEST_PAUSE: Duration = Duration::from_secs(900);
 /// A parcel is given up at this lasting refusal in a row.
 const REFUSALS: u32 = 3;
+/// Characters of a complaint that are logged.
+const SHOWN_COMPLAINT: usize = 200;
 
 /// Why a parcel was not delivered. Its receiver may have got it all the same.
 #[derive(Debug, thiserror::Error)]
@@ -43,6 +47,17 @@ impl From<String> for Undelivered {
     fn from(why: String) -> Self {
         Self { why, is_lasting: false, retry_after: None, status: None }
     }
+}
+
+/// What a webhook said, unless it took the message. Some repeat what they were asked, and the address may be a secret.
+pub(crate) fn refusal(answer: &OutboundAnswer, url: &str, secret: &str) -> Option<String> {
+    if (200..300).contains(&answer.status) {
+        return None;
+    }
+    let path = url.splitn(4, '/').nth(3).unwrap_or_default();
+    let said = Secrets::new([url, path, secret]).hide(&String::from_utf8_lossy(&answer.body));
+    let said: String = said.chars().filter(|c| !c.is_control()).take(SHOWN_COMPLAINT).collect();
+    Some(format!("it answered {}: {said}", answer.status))
 }
 
 /// The next thing for one receiver.

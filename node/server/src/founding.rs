@@ -8,10 +8,12 @@ use std::net::SocketAddr;
 
 use skein_model::ids::NodeId;
 use skein_node_cluster::env::Env;
+use skein_node_cluster::fabric::Address;
 use skein_node_cluster::fabric::quic::{self, JoinError};
 use skein_node_cluster::host::FileMode;
 use skein_node_cluster::ledger::{Boot, LedgerError};
 use skein_node_cluster::pki::{self, Authority, JoinToken, PkiError};
+use skein_node_runtime::config::FleetConfig;
 use skein_node_runtime::fleet::{JOIN_TOKEN_FILE, PEERS_FILE};
 
 /// A fleet that was not founded, or not joined.
@@ -34,6 +36,9 @@ pub enum FoundingError {
     /// The folder has a node already.
     #[error("the data folder belongs to node {0} already; use an empty one")]
     Taken(NodeId),
+    /// The name of the member to ask does not resolve.
+    #[error("--join {0} does not resolve: {1}")]
+    Unresolved(Address, std::io::Error),
     /// The fleet did not let it in.
     #[error(transparent)]
     Join(#[from] JoinError),
@@ -80,15 +85,51 @@ pub fn found(env: &Env, token_millis: u64) -> Result<Founded, FoundingError> {
     Ok(Founded { node, token, expires_at })
 }
 
+/// Whether this node has the certificate of a fleet.
+///
+/// # Errors
+/// When its credentials cannot be read.
+pub async fn is_member(env: &Env) -> Result<bool, FoundingError> {
+    let reading = env.clone();
+    let known = env.blocking.call(move || pki::load(reading.files.as_ref())).await.map_err(LedgerError::from)?;
+    Ok(known?.is_some())
+}
+
+/// As [`join`], through the first address of `seed` that answers.
+///
+/// # Errors
+/// As [`join`], or when `seed` does not resolve.
+pub async fn join_by_name(
+    env: &Env,
+    seed: &Address,
+    token: &JoinToken,
+    fleet: &FleetConfig,
+) -> Result<bool, FoundingError> {
+    let network = env.network.as_ref();
+    let found =
+        seed.resolve(network, fleet.listen).await.map_err(|error| FoundingError::Unresolved(seed.clone(), error))?;
+    // Members of release 0.5 admit only IP addresses. The node records its name when it opens its session.
+    let own = fleet.advertised(fleet.listen).resolve_own(network, fleet.listen).await.unwrap_or_else(|error| {
+        tracing::warn!(%error, "fleet.advertise does not resolve; this node joins with the address at which it listens");
+        fleet.listen
+    });
+    let mut outcome = Ok(false);
+    for to in found {
+        outcome = join(env, to, token, own).await;
+        if !matches!(outcome, Err(FoundingError::Join(JoinError::Unreachable { .. }))) {
+            break;
+        }
+    }
+    outcome
+}
+
 /// Joins the fleet of the node at `to`, unless this node belongs to one already; whether it was let in now. Others will
 /// reach this node at `advertise`.
 ///
 /// # Errors
 /// When the fleet is another than the token's, refuses, or cannot be reached.
 pub async fn join(env: &Env, to: SocketAddr, token: &JoinToken, advertise: SocketAddr) -> Result<bool, FoundingError> {
-    let reading = env.clone();
-    let known = env.blocking.call(move || pki::load(reading.files.as_ref())).await.map_err(LedgerError::from)?;
-    if known?.is_some() {
+    if is_member(env).await? {
         return Ok(false);
     }
     let preparing = env.clone();

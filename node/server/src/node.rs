@@ -16,7 +16,7 @@ use skein_ledger::access::Rights;
 use skein_model::ids::NodeId;
 use skein_node_api::{Frontend, Server, TOKEN_FILE};
 use skein_node_cluster::env::Env;
-use skein_node_cluster::fabric::FabricSetup;
+use skein_node_cluster::fabric::{FabricSetup, resolve_all};
 use skein_node_cluster::ledger::{Boot, Ledger, LedgerConfig, LedgerError, Peers, Subscription};
 use skein_node_cluster::pki::{self, Authority, Identity};
 use skein_node_runtime::actors::{Tree, TreeError};
@@ -54,7 +54,7 @@ pub enum NodeError {
     #[error(transparent)]
     Credentials(#[from] pki::PkiError),
     /// The node-to-node endpoint does not open.
-    #[error("the node-to-node endpoint does not open at {at}: {source}; correct fleet.listen, or join a fleet first")]
+    #[error("the node-to-node endpoint does not open at {at} (fleet.listen)")]
     Fabric {
         /// Where.
         at: SocketAddr,
@@ -144,7 +144,10 @@ impl Node {
             Err(error) => {
                 let back = match peers.fabric() {
                     Some(fabric) if error.is_loss() && standing.identity.present().is_some() => {
-                        fleet::come_back(&env, fabric, &standing.first_peers, &error).await.map(|_| ())
+                        let mut seeds = Vec::from_iter(config.fleet.as_ref().and_then(|fleet| fleet.seed.clone()));
+                        seeds.extend_from_slice(&standing.first_peers);
+                        let members = resolve_all(env.network.as_ref(), &seeds, fabric.address()).await;
+                        fleet::come_back(&env, fabric, &members, &error).await.map(|_| ())
                     }
                     _ => Err(error.clone()),
                 };
@@ -245,12 +248,29 @@ async fn credentials(env: &Env) -> Result<NodeCredentials, NodeError> {
         let files = reading.files.as_ref();
         let identity = pki::load(files)?.map_or_else(Identity::absent, Identity::new);
         let authority = Authority::load(files)?.map(Arc::new);
+        if let Some(authority) = &authority
+            && let Err(error) = renew_if_due(&reading, authority, &identity)
+        {
+            tracing::warn!(%error, "the certificate is not renewed");
+        }
         let peers = files.read(PEERS_FILE).map_err(|source| pki::PkiError::File { name: PEERS_FILE, source })?;
         let peers = String::from_utf8(peers.unwrap_or_default()).unwrap_or_default();
         let first_peers = peers.lines().filter_map(|line| line.trim().parse().ok()).collect();
         Ok(NodeCredentials { identity: Arc::new(identity), authority, first_peers })
     };
     Ok(env.blocking.call(read).await.map_err(LedgerError::from)??)
+}
+
+/// Renews the certificate before the first call to a peer, because it may have expired while the node was stopped.
+fn renew_if_due(env: &Env, authority: &Authority, identity: &Identity) -> Result<(), pki::PkiError> {
+    let Some(credentials) = identity.present() else { return Ok(()) };
+    let certificate = credentials.certificate()?;
+    let now = env.clock.wall_millis();
+    if certificate.needs_renewal(now) {
+        identity.exchange(authority.renew_own(env.files.as_ref(), certificate.node, env.entropy.as_ref(), now)?);
+        tracing::info!("the certificate was renewed");
+    }
+    Ok(())
 }
 
 /// Who this node is, before its ledger is open: a fabric must know.

@@ -11,10 +11,10 @@ use crate::founding::FoundingError;
 /// The result of a recovery.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recovered {
-    /// The node that remains.
-    pub node: NodeId,
-    /// The members that were removed.
-    pub removed: Vec<NodeId>,
+    /// The name of the node that remains.
+    pub node: String,
+    /// The names of the members that were removed.
+    pub removed: Vec<String>,
     /// The number of migrations that the ledger has.
     pub migrations: usize,
     /// Tables of which a plan or some evidence was only on the lost nodes.
@@ -67,7 +67,9 @@ async fn remove_others(ledger: &Ledger<State>, node: NodeId, reason: &str) -> Re
         let documents = ledger.blobs().with_parts(documents).await?;
         incomplete.extend((!ledger.blobs().missing(documents).await?.is_empty()).then_some(table));
     }
-    Ok(Recovered { node, removed, migrations, incomplete, has_new_authority: false })
+    let label = |node| ledger.read(|state| state.node_label(node));
+    let removed = removed.into_iter().map(label).collect();
+    Ok(Recovered { node: label(node), removed, migrations, incomplete, has_new_authority: false })
 }
 
 /// Makes sure that this node can admit others. Returns whether that took a new authority.
@@ -83,6 +85,5 @@ fn secure_authority(env: &Env, node: NodeId) -> Result<bool, PkiError> {
     }
     let authority = Authority::load(files)?.map_or_else(|| Authority::create(files, entropy, now), Ok)?;
     // Also under the old authority: the certificate in a backup may have expired.
-    let signed = authority.sign(&pki::prepare_key(files)?.request()?, node, entropy, now)?;
-    pki::install(files, &signed, node, now).map(|_| is_new)
+    authority.renew_own(files, node, entropy, now).map(|_| is_new)
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use skein_model::ids::NodeId;
-use skein_node_cluster::fabric::{CallError, Fabric};
+use skein_node_cluster::fabric::{CallError, DialFault, Fabric};
 use skein_wire::Kind;
 
 use crate::site::{DEADLINE, LOOPBACK, Site, off_thread, question};
@@ -81,6 +81,22 @@ async fn a_call_to_nobody_surely_did_not_happen() {
     assert!(matches!(result, Err(CallError::Unreachable { .. })), "{result:?}");
     let result = one.fabric.call(nobody, None, question(1), DEADLINE).await;
     assert!(matches!(result, Err(CallError::Unreachable { why }) if why.contains("nobody answers")));
+    assert_eq!(one.fabric.fault(nobody, None), Some(DialFault::NoAnswer));
+}
+
+#[tokio::test]
+async fn the_last_error_of_a_connection_is_kept() {
+    let site = Site::new(7);
+    let one = site.node(1).await;
+    let two = site.node(2).await;
+    one.ask(&two, 7).await.unwrap();
+    assert_eq!(one.fabric.fault(two.at(), Some(two.id)), None);
+    assert_eq!(one.fabric.fault(two.at(), Some(NodeId(3))), Some(DialFault::OtherNode));
+
+    let other_fleet = Site::new(8);
+    let stranger = other_fleet.node(3).await;
+    one.ask(&stranger, 7).await.unwrap_err();
+    assert_eq!(one.fabric.fault(stranger.at(), None), Some(DialFault::PeerCertificate));
 }
 
 #[tokio::test]

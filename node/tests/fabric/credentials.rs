@@ -29,7 +29,7 @@ async fn a_certificate_of_another_authority_is_refused_by_the_one_that_is_called
     let one = ours.node(1).await;
     // It knows our authority, and shows a certificate of its own.
     let Credentials { chain, key, .. } = theirs.credentials(2);
-    let forged = Credentials { authorities: ours.credentials(2).authorities, chain, key };
+    let forged = Credentials { chain, key, ..ours.credentials(2) };
     let two = ours.node_with(2, LOOPBACK, forged).await;
     let why = why(two.ask(&one, 1).await);
     assert!(why.contains("the peer refused this node's certificate") && why.contains("UnknownIssuer"), "{why}");
@@ -48,6 +48,11 @@ async fn an_expired_certificate_is_refused_by_both_sides() {
     assert!(reason.contains("the peer refused this node's certificate") && reason.contains("xpired"), "{reason}");
     why(old.ask(&other_old, 1).await);
     assert!(fresh.asked().is_empty() && old.asked().is_empty());
+
+    assert_eq!(Vec::from_iter(fresh.identity.expired_peers().into_keys()), [old.id]);
+    let renewed = site.node(1).await;
+    assert_eq!(renewed.ask(&fresh, 1).await, Ok(2));
+    assert!(fresh.identity.expired_peers().is_empty());
 }
 
 #[tokio::test]

@@ -105,6 +105,7 @@ fn requests_that_prove_nothing_are_refused() {
 #[test]
 fn renewal_is_due_when_a_third_is_left() {
     let (from, to) = (1_000, 91_000);
+    assert_eq!(renewal(from, to, 999), Renewal::Due, "it was signed under a wrong clock");
     assert_eq!(renewal(from, to, 1_000), Renewal::NotBefore(61_000));
     assert_eq!(renewal(from, to, 60_999), Renewal::NotBefore(61_000));
     assert_eq!(renewal(from, to, 61_000), Renewal::Due);
@@ -137,7 +138,7 @@ fn a_lifetime_is_the_one_that_is_promised() {
 fn the_certificate_of_an_api_names_what_callers_call_it_and_is_no_nodes() {
     let (env, authority, credentials) = founded(9);
     let names = ApiNames::new(["Skein.example.com", "10.0.0.1", "::1"].map(str::to_owned)).unwrap();
-    assert!(load_api(&*env.files, &names, NOW).unwrap().is_none());
+    assert!(load_api(&*env.files).unwrap().is_none());
     let (key, csr) = api_request().unwrap();
     let signed = authority.sign_api(&csr, &names, &*env.entropy, NOW).unwrap();
     let installed = install_api(&*env.files, &key, &signed, &names, NOW).unwrap();
@@ -145,11 +146,13 @@ fn the_certificate_of_an_api_names_what_callers_call_it_and_is_no_nodes() {
     let refused = node_of(&installed.key.cert[0]).unwrap_err().to_string();
     assert!(refused.contains("names"), "{refused}");
 
-    let good = |names: &ApiNames, now| load_api(&*env.files, names, now).unwrap().is_some();
+    let good = |names: &ApiNames, now| load_api(&*env.files).unwrap().is_some_and(|api| api.is_valid(names, now));
     assert!(good(&names, NOW));
     assert!(good(&ApiNames::new(["10.0.0.1".to_owned()]).unwrap(), NOW), "fewer names are no reason for a new one");
     assert!(!good(&ApiNames::new(["10.0.0.2".to_owned()]).unwrap(), NOW));
-    assert!(!good(&names, NOW + 61 * 24 * 3_600_000), "it is due");
+    assert!(installed.needs_renewal(&names, NOW + 61 * 24 * 3_600_000));
+    assert!(good(&names, NOW + 61 * 24 * 3_600_000), "it is due, and still valid");
+    assert!(!good(&names, NOW + 91 * 24 * 3_600_000), "it has expired");
     let (_, stranger, _) = founded(10);
     env.files.write(AUTHORITY, stranger.pem().as_bytes(), FileMode::Shared).unwrap();
     assert!(!good(&names, NOW), "it is of another authority");
@@ -162,4 +165,18 @@ fn no_api_is_named_like_a_node_and_no_node_is_proved_by_an_api() {
     }
     assert!(ApiNames::new([]).is_err());
     assert!(ApiNames::new((0..65).map(|number| format!("a{number}.example"))).is_err());
+}
+
+#[test]
+fn a_node_stores_only_the_key_of_its_own_authority() {
+    let (founder, authority, _) = founded(11);
+    let (stranger, ..) = founded(12);
+    let key_of = |env: &Env| Authority::stored_key(&*env.files).unwrap().unwrap();
+    let voter = env(13);
+    voter.files.write(AUTHORITY, authority.pem().as_bytes(), FileMode::Shared).unwrap();
+
+    Authority::store_key(&*voter.files, &key_of(&stranger)).unwrap_err();
+    assert!(Authority::load(&*voter.files).unwrap().is_none());
+    Authority::store_key(&*voter.files, &key_of(&founder)).unwrap();
+    assert_eq!(Authority::load(&*voter.files).unwrap().unwrap().hash(), authority.hash());
 }

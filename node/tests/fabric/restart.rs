@@ -35,6 +35,10 @@ impl Network for Cable {
         self.network.listen(at).await
     }
 
+    async fn resolve(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
+        self.network.resolve(host, port).await
+    }
+
     async fn datagrams(&self, at: SocketAddr) -> io::Result<Arc<dyn AsyncUdpSocket>> {
         let socket = self.network.datagrams(at).await?;
         let plug = Arc::new(Plug { address: socket.local_addr()?, socket: Mutex::new(Some(socket)) });
@@ -99,6 +103,7 @@ async fn callers_hear_at_once_that_a_dead_node_was_started_again() {
         authorities: kept.authorities.clone(),
         chain: kept.chain.clone(),
         key: kept.key.clone_key(),
+        validities: kept.validities,
     };
     site.env.network = network;
     let again = site.node_with(2, at, same).await;

@@ -8,6 +8,7 @@ mod bottleneck;
 mod console;
 mod crashes;
 mod data_catalogs;
+mod definitions;
 mod failures;
 mod lifecycle;
 mod messages;

@@ -44,6 +44,10 @@ impl Fabric for Link {
 
     fn cast(&self, _: SocketAddr, _: Vec<u8>) {}
 
+    fn fault(&self, _: SocketAddr, _: Option<NodeId>) -> Option<skein_node_cluster::fabric::DialFault> {
+        None
+    }
+
     fn forget(&self, _: NodeId) {}
 
     async fn close(&self) {}

@@ -35,13 +35,31 @@ fn each_start_is_counted_and_has_a_session_of_its_own() {
             let ledger = open(&host).await.unwrap();
             assert_eq!(ledger.boot().boots, boots);
             assert!(ledger.boot().founded);
-            sessions.push((ledger.boot().node, ledger.boot().session()));
+            ledger.propose("entry".to_owned(), "test").await.unwrap();
+            let (session, ..) = ledger.read(|state| state.last.clone()).unwrap();
+            sessions.push((ledger.boot().node, session));
             ledger.shutdown().await.unwrap();
         });
     }
     assert!(sessions.iter().all(|(node, _)| *node == sessions[0].0), "the node stays the same");
     sessions.dedup();
     assert_eq!(sessions.len(), 3);
+}
+
+#[test]
+fn session_numbers_grow_over_starts_however_many_attempts_each_has_made() {
+    let host = MemoryHost::new(1);
+    let mut numbers = Vec::new();
+    for start in 0..3 {
+        run(start, async {
+            let ledger = open(&host).await.unwrap();
+            for attempt in [1, 65_535, 65_536, 200_000] {
+                numbers.push(ledger.boot().session_number(&env(&host), attempt).await.unwrap());
+            }
+            ledger.shutdown().await.unwrap();
+        });
+    }
+    assert!(numbers.is_sorted_by(|earlier, later| earlier < later), "{numbers:?}");
 }
 
 #[test]

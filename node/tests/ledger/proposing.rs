@@ -20,8 +20,7 @@ fn proposals_get_indexes_without_gaps_and_the_folds_answers() {
         host.clock.advance(Duration::from_millis(5));
         assert_eq!(ledger.propose("a".to_owned(), "ann").await.unwrap(), (1, "a@1".to_owned()));
         assert_eq!(ledger.propose("b".to_owned(), "bob").await.unwrap(), (2, "b@2".to_owned()));
-        let (session, at_millis, actor) = ledger.read(|state| state.last.clone()).unwrap();
-        assert_eq!(session, ledger.boot().session());
+        let (_, at_millis, actor) = ledger.read(|state| state.last.clone()).unwrap();
         assert_eq!(at_millis, 1_767_268_800_005);
         assert_eq!(actor, "bob");
         assert_eq!(ledger.read_current(|index, _| index).await.unwrap(), 2);

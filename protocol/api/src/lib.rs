@@ -6,6 +6,7 @@ pub mod alert;
 pub mod api;
 pub mod assess;
 pub mod bottleneck;
+pub mod certificates;
 pub mod consumers;
 pub mod course;
 pub mod events;

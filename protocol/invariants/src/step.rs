@@ -104,6 +104,8 @@ pub(super) fn is_about_nodes(entry: &Entry) -> bool {
             | Entry::MemberReplaced { .. }
             | Entry::MemberRemoved { .. }
             | Entry::DrainRequested { .. }
+            | Entry::Declared(..)
+            | Entry::FaultsFound(..)
     )
 }
 
@@ -161,6 +163,8 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::PersonSignedIn { .. }
         | Entry::PersonSignedOut { .. }
         | Entry::NodeNamed { .. }
+        | Entry::Declared(..)
+        | Entry::FaultsFound(..)
         | Entry::MessagesQueued { .. }
         | Entry::MessageSent { .. }
         | Entry::MessageRefused { .. }

@@ -3,8 +3,9 @@
 //! In: every step, in order. Out: what a step is told of those that wait. Holds: when each policy was through last, and how
 //! often each node passed by who waits longest. Costs little: policies by counts, migrations by the queues' heads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use skein_ledger::definitions::Shared;
 use skein_ledger::entry::Entry;
 use skein_ledger::migration::{Migration, Phase};
 use skein_ledger::state::State;
@@ -193,9 +194,10 @@ fn oldest(state: &State, started: &MigrationView, but: MigrationId, at_millis: u
     oldest
 }
 
-fn connections<'a>(state: &'a State, policy: &PolicyName) -> Option<(&'a str, &'a str)> {
+/// A policy's source, its target, and all that a node must qualify for. Two policies take turns only if these are equal.
+fn connections<'a>(state: &'a State, policy: &PolicyName) -> Option<(&'a str, &'a str, &'a BTreeSet<Shared>)> {
     let record = state.policies().get(policy)?;
-    Some((record.policy.source_connection.0.as_str(), record.policy.target_connection.0.as_str()))
+    Some((record.policy.source_connection.0.as_str(), record.policy.target_connection.0.as_str(), record.needs()))
 }
 
 /// Whether nothing else holds the policy's migrations up: other policies, or its own limit.

@@ -31,7 +31,7 @@ pub struct Proposal<E> {
     pub session: u64,
     /// Position within the session; a proposal that is repeated keeps it.
     pub sequence: u64,
-    /// Wall clock of the proposer, milliseconds since 1970: the only time that a state may use.
+    /// The fleet's time as the proposer knew it, milliseconds since 1970: the only time that a state may use.
     pub at_millis: u64,
     /// Who asked for it: a token's name, or a part of a node.
     pub actor: String,

@@ -1,10 +1,14 @@
 //! Policies as the ledger keeps them.
 
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
+
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, TableName};
 use skein_policy::{Approval, Witness};
 
+use super::definitions::Shared;
 use super::parts::AppliedPolicy;
 
 /// Those parts of a policy's document that the ledger looks at.
@@ -43,9 +47,35 @@ pub struct PolicyRecord {
     pub applied_at: u64,
     /// Its migrations of all generations, in the order of their creation.
     pub migrations: Vec<MigrationId>,
+    #[serde(skip)]
+    pub(crate) needs: CachedNeeds,
 }
 
+/// Follows from the policy's document, so it is neither stored nor compared.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct CachedNeeds(OnceLock<BTreeSet<Shared>>);
+
+impl PartialEq for CachedNeeds {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for CachedNeeds {}
+
 impl PolicyRecord {
+    /// The connections and masking keys that a node needs for this policy's tables.
+    pub fn needs(&self) -> &BTreeSet<Shared> {
+        self.needs.0.get_or_init(|| match skein_policy::parse(&self.policy.document) {
+            Ok(policy) => Shared::of_policy(&policy),
+            // The table's owner reports a document that it cannot read.
+            Err(_) => BTreeSet::from([
+                Shared::Connection(self.policy.source_connection.clone()),
+                Shared::Connection(self.policy.target_connection.clone()),
+            ]),
+        })
+    }
+
     /// What the policy wants of approvals.
     ///
     /// # Errors

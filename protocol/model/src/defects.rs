@@ -190,6 +190,16 @@ catalogue! {
     DrainKeepsWork "drain-keeps-work"
         "A drained node hands over nothing.", seen by "a drained node owns nothing";
 
+    // Hosts.
+    DifferenceIgnored "host-difference-ignored"
+        "A node gets work for a connection although its settings or its data differ from the fleet's.",
+        seen by "a host that differs does no work";
+    SicknessIgnored "host-sickness-ignored"
+        "Every node that sends heartbeats counts as able to work.", seen by "tables leave a sick host";
+    RestoreUnnoticed "host-restore-unnoticed"
+        "A node whose folder was restored from a backup continues as the same member.",
+        seen by "a restored node rejoins as a new one";
+
     // The scheduler.
     DependenciesIgnored "dependencies-ignored"
         "Batches begin although a policy that has to come first is not through.", seen by "dependencies are respected";

@@ -156,12 +156,20 @@ impl Format {
     pub const REMOVAL_LIMITS: Self = Self(10);
     /// The scan of a source's views records which definitions it has seen.
     pub const VIEW_FINGERPRINTS: Self = Self(10);
-    /// A cut-over drafts its backup in Glue early. Older nodes would take the draft for somebody else's table.
+    /// A cut-over drafts its backup in Glue early. Older nodes would take the draft for an unrelated table.
     pub const DRAFT_BACKUPS: Self = Self(10);
     /// A comparison checks the partition of each file under that file's own spec.
     pub const COMPARED_SPECS: Self = Self(10);
     /// Migrations record the requests and bytes that they cost.
     pub const TRAFFIC: Self = Self(10);
+    /// Raft's calls carry the fleet's time, and the evidence that reveals a restored data folder.
+    pub const RAFT_ENVELOPES: Self = Self(10);
+    /// A member that has rejoined as a new node records its successor.
+    pub const SUCCESSORS: Self = Self(10);
+    /// A node accepts the key of the fleet's authority from another node.
+    pub const SHARED_AUTHORITY: Self = Self(10);
+    /// The ledger holds one definition of each connection and masking key.
+    pub const DEFINITIONS: Self = Self(10);
 }
 
 impl Format {

@@ -118,5 +118,13 @@ kinds! {
         BlobsMissing = 35, up to 1 << 20;
         /** Where the time of a node's slots went in the last minutes. */
         SlotTimes = 36, up to SHORT;
+        /** A node asks another what it sees of a table. */
+        Observe = 37, up to 64 << 20;
+        /** A node asks another to repeat a probe that has failed. */
+        Probe = 38, up to 1 << 20;
+        /** A node gives the authority's key to a voter. */
+        AuthorityKey = 39, up to SHORT;
+        /** One of Raft's calls, with the fleet's time and the progress of the voters' disks. */
+        RaftEnvelope = 40, up to 65 << 20;
     }
 }

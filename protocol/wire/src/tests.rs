@@ -38,12 +38,14 @@ fn the_bytes_of_a_frame_never_change() {
 #[test]
 fn numbers_of_kinds_never_change() {
     let stored = [1, 2, 3, 4, 6, 7, 8, 9, 10];
-    let travelling = [16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36];
+    let travelling =
+        [16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40];
     assert_eq!(Kind::STORED.map(|kind| kind as u8), stored);
     assert_eq!(Kind::TRAVELLING.map(|kind| kind as u8), travelling);
     let names: Vec<String> = Kind::TRAVELLING.iter().map(|kind| format!("{kind:?}")).collect();
     let expected = "RaftAppend RaftVote RaftSnapshot Propose ReadIndex Heartbeat BlobPut BlobGet Steal RunBatch Join \
-                    Renew Gossip Sign Refusal Answer LogLines SignApi Polls BlobsMissing SlotTimes";
+                    Renew Gossip Sign Refusal Answer LogLines SignApi Polls BlobsMissing SlotTimes Observe Probe \
+                    AuthorityKey RaftEnvelope";
     assert_eq!(names.join(" "), expected);
     for byte in 0..=u8::MAX {
         let kind = Kind::from_byte(byte);

@@ -17,7 +17,7 @@ use crate::shim;
 use crate::tape::Tape;
 
 const MACHINES: usize = 3;
-/// The machine that founded the fleet. It alone has the authority's key.
+/// The machine that founded the fleet.
 const FOUNDER: usize = 0;
 const JOINED: usize = 1;
 const TABLES: u64 = 12;
@@ -125,9 +125,7 @@ impl Rejoining {
 
     /// Waits until all machines vote, and know it.
     fn settle(&mut self) -> Result<()> {
-        self.until("all vote", |fleet| {
-            fleet.machines.iter().all(|machine| machine.node().is_some_and(|node| node.voters().len() == MACHINES))
-        })?;
+        self.until("all vote", |fleet| fleet.machines.iter().all(|machine| machine.settled_voters() == MACHINES))?;
         let settled = self.fleet.now + SETTLED;
         self.until("the voters have settled", |fleet| fleet.now >= settled)
     }

@@ -7,11 +7,9 @@ mod course;
 mod installation;
 mod table;
 
-use std::collections::BTreeMap;
-
 use skein_model::hash::Hash256;
 
-use crate::run::{Outcome, Summary};
+use crate::run::{Outcome, Summary, total};
 use crate::shim;
 use crate::tape::Tape;
 use course::Course;
@@ -57,12 +55,4 @@ pub(crate) fn run(seed: u64) -> Outcome {
         };
         Outcome { summary, faults: Vec::new(), lines }
     })
-}
-
-fn total(counts: impl Iterator<Item = (&'static str, u64)>) -> BTreeMap<String, u64> {
-    let mut all = BTreeMap::new();
-    for (name, times) in counts {
-        *all.entry(name.to_owned()).or_default() += times;
-    }
-    all
 }

@@ -41,6 +41,10 @@ impl Network for MachineNetwork {
         self.streams.listen(at).await
     }
 
+    async fn resolve(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
+        self.streams.resolve(host, port).await
+    }
+
     async fn datagrams(&self, at: SocketAddr) -> io::Result<Arc<dyn AsyncUdpSocket>> {
         let ip = if at.ip().is_unspecified() { self.at.ip() } else { at.ip() };
         let (at, number) = self.datagrams.bind(SocketAddr::new(ip, at.port()))?;

@@ -15,7 +15,6 @@ use skein_wire::Format;
 
 use super::arrivals::Arrivals;
 use crate::fleet::Fleet;
-use crate::machine::Machine;
 use crate::plan::{Crash, Fault, LinkFault, Plan, Planned, PolicyPlan, SourceChange};
 use crate::tape::Tape;
 
@@ -233,10 +232,7 @@ impl Inflicting {
     /// Whether three nodes vote, all machines run, and that for long enough to have settled: a change of voters that only the
     /// lost node knew whole can be ended by nobody.
     fn bears_a_loss(&mut self, fleet: &Fleet, now: Duration) -> bool {
-        let voters = |machine: &Machine| {
-            machine.node().filter(|node| !node.is_changing_voters()).map_or(0, |node| node.voters().len())
-        };
-        if !fleet.machines.iter().all(|machine| voters(machine) >= VOTERS_FOR_A_LOSS) {
+        if !fleet.machines.iter().all(|machine| machine.settled_voters() >= VOTERS_FOR_A_LOSS) {
             self.bears_since = None;
             return false;
         }

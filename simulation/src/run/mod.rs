@@ -21,6 +21,7 @@ use crate::tape::Tape;
 use course::Course;
 pub(crate) use inflict::uuid_of_others;
 pub use summary::Summary;
+pub(crate) use summary::total;
 
 /// What became of a seed.
 #[derive(Debug)]

@@ -42,3 +42,12 @@ impl Summary {
         Self { seed, failures: vec![why], ..Self::default() }
     }
 }
+
+/// Adds up the counts that have the same name.
+pub(crate) fn total(counts: impl Iterator<Item = (&'static str, u64)>) -> BTreeMap<String, u64> {
+    let mut all = BTreeMap::new();
+    for (name, times) in counts {
+        *all.entry(name.to_owned()).or_default() += times;
+    }
+    all
+}

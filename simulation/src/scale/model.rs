@@ -12,6 +12,7 @@ use anyhow::{Result, bail};
 use skein_decisions::fleet::expiry::MassDeath;
 use skein_decisions::fleet::load::PeerLoad;
 use skein_invariants::{Violation, Watch};
+use skein_ledger::definitions::{Declaration, Definition, Identification, Shared};
 use skein_ledger::fold::{Fold, Proposal};
 use skein_ledger::{Answer, Entry, Phase, Seat, State};
 use skein_model::hash::Hash256;
@@ -221,8 +222,18 @@ impl<'a> Model<'a> {
             }
             let seat =
                 Seat { slots: self.setting.slots, version: Seat::version_of("", Format::NEWEST), ..Seat::default() };
-            self.fact(Entry::SessionOpened { node, session: SessionNo(1), seat });
+            self.open_session(node, seat);
         }
+    }
+
+    /// Opens a node's session and declares its connections, without which it could take no work from others.
+    pub(super) fn open_session(&mut self, node: NodeId, seat: Seat) {
+        let session = SessionNo(1);
+        self.fact(Entry::SessionOpened { node, session, seat });
+        let definition =
+            Definition { settings: Default::default(), identity: Identification::Known(Default::default()) };
+        let items = ["legacy", "lake"].map(|name| (Shared::Connection(name.into()), definition.clone())).into();
+        self.fact(Entry::Declared(node, Box::new(Declaration { session, items })));
     }
 
     pub(super) fn fact(&mut self, entry: Entry) {

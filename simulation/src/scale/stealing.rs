@@ -74,7 +74,7 @@ impl Model<'_> {
             let entry = Entry::Transferred { items, to: id_of(thief), reason: TransferReason::Steal };
             return self.send(entry, Then::Given { victim, thief, count, slots });
         }
-        let lent = lend(&self.state, &me, running, &Default::default(), slots, self.wall_millis());
+        let lent = lend(&self.state, &me, running, &Default::default(), id_of(thief), slots, self.wall_millis());
         let count = u32::try_from(lent.len()).unwrap_or(u32::MAX);
         for (id, batch) in lent {
             self.measured.loans += 1;

@@ -9,7 +9,7 @@ use skein_model::ids::TableName;
 pub(crate) struct ConnectionsArgs {
     /// The connection whose tables are listed, with the policies that migrate them.
     pub(crate) connection: Option<String>,
-    /// After `check`: the connection to check. The node tries name, port, ticket, metastore, one table, one file and a write to the lake.
+    /// After `check`: the connection to check. Every node tries name, port, ticket, metastore, one table, one file and a write to the lake.
     #[arg(conflicts_with_all = ["text", "free", "limit"])]
     pub(crate) name: Option<String>,
     /// Text that the table's name contains.

@@ -83,7 +83,7 @@ pub(crate) struct FleetInit {
     /// Where the first node listens for other nodes (UDP).
     #[arg(long, default_value = "127.0.0.1:7401")]
     pub(crate) fleet_listen: String,
-    /// Where other nodes reach it, if that is another address: needed with 0.0.0.0.
+    /// The DNS name or IP address, with a port, at which other nodes reach it. Needed with 0.0.0.0.
     #[arg(long)]
     pub(crate) advertise: Option<String>,
     /// Nodes of one zone (rack, room) tend to fail together.

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail};
 use skein_ledger::Standing;
+use skein_ledger::members::names::with_labels;
 use skein_model::ids::NodeId;
 use skein_protocol::api::{FleetView, NodeRow, join_values, split_values};
 
@@ -47,6 +48,11 @@ impl Names {
         let named = self.0.iter().find(|named| named.node == node);
         let unique = named.filter(|named| self.nodes(&named.name) == [node]);
         unique.map_or_else(|| node.to_string(), |named| one_line(&named.name))
+    }
+
+    /// A recorded sentence, with labels in place of the numbers of its nodes.
+    pub(crate) fn in_text(&self, text: &str) -> String {
+        with_labels(text, |node| self.label(node))
     }
 
     /// Several labels, comma-separated.

@@ -61,9 +61,8 @@ pub(super) fn explained(server: &str, trouble: &TlsError) -> String {
         ),
         TlsError::InvalidCertificate(Expired | ExpiredContext { .. } | NotValidYet | NotValidYetContext { .. }) => (
             format!("its certificate is not valid at this time ({trouble})"),
-            "look at both clocks; a node renews its own certificate and says in its log why it could not, one that \
-             `node.tls` names must be replaced"
-                .to_owned(),
+            "check both clocks; replace a certificate that `node.tls` names; if the node's own has expired, copy ca.key \
+             into its data folder and restart it".to_owned(),
         ),
         TlsError::InvalidMessage(InvalidMessage::InvalidContentType) => (
             "it does not speak TLS".to_owned(),

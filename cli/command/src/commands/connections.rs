@@ -1,5 +1,7 @@
 //! `connections`: what policies can name as source and target, the tables that are there, and whether a connection works.
 
+use std::collections::BTreeSet;
+
 use anyhow::Result;
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
 use skein_model::ids::ConnectionName;
@@ -57,18 +59,43 @@ fn show_check(client: &Client, name: &str, options: &CheckOptions, format: Forma
     Ok(exit)
 }
 
+/// Merges the steps that several nodes have in common, and lists those nodes.
+fn merged_steps(steps: &[CheckStep]) -> Vec<(CheckStep, BTreeSet<&str>)> {
+    let mut merged: Vec<(CheckStep, BTreeSet<&str>)> = Vec::new();
+    for step in steps {
+        let common = CheckStep { node: None, ..step.clone() };
+        match merged.iter_mut().find(|(other, _)| *other == common) {
+            Some((_, nodes)) => nodes.extend(step.node.as_deref()),
+            None => merged.push((common, step.node.as_deref().into_iter().collect())),
+        }
+    }
+    merged
+}
+
 /// The problems, and then one row for each step.
 pub(crate) fn render_steps(steps: &[CheckStep]) -> String {
-    let mut table = Table::new(&["RESULT", "STEP", "~CHECKED"]);
+    let fleet: BTreeSet<&str> = steps.iter().filter_map(|step| step.node.as_deref()).collect();
+    let mut table = if fleet.is_empty() {
+        Table::new(&["RESULT", "STEP", "~CHECKED"])
+    } else {
+        Table::new(&["RESULT", "STEP", "NODES", "~CHECKED"])
+    };
     let mut problems = String::new();
-    for CheckStep { step, subject, result, found, problem } in steps {
+    for (CheckStep { step, subject, result, found, problem, .. }, nodes) in &merged_steps(steps) {
         let result = match result {
             CheckResult::Ok => output::tinted(Tone::Good, "ok"),
             CheckResult::Warning => output::tinted(Tone::Attention, "warning"),
             CheckResult::Skipped => "skipped".to_owned(),
             CheckResult::Failed => output::tinted(Tone::Bad, "FAILED"),
         };
-        table.row(vec![result.into(), step.into(), format!("{subject}: {found}").into()]);
+        let mut row = vec![result.into(), step.into()];
+        if !fleet.is_empty() {
+            let names: Vec<&str> = nodes.iter().copied().collect();
+            let shown = if names.len() > 3 { format!("{} of {}", names.len(), fleet.len()) } else { names.join(", ") };
+            row.push(shown.into());
+        }
+        row.push(format!("{subject}: {found}").into());
+        table.row(row);
         problems.extend(problem.iter().map(|problem| output::explained(problem, false)));
     }
     if steps.is_empty() { String::new() } else { format!("{problems}\n{}", table.render()) }

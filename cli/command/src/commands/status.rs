@@ -38,9 +38,10 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
         output::say_lines(&details(&status, &Names::get(client)))?;
     }
     attention::tell(client, &status, policy);
-    if status.trouble.is_some() {
-        suggest_for_trouble(client, &status);
-    } else if status.policies == 0 {
+    if status.trouble.is_some() && suggest_for_trouble(client, &status) {
+        return Ok(Exit::Success);
+    }
+    if status.policies == 0 {
         output::suggest_first();
     } else {
         next_step::print(status.next.as_ref(), policy);
@@ -48,18 +49,20 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
     Ok(Exit::Success)
 }
 
-/// Leads from the first line to what it speaks of: a node, or batches that fail.
-fn suggest_for_trouble(client: &Client, status: &Status) {
+/// Leads from the first line to what it speaks of: a node, or batches that fail. False if the work goes on in spite of the trouble.
+fn suggest_for_trouble(client: &Client, status: &Status) -> bool {
     match client.fleet() {
         Ok(view) if fleet::suggest_silent(&view) => {}
         Ok(view) if view.quorum && status.waiting_for_outages > 0 => {
             output::next("see the tables that wait", &["inbox", "--all"]);
         }
+        Ok(view) if view.quorum && view.trouble() == status.trouble => return false,
         Ok(view) if view.quorum && status.phases.contains_key(&Phase::Execution) => {
             output::next("see the batches that failed", &["events", "--kind", "batch_failed"]);
         }
         _ => output::next("look at the fleet", &["fleet", "show"]),
     }
+    true
 }
 
 /// The status of everything, or of one policy.

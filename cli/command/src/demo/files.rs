@@ -103,6 +103,7 @@ impl Layout {
             "# Node {number} of the demonstration. Paths are absolute; connections are what policies name, and all nodes of a
 # fleet have the same.
 node:
+  name: demo-{number}
   listen: {listen}
   tls: off              # for a browser on this machine, which would warn of a certificate that it does not know
   dataDir: {data}

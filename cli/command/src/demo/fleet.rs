@@ -14,6 +14,7 @@ use super::files::Layout;
 use super::node::{self, Joining, Node, detail};
 use crate::args::{Connection, DemoArgs, FleetInit};
 use crate::client::Client;
+use crate::client::names::Names;
 use crate::commands::wait;
 use crate::commands::{self, fleet};
 use crate::output::{self, Table, note};
@@ -163,6 +164,7 @@ impl Fleet {
         let mut table =
             Table::new(&["TABLE", "?WAS IN PHASE", "??WENT TO NODE", ">AFTER", "IS NOW", "~WHAT THE HISTORY SAYS"]);
         let (mut moved, mut last) = (0_usize, 0);
+        let names = Names::get(&self.client);
         for row in &killed.left {
             let detail: MigrationDetail = self.client.get(&format!("/v1/migrations/{}", row.id), &[])?;
             if detail.owner == killed.node {
@@ -184,7 +186,7 @@ impl Fleet {
                 table.row(vec![
                     row.dataset.to_string().into(),
                     row.phase.label().into(),
-                    detail.owner.to_string().into(),
+                    names.label(detail.owner).into(),
                     format!("{}.{} s", after / 1000, after % 1000 / 100).into(),
                     output::Cell::phase(detail.row.phase),
                     line.map(|item| item.what.clone()).unwrap_or_default().into(),

@@ -23,6 +23,7 @@ use skein_protocol::assess::{AssessRequest, TableStatus};
 
 use crate::args::DemoArgs;
 use crate::client::Client;
+use crate::client::names::Names;
 use crate::commands::wait;
 use crate::exit::Exit;
 use crate::output::{self, Table, Tone, counted, note};
@@ -163,8 +164,9 @@ fn show_shares(client: &Client, policy: &str) -> Result<()> {
         }
     }
     let mut table = Table::new(&["NODE", ">BATCHES", ">ROWS READ"]);
+    let names = Names::get(client);
     for (node, (batches, rows)) in shares {
-        table.row(vec![node.to_string().into(), output::number(batches).into(), output::number(rows).into()]);
+        table.row(vec![names.label(node).into(), output::number(batches).into(), output::number(rows).into()]);
     }
     output::print(&table.render())?;
     if page.total > page.items.len() as u64 {

@@ -56,7 +56,7 @@ impl Cell {
     /// A node's standing in its colour.
     pub(crate) fn standing(row: &NodeRow) -> Self {
         let code = match row.standing {
-            Standing::Active if row.draining => "33",
+            Standing::Active if row.draining || row.limited || row.is_silent() => "33",
             Standing::Active => "32",
             Standing::Expired => "31",
             _ => "2",

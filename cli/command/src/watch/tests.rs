@@ -34,6 +34,8 @@ fn node(id: u64) -> NodeRow {
         last_heard_millis: Some(2_000),
         owned: 7,
         unstarted: 5,
+        dial_fault: None,
+        limited: false,
         note: String::new(),
     }
 }
@@ -99,6 +101,7 @@ fn snapshot(nodes: u64, problems: u64) -> Snapshot {
             quorum: true,
             format: 3,
             nodes: (1..=nodes).map(node).collect(),
+            causes: Vec::new(),
         },
         policies: vec![policy],
         problems: (0..problems).map(problem).collect(),

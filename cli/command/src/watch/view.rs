@@ -142,7 +142,7 @@ fn is_gone(row: &NodeRow) -> bool {
 
 fn standing(row: &NodeRow) -> Cell<'static> {
     let style = match row.standing {
-        Standing::Active if row.draining => Style::new().yellow(),
+        Standing::Active if row.draining || row.limited || row.is_silent() => Style::new().yellow(),
         Standing::Active => Style::new().green(),
         Standing::Expired => Style::new().red(),
         _ => Style::new().add_modifier(Modifier::DIM),

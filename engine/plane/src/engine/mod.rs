@@ -33,7 +33,7 @@ use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::files::{BESIDE, Files, Hdfs, MetadataSource, ObjectStores, Vended, path_of, table_bucket};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::progress::ReadProgress;
-use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, is_object};
+use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, StorageIdentity, is_object};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
     CheckAnswer, CheckRequest, CheckedFiles, Class, CollectRequest, Collected, Failure, FileReadings, FindRowsRequest,
@@ -416,6 +416,23 @@ impl SourceReader for Engine {
 
     async fn probe(&self, request: ProbeRequest) -> Result<(), Failure> {
         self.probe_connection(request).await
+    }
+
+    async fn identify(&self, connection: ConnectionName) -> Result<StorageIdentity, Failure> {
+        self.identify_connection(&connection).await
+    }
+
+    async fn identify_file(&self, location: String) -> Result<Option<StorageIdentity>, Failure> {
+        let files = self.files.clone();
+        blocking("identifying a file", move |_| {
+            check::identify_file(&files, &location).map_err(|error| of_io("finding a file", &location, &error))
+        })
+        .await
+    }
+
+    async fn probe_scratch(&self) -> Result<(), Failure> {
+        let files = self.files.clone();
+        blocking("probing the temporary folder", move |_| check::probe_scratch(&files, &std::env::temp_dir())).await
     }
 
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {

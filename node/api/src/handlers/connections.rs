@@ -16,6 +16,7 @@ use skein_model::data_plane::SelectRequest;
 use skein_model::ids::{ConnectionName, PolicyName, TableName};
 use skein_model::problem::Problem;
 use skein_node_runtime::config::Config;
+use skein_node_runtime::fleet::observe;
 use skein_planner::check_target_name;
 use skein_policy::Looked;
 use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter, TableSize};
@@ -82,7 +83,7 @@ pub(crate) async fn tables(
     Ok(Json(page))
 }
 
-/// Checks a connection from this node.
+/// Checks a connection on every node.
 pub(crate) async fn check(
     State(api): State<Arc<Api>>,
     Path(name): Path<String>,
@@ -94,21 +95,7 @@ pub(crate) async fn check(
         check_target_name(&scratch, &scratch)
             .map_err(|problem| Problem { next: "name another database".to_owned(), ..problem })?;
     }
-    // The check must not create the folder of a lake that is gone. The check of a source also writes to a lake.
-    for connection in api.core.config.connections.keys() {
-        if let Err(failure) = api.core.require_lake(connection).await {
-            tracing::warn!(%connection, %failure, "the connection is unavailable");
-        }
-    }
-    let steps = api.core.act(|plane| plane.check_connection(ConnectionName(name), options)).await;
-    let secrets = &api.core.secrets;
-    let hide = |step: CheckStep| CheckStep {
-        subject: secrets.hide(&step.subject),
-        found: secrets.hide(&step.found),
-        problem: step.problem.map(|problem| secrets.hide_in(problem)),
-        ..step
-    };
-    Ok(Json(steps.map_err(|failure| failure.problem)?.into_iter().map(hide).collect()))
+    Ok(Json(observe::check_connection(&api.core, &ConnectionName(name), &options).await?))
 }
 
 /// All connections, without anything secret.
@@ -173,6 +160,7 @@ pub async fn listing(api: &Api, caller: &Caller, connection: &ConnectionName) ->
 
 pub(super) async fn whole_listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
     let core = &api.core;
+    core.require_connection(connection).await?;
     check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
     let now = core.env.clock.monotonic();
     {

@@ -43,7 +43,7 @@ pub(crate) async fn list(
     let after = after.unwrap_or_else(|| api.core.ledger.read_at(|index, _| index));
     // A token may expire or be revoked while its holder listens.
     let standing = move |api: &Api| {
-        let now = api.core.env.clock.wall_millis();
+        let now = api.core.now();
         let caller = api.core.ledger.read(|state| api.tokens.caller(&headers, &api.core.config, state, now));
         caller.ok().map(|caller| caller.rights)
     };

@@ -12,16 +12,19 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use skein_decisions::fleet::outlook::Outlook;
 use skein_ledger::access::Rights;
+use skein_ledger::fitness::Fitness;
 use skein_ledger::outage::{Outage, Resource};
 use skein_ledger::tasks::Task;
 use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::hash::Hash256;
 use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
+use skein_model::shown;
 use skein_node_runtime::core::Core;
+use skein_node_runtime::fleet::certificates;
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::metrics::prometheus::{self, Scrape};
-use skein_protocol::api::{FleetBottleneck, Status};
+use skein_protocol::api::{FleetBottleneck, FleetCause, FleetCauseKind, Status};
 use skein_protocol::lake::LakeCounter;
 
 use crate::Api;
@@ -92,20 +95,30 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         up_millis: u64::try_from(up.as_millis()).unwrap_or(u64::MAX),
         slots: u32::try_from(core.config.slots).unwrap_or(u32::MAX),
         slots_busy: u32::try_from(core.metrics.stats().slots_busy).unwrap_or(u32::MAX),
-        trouble: source::view(core).trouble(),
         ..Status::default()
     };
+    let mut causes = source::view(core).causes;
+    if policy.is_some() {
+        // It holds up no table.
+        causes.retain(|cause| cause.kind != FleetCauseKind::NoSpareVoter);
+    }
+    // Missing documents come first, because other trouble may advise removing the node that has the last copies.
+    let mut troubles = Vec::from_iter(missing_documents(core, policy, rights));
+    troubles.extend(FleetCause::line(&causes));
+    let mut stranded = 0;
     let (mut outlook, mut failing) = (Outlook::at(core.now()), Failing::default());
     core.ledger.read_at(|index, state| {
         status.applied_index = index;
-        if core.config.scaling.is_some() && status.trouble.is_none() {
-            status.trouble = state.pool().target.trouble.as_ref().map(|trouble| format!("scaling: {trouble}"));
+        if core.config.scaling.is_some() {
+            troubles.extend(state.pool().target.trouble.as_ref().map(|trouble| format!("scaling: {trouble}")));
         }
         let policies = state.policies().values().filter(|record| sees_policy(rights, record)).count();
         status.policies = u32::try_from(policies).unwrap_or(u32::MAX);
         let mut lake = LakeCounter::default();
         let mut blocked = std::collections::BTreeMap::new();
+        let fitness = Fitness::of(state);
         let count = |migration: &Migration| {
+            stranded += u64::from(fitness.is_stranded(migration));
             // Like a plan that needs an approval, a table behind a blocked policy has no foreseeable end.
             let is_blocked = migration.phase == Phase::Ready
                 && *blocked
@@ -136,14 +149,16 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         let settled_at = asked.filter_map(|one| skein_protocol::course::settles_until(state, one, now)).max();
         status.ends_in_seconds = status.ends_in_seconds.max(settled_at.map(|at| (at - now).div_ceil(1_000)));
     });
-    status.trouble = status.trouble.or_else(|| failing.told());
-    if status.trouble.is_none() && core.now() < core.actor_dying_until.load(std::sync::atomic::Ordering::Relaxed) {
-        let trouble = "INTERNAL: a part of this node keeps crashing; search its log for \"died\", and report this bug";
-        status.trouble = Some(trouble.to_owned());
+    if stranded > 0 {
+        troubles.push(shown::counted_as(stranded, "table waits", "tables wait") + " for a node that qualifies");
     }
-    if let Some(missing) = missing_documents(core, policy, rights) {
-        // It comes first, because other trouble may advise removing the node that has the last copies.
-        status.trouble = Some(status.trouble.map_or(missing.clone(), |other| format!("{missing}. Also, {other}")));
+    troubles.extend(failing.told());
+    if core.now() < core.actor_dying_until.load(std::sync::atomic::Ordering::Relaxed) {
+        let trouble = "INTERNAL: a part of this node keeps crashing; search its log for \"died\", and report this bug";
+        troubles.push(trouble.to_owned());
+    }
+    if !troubles.is_empty() {
+        status.trouble = Some(core.ledger.read(|state| state.with_node_names(&troubles.join(". Also, "))));
     }
     status
 }
@@ -240,11 +255,15 @@ pub(crate) async fn alive() -> &'static str {
     "alive\n"
 }
 
-/// The node can record facts and act.
+/// The node can record facts and act. Single connections do not count, because nodes differ in them during a rolling restart.
 pub(crate) async fn ready(State(api): State<Arc<Api>>) -> Result<&'static str, ApiError> {
     let stopped = api.core.ledger.stopped().now_or_never();
     let why = match stopped {
         Some(error) => error.to_string(),
+        // The details can name paths, and this route needs no token.
+        None if api.core.ledger.read(|state| api.core.host_obstacle(state).is_some()) => {
+            "its host has a fault, which `skein fleet show` names".to_owned()
+        }
         None if !source::has_quorum(&api.core) => {
             "it knows of no leader that a majority of the voters follows".to_owned()
         }
@@ -257,7 +276,15 @@ pub(crate) async fn ready(State(api): State<Arc<Api>>) -> Result<&'static str, A
 pub(crate) async fn metrics(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Response {
     let core = &api.core;
     let load = *core.fleet.load.borrow();
+    let causes = source::view(core).causes;
+    let now = core.env.clock.wall_millis();
+    let own =
+        certificates::own(core).into_iter().map(|one| (one.kind.as_str(), one.not_after.saturating_sub(now) / 1_000));
     let mut scrape = Scrape {
+        is_healthy: causes.is_empty(),
+        signers: certificates::signers(core) as u64,
+        certificate_warnings: causes.iter().filter(|cause| cause.kind == FleetCauseKind::Certificate).count() as u64,
+        certificates: own.collect(),
         node: core.metrics.stats(),
         ledger: core.ledger.metrics().stats(),
         slots: core.config.slots as u64,

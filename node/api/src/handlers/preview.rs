@@ -106,7 +106,7 @@ pub async fn of_migration(
     name: &str,
     query: &PreviewQuery,
 ) -> Result<RowsPreview, ApiError> {
-    let (hash, newer) = core.ledger.read(|state| {
+    let (policy, hash, newer) = core.ledger.read(|state| {
         let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
         let record = state.policies().get(&migration.policy).ok_or_else(|| none(name))?;
         let policy = &record.policy;
@@ -122,8 +122,9 @@ pub async fn of_migration(
             let selecting = core.parsed_policy(record).filter(|policy| policy.spec.source.selects(&subject.dataset));
             newer = selecting.map(|policy| (subject, policy));
         }
-        Ok::<_, ApiError>((migration.table_plan().map(|plan| plan.hash), newer))
+        Ok::<_, ApiError>((migration.policy.clone(), migration.table_plan().map(|plan| plan.hash), newer))
     })?;
+    core.require_applied(&policy).await?;
     match newer {
         Some((subject, policy)) => of_subject(core, subject, policy, query).await,
         None => {
@@ -143,6 +144,7 @@ async fn sample(core: &Core, plan: Plan, query: &PreviewQuery) -> Result<RowsPre
 
 /// The rows that a trial of a plan gives.
 pub(crate) async fn rows_of(core: &Core, plan: Plan, trial: Trial) -> Result<RowsPreview, ApiError> {
+    core.require_connection(&plan.source.connection).await?;
     let plan = Arc::new(plan);
     let mut result = core
         .act(|plane| plane.try_plan(plan.clone(), trial, core.config.batch_memory_bytes))

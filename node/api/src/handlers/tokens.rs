@@ -48,7 +48,7 @@ pub async fn issue(
         let why = "a token of the nodes' configuration has this name";
         return Err(ApiError::invalid(format!("the token {name}"), why, "choose another name"));
     }
-    let now = core.env.clock.wall_millis();
+    let now = core.now();
     let expires_at = request.valid_seconds.map(|seconds| now + seconds * 1000);
     let text = format!("{PREFIX}{}", auth::random(&core.env));
     let token = Hash256::of(text.as_bytes());
@@ -91,7 +91,7 @@ fn checked(request: &AccessTokenRequest) -> Result<Rights, ApiError> {
 }
 
 pub async fn list(State(api): State<Arc<Api>>) -> Json<Vec<AccessTokenRow>> {
-    let now = api.core.env.clock.wall_millis();
+    let now = api.core.now();
     let configured = api.core.config.tokens.iter().map(|token| AccessTokenRow {
         sha256: token.sha256,
         name: token.name.clone(),
@@ -153,7 +153,7 @@ pub async fn revoke(
     };
     let token = api.core.ledger.read(find).ok_or_else(none)?;
     source::record(&api.core, Entry::AccessTokenRevoked { token, reason }, &caller.name).await?;
-    let now = api.core.env.clock.wall_millis();
+    let now = api.core.now();
     let found = api.core.ledger.read(|state| state.access().tokens().get(&token).map(|known| row(&token, known, now)));
     found.map(Json).ok_or_else(none)
 }

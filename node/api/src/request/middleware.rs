@@ -42,7 +42,7 @@ pub(crate) struct Guard {
 /// Lets a call pass whose token is known and allows it, and notes whose it is.
 pub(crate) async fn authorize(State(guard): State<Guard>, mut request: Request, next: Next) -> Response {
     let api = &guard.api;
-    let now = api.core.env.clock.wall_millis();
+    let now = api.core.now();
     let caller = api.core.ledger.read(|state| api.tokens.caller(request.headers(), &api.core.config, state, now));
     let allowed = caller.and_then(|caller| Ok(caller.authorized(guard.permission, guard.what)?));
     match allowed {
@@ -125,7 +125,16 @@ pub(crate) async fn handle(State(api): State<Arc<Api>>, request: Request, next: 
     let since = api.core.env.clock.monotonic();
     let insists = insists_on_tls(&api, &request);
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
-    let mut response = match timeout(HANDLER_TIMEOUT, next.run(request)).await {
+    let answer = async {
+        // A replica that has fallen behind may still accept a token that was revoked.
+        if !method.is_safe()
+            && let Err(problem) = source::require_recent(&api.core).await
+        {
+            return ApiError::from(problem).into_response();
+        }
+        next.run(request).await
+    };
+    let mut response = match timeout(HANDLER_TIMEOUT, answer).await {
         Ok(response) => explain(response),
         Err(_) => {
             let why = format!("it was not answered within {} s", HANDLER_TIMEOUT.as_secs());

@@ -30,7 +30,7 @@ pub(super) fn of_connections() -> Vec<Route> {
         .needs(Permission::Operate),
         Route::post(
             "/v1/connections/{name}/check",
-            "Tries each step that a migration needs of a connection, from this node; writes and removes one file in the lake",
+            "Tries each step that a migration needs of a connection, on every node; each writes and removes one file in the lake",
             (json::<CheckOptions>(), json::<Vec<CheckStep>>()),
             post(connections::check),
         )

@@ -7,23 +7,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_model::problem::{Code, Problem};
-use skein_node_cluster::pki::{self, ApiCredentials, ApiNames, Authority, PkiError, Renewal};
+use skein_node_cluster::fabric::Address;
+use skein_node_cluster::pki::{self, ApiCredentials, ApiNames, Authority, PkiError};
 use skein_node_runtime::config::ApiCertificate;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet;
 use skein_node_runtime::task::Task;
+use skein_protocol::certificates::{CertificateKind, CertificateValidity};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::entrance::Acceptor;
 
 /// The age of an own certificate is looked at this often.
-const LOOK: Duration = Duration::from_secs(60 * 60);
+const LOOK: Duration = Duration::from_secs(60);
 /// A certificate that cannot be had is asked for again after this time, which doubles each time up to [`LONGEST_PAUSE`]: a fresh
 /// member finds a node that signs within a second.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 /// See [`FIRST_PAUSE`].
-const LONGEST_PAUSE: Duration = Duration::from_secs(5 * 60);
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// Trouble that is over sooner is not worth a line in the log.
 const QUIET: Duration = Duration::from_secs(4);
 /// Files of others are looked at this often: who has replaced them wants to see it.
@@ -46,14 +48,22 @@ pub async fn entrance(core: &Arc<Core>) -> Result<(Acceptor, Option<Task>), PkiE
     let task = match &tls.certificate {
         ApiCertificate::Own => {
             let names = names(core)?;
-            // Whoever can do without others presents something from the first call on.
-            presenting.send_replace(local(core, &names).await?);
-            Task::start(keep_own(core.clone(), names, presenting))
+            let files = core.env.files.clone();
+            let stored = core.env.blocking.call(move || pki::load_api(files.as_ref())).await;
+            let mut stored = stored.map_err(|error| PkiError::Making(error.to_string()))??;
+            let first = match stored.take_if(|stored| stored.is_valid(&names, core.env.clock.wall_millis())) {
+                Some(valid) => Some(valid),
+                None => sign_locally(core, &names).await?,
+            };
+            if let Some(first) = first {
+                publish(core, &presenting, first, CertificateKind::Api);
+            }
+            Task::start(keep_own(core.clone(), names, stored, presenting))
         }
         ApiCertificate::Given { certificate, key } => {
             let files = (certificate.clone(), key.clone());
             let first = read_given(core, files.clone()).await?;
-            presenting.send_replace(Some(first.1.clone()));
+            publish(core, &presenting, first.1.clone(), CertificateKind::ConfiguredApi);
             Task::start(keep_given(core.clone(), files, first, presenting))
         }
     };
@@ -61,32 +71,58 @@ pub async fn entrance(core: &Arc<Core>) -> Result<(Acceptor, Option<Task>), PkiE
     Ok((entrance.map_err(|error| PkiError::Certificate(error.to_string()))?, Some(task)))
 }
 
+/// Presents a certificate from the next handshake on, and records its expiry for the status.
+fn publish(core: &Core, presenting: &Presenting, credentials: ApiCredentials, kind: CertificateKind) {
+    let mut validities = vec![CertificateValidity {
+        kind,
+        not_before: credentials.not_before_millis,
+        not_after: credentials.not_after_millis,
+    }];
+    if kind == CertificateKind::Api
+        && let [_, .., authority] = credentials.key.cert.as_slice()
+    {
+        match pki::validity(authority, CertificateKind::Authority) {
+            Ok(validity) => validities.push(validity),
+            Err(error) => tracing::warn!(%error, "the authority's certificate cannot be read"),
+        }
+    }
+    core.certificates.set_api(validities);
+    presenting.send_replace(Some(credentials));
+}
+
 /// What callers may call this node: what is sure to lead here, and what the configuration says.
 fn names(core: &Core) -> Result<ApiNames, PkiError> {
-    let fleet = core.config.fleet.as_ref();
-    let reached = [Some(core.config.listen), fleet.and_then(|fleet| fleet.advertise), fleet.map(|fleet| fleet.listen)];
-    let reached = reached.into_iter().flatten().map(|address| address.ip()).filter(|address| !address.is_unspecified());
-    let host = core.env.network.host_name().filter(|name| pki::is_name(&name.to_lowercase()));
+    let mut addresses = vec![core.config.listen];
+    let mut hosts = Vec::from_iter(core.env.network.host_name());
+    if let Some(fleet) = &core.config.fleet {
+        addresses.push(fleet.listen);
+        match &fleet.advertise {
+            Some(Address::Ip(address)) => addresses.push(*address),
+            Some(Address::Name { host, .. }) => hosts.push(host.trim_end_matches('.').to_owned()),
+            None => {}
+        }
+    }
+    hosts.retain(|host| pki::is_name(&host.to_lowercase()));
+    let addresses = addresses.into_iter().map(|address| address.ip()).filter(|address| !address.is_unspecified());
     let always = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).into_iter();
     ApiNames::new(
-        always.chain(reached.map(|address| address.to_string())).chain(host).chain(core.config.api.names.clone()),
+        always.chain(addresses.map(|address| address.to_string())).chain(hosts).chain(core.config.api.names.clone()),
     )
 }
 
-/// The present certificate if it will do, or a new one if this node can sign; none: another node has to.
-async fn local(core: &Arc<Core>, names: &ApiNames) -> Result<Option<ApiCredentials>, PkiError> {
-    let (core, names, now) = (core.clone(), names.clone(), core.now());
+/// A new certificate, or `None` if another node has to sign it.
+async fn sign_locally(core: &Arc<Core>, names: &ApiNames) -> Result<Option<ApiCredentials>, PkiError> {
+    let (core, names, now) = (core.clone(), names.clone(), core.env.clock.wall_millis());
     let alone = core.fleet.peers.fabric().is_none();
     let blocking = core.env.blocking.clone();
     let work = move || {
         let (files, entropy) = (core.env.files.as_ref(), core.env.entropy.as_ref());
-        if let Some(present) = pki::load_api(files, &names, now)? {
-            return Ok(Some(present));
-        }
-        let authority = match &core.authority {
-            Some(authority) => authority.clone(),
+        let authority = match core.certificates.authority() {
+            Some(authority) => authority,
             None if !alone => return Ok(None),
-            None => Arc::new(Authority::load(files)?.map_or_else(|| Authority::create(files, entropy, now), Ok)?),
+            None => core
+                .certificates
+                .set_authority(Authority::load(files)?.map_or_else(|| Authority::create(files, entropy, now), Ok)?),
         };
         let (key, csr) = pki::api_request()?;
         let signed = authority.sign_api(&csr, &names, entropy, now)?;
@@ -107,24 +143,25 @@ async fn from_others(core: &Arc<Core>, names: &ApiNames) -> Result<ApiCredential
         .map_err(|error| failed(error.to_string()))?
         .map_err(|error| failed(error.to_string()))?;
     let signed = fleet::sign_api(core, csr, names).await?;
-    let (env, names, now) = (core.env.clone(), names.clone(), core.now());
+    let (env, names, now) = (core.env.clone(), names.clone(), core.env.clock.wall_millis());
     let install = move || pki::install_api(env.files.as_ref(), &key, &signed, &names, now);
     let installed = core.env.blocking.call(install).await.map_err(|error| failed(error.to_string()))?;
     installed.map_err(|error| failed(error.to_string()))
 }
 
 /// Renews the certificate in time, for as long as the node runs.
-async fn keep_own(core: Arc<Core>, names: ApiNames, presenting: Presenting) {
+///
+/// `outdated` is a stored certificate that has expired or lacks a name. It is presented if no signer is found, because callers
+/// then see the reason instead of a timeout, and its other names still work.
+async fn keep_own(core: Arc<Core>, names: ApiNames, mut outdated: Option<ApiCredentials>, presenting: Presenting) {
     let mut pause = FIRST_PAUSE;
     loop {
-        let present = presenting.borrow().as_ref().map(|present| (present.not_before_millis, present.not_after_millis));
-        let good =
-            present.is_some_and(|(from, to)| matches!(pki::renewal(from, to, core.now()), Renewal::NotBefore(_)));
-        if good {
+        let present = presenting.borrow().clone();
+        if present.as_ref().is_some_and(|present| !present.needs_renewal(&names, core.env.clock.wall_millis())) {
             sleep(LOOK).await;
             continue;
         }
-        let renewed = match local(&core, &names).await {
+        let renewed = match sign_locally(&core, &names).await {
             Ok(Some(made)) => Ok(made),
             Ok(None) => from_others(&core, &names).await,
             Err(error) => Err(Problem::new(Code::AuthorityUnavailable, "the API's certificate", error.to_string(), "")),
@@ -132,13 +169,16 @@ async fn keep_own(core: Arc<Core>, names: ApiNames, presenting: Presenting) {
         match renewed {
             Ok(renewed) => {
                 tracing::info!(until = renewed.not_after_millis, "the API has a new certificate");
-                presenting.send_replace(Some(renewed));
+                publish(&core, &presenting, renewed, CertificateKind::Api);
                 pause = FIRST_PAUSE;
             }
             Err(problem) => {
                 if pause > QUIET {
                     let answers = present.is_some();
-                    tracing::warn!(code = %problem.code, why = %problem.why, answers, "the API gets no certificate: start a node that has ca.key, or name one in node.tls");
+                    if !answers && let Some(outdated) = outdated.take() {
+                        publish(&core, &presenting, outdated, CertificateKind::Api);
+                    }
+                    tracing::warn!(code = %problem.code, why = %problem.why, answers, "the API gets no certificate: check that a node with ca.key runs and can be reached over UDP, or name a certificate in node.tls");
                 }
                 sleep(pause).await;
                 pause = (pause * 2).min(LONGEST_PAUSE);
@@ -170,7 +210,7 @@ async fn keep_given(core: Arc<Core>, files: (String, String), first: Read, prese
     let (mut known, mut present) = first;
     let (mut trouble, mut warned) = (String::new(), 0);
     loop {
-        let now = core.now();
+        let now = core.env.clock.wall_millis();
         if now + WARN_BEFORE_MILLIS > present.not_after_millis && now >= warned + WARN_EVERY_MILLIS {
             warned = now;
             let until = skein_model::shown::time(present.not_after_millis);
@@ -182,7 +222,7 @@ async fn keep_given(core: Arc<Core>, files: (String, String), first: Read, prese
             Ok((bytes, read)) => {
                 tracing::info!(file = %files.0, until = read.not_after_millis, "the API has a new certificate");
                 (known, present) = (bytes, read.clone());
-                presenting.send_replace(Some(read));
+                publish(&core, &presenting, read, CertificateKind::ConfiguredApi);
                 trouble.clear();
             }
             // Perhaps one of the two files is replaced just now; the earlier certificate stays.

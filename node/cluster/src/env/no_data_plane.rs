@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
+use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::*;
 use skein_model::data_plane::{CheckResult, CheckTask, CheckedFiles};
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
@@ -72,6 +72,18 @@ impl SourceReader for NoDataPlane {
     }
 
     async fn probe(&self, _: ProbeRequest) -> Result<(), Failure> {
+        refused()
+    }
+
+    async fn identify(&self, _: ConnectionName) -> Result<StorageIdentity, Failure> {
+        refused()
+    }
+
+    async fn identify_file(&self, _: String) -> Result<Option<StorageIdentity>, Failure> {
+        refused()
+    }
+
+    async fn probe_scratch(&self) -> Result<(), Failure> {
         refused()
     }
 

@@ -6,8 +6,10 @@
 //! A fabric moves frames and knows who sent them. It never retries a call: only the caller knows whether doing it
 //! twice is harmless.
 
+mod address;
 pub mod none;
 pub mod quic;
+pub(crate) mod route;
 
 use std::fmt::Debug;
 use std::io;
@@ -18,8 +20,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
+pub use skein_protocol::api::DialFault;
 
 use crate::pki::Identity;
+pub use address::{Address, InvalidAddress, resolve_all};
 
 /// No one-way frame is longer: they are messages of the membership and the like.
 pub const MAX_CAST_BYTES: usize = 128 << 10;
@@ -70,6 +74,10 @@ pub trait Fabric: Debug + Send + Sync + 'static {
 
     /// Sends `frame` one way, without waiting. It is dropped when it cannot be sent soon.
     fn cast(&self, to: SocketAddr, frame: Vec<u8>);
+
+    /// Why the last connection to `to` failed, or that it leads to another node than `expected`. None if it works, or has not been
+    /// tried lately.
+    fn fault(&self, to: SocketAddr, expected: Option<NodeId>) -> Option<DialFault>;
 
     /// Closes the connections of a node that was removed; new ones are refused by [`Answering::admits`].
     fn forget(&self, node: NodeId);

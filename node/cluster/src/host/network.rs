@@ -34,6 +34,12 @@ pub trait Network: Debug + Send + Sync + 'static {
     /// When the address is taken or not allowed, or this network carries none.
     async fn datagrams(&self, at: SocketAddr) -> io::Result<Arc<dyn quinn::AsyncUdpSocket>>;
 
+    /// The addresses that the DNS name `host` has now, each with `port`.
+    ///
+    /// # Errors
+    /// When the name is unknown, or no name server answers in time.
+    async fn resolve(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>>;
+
     /// The name of this machine, if it tells one.
     fn host_name(&self) -> Option<String> {
         None

@@ -16,8 +16,9 @@ use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_wire::{Format, Kind, RawBytes, WireError};
 
+use super::envelope::RaftEnvelope;
 use super::proposals::funnel::Missed;
-use super::raft::{Batch, Continuity, SnapshotAnswer, Types};
+use super::raft::{Batch, Continuity, SnapshotAnswer, Types, contradicts};
 use super::{Ledger, LedgerError};
 
 /// A leader that cannot reach its quorum says so after this time.
@@ -28,9 +29,8 @@ impl<F: Fold> Ledger<F> {
     pub async fn answer(&self, kind: Kind, frame: &[u8]) -> Option<Result<Vec<u8>, Problem>> {
         self.0.peers.format().raise(Format::of(frame));
         Some(match kind {
-            Kind::RaftAppend => self.append(frame).await,
-            Kind::RaftVote => self.vote(frame).await,
-            Kind::RaftSnapshot => self.install(frame).await,
+            Kind::RaftEnvelope => self.answer_envelope(frame).await,
+            Kind::RaftAppend | Kind::RaftVote | Kind::RaftSnapshot => self.answer_raft(frame).await,
             Kind::Propose => self.propose_for(frame).await,
             Kind::ReadIndex => self.read_index(frame).await,
             Kind::BlobPut => self.put_for(frame).await,
@@ -40,12 +40,43 @@ impl<F: Fold> Ledger<F> {
         })
     }
 
+    async fn answer_envelope(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
+        let envelope: RaftEnvelope = decode(Kind::RaftEnvelope, frame)?;
+        self.0.envelopes.receive(&envelope).await.map_err(|error| error.problem())?;
+        let call = &envelope.frame.0;
+        let answer = if call.is_empty() { Vec::new() } else { self.answer_raft(call).await? };
+        encode(frame, &self.0.envelopes.wrap(envelope.from, answer))
+    }
+
+    async fn answer_raft(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
+        let kind = skein_wire::kind_of(frame).map_err(|error| malformed(&error))?;
+        if kind == Kind::RaftVote {
+            self.0.envelopes.ready_to_vote().await;
+        }
+        self.0.envelopes.check_not_outdated().map_err(|error| error.problem())?;
+        match kind {
+            Kind::RaftVote => self.vote(frame).await,
+            Kind::RaftSnapshot => self.install(frame).await,
+            // Decoding refuses any other kind.
+            _ => self.append(frame).await,
+        }
+    }
+
+    /// Whether the request comes from the current leader, and shows that this node's log cannot be continued.
+    fn is_disproved_by(&self, request: &AppendEntriesRequest<Types<F>>, continuity: Continuity) -> bool {
+        let metrics = self.0.raft.metrics();
+        let own = metrics.borrow();
+        let mut ids = request.prev_log_id.into_iter().chain(request.entries.iter().map(|entry| entry.log_id));
+        let has_forked = own.last_applied.is_some_and(|applied| ids.any(|id| contradicts(id, applied)));
+        request.vote >= own.vote && (has_forked || continuity == Continuity::NoPredecessor)
+    }
+
     async fn append(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let request: AppendEntriesRequest<Types<F>> = decode(Kind::RaftAppend, frame)?;
         let indexes = request.entries.iter().map(|entry| entry.log_id.index);
         let continuity = Continuity::of(request.prev_log_id.index(), indexes);
-        if continuity == Continuity::NoPredecessor && request.vote >= self.0.raft.metrics().borrow().vote {
-            self.0.is_outdated_copy.send_replace(true);
+        if self.is_disproved_by(&request, continuity) {
+            self.mark_outdated();
             return Err(LedgerError::OutdatedCopy.problem());
         }
         if continuity != Continuity::Whole {

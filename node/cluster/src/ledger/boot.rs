@@ -4,7 +4,8 @@
 //! Not here: the check against the ledger's own copy of the identity (`Ledger::open`).
 
 use serde::{Deserialize, Serialize};
-use skein_model::ids::NodeId;
+use skein_model::defects::{self, Defect};
+use skein_model::ids::{NodeId, SessionNo};
 
 use super::LedgerError;
 use crate::env::Env;
@@ -12,8 +13,10 @@ use crate::host::FileMode;
 
 /// The file's name among the node files.
 pub const BOOT_FILE: &str = "boot.json";
-/// Starts are counted in this many bits of a session id; the node's id has the others.
+/// Releases up to 0.5 count starts in this many bits of a session id; the node's id has the others.
 const BOOT_BITS: u32 = 24;
+/// The low bits of a member's session number count the attempts of one start.
+const ATTEMPT_BITS: u32 = 16;
 
 /// Who this node is, and which start this is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,7 +24,7 @@ const BOOT_BITS: u32 = 24;
 pub struct Boot {
     /// The node: a random number of 40 bits, so that it leaves room for the starts in a session id.
     pub node: NodeId,
-    /// Starts so far, this one included. Never goes back: also the generation in gossip.
+    /// Starts so far, this one included. Also the generation in gossip.
     pub boots: u64,
     /// Whether a ledger was founded (or joined) under this identity. From then on a ledger that is empty is
     /// a ledger that was lost.
@@ -103,10 +106,25 @@ impl Boot {
         self.write(env)
     }
 
-    /// The id of this start, unlike that of any other start of any node.
-    #[must_use]
-    pub fn session(&self) -> u64 {
-        self.node.0 << BOOT_BITS | self.boots
+    /// The number for this start's `attempt` to open a member's session. Every later start has higher ones, because attempts
+    /// that outgrow their bits are first stored as further starts.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub async fn session_number(&self, env: &Env, attempt: u64) -> Result<SessionNo, LedgerError> {
+        let number = (self.boots << ATTEMPT_BITS) + attempt;
+        let used = Self { boots: number >> ATTEMPT_BITS, ..self.clone() };
+        if used.boots > self.boots {
+            let writing = env.clone();
+            env.blocking.call(move || used.write(&writing)).await??;
+        }
+        Ok(SessionNo(number))
+    }
+
+    /// Draws the id under which this start proposes. The count of starts is not enough: a restored folder repeats it, and the
+    /// ledger would give its new proposals the answers of earlier ones.
+    pub(super) fn new_session(&self, env: &Env) -> u64 {
+        if defects::is(Defect::RestoreUnnoticed) { self.node.0 << BOOT_BITS | self.boots } else { env.entropy.number() }
     }
 
     fn write(&self, env: &Env) -> Result<(), LedgerError> {

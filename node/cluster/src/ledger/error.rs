@@ -34,10 +34,9 @@ pub enum LedgerError {
         /// The index of the last missing entry.
         last: u64,
     },
-    /// The leader remembers that this node had entries which it no longer has.
+    /// Another node knows of writes that this ledger lacks, or has another history. The next start rejoins as a new node.
     #[error(
-        "the ledger lacks entries that this node has acknowledged, so its data folder is probably an older copy; \
-         join the fleet again with an empty data folder and a new join token"
+        "this node's ledger does not match what the fleet knows of it, so a data folder was restored from an older copy"
     )]
     OutdatedCopy,
     /// The node's identity and its ledger do not belong together.
@@ -112,7 +111,7 @@ impl LedgerError {
     /// Whether the stored ledger is unusable, so that no later start can open it.
     #[must_use]
     pub fn is_loss(&self) -> bool {
-        matches!(self, Self::DoesNotOpen { .. } | Self::Damaged { .. } | Self::Incomplete { .. })
+        matches!(self, Self::DoesNotOpen { .. } | Self::Damaged { .. } | Self::Incomplete { .. } | Self::OutdatedCopy)
     }
 
     /// The stable code.
@@ -135,7 +134,7 @@ impl LedgerError {
                 "keep a copy of the data folder, and join the fleet again with an empty one; restore a backup only if no other \
                  node has survived"
             }
-            Self::OutdatedCopy => "replace the node, and remove the old one with `skein node remove`",
+            Self::OutdatedCopy => "ask another node; this one rejoins the fleet as a new node",
             Self::Identity { .. } => "restore the file that is missing or from elsewhere; do not delete the other",
             Self::NodeFile { .. } | Self::Storage { .. } | Self::BlobDamaged { .. } => {
                 "check the disk (space, permissions, health), then restart the node"

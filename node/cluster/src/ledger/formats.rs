@@ -31,6 +31,7 @@ use skein_protocol::rpc::calls::{
 use skein_protocol::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_wire::{Format, Kind};
 
+use super::envelope::RaftEnvelope;
 use super::opening::Identity;
 use super::raft::{self, Batch, LogId, SnapshotAnswer, Types};
 
@@ -56,6 +57,8 @@ fn traced() -> String {
     let (mut tracer, samples) = (Tracer::new(config), Samples::new());
     enums!(tracer, samples, Code, Class, Phase, Standing, Action, Role, Permission, LogLevel);
     enums!(tracer, samples, Tolerance, ProblemKind, ApprovalNeed, RequestOutcome, TaskName);
+    enums!(tracer, samples, skein_ledger::members::HostFault);
+    enums!(tracer, samples, skein_ledger::definitions::Identification, skein_ledger::definitions::Shared);
     enums!(tracer, samples, Resource, Work, BlockedJob, OutageChange, skein_protocol::api::BottleneckCause);
     enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind, skein_model::plan::SparkRole);
     enums!(tracer, samples, skein_model::anomaly::Statistic, MilestoneKind, ExportStep);
@@ -79,6 +82,8 @@ fn traced() -> String {
         "RaftVote answer" => VoteResponse<u64>,
         "RaftSnapshot" => InstallSnapshotRequest<Types<State>>,
         "RaftSnapshot answer" => SnapshotAnswer,
+        "RaftEnvelope" => RaftEnvelope,
+        "RaftEnvelope answer" => RaftEnvelope,
         "Propose" => Batch<Entry>,
         "Propose answer" => Vec<Folding<Answer>>,
         "ReadIndex" => (),
@@ -104,10 +109,16 @@ fn traced() -> String {
         "Sign answer" => Signed,
         "SignApi" => ApiSignRequest,
         "SignApi answer" => Signed,
+        "AuthorityKey" => skein_protocol::rpc::peer::AuthorityKey,
+        "AuthorityKey answer" => bool,
+        "Probe" => skein_protocol::rpc::calls::ProbeCall,
+        "Probe answer" => bool,
         "SlotTimes" => (),
         "SlotTimes answer" => Vec<skein_protocol::bottleneck::SlotTimes>,
         "Polls" => u64,
         "Polls answer" => (u64, Vec<skein_protocol::rpc::calls::PollTime>),
+        "Observe" => Vec<u8>,
+        "Observe answer" => Vec<u8>,
         "LogLines" => LogCall,
         "LogLines answer" => Vec<LogLine>,
         "Refusal" => Problem,

@@ -45,7 +45,7 @@ pub struct RaftView {
     pub last_log: u64,
     /// The last entry that this node has applied.
     pub applied_log: u64,
-    /// For a leader: milliseconds since a quorum answered.
+    /// For a leader: milliseconds since a quorum answered. openraft does not update this while it waits for the disk.
     pub quorum_silent_millis: Option<u64>,
 }
 

@@ -10,6 +10,7 @@
 mod answering;
 mod blobs;
 mod boot;
+mod envelope;
 mod error;
 mod format;
 #[cfg(test)]
@@ -39,6 +40,7 @@ pub use answering::{encode as encode_answer, malformed};
 pub use blobs::HOLDERS;
 pub use blobs::{Blobs, is_part};
 pub use boot::{BOOT_FILE, Boot};
+use envelope::Envelopes;
 pub use error::LedgerError;
 pub use format::FormatInUse;
 pub use membership::{PreparedVoters, RaftView};
@@ -100,10 +102,9 @@ struct Inner<F: Fold> {
     store: Store,
     blobs: Blobs,
     metrics: Arc<LedgerMetrics>,
-    /// Whether the leader has shown that this node lacks entries which it once acknowledged.
-    is_outdated_copy: watch::Sender<bool>,
-    /// Dropping it ends the task.
-    _snapshot_requests: JoinSet<()>,
+    envelopes: Arc<Envelopes>,
+    /// Dropping it ends the tasks.
+    _tasks: JoinSet<()>,
 }
 
 impl<F: Fold> Ledger<F> {
@@ -160,12 +161,17 @@ impl<F: Fold> Ledger<F> {
         traffic: Option<Box<JobTraffic>>,
     ) -> Result<(u64, F::Answer), LedgerError> {
         F::shorten(&mut entry);
-        self.0.proposer.propose(entry, actor, traffic).await
+        self.0.proposer.propose(entry, actor, self.now(), traffic).await
     }
 
     /// Lets each commit wait a few milliseconds, so that more writes share its sync. That pays only while other work keeps the cores busy.
     pub fn delay_commits(&self, delays: bool) {
         self.0.store.delay_commits(delays);
+    }
+
+    /// How long the running write has waited for the disk. Zero if none runs.
+    pub fn write_pending_for(&self) -> std::time::Duration {
+        self.0.store.write_pending_for()
     }
 
     /// The last value given to [`Self::delay_commits`].
@@ -219,6 +225,17 @@ impl<F: Fold> Ledger<F> {
         &self.0.boot
     }
 
+    /// The fleet's time in milliseconds since 1970. It is the same on all nodes, whatever their wall clocks say.
+    #[must_use]
+    pub fn now(&self) -> u64 {
+        self.0.envelopes.now()
+    }
+
+    /// Stops the ledger with [`LedgerError::OutdatedCopy`], now and at every later start.
+    pub fn mark_outdated(&self) {
+        self.0.envelopes.mark_outdated();
+    }
+
     /// Counters since it was opened.
     #[must_use]
     pub fn metrics(&self) -> &LedgerMetrics {
@@ -228,13 +245,12 @@ impl<F: Fold> Ledger<F> {
     /// Waits until the ledger stops, and says why: it was shut down, or its storage failed. After a failure the
     /// node must open it anew.
     pub async fn stopped(&self) -> LedgerError {
-        let mut is_outdated_copy = self.0.is_outdated_copy.subscribe();
         tokio::select! {
             biased;
             error = self.raft_stopped() => error,
             // The log need not have noticed: blobs are written past it.
             error = self.0.store.broken() => error,
-            _ = is_outdated_copy.wait_for(|is_outdated| *is_outdated) => LedgerError::OutdatedCopy,
+            error = self.0.envelopes.outdated() => error,
         }
     }
 

@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use skein_ledger::fold::Fold;
 use skein_model::ids::NodeId;
 use skein_wire::Kind;
-use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use super::blobs::{HOLDERS, Holders};
+use super::envelope::Envelopes;
 use super::proposals::funnel::LogAppender;
 use super::proposals::gate::DocumentGate;
 use super::proposals::proposer::{Proposer, Way};
@@ -71,6 +71,9 @@ async fn start<F: Fold>(
     peers: Arc<Peers>,
     witnesses: Vec<Box<dyn Witness<F>>>,
 ) -> Result<Inner<F>, LedgerError> {
+    if stored.lineage.is_outdated {
+        return Err(LedgerError::OutdatedCopy);
+    }
     let format = peers.format().clone();
     format.raise(F::default().format());
     let sizes = config.granularity;
@@ -83,9 +86,14 @@ async fn start<F: Fold>(
     let view = Arc::new(env.blocking.call(move || View::new(snapshot, witnesses, format)).await?);
     let machine = Machine::new(view.clone(), snapshots, env.blocking.clone(), metrics.clone());
     let replayed_to = log.last_index();
-    let network = Network(peers.clone());
+    if peers.fabric().is_some() {
+        log.forget_leadership(boot.node.0);
+    }
+    let envelopes = Arc::new(Envelopes::new(boot.node, peers.clone(), store.clone(), env.clock.clone()));
+    let network = Network(envelopes.clone());
     let raft = Raft::new(boot.node.0, raft_config(config)?, network, log, machine).await;
     let raft = raft.map_err(|error| fatal(&error))?;
+    envelopes.connect(raft.metrics());
     if let Err(error) = begin(&raft, &boot, replayed_to).await {
         // As above: the reason is worth more.
         let _ = raft.shutdown().await;
@@ -119,13 +127,14 @@ async fn start<F: Fold>(
     let funnel = Arc::new(LogAppender::start(raft.clone(), DocumentGate::new(blobs.clone(), raft.metrics())));
     let way =
         Way { node: boot.node.0, raft: raft.clone(), funnel: funnel.clone(), peers: peers.clone(), view: view.clone() };
-    let mut snapshot_requests = JoinSet::new();
-    snapshot_requests.spawn(view.clone().request_snapshots(raft.clone(), config.snapshot_every));
+    let mut tasks = JoinSet::new();
+    tasks.spawn(envelopes.clone().call_roll());
+    tasks.spawn(view.clone().request_snapshots(raft.clone(), config.snapshot_every));
     Ok(Inner {
-        _snapshot_requests: snapshot_requests,
-        proposer: Proposer::start(boot.session(), env, way, metrics.clone(), sizes.proposal_piece_bytes),
+        _tasks: tasks,
+        proposer: Proposer::start(boot.new_session(env), env, way, metrics.clone(), sizes.proposal_piece_bytes),
         blobs,
-        is_outdated_copy: watch::Sender::new(false),
+        envelopes,
         funnel,
         peers,
         boot,

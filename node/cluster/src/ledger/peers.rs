@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 
 use serde::Serialize;
@@ -15,13 +15,14 @@ use skein_model::ids::NodeId;
 use skein_wire::Kind;
 
 use super::FormatInUse;
-use crate::fabric::{CallError, Fabric};
+use crate::fabric::route::Route;
+use crate::fabric::{Address, CallError, DialFault, Fabric};
 
 /// The other nodes. A node that is alone reaches nobody.
 #[derive(Default)]
 pub struct Peers {
     fabric: OnceLock<Arc<dyn Fabric>>,
-    addresses: RwLock<BTreeMap<NodeId, SocketAddr>>,
+    routes: RwLock<BTreeMap<NodeId, Route>>,
     format: FormatInUse,
 }
 
@@ -58,17 +59,32 @@ impl Peers {
         &self.format
     }
 
-    /// Where a node is, from now on. A node that was just admitted and has not begun yet has port 0: that is no place.
+    /// Takes the IP address that a node has stated. One that was just admitted may have port 0, which is ignored.
     pub fn learn(&self, node: NodeId, address: SocketAddr) {
-        if address.port() == 0 {
-            return;
+        if Address::Ip(address).can_be_dialled() {
+            self.routes_mut().entry(node).or_default().report(address);
         }
-        self.addresses.write().unwrap_or_else(PoisonError::into_inner).insert(node, address);
+    }
+
+    /// Takes the address that the ledger has for a node.
+    pub fn learn_advertised(&self, node: NodeId, address: Address) {
+        if address.can_be_dialled() {
+            self.routes_mut().entry(node).or_default().advertise(address);
+        }
+    }
+
+    /// Takes the IP addresses of a node's advertised name; none if it does not resolve.
+    pub fn learn_resolved(&self, node: NodeId, found: &[SocketAddr]) {
+        if let Some(fabric) = self.fabric.get()
+            && let Some(route) = self.routes_mut().get_mut(&node)
+        {
+            route.resolve(found, |address| fabric.fault(address, Some(node)).is_some());
+        }
     }
 
     /// Forgets where a node was, and closes its connections.
     pub fn forget(&self, node: NodeId) {
-        self.addresses.write().unwrap_or_else(PoisonError::into_inner).remove(&node);
+        self.routes_mut().remove(&node);
         if let Some(fabric) = self.fabric.get() {
             fabric.forget(node);
         }
@@ -77,13 +93,46 @@ impl Peers {
     /// Where a node is, as far as known.
     #[must_use]
     pub fn address(&self, node: NodeId) -> Option<SocketAddr> {
-        self.addresses.read().unwrap_or_else(PoisonError::into_inner).get(&node).copied()
+        self.routes().get(&node)?.current
     }
 
-    /// Every node whose address is known.
+    /// Where to dial the node that states the address `reported`. Behind NAT, its name can lead elsewhere.
+    #[must_use]
+    pub fn translate(&self, reported: SocketAddr) -> SocketAddr {
+        let routes = self.routes();
+        if routes.values().any(|route| route.current == Some(reported)) {
+            return reported;
+        }
+        routes
+            .values()
+            .find(|route| route.reported == Some(reported))
+            .and_then(|route| route.current)
+            .unwrap_or(reported)
+    }
+
+    /// The last error of the connection to a node; None if it works, or has not been tried lately.
+    #[must_use]
+    pub fn fault(&self, node: NodeId) -> Option<DialFault> {
+        let routes = self.routes();
+        let route = routes.get(&node)?;
+        let unresolved = route.is_unresolved().then_some(DialFault::Unresolved);
+        let Some(address) = route.current else { return unresolved };
+        let fault = self.fabric.get()?.fault(address, Some(node))?;
+        unresolved.or(Some(fault))
+    }
+
+    /// Every node whose address or DNS name is known.
     #[must_use]
     pub fn known(&self) -> Vec<NodeId> {
-        self.addresses.read().unwrap_or_else(PoisonError::into_inner).keys().copied().collect()
+        self.routes().keys().copied().collect()
+    }
+
+    fn routes(&self) -> RwLockReadGuard<'_, BTreeMap<NodeId, Route>> {
+        self.routes.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn routes_mut(&self) -> RwLockWriteGuard<'_, BTreeMap<NodeId, Route>> {
+        self.routes.write().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Calls a node.

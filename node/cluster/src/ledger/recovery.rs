@@ -57,6 +57,7 @@ async fn append(store: &Store, stored: &Stored, node: NodeId) -> Result<(), Ledg
     };
     // The vote first: a log must never be ahead of it.
     store.write(Write::Vote(format.encode(Kind::Vote, &Vote::new(term, node.0)).map_err(unstorable)?)).await?;
+    store.lineage().become_original();
     store
         .write(Write::Append(vec![(entry.log_id.index, format.encode(Kind::LogEntry, &entry).map_err(unstorable)?)]))
         .await

@@ -14,7 +14,7 @@ use rustls::sign::CertifiedKey;
 use skein_protocol::rpc::peer::Signed;
 use x509_parser::extensions::GeneralName;
 
-use super::certificate::NAME_AFTER;
+use super::certificate::{NAME_AFTER, millis};
 use super::{AUTHORITY, NodeKey, PkiError, Renewal, renewal, store};
 use crate::host::{FileMode, NodeFiles};
 
@@ -98,6 +98,19 @@ impl ApiCredentials {
         names.0.is_subset(&self.names)
     }
 
+    /// Whether callers accept it under all of these names.
+    #[must_use]
+    pub fn is_valid(&self, names: &ApiNames, now_millis: u64) -> bool {
+        self.has(names) && (self.not_before_millis..=self.not_after_millis).contains(&now_millis)
+    }
+
+    /// Whether it lacks a name, or its renewal is due.
+    #[must_use]
+    pub fn needs_renewal(&self, names: &ApiNames, now_millis: u64) -> bool {
+        !self.has(names)
+            || !matches!(renewal(self.not_before_millis, self.not_after_millis, now_millis), Renewal::NotBefore(_))
+    }
+
     /// Whether one of `authorities` has signed it, and it is valid at `now_millis`.
     #[must_use]
     pub fn is_of(&self, authorities: &[CertificateDer<'static>], now_millis: u64) -> bool {
@@ -105,20 +118,15 @@ impl ApiCredentials {
     }
 }
 
-/// The API's present certificate, if it names all of these and need not be renewed.
+/// The API's stored certificate, which may have expired.
 ///
 /// # Errors
 /// When files cannot be read. One that is damaged, or of another authority, is as good as none.
-pub fn load_api(files: &dyn NodeFiles, names: &ApiNames, now_millis: u64) -> Result<Option<ApiCredentials>, PkiError> {
+pub fn load_api(files: &dyn NodeFiles) -> Result<Option<ApiCredentials>, PkiError> {
     let read = |name| files.read(name).map_err(|source| PkiError::File { name, source });
     let (Some(own), Some(authority)) = (read(API)?, read(AUTHORITY)?) else { return Ok(None) };
     let authorities: Vec<_> = CertificateDer::pem_slice_iter(&authority).filter_map(Result::ok).collect();
-    let present = ApiCredentials::read(&own, &own).ok().filter(|present| {
-        let (from, to) = (present.not_before_millis, present.not_after_millis);
-        let fresh = matches!(renewal(from, to, now_millis), Renewal::NotBefore(_));
-        fresh && present.has(names) && present.is_of(&authorities, now_millis)
-    });
-    Ok(present)
+    Ok(ApiCredentials::read(&own, &own).ok().filter(|stored| stored.is_of(&authorities, stored.not_after_millis)))
 }
 
 /// A new key for the API, and the request for its certificate.
@@ -166,7 +174,6 @@ fn said_by(certificate: &CertificateDer<'_>) -> Result<(BTreeSet<String>, u64, u
         GeneralName::IPAddress(bytes) => address(bytes),
         _ => None,
     });
-    let millis = |seconds: i64| u64::try_from(seconds).unwrap_or(0).saturating_mul(1000);
     let validity = parsed.validity();
     Ok((names.collect(), millis(validity.not_before.timestamp()), millis(validity.not_after.timestamp())))
 }

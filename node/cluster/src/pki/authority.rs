@@ -11,18 +11,19 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_protocol::rpc::peer::{MAX_CSR_BYTES, Signed};
+use skein_protocol::rpc::peer::{AuthorityKey, MAX_CSR_BYTES, Signed};
 
 use super::certificate::server_name;
-use super::{AUTHORITY, AUTHORITY_KEY, ApiNames, PkiError};
+use super::store::{read, write};
+use super::{AUTHORITY, AUTHORITY_KEY, ApiNames, Credentials, PkiError, install, prepare_key};
 use crate::host::{Entropy, FileMode, NodeFiles};
 
 /// So long a node's certificates are valid; they are renewed when a third of that is left.
 pub const NODE_LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
 /// So long the authority's own certificate is valid: longer than any fleet is kept without being rebuilt.
 const AUTHORITY_LIFETIME: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
-/// Certificates are valid from a little earlier on, for clocks of other machines that are behind.
-const CLOCK_SKEW: Duration = Duration::from_secs(600);
+/// Certificates are backdated by this much, so that a signer whose clock is set to a wrong time zone does no harm.
+const CLOCK_SKEW: Duration = Duration::from_secs(15 * 3600);
 /// A serial number has at most 20 bytes; 16 random ones are never given twice.
 const SERIAL_BYTES: usize = 16;
 
@@ -66,11 +67,8 @@ impl Authority {
         set_validity(&mut params, now_millis, AUTHORITY_LIFETIME);
         let pem = params.self_signed(&key).map_err(PkiError::making)?.pem();
         // The key last: with it the authority is there.
-        let write = |name, bytes: &str, mode| {
-            files.write(name, bytes.as_bytes(), mode).map_err(|source| PkiError::File { name, source })
-        };
-        write(AUTHORITY, &pem, FileMode::Shared)?;
-        write(AUTHORITY_KEY, &key.serialize_pem(), FileMode::Secret)?;
+        write(files, AUTHORITY, &pem, FileMode::Shared)?;
+        write(files, AUTHORITY_KEY, &key.serialize_pem(), FileMode::Secret)?;
         Self::of(pem, key)
     }
 
@@ -79,16 +77,48 @@ impl Authority {
     /// # Errors
     /// When they cannot be read, or do not belong together.
     pub fn load(files: &dyn NodeFiles) -> Result<Option<Self>, PkiError> {
-        let read = |name| files.read(name).map_err(|source| PkiError::File { name, source });
-        let Some(key) = read(AUTHORITY_KEY)? else {
-            return Ok(None);
-        };
+        Self::stored_key(files)?.map(|key| Self::with_key(files, &key)).transpose()
+    }
+
+    /// The key in this node's data folder, if it is there.
+    ///
+    /// # Errors
+    /// When the file cannot be read.
+    pub fn stored_key(files: &dyn NodeFiles) -> Result<Option<AuthorityKey>, PkiError> {
+        Ok(read(files, AUTHORITY_KEY)?.map(|pem| AuthorityKey { pem }))
+    }
+
+    /// Stores a key that another node has sent.
+    ///
+    /// # Errors
+    /// When it is not the key of the authority that this node trusts, or cannot be written.
+    pub fn store_key(files: &dyn NodeFiles, key: &AuthorityKey) -> Result<Self, PkiError> {
+        let authority = Self::with_key(files, key)?;
+        write(files, AUTHORITY_KEY, &key.pem, FileMode::Secret)?;
+        Ok(authority)
+    }
+
+    fn with_key(files: &dyn NodeFiles, key: &AuthorityKey) -> Result<Self, PkiError> {
         let damaged = |name, why: String| PkiError::Damaged { name, why };
         let missing = || damaged(AUTHORITY, "it is missing, and its key is there".to_owned());
-        let pem = text(AUTHORITY, read(AUTHORITY)?.ok_or_else(missing)?)?;
-        let key =
-            KeyPair::from_pem(&text(AUTHORITY_KEY, key)?).map_err(|error| damaged(AUTHORITY_KEY, error.to_string()))?;
-        Self::of(pem, key).map(Some)
+        let pem = read(files, AUTHORITY)?.ok_or_else(missing)?;
+        let key = KeyPair::from_pem(&key.pem).map_err(|error| damaged(AUTHORITY_KEY, error.to_string()))?;
+        Self::of(pem, key)
+    }
+
+    /// Signs and installs the next certificate of the node that owns `files`.
+    ///
+    /// # Errors
+    /// When signing fails, or the files cannot be written.
+    pub fn renew_own(
+        &self,
+        files: &dyn NodeFiles,
+        node: NodeId,
+        entropy: &dyn Entropy,
+        now_millis: u64,
+    ) -> Result<Credentials, PkiError> {
+        let signed = self.sign(&prepare_key(files)?.request()?, node, entropy, now_millis)?;
+        install(files, &signed, node, now_millis)
     }
 
     fn of(pem: String, key: KeyPair) -> Result<Self, PkiError> {
@@ -179,9 +209,4 @@ fn set_validity(params: &mut CertificateParams, now_millis: u64, lifetime: Durat
     let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_millis(now_millis);
     params.not_before = now - CLOCK_SKEW;
     params.not_after = now + lifetime;
-}
-
-/// A node file that must be text.
-pub(super) fn text(name: &'static str, bytes: Vec<u8>) -> Result<String, PkiError> {
-    String::from_utf8(bytes).map_err(|_| PkiError::Damaged { name, why: "it is not text".to_owned() })
 }

@@ -3,9 +3,10 @@
 use rustls::pki_types::CertificateDer;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
+use skein_protocol::certificates::{CertificateKind, CertificateValidity};
 use x509_parser::extensions::GeneralName;
 
-use super::PkiError;
+use super::{PkiError, Renewal, renewal};
 
 const NAME_BEFORE: &str = "n-";
 pub(super) const NAME_AFTER: &str = ".skein";
@@ -24,6 +25,22 @@ pub fn node_of(certificate: &CertificateDer<'_>) -> Result<NodeId, PkiError> {
     Certificate::read(certificate).map(|certificate| certificate.node)
 }
 
+/// The period in which a certificate is valid.
+///
+/// # Errors
+/// When it is not a certificate.
+pub fn validity(certificate: &CertificateDer<'_>, kind: CertificateKind) -> Result<CertificateValidity, PkiError> {
+    let (_, parsed) =
+        x509_parser::parse_x509_certificate(certificate).map_err(|error| PkiError::Certificate(error.to_string()))?;
+    let not_before = millis(parsed.validity().not_before.timestamp());
+    let not_after = millis(parsed.validity().not_after.timestamp());
+    Ok(CertificateValidity { kind, not_before, not_after })
+}
+
+pub(super) fn millis(seconds: i64) -> u64 {
+    u64::try_from(seconds).unwrap_or(0).saturating_mul(1000)
+}
+
 /// What a node's certificate says, for display and for renewal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Certificate {
@@ -40,6 +57,12 @@ pub struct Certificate {
 }
 
 impl Certificate {
+    /// Whether the node should get its next certificate.
+    #[must_use]
+    pub fn needs_renewal(&self, now_millis: u64) -> bool {
+        !matches!(renewal(self.not_before_millis, self.not_after_millis, now_millis), Renewal::NotBefore(_))
+    }
+
     /// Reads a node's certificate; it is not verified.
     ///
     /// # Errors
@@ -63,7 +86,6 @@ impl Certificate {
         if !purposes.is_some_and(|purposes| purposes.value.client_auth) {
             return Err(refused("it is not meant for a node".to_owned()));
         }
-        let millis = |seconds: i64| u64::try_from(seconds).unwrap_or(0).saturating_mul(1000);
         Ok(Self {
             node,
             serial: parsed.raw_serial_as_string(),

@@ -1,9 +1,12 @@
 //! What a node presents to its peers, exchangeable while it runs.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
+use skein_model::ids::NodeId;
+use skein_protocol::certificates::CertificateValidity;
 
 use super::{Certificate, PkiError};
 
@@ -16,6 +19,8 @@ pub struct Credentials {
     pub chain: Vec<CertificateDer<'static>>,
     /// The key of this node's certificate.
     pub key: PrivatePkcs8KeyDer<'static>,
+    /// The validity of this node's certificate, and of the authority's.
+    pub validities: [CertificateValidity; 2],
 }
 
 impl fmt::Debug for Credentials {
@@ -42,13 +47,15 @@ impl Credentials {
 #[derive(Debug, Default)]
 pub struct Identity {
     present: RwLock<Option<Arc<Credentials>>>,
+    /// Peers whose last handshake failed because their certificate has expired. They have no other way to report it.
+    expired_peers: RwLock<BTreeMap<NodeId, CertificateValidity>>,
 }
 
 impl Identity {
     /// An identity with credentials.
     #[must_use]
     pub fn new(credentials: Credentials) -> Self {
-        Self { present: RwLock::new(Some(Arc::new(credentials))) }
+        Self { present: RwLock::new(Some(Arc::new(credentials))), ..Self::default() }
     }
 
     /// An identity without credentials: enough for a fabric in memory, refused by the one over QUIC.
@@ -61,6 +68,21 @@ impl Identity {
     #[must_use]
     pub fn present(&self) -> Option<Arc<Credentials>> {
         self.present.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The peers that last presented an expired certificate.
+    #[must_use]
+    pub fn expired_peers(&self) -> BTreeMap<NodeId, CertificateValidity> {
+        self.expired_peers.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Records the outcome of a handshake: the peer's certificate if it has expired, or `None` if it is valid.
+    pub(crate) fn note_peer(&self, peer: NodeId, expired: Option<CertificateValidity>) {
+        let mut peers = self.expired_peers.write().unwrap_or_else(PoisonError::into_inner);
+        match expired {
+            Some(validity) => peers.insert(peer, validity),
+            None => peers.remove(&peer),
+        };
     }
 
     /// Replaces the credentials: handshakes from now on use the new ones, connections stay as they are.

@@ -4,7 +4,7 @@
 //! fabric presents, certificates for others, join tokens. Holds: nothing process-wide; the names of the files.
 //! Not here: who belongs to the fleet and which tokens are valid (the ledger), TLS itself (`fabric`).
 //!
-//! A fleet has one authority: a certificate that every node has (`ca.pem`) and a key that few have (`ca.key`). Each
+//! A fleet has one authority: a certificate that every node has (`ca.pem`) and a key that the voters have (`ca.key`). Each
 //! node has a certificate of it (`node.pem`, `node.key`) that names the node and lives [`NODE_LIFETIME`], and another one
 //! (`api.pem`) for its API, which names what callers call it. A node that is alone has an authority of its own for that.
 
@@ -22,7 +22,7 @@ use std::io;
 pub use api::is_name;
 pub use api::{API, ApiCredentials, ApiNames, api_request, install_api, load_api};
 pub use authority::{Authority, NODE_LIFETIME};
-pub use certificate::{Certificate, node_of, server_name};
+pub use certificate::{Certificate, node_of, server_name, validity};
 pub use identity::{Credentials, Identity};
 pub use key::NodeKey;
 pub use renewal::{Renewal, renewal};

@@ -5,9 +5,9 @@
 pub enum Renewal {
     /// Nothing until then (milliseconds since 1970).
     NotBefore(u64),
-    /// Ask for the next one; this one still works.
+    /// Ask for the next one. This one expires soon, or was signed under a clock that was far ahead.
     Due,
-    /// It is over: peers refuse it, and the node must join again.
+    /// It is over: peers refuse it, so only a node with the authority's key can renew its own.
     Expired,
 }
 
@@ -18,7 +18,7 @@ pub fn renewal(not_before: u64, not_after: u64, now: u64) -> Renewal {
     let due = not_after.saturating_sub(not_after.saturating_sub(not_before) / 3);
     if now > not_after {
         Renewal::Expired
-    } else if now >= due {
+    } else if now >= due || now < not_before {
         Renewal::Due
     } else {
         Renewal::NotBefore(due)

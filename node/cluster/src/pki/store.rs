@@ -7,10 +7,10 @@ use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, UnixTime};
 use skein_model::ids::NodeId;
+use skein_protocol::certificates::CertificateKind;
 use skein_protocol::rpc::peer::Signed;
 
-use super::authority::text;
-use super::{Certificate, Credentials, NodeKey, PkiError};
+use super::{Certificate, Credentials, NodeKey, PkiError, validity};
 use crate::host::{FileMode, NodeFiles};
 
 /// The authority's certificate, or several while it is replaced; the first one signs.
@@ -36,7 +36,7 @@ pub fn load(files: &dyn NodeFiles) -> Result<Option<Credentials>, PkiError> {
     let chain = certificates(NODE, &chain)?;
     let keys = read(files, NODE_KEY)?.unwrap_or_default();
     let key = key_of(&chain, &keys)?;
-    Ok(Some(Credentials { authorities, chain, key }))
+    credentials(authorities, chain, key).map(Some)
 }
 
 /// Makes the key of the node's next certificate and keeps it beside the present one. Ask for the certificate with
@@ -72,7 +72,18 @@ pub fn install(files: &dyn NodeFiles, signed: &Signed, node: NodeId, now_millis:
     write(files, AUTHORITY, &signed.ca, FileMode::Shared)?;
     write(files, NODE, &signed.chain, FileMode::Shared)?;
     write(files, NODE_KEY, &pem_of(&key)?, FileMode::Secret)?;
-    Ok(Credentials { authorities, chain, key })
+    credentials(authorities, chain, key)
+}
+
+/// Both lists come from [`certificates`], so neither is empty.
+fn credentials(
+    authorities: Vec<CertificateDer<'static>>,
+    chain: Vec<CertificateDer<'static>>,
+    key: PrivatePkcs8KeyDer<'static>,
+) -> Result<Credentials, PkiError> {
+    let validities =
+        [validity(&chain[0], CertificateKind::Node)?, validity(&authorities[0], CertificateKind::Authority)?];
+    Ok(Credentials { authorities, chain, key, validities })
 }
 
 /// Checks that `chain` leads from one of `authorities` to its first certificate, at `now_millis`.
@@ -120,11 +131,11 @@ fn certificates(name: &'static str, pem: &str) -> Result<Vec<CertificateDer<'sta
     if certificates.is_empty() { Err(damaged("it holds no certificate".to_owned())) } else { Ok(certificates) }
 }
 
-fn read(files: &dyn NodeFiles, name: &'static str) -> Result<Option<String>, PkiError> {
+pub(super) fn read(files: &dyn NodeFiles, name: &'static str) -> Result<Option<String>, PkiError> {
     let bytes = files.read(name).map_err(|source| PkiError::File { name, source })?;
-    bytes.map(|bytes| text(name, bytes)).transpose()
+    bytes.map(String::from_utf8).transpose().map_err(|_| PkiError::Damaged { name, why: "it is not text".to_owned() })
 }
 
-fn write(files: &dyn NodeFiles, name: &'static str, content: &str, mode: FileMode) -> Result<(), PkiError> {
+pub(super) fn write(files: &dyn NodeFiles, name: &'static str, content: &str, mode: FileMode) -> Result<(), PkiError> {
     files.write(name, content.as_bytes(), mode).map_err(|source| PkiError::File { name, source })
 }

@@ -31,7 +31,10 @@ pub(crate) async fn list(
     let filter = AuditFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let oops = |error| ErrorPage::new(&visitor, error);
     let wanted = Wanted::new(filter.clone()).map_err(oops)?;
-    let page = audit::page(&api.core, &visitor.caller.rights, &wanted).await.map_err(oops)?;
+    let mut page = audit::page(&api.core, &visitor.caller.rights, &wanted).await.map_err(oops)?;
+    for record in &mut page.items {
+        record.subject = api.core.ledger.read(|state| state.with_node_names(&record.subject));
+    }
     let head = api.core.ledger.read(|state| state.audit().head());
     let content = html! { (search(&filter)) (table(&filter, &page)) (proof(&filter, head)) };
     Ok(inside(&visitor, PLACE, "Audit", content))

@@ -73,7 +73,7 @@ pub(super) fn visitor(api: &Api, headers: &HeaderMap) -> Option<Visitor> {
     let secret = SESSION.read(headers)?;
     // Taken before the page looks at the state: whatever came later, it is told of.
     let seen = api.core.ledger.read_at(|index, _| index);
-    let now = api.core.env.clock.wall_millis();
+    let now = api.core.now();
     let caller = caller(api, headers)?;
     // Counting the inbox visits every table that waits. Live updates are frequent and discard the navigation, so they skip it.
     let waiting = if headers.contains_key("hx-request") { Waiting::default() } else { count_waiting(api, &caller) };
@@ -82,7 +82,7 @@ pub(super) fn visitor(api: &Api, headers: &HeaderMap) -> Option<Visitor> {
 
 pub(super) fn caller(api: &Api, headers: &HeaderMap) -> Option<Caller> {
     let hash = Hash256::of(SESSION.read(headers)?.as_bytes());
-    let now = api.core.env.clock.wall_millis();
+    let now = api.core.now();
     api.core.ledger.read(|state| {
         let with_token = state.access().signed_in(&hash, now).map(|(name, rights)| Caller::new(name, rights.clone()));
         with_token.or_else(|| Caller::of_session(hash, SessionKind::Console, &api.core.config, state, now))

@@ -13,6 +13,7 @@ use async_trait::async_trait;
 use rustix::io::Errno;
 use rustix::process::{Pid, Signal, kill_process};
 use skein_decisions::scaling::Order;
+use skein_node_cluster::fabric::Address;
 use skein_node_cluster::host::{Invitation, Provider};
 use skein_node_runtime::config::Config;
 use tokio::process::Command;
@@ -43,8 +44,12 @@ pub(crate) fn adapt(config: &mut Config, dir: &Path) {
     config.data_dir = dir.join("data").display().to_string();
     config.listen.set_port(0);
     if let Some(fleet) = &mut config.fleet {
-        if let Some(advertised) = fleet.advertise.take().filter(|_| fleet.listen.ip().is_unspecified()) {
-            fleet.listen = advertised;
+        match fleet.advertise.take() {
+            Some(Address::Ip(advertised)) if fleet.listen.ip().is_unspecified() => fleet.listen = advertised,
+            Some(Address::Name { host, .. }) if fleet.listen.ip().is_unspecified() => {
+                fleet.advertise = Some(Address::Name { host, port: 0 })
+            }
+            _ => {}
         }
         fleet.listen.set_port(0);
         fleet.machine = dir.file_name().unwrap_or_default().to_string_lossy().into_owned();

@@ -13,6 +13,7 @@ use skein_decisions::fleet;
 use skein_decisions::fleet::load::PeerLoad;
 use skein_decisions::schedule::{self, Decision, Dispatch, Limits, Running};
 use skein_ledger::entry::Fence;
+use skein_ledger::fitness::Fitness;
 use skein_ledger::{Entry, State};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::MigrationId;
@@ -138,10 +139,12 @@ impl DispatcherState {
         limits.draining = draining;
         let mut decision = if self.core.may_act() {
             self.core.ledger.read(|state| {
+                let fitness = Fitness::of(state);
                 let ours = |migration: &skein_ledger::Migration| {
                     migration.owner == self.core.node
                         && !self.held.contains(&migration.id)
                         && !self.core.broken.holds_up(migration.id)
+                        && fitness.may_run(self.core.node, migration)
                 };
                 schedule::decide(state, &self.running, &limits, now, ours)
             })
@@ -234,6 +237,7 @@ impl DispatcherState {
                     &me,
                     &self.running,
                     &self.core.config.connection_limits,
+                    thief.node,
                     thief.free,
                     now,
                 ),

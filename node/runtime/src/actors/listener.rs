@@ -62,10 +62,13 @@ fn touched(applied: &Applied<State>) -> Touched {
         Entry::Differs { fence, .. }
         | Entry::Replanned { fence, .. }
         | Entry::WrittenLate { fence, .. }
+        | Entry::Outage(fence, _)
         | Entry::BatchFailed { fence, .. }
         | Entry::WorkFailed { fence, .. } => Touched::Some(vec![fence.migration]),
         Entry::PolicyApplied { .. } => match &applied.answer {
-            Answer::PolicyApplied { superseded, .. } => Touched::Some(superseded.clone()),
+            Answer::PolicyApplied { superseded, kept, .. } => {
+                Touched::Some(superseded.iter().chain(kept).copied().collect())
+            }
             _ => Touched::None,
         },
         Entry::BatchStarted { fence, batch, .. } => Touched::Started(fence.migration, *batch),
@@ -73,6 +76,9 @@ fn touched(applied: &Applied<State>) -> Touched {
         Entry::SessionOpened { .. }
         | Entry::SessionClosed { .. }
         | Entry::SessionsExpired { .. }
+        | Entry::Declared(..)
+        | Entry::FaultsFound(..)
+        | Entry::DrainRequested { .. }
         | Entry::MemberRemoved { .. }
         | Entry::MemberReplaced { .. } => Touched::All,
         _ => Touched::None,

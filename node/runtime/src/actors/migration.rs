@@ -12,6 +12,7 @@ use futures::FutureExt;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use skein_decisions::machine::{Precondition, outcome};
 use skein_ledger::Entry;
+use skein_ledger::fitness::Fitness;
 use skein_ledger::fold::Fold;
 use skein_model::data_plane::traffic::{TrafficMeter, TrafficPlaces};
 use skein_model::defects::{self, Defect};
@@ -122,7 +123,12 @@ impl MigrationState {
     ) -> Result<(), ActorProcessingErr> {
         let now = self.core.now();
         let context = |state: &skein_ledger::State| {
-            state.migration(self.id).and_then(|migration| JobContext::of(state, migration, job, now))
+            // The table may have left this node since the job was handed out.
+            let migration = state.migration(self.id).filter(|migration| migration.owner == self.core.node)?;
+            if state.obstacle_for(self.core.node, migration).is_some() {
+                return None;
+            }
+            JobContext::of(state, migration, job, now)
         };
         let Some(context) = self.core.ledger.read(context) else { return self.not_begun(job, End::Done).await };
         let (precondition, attempt) = match job {
@@ -278,7 +284,10 @@ impl MigrationState {
     fn abort_unwanted(&mut self) -> Result<(), ActorProcessingErr> {
         let unwanted: Vec<Job> = self.core.ledger.read(|state| {
             let Some(migration) = state.migration(self.id) else { return Vec::new() };
-            let unwanted = |open: &Open| !open.closing.load(Ordering::Acquire) && !open.precondition.holds(migration);
+            let is_unfit = !Fitness::of(state).may_own(self.core.node, migration);
+            let unwanted = |open: &Open| {
+                !open.closing.load(Ordering::Acquire) && (is_unfit || !open.precondition.holds(migration))
+            };
             self.jobs.iter().filter(|(_, open)| unwanted(open)).map(|(job, _)| *job).collect()
         });
         for job in unwanted {

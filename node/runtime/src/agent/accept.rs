@@ -122,6 +122,7 @@ pub async fn accept(
         }
     }
     let (changed, policy) = present.changed(core, &change)?;
+    core.require_policy(&changed.policy).await?;
     core.check_approval(&changed.policy)?;
     let author = made
         .model

@@ -64,7 +64,7 @@ impl Failures {
     }
 }
 
-/// Waits until this node leads and some table is stuck.
+/// Waits until this node is the steward of some policy, and some table is stuck.
 async fn next_turn(core: &Core) {
     loop {
         let has_stuck = |state: &State| {
@@ -72,7 +72,7 @@ async fn next_turn(core: &Core) {
         };
         crate::lifecycle::until(core, |state| state.format() >= Format::AGENT && has_stuck(state)).await;
         sleep(PAUSE).await;
-        if core.ledger.is_leader() && core.may_act() {
+        if core.ledger.read(|state| state.policies().keys().any(|policy| core.is_steward(state, policy))) {
             return;
         }
     }
@@ -84,7 +84,8 @@ fn open(core: &Core, is_wanted: impl Fn(&ProposalRecord) -> bool) -> Vec<(u64, P
             .proposals()
             .iter()
             .filter(|(_, record)| is_wanted(record) && record.state(state) == ProposalState::Open);
-        all.map(|(number, record)| (*number, record.clone())).collect()
+        let own = all.filter(|(_, record)| core.is_steward(state, &record.made.policy));
+        own.map(|(number, record)| (*number, record.clone())).collect()
     })
 }
 
@@ -103,7 +104,8 @@ pub(super) async fn mend_all(core: Arc<Core>) {
             let room = MAX_PROPOSALS - state.proposals().values().filter(is_open).count();
             let tables =
                 |all: Vec<&Migration>| all.into_iter().take(MAX_PROPOSAL_TABLES).filter_map(Stopped::of).collect();
-            state.unhelped().into_iter().take(room).map(|(cause, all)| (cause, tables(all))).collect()
+            let own = state.unhelped().into_iter().filter(|((policy, _), _)| core.is_steward(state, policy));
+            own.take(room).map(|(cause, all)| (cause, tables(all))).collect()
         });
         for ((policy, cause), all) in causes {
             failures

@@ -59,6 +59,7 @@ impl Workbench for PolicyTables {
         let failed = |error: FollowError| {
             if let FollowError::Failed(failure) = error { failure } else { Failure::transient(error.into_problem()) }
         };
+        self.core.require_policy(&policy).await.map_err(Failure::transient)?;
         let mut inspection = subject.inspect(&self.core, &policy, !is_whole).await.map_err(failed)?;
         // Whether the names are free is for the migration to find out. They may be its own.
         inspection.target.occupied_by.take_if(|_| inspection.inputs.existing.is_none());

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use ring::hmac;
 use skein_model::hash::Hash256;
-use skein_model::secret::Secrets;
-use skein_node_cluster::host::{Outbound, OutboundAnswer, OutboundCall, OutboundMethod};
+use skein_node_cluster::host::{Outbound, OutboundCall, OutboundMethod};
 use skein_protocol::alert::{Event, Incident, message, signed_text};
 
 use crate::config::AlertConfig;
-use crate::courier::Undelivered;
+use crate::courier::{Undelivered, refusal};
 
 /// `t=SECONDS,v1=HEX`: HMAC-SHA256 with the shared secret over `SECONDS.BODY`.
 pub const SIGNATURE_HEADER: &str = "Skein-Signature";
@@ -18,8 +17,6 @@ pub const SIGNATURE_HEADER: &str = "Skein-Signature";
 pub const DELIVERY_HEADER: &str = "Skein-Delivery";
 /// A webhook that has not answered after this time did not get it.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Characters of a complaint that are logged.
-const SHOWN_COMPLAINT: usize = 200;
 
 /// Sends messages to one webhook.
 #[derive(Debug)]
@@ -44,8 +41,10 @@ impl Delivery {
         event: Event,
         incidents: &'a [Incident],
         now: u64,
+        name_nodes: impl FnOnce(&str) -> String,
     ) -> Result<&'a [Incident], Undelivered> {
-        let Some(message) = message(event, &self.fleet, incidents, now) else { return Ok(&[]) };
+        let Some(mut message) = message(event, &self.fleet, incidents, now) else { return Ok(&[]) };
+        message.text = name_nodes(&message.text);
         let body = serde_json::to_vec(&message).map_err(|error| error.to_string())?;
         let call = OutboundCall {
             method: OutboundMethod::Deliver,
@@ -72,17 +71,6 @@ impl Delivery {
         tracing::info!(host = self.host(), event = ?event, incidents = told, delivery = %message.id, "alert delivered");
         Ok(&incidents[..told])
     }
-}
-
-/// What a webhook said, unless it took the message. Some repeat what they were asked, and the address may be a secret.
-pub(crate) fn refusal(answer: &OutboundAnswer, url: &str, secret: &str) -> Option<String> {
-    if (200..300).contains(&answer.status) {
-        return None;
-    }
-    let path = url.splitn(4, '/').nth(3).unwrap_or_default();
-    let said = Secrets::new([url, path, secret]).hide(&String::from_utf8_lossy(&answer.body));
-    let said: String = said.chars().filter(|c| !c.is_control()).take(SHOWN_COMPLAINT).collect();
-    Some(format!("it answered {}: {said}", answer.status))
 }
 
 /// The signature of a body that is sent at this second since 1970.

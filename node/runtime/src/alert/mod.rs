@@ -16,7 +16,6 @@ use crate::core::Core;
 use crate::courier::{Courier, Outbox, Parcel, Undelivered};
 use crate::fleet::view::source;
 use delivery::Delivery;
-pub(crate) use delivery::refusal;
 pub use delivery::{DELIVERY_HEADER, SIGNATURE_HEADER};
 
 /// An outage becomes an incident, and ceases to be one, without any entry. It is judged again after this time.
@@ -95,7 +94,8 @@ impl Outbox for Alerts {
     }
 
     async fn send(&self, core: &Core, report: &Report) -> Result<Vec<Entry>, Undelivered> {
-        let told = self.delivery.send(report.event, &report.incidents, core.now()).await?;
+        let name_nodes = |text: &str| core.ledger.read(|state| state.with_node_names(text));
+        let told = self.delivery.send(report.event, &report.incidents, core.now(), name_nodes).await?;
         let resolved = report.event == Event::Resolved;
         if report.is_of_quorum {
             self.watched().quorum.told(if resolved { None } else { told.first().cloned() });

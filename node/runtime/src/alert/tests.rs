@@ -98,7 +98,8 @@ async fn a_receiver_can_check_who_sent_a_message_and_when() {
     let (address, told) = webhook(1, "HTTP/1.1 204 No Content\r\n\r\n");
     let (_folder, outbound) = system();
     let sent = [incident()];
-    let delivered = delivery(outbound, &address).send(Event::Opened, &sent, 1_700_000_000_123).await.unwrap();
+    let delivered =
+        delivery(outbound, &address).send(Event::Opened, &sent, 1_700_000_000_123, str::to_owned).await.unwrap();
     assert_eq!(delivered, sent.as_slice());
 
     let received = told.recv().unwrap();
@@ -123,7 +124,8 @@ async fn an_answer_that_is_no_success_is_a_failure_and_redirects_are_not_followe
     for (answer, complaint) in [(refusing, "it answered 503: try later"), (redirect, "it answered 307: ")] {
         let (address, told) = webhook(1, answer);
         let (_folder, outbound) = system();
-        let failed = delivery(outbound, &address).send(Event::Opened, &[incident()], 1).await.unwrap_err();
+        let failed =
+            delivery(outbound, &address).send(Event::Opened, &[incident()], 1, str::to_owned).await.unwrap_err();
         assert_eq!(failed.to_string(), complaint);
         told.recv().unwrap();
     }
@@ -136,7 +138,7 @@ async fn a_webhook_that_is_not_there_is_a_failure() {
     let address = listener.local_addr().unwrap().to_string();
     drop(listener);
     let (_folder, outbound) = system();
-    assert!(delivery(outbound, &address).send(Event::Opened, &[incident()], 1).await.is_err());
+    assert!(delivery(outbound, &address).send(Event::Opened, &[incident()], 1, str::to_owned).await.is_err());
 }
 
 /// Keeps the calls, and answers each with success.
@@ -159,7 +161,7 @@ impl Outbound for Recorder {
 async fn nothing_secret_is_shown_of_a_call() {
     let outbound = Arc::new(Recorder::default());
     let delivery = delivery(outbound.clone(), "hidden.example");
-    delivery.send(Event::Resolved, &[incident()], 1).await.unwrap();
+    delivery.send(Event::Resolved, &[incident()], 1, str::to_owned).await.unwrap();
     let calls = outbound.0.lock().unwrap().clone();
     assert_eq!(calls.len(), 1);
     assert_eq!(calls[0].timeout, Duration::from_secs(10));

@@ -4,15 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_yaml_ng::{Mapping, Value};
 use skein_ledger::access::tables::{ConnectionRules, EVERY_TEAM};
+use skein_ledger::definitions::SharedSettings;
 use skein_model::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, in_store};
 use skein_model::ids::ConnectionName;
 use skein_policy::MAX_APPROVALS;
 
-use super::ConfigError;
 use super::decode::{check_absolute, plain_name, section};
 use super::hadoop::{self, Lookup};
 use super::reference::Reference;
 use super::tokens::check_teams;
+use super::{Config, ConfigError};
+
+impl Config {
+    /// The settings of a connection on which the nodes must agree.
+    pub(crate) fn shared_settings(&self, name: &ConnectionName) -> Option<SharedSettings> {
+        Some(SharedSettings::of_connection(self.connections.get(name)?, self.rules_of(name)))
+    }
+}
 
 pub(super) fn connections(
     value: Option<Value>,

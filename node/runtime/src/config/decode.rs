@@ -39,7 +39,8 @@ const MAX_NAME_CHARS: usize = 63;
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct NodeSection {
-    /// The node's name in pages, commands and messages: up to 63 letters, digits and `-_.`, but not only digits.
+    /// The node's name in pages, commands and messages: up to 63 letters, digits and `-_.`, but not only digits. By default, the
+    /// first part of `fleet.machine`, of the name in `fleet.advertise`, or of the host name.
     #[serde(default)]
     name: Option<String>,
     /// The URL at which people open the console.

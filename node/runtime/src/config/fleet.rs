@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use serde::Deserialize;
 use serde_yaml_ng::Value;
+use skein_node_cluster::fabric::Address;
 
 use super::ConfigError;
 use super::decode::section;
@@ -34,11 +35,15 @@ pub struct FleetConfig {
     /// Where the node-to-node endpoint listens (UDP); port 0: any free port.
     pub listen: SocketAddr,
     /// Where others reach it, if that is another address.
-    pub advertise: Option<SocketAddr>,
+    pub advertise: Option<Address>,
+    /// The address of `--join`, where a member also looks for its fleet.
+    pub seed: Option<Address>,
     /// What it shares with the nodes that fail together with it: a rack, a data centre.
     pub zone: String,
     /// Most voters of the ledger: 1, 3 or 5.
     pub voters: usize,
+    /// Whether this node sends the authority's key to voters, and accepts it.
+    pub share_authority_key: bool,
     /// A node that is silent for so long loses its work to others.
     pub session_millis: u64,
     /// A node must have been alive for so long before it votes, and a voter be dead for so long before it is replaced.
@@ -49,13 +54,28 @@ pub struct FleetConfig {
     pub machine: String,
 }
 
+impl FleetConfig {
+    /// Where other nodes reach a node whose endpoint is `bound`.
+    #[must_use]
+    pub fn advertised(&self, bound: SocketAddr) -> Address {
+        match self.advertise.clone() {
+            // A node that scaling starts on the leader's host has that host's name, and any free port.
+            Some(Address::Name { host, port: 0 }) => Address::Name { host, port: bound.port() },
+            Some(address) => address,
+            None => Address::Ip(bound),
+        }
+    }
+}
+
 impl Default for FleetConfig {
     fn default() -> Self {
         Self {
             listen: SocketAddr::from(([127, 0, 0, 1], 0)),
             advertise: None,
+            seed: None,
             zone: String::new(),
             voters: DEFAULT_VOTERS,
+            share_authority_key: true,
             session_millis: DEFAULT_SESSION_SECONDS * 1000,
             stable_millis: DEFAULT_STABLE_SECONDS * 1000,
             drain_millis: DEFAULT_DRAIN_SECONDS * 1000,
@@ -70,7 +90,7 @@ struct FleetSection {
     /// The UDP address for calls between nodes; by default `127.0.0.1:7401`.
     #[serde(default)]
     listen: Option<String>,
-    /// The address at which other nodes reach this one. It is required if `listen` is `0.0.0.0`.
+    /// The DNS name or IP address, with a port, at which other nodes reach this one. It is required if `listen` is `0.0.0.0`.
     #[serde(default)]
     advertise: Option<String>,
     /// The node's failure domain, such as a rack. Voters are spread over the zones.
@@ -79,6 +99,9 @@ struct FleetSection {
     /// The most nodes that vote on the ledger: 1, 3 or 5; by default 5.
     #[serde(default)]
     voters: Option<usize>,
+    /// With `false`, this node neither sends `ca.key` to the voters nor accepts it; by default `true`.
+    #[serde(default)]
+    share_authority_key: Option<bool>,
     /// How long a node may be silent before others take over its work, from 1 to 300; by default 5.
     #[serde(default)]
     session_seconds: Option<u64>,
@@ -98,8 +121,17 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opti
     let value = value?;
     // An empty section is a fleet with what is usual.
     let given = if value.is_null() { Some(FleetSection::default()) } else { section(Some(value), "fleet", errors) };
-    let FleetSection { listen, advertise, zone, voters, session_seconds, stable_seconds, drain_seconds, machine } =
-        given?;
+    let FleetSection {
+        listen,
+        advertise,
+        zone,
+        voters,
+        share_authority_key,
+        session_seconds,
+        stable_seconds,
+        drain_seconds,
+        machine,
+    } = given?;
     if let Some(name) = machine.as_ref().filter(|name| !is_machine_name(name)) {
         let next =
             format!("write 1 to {MAX_MACHINE_CHARS} letters, digits and -_.:/, beginning with a letter or digit");
@@ -118,21 +150,19 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opti
             format!("write at most {MAX_ZONE_CHARS} characters"),
         ));
     }
-    let advertise = advertise.map(|text| address("fleet.advertise", &text, errors));
-    if advertise.is_some_and(|address| address.port() == 0 || address.ip().is_unspecified()) {
-        let next = "write the address and port that other nodes reach";
-        errors.push(ConfigError::new("fleet.advertise", "nobody can reach it", next));
-    }
     let listen = address("fleet.listen", listen.as_deref().unwrap_or(DEFAULT_FLEET_LISTEN), errors);
     if listen.ip().is_unspecified() && advertise.is_none() {
         let next = "write fleet.advertise: the address and port that other nodes reach";
         errors.push(ConfigError::new("fleet.listen", format!("other nodes cannot reach this node at {listen}"), next));
     }
+    let advertise = advertise.and_then(|text| advertised_address(&text, errors));
     Some(FleetConfig {
         listen,
         advertise,
+        seed: None,
         zone,
         voters,
+        share_authority_key: share_authority_key.unwrap_or(true),
         session_millis: seconds("fleet.sessionSeconds", session_seconds, (1, MAX_SESSION_SECONDS), errors)
             .unwrap_or(DEFAULT_SESSION_SECONDS)
             * 1000,
@@ -152,6 +182,20 @@ pub fn is_machine_name(name: &str) -> bool {
     name.len() <= MAX_MACHINE_CHARS
         && name.starts_with(|c: char| c.is_ascii_alphanumeric())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:/".contains(c))
+}
+
+fn advertised_address(text: &str, errors: &mut Vec<ConfigError>) -> Option<Address> {
+    let why = match text.parse::<Address>() {
+        Ok(address) if address.can_be_dialled() => return Some(address),
+        Ok(_) => "nobody can reach it".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    errors.push(ConfigError::new(
+        "fleet.advertise",
+        why,
+        "write the host and port that other nodes reach: skein-1.example.com:7401",
+    ));
+    None
 }
 
 fn address(at: &str, text: &str, errors: &mut Vec<ConfigError>) -> SocketAddr {

@@ -1,10 +1,12 @@
 //! Runs a batch on this node, with the part that its plan gives to Spark, and removes staging tables.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use skein_decisions::lifecycle::SourceTables;
 use skein_ledger::Migration;
+use skein_ledger::definitions::Shared;
 use skein_ledger::entry::Fence;
 use skein_model::connection::Connection;
 use skein_model::data_plane::{BatchRequest, BatchResult, CheckResult, CheckTask, Failure, SparkRequest, StagingScope};
@@ -86,19 +88,22 @@ impl Core {
         self.act(|plane| plane.drop_staging(scope)).await
     }
 
-    /// Starts the leader's sweep of the staging folders, if there are any. It finds the tables that no collection does: a run that
+    /// Starts the fleet's sweep of the staging folders, if there are any. It finds the tables that no collection does: a run that
     /// ends without a failure or without a plan has none, and a node that was cut off can create a table after it.
     pub(crate) fn start_staging_sweep(self: Arc<Self>) -> Option<Task> {
         let has_staging = |one: &Connection| matches!(one, Connection::HiveServer2(server) if server.staging.is_some());
-        if !self.config.connections.values().any(has_staging) {
+        let staging = self.config.connections.iter().filter(|(_, connection)| has_staging(connection));
+        let needs: BTreeSet<Shared> = staging.map(|(name, _)| Shared::Connection(name.clone())).collect();
+        if needs.is_empty() {
             return None;
         }
         Some(Task::start(async move {
             loop {
                 sleep(SWEEP_INTERVAL).await;
-                if self.ledger.is_leader()
-                    && let Err(failure) = self.sweep_staging().await
-                {
+                let is_steward = self
+                    .ledger
+                    .read(|state| self.steward(state, &needs) == Some(self.node) && self.may_work_on(state, &needs));
+                if is_steward && let Err(failure) = self.sweep_staging().await {
                     tracing::warn!(%failure, "staging tables may be left until the next sweep");
                 }
             }

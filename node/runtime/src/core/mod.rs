@@ -4,6 +4,7 @@
 //! Not here: decisions, the actors that use it.
 
 mod batches;
+mod definitions;
 pub(crate) mod drifts;
 pub mod inventory_cache;
 pub mod membership;
@@ -39,6 +40,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::secret::Secrets;
 use skein_model::shown::panic_text;
 use skein_node_cluster::env::Env;
+use skein_node_cluster::fabric::Address;
 use skein_node_cluster::ledger::{Ledger, LedgerError};
 use skein_node_cluster::pki::{Authority, Identity};
 use skein_policy::Policy;
@@ -92,14 +94,14 @@ pub struct Core {
     pub(crate) slot_meter: membership::slot_times::SlotMeter,
     /// What this node proves to others.
     pub identity: Arc<Identity>,
-    /// The key with which this node signs, if it has it.
-    pub authority: Option<Arc<Authority>>,
+    /// The key with which this node signs, and the state of its certificates.
+    pub certificates: membership::certificates::CertificateState,
     /// SHA-256 of this node's API token.
     pub token_sha256: OnceLock<Hash256>,
     /// Where the API listens.
     pub api: OnceLock<SocketAddr>,
     /// The addresses of members as they were when this node joined.
-    pub(crate) first_peers: Vec<SocketAddr>,
+    pub(crate) first_peers: Vec<Address>,
     /// What is taken out of what the data plane says.
     pub secrets: Secrets,
     /// The model that the agent may ask.
@@ -122,7 +124,7 @@ pub struct NodeCredentials {
     /// The key that signs certificates, if this node has it.
     pub authority: Option<Arc<Authority>>,
     /// The addresses of members that the node had saved before this start.
-    pub first_peers: Vec<SocketAddr>,
+    pub first_peers: Vec<Address>,
 }
 
 /// What the ledger said to an entry.
@@ -186,7 +188,7 @@ impl Core {
             readiness: Default::default(),
             inventory: Default::default(),
             identity,
-            authority,
+            certificates: membership::certificates::CertificateState::new(authority),
             token_sha256: OnceLock::new(),
             api: OnceLock::new(),
             first_peers,
@@ -220,9 +222,8 @@ impl Core {
     }
 
     /// Where other nodes reach this one.
-    pub(crate) fn advertised(&self) -> Option<SocketAddr> {
-        let bound = self.fleet.peers.fabric().map(|fabric| fabric.address());
-        self.fleet.config.advertise.or(bound)
+    pub(crate) fn advertised(&self) -> Option<Address> {
+        self.fleet.peers.fabric().map(|fabric| self.fleet.config.advertised(fabric.address()))
     }
 
     /// What this node offers.
@@ -240,21 +241,22 @@ impl Core {
     }
 
     /// Where to look for other nodes.
-    pub(crate) fn seeds(&self) -> Vec<SocketAddr> {
+    pub(crate) fn seeds(&self) -> Vec<Address> {
         let mut seeds = self.first_peers.clone();
+        seeds.extend(self.fleet.config.seed.clone());
         self.ledger.read(|state| {
             let others = state
                 .members()
                 .values()
                 .filter(|member| member.node != self.node && member.standing != skein_ledger::Standing::Removed);
-            seeds.extend(others.filter_map(|member| member.seat.address.parse::<SocketAddr>().ok()));
+            seeds.extend(others.filter_map(|member| member.seat.address.parse::<Address>().ok()));
         });
         seeds
     }
 
     /// Whether this node can sign certificates.
     pub(crate) fn is_signer(&self) -> bool {
-        self.authority.is_some()
+        self.certificates.authority().is_some()
     }
 
     /// SHA-256 of the fleet's authority; none for a node that is alone.
@@ -268,9 +270,9 @@ impl Core {
         self.authority_hash().map(|hash| hash.short()).unwrap_or_default()
     }
 
-    /// Milliseconds since 1970.
+    /// The fleet's time in milliseconds since 1970. It may differ from this host's clock.
     pub fn now(&self) -> u64 {
-        self.env.clock.wall_millis()
+        self.ledger.now()
     }
 
     /// A random number, for the spread of retries.
@@ -322,6 +324,7 @@ impl Core {
                 "nothing: the present owner goes on",
             )));
         }
+        let _call = self.fleet.health.begin_call(self.env.clock.monotonic());
         let acting = AssertUnwindSafe(act(self.env.data_plane.as_ref())).catch_unwind();
         match acting.await {
             Ok(Err(failure)) => {

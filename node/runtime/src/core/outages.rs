@@ -11,6 +11,7 @@ use skein_model::data_plane::{Failure, ProbeRequest, Service};
 use skein_model::ids::{ConnectionName, MigrationId, NodeId};
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
+use skein_protocol::rpc::calls::ProbeCall;
 use skein_wire::Format;
 
 use super::Core;
@@ -42,16 +43,20 @@ impl Core {
         if let Some(lake) = self.connection_of(job.migration, Service::Target)
             && let Err(gone) = self.require_lake(&lake).await
         {
+            self.rule_out_host(ProbeRequest { connection: lake.clone(), ..ProbeRequest::default() }.into()).await;
             return outage::of_probe(Resource::Connection(lake), gone);
         }
         for service in outage::suspects(failure) {
             let Some(connection) = self.connection_of(job.migration, *service) else { continue };
             let request = ProbeRequest { connection: connection.clone(), ..self.probe_of(job, *service, failure) };
-            if let Err(probed) = self.probe(request, *service, failure).await
-                && let Some(cause) = outage::of_probe(Resource::Connection(connection), probed)
-            {
+            let Err(probed) = self.probe(request.clone(), *service, failure).await else { continue };
+            self.rule_out_host(request.into()).await;
+            if let Some(cause) = outage::of_probe(Resource::Connection(connection), probed) {
                 return Some(cause);
             }
+        }
+        if failure.unavailable == Some(Service::NodeDisk) && job.runner == self.node {
+            self.rule_out_host(ProbeCall::default()).await;
         }
         let named = failure.unavailable.and_then(|service| match service {
             Service::NodeDisk => Some(Resource::NodeDisk(job.runner)),
@@ -119,6 +124,9 @@ impl Core {
             Some(failure) => self.diagnose(job, failure).await,
             None => None,
         };
+        if self.ledger.read(|state| state.migration(fence.migration).is_some_and(|table| table.owner != self.node)) {
+            return;
+        }
         let gist = |cause: &OutageCause| (cause.resource.clone(), cause.problem.code, cause.is_total);
         let known = self.known_outage(fence.migration);
         if known.as_ref().map(|known| gist(&known.cause)) == cause.as_ref().map(gist) || !self.records_outages() {

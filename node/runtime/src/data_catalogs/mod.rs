@@ -16,10 +16,9 @@ use skein_model::secret::Secret;
 use skein_node_cluster::host::{OutboundCall, OutboundMethod};
 use skein_protocol::lineage::open_lineage::{LineageRun, LineageSettings};
 
-use crate::alert::refusal;
 use crate::config::{DataCatalog, DataCatalogKind};
 use crate::core::{Core, DocumentError};
-use crate::courier::{Courier, Undelivered};
+use crate::courier::{Courier, Undelivered, refusal};
 use crate::task::Task;
 
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_ledger::entry::{Fence, TransferReason};
-use skein_ledger::placement::{SeatLoad, place};
+use skein_ledger::fitness::Fitness;
+use skein_ledger::placement::SeatLoad;
 use skein_ledger::{Entry, Migration, Phase, State};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::{MigrationId, NodeId};
@@ -44,7 +45,7 @@ pub async fn hand_over(core: &Core) -> Result<usize, LedgerError> {
     };
     let by_target = core.ledger.read(|state| {
         let mut by_target: BTreeMap<NodeId, Vec<Fence>> = BTreeMap::new();
-        for (id, to) in place(&takers(core, state), &leftover(state, core.node, idle)) {
+        for (id, to) in Fitness::of(state).place(&takers(core, state), &leftover(state, core.node, idle)) {
             if let Some(migration) = state.migration(id) {
                 by_target.entry(to).or_default().push(migration.fence());
             }

@@ -14,12 +14,12 @@ use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::{Answering, Peer};
 use skein_node_cluster::ledger::{Notice, encode_answer, malformed};
 use skein_protocol::rpc::calls::Heartbeat;
-use skein_protocol::rpc::peer::Gossip;
+use skein_protocol::rpc::peer::{Gossip, RenewRequest};
 use skein_wire::Kind;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-use super::{admission, guests, log, session, steal};
+use super::{admission, guests, log, observe, session, steal};
 use crate::core::Core;
 
 /// A node that was replaced or removed hears its last answer within this time; then its connections are closed.
@@ -62,6 +62,10 @@ impl Answering for FrameRouter {
                 _ => Err(Problem::new(Code::Unauthorized, "the call", "the peer has no certificate", "join the fleet")),
             };
         };
+        if is_removed(&core, node) && !asks_to_rejoin(node, &frame) {
+            let why = "it has been replaced, so its data folder is an older copy";
+            return Err(Problem::new(Code::NodeRemoved, format!("node {node}"), why, "rejoin as a new node"));
+        }
         if let Some(answer) = core.ledger.answer(kind, &frame).await {
             return answer;
         }
@@ -74,6 +78,8 @@ impl Answering for FrameRouter {
                 }
                 encode_answer(&frame, &session::beat(&core, &heartbeat))
             }
+            Kind::Observe => observe::answer(&core, &frame).await,
+            Kind::Probe => session::health::answer(&core, &frame).await,
             Kind::Steal => steal::answer(&core, from, &frame).await,
             Kind::RunBatch => guests::answer(&core, from, &frame).await,
             Kind::Renew => admission::renew(&core, node, &frame).await,
@@ -84,6 +90,7 @@ impl Answering for FrameRouter {
             }
             Kind::LogLines => log::answer(&core, &frame),
             Kind::SlotTimes => encode_answer(&frame, &core.slot_meter.report()),
+            Kind::AuthorityKey => admission::key_sharing::receive(&core, node, &frame).await,
             Kind::SignApi => admission::sign_api_of(&core, node, &frame).await,
             _ => {
                 Err(Problem::new(Code::FrameInvalid, "the call", format!("{kind:?} is not a call"), "report this bug"))
@@ -91,9 +98,19 @@ impl Answering for FrameRouter {
         }
     }
 
-    fn heard(&self, _: Peer, frame: Vec<u8>) {
+    fn heard(&self, peer: Peer, frame: Vec<u8>) {
+        if self.core().zip(peer.node).is_some_and(|(core, node)| is_removed(&core, node)) {
+            return;
+        }
         let Ok(gossip) = skein_wire::decode::<Gossip>(Kind::Gossip, &frame) else { return };
-        if let Ok(from) = gossip.from.parse() {
+        if let Ok(mut from) = gossip.from.parse::<SocketAddr>() {
+            // The sender listens on all interfaces, and its own name does not tell it its address.
+            if from.ip().is_unspecified() {
+                from.set_ip(peer.at.ip().to_canonical());
+                if let (Some(core), Some(node)) = (self.core(), peer.node) {
+                    core.fleet.peers.learn(node, from);
+                }
+            }
             // A full inbox drops it: gossip comes again.
             let _ = self.gossip.try_send((from, gossip.message));
         }
@@ -102,9 +119,18 @@ impl Answering for FrameRouter {
     fn admits(&self, node: NodeId) -> bool {
         // A node that this one has not heard of has a certificate of the authority: it may be newer than this copy.
         self.core().is_none_or(|core| {
-            core.ledger.read(|state| state.member(node).is_none_or(|member| member.standing != Standing::Removed))
+            // The backup of a replaced node may be restored again, and must be able to rejoin.
+            !is_removed(&core, node) || core.ledger.read(|state| state.successor(node).is_some())
         })
     }
+}
+
+fn is_removed(core: &Core, node: NodeId) -> bool {
+    core.ledger.read(|state| state.member(node).is_some_and(|member| member.standing == Standing::Removed))
+}
+
+fn asks_to_rejoin(node: NodeId, frame: &[u8]) -> bool {
+    skein_wire::decode::<RenewRequest>(Kind::Renew, frame).is_ok_and(|request| request.node != node)
 }
 
 /// Learns where members are and forgets those that were removed, for as long as the node runs.
@@ -157,6 +183,6 @@ fn learn(core: &Core, member: &Member) {
     if member.standing == Standing::Removed {
         core.fleet.peers.forget(member.node);
     } else if let Ok(address) = member.seat.address.parse() {
-        core.fleet.peers.learn(member.node, address);
+        core.fleet.peers.learn_advertised(member.node, address);
     }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, Outcome, StagedFile};
 use skein_model::hash::Hash256;
-use skein_model::ids::NodeId;
+use skein_model::ids::{MigrationId, NodeId};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::Peer;
@@ -19,6 +19,7 @@ use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
 use skein_wire::Kind;
 use tracing::{Instrument, field};
 
+use crate::core::outages::FailedJob;
 use crate::core::{Core, DocumentError};
 
 /// Plans of other nodes' migrations that are kept: as many as large migrations run at once.
@@ -88,6 +89,7 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
     if !core.may_act() || core.fleet.is_draining(core) {
         return Err(Problem::new(Code::NoSession, "this node", "it has no session, or is drained", "ask another node"));
     }
+    require_fitness(core, call.migration)?;
     let Some(_seated) = seat(core) else {
         return Err(Problem::new(Code::NodeBusy, "this node", "it has no free slot", "run the batch elsewhere"));
     };
@@ -98,10 +100,16 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
     let span = tracing::info_span!(
         "borrowed batch", %migration, owner, run = number, epoch, %batch, attempt = attempt.0, end = field::Empty
     );
+    let plan_hash = call.plan;
     let meter = call.places.clone().map(|places| Arc::new(TrafficMeter::new(places)));
     let running = pin!(run(core, call).instrument(span.clone()));
     let outcome = core.slot_meter.observe(migration, meter.clone(), running).await;
     let traffic = meter.as_deref().and_then(TrafficMeter::take);
+    if let Err(failure) = &outcome {
+        // The owner's probes would pass, so it would blame the table for a fault of this host.
+        examine_failure(core, migration, plan_hash, failure).await;
+        require_fitness(core, migration)?;
+    }
     let answer = match outcome {
         Ok(result) => {
             span.record("end", "done");
@@ -130,6 +138,28 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
         }
     };
     encode_answer(frame, &answer)
+}
+
+fn require_fitness(core: &Core, id: MigrationId) -> Result<(), Problem> {
+    core.ledger.read(|state| match state.migration(id).map(|migration| state.obstacle_for(core.node, migration)) {
+        Some(Some(obstacle)) => Err(state.obstacle_problem(core.node, &obstacle)),
+        None if state.checks_fitness() => {
+            Err(Problem::new(Code::NodeBusy, "this node", "it does not know the table yet", "run the batch elsewhere"))
+        }
+        Some(None) | None => Ok(()),
+    })
+}
+
+/// Returns once a fault of this host, if that is behind the failure, is in the ledger. Outages are left to the owner.
+async fn examine_failure(core: &Core, migration: MigrationId, plan: Hash256, failure: &Failure) {
+    let writes = core.ledger.read(|state| {
+        let table = state.migration(migration)?;
+        state.checks_fitness().then(|| !table.run_kind().seeks_verdict())
+    });
+    let Some(writes) = writes else { return };
+    let plan = core.fleet.guests.plans.lock().unwrap_or_else(PoisonError::into_inner).get(&plan).cloned();
+    let job = FailedJob { migration, runner: core.node, writes, plan: plan.as_deref() };
+    Box::pin(core.diagnose(job, failure)).await;
 }
 
 fn json<T: Serialize>(document: &T) -> Result<Vec<u8>, Problem> {

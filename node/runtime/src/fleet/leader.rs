@@ -1,4 +1,4 @@
-//! What the leader does for the fleet. It ends the sessions of silent nodes and keeps the voters.
+//! What the leader does for the fleet. It ends the sessions of silent nodes, records the faults of hosts, and keeps the voters.
 //!
 //! In: heartbeats, gossip, the ledger's members, the consensus' own view. Out: entries, changes of the membership. Holds:
 //! when each node was heard last, from the moment on that this node leads. Not here: deciding (`fleet::expiry`,
@@ -8,9 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use skein_decisions::fleet::conditions::stall_millis;
 use skein_decisions::fleet::expiry::{self, MassDeath, SessionView};
 use skein_decisions::fleet::voters::{self, Candidate, Change, Rules};
 use skein_decisions::scaling::{self, Voting};
+use skein_ledger::fitness::Obstacle;
+use skein_ledger::members::HostFault;
 use skein_ledger::{Entry, Member, Standing};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::{NodeId, SessionNo};
@@ -18,6 +21,7 @@ use skein_node_cluster::ledger::{LedgerError, PreparedVoters, RaftView};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
+use super::admission::key_sharing;
 use super::history;
 use crate::config::ProviderConfig;
 use crate::core::Core;
@@ -48,7 +52,7 @@ struct LeaderTerm {
     preparation: Option<Preparation>,
 }
 
-/// Copies the documents to future voters. It is a task of its own, because sessions must go on expiring meanwhile.
+/// Copies the authority's key and the documents to future voters. It is a task of its own, because sessions must go on expiring meanwhile.
 struct Preparation {
     voters: BTreeSet<NodeId>,
     outcome: oneshot::Receiver<Result<PreparedVoters, LedgerError>>,
@@ -56,13 +60,17 @@ struct Preparation {
 }
 
 impl Preparation {
-    fn start(core: &Core, voters: BTreeSet<NodeId>) -> Self {
+    fn start(core: &Arc<Core>, voters: BTreeSet<NodeId>) -> Self {
         let (done, outcome) = oneshot::channel();
-        let ledger = core.ledger.clone();
+        let core = core.clone();
         let wanted = voters.clone();
         let task = Task::start(async move {
+            let prepared = async {
+                key_sharing::prepare_voters(&core, &wanted).await?;
+                core.ledger.prepare_voters(wanted).await
+            };
             // Ignore send errors: the leader wants other voters by now.
-            let _ = done.send(ledger.prepare_voters(wanted).await);
+            let _ = done.send(prepared.await);
         });
         Self { voters, outcome, _task: task }
     }
@@ -99,6 +107,9 @@ pub(super) async fn serve(core: Arc<Core>) {
         let Some(leadership) = &mut leadership else { continue };
         if let Err(error) = expire(&core, leadership, now).await {
             tracing::warn!(%error, "sessions cannot be expired now");
+        }
+        if let Err(error) = record_faults(&core).await {
+            tracing::warn!(%error, "the faults of hosts cannot be recorded now");
         }
         if let Err(error) = keep_voters(&core, leadership, &raft, now).await {
             tracing::debug!(%error, "the voters cannot be changed now");
@@ -149,9 +160,22 @@ async fn expire(core: &Core, leadership: &mut LeaderTerm, now: Duration) -> Resu
     core.record(Entry::SessionsExpired { sessions, mass: verdict.mass }).await.map(|_| ())
 }
 
+/// Records the faults that have begun or ended.
+async fn record_faults(core: &Core) -> Result<(), LedgerError> {
+    let changes = core.ledger.read(|state| core.fleet.heard.conditions().changes(state));
+    for (node, faults) in changes {
+        for fault in &faults {
+            let problem = core.ledger.read(|state| state.obstacle_problem(node, &Obstacle::Sick(fault.clone())));
+            tracing::warn!(%node, why = %problem.why, next = %problem.next, "a host has a fault");
+        }
+        core.record(Entry::FaultsFound(node, faults)).await?;
+    }
+    Ok(())
+}
+
 /// One step towards the voters that the fleet should have.
 async fn keep_voters(
-    core: &Core,
+    core: &Arc<Core>,
     leadership: &mut LeaderTerm,
     raft: &RaftView,
     now: Duration,
@@ -165,7 +189,12 @@ async fn keep_voters(
         tracing::debug!(?voters, "completing an interrupted change of voters");
         return change_when_prepared(core, leadership, voters).await;
     }
-    let members: Vec<Member> = core.ledger.read(|state| state.members().values().cloned().collect());
+    // A voter that has rejoined under a new id counts as stopped until another node can take its vote, so three voters stay three.
+    let (replaced, members): (Vec<Member>, Vec<Member>) = core.ledger.read(|state| {
+        let is_replaced =
+            |member: &Member| raft.voters.contains(&member.node) && state.successor(member.node).is_some();
+        state.members().values().cloned().partition(is_replaced)
+    });
     if let Some(gone) = removed(&members, raft, core.now()) {
         let mut voters = raft.voters.clone();
         return if voters.remove(&gone) && !voters.is_empty() {
@@ -184,6 +213,12 @@ async fn keep_voters(
             // A draining node is never promoted, and gives up its vote as soon as another can take it.
             Candidate { draining: candidate.draining || member.pooled && !voting.pool, ..candidate }
         })
+        .chain(replaced.iter().map(|member| Candidate {
+            node: member.node,
+            gone: true,
+            is_voter: true,
+            ..Candidate::default()
+        }))
         .collect();
     let rules = Rules { most: voting.most, stable_millis: core.fleet.config.stable_millis };
     let mut change = voters::next(&candidates, core.node, rules);
@@ -218,7 +253,7 @@ fn voting(core: &Core) -> Voting {
 
 /// Makes these the voters. A leader that is none of them lets another one lead first, which then takes its vote.
 async fn change_voters(
-    core: &Core,
+    core: &Arc<Core>,
     leadership: &mut LeaderTerm,
     raft: &RaftView,
     wanted: BTreeSet<NodeId>,
@@ -237,7 +272,7 @@ async fn change_voters(
 
 /// Changes the voters if they hold the documents. Otherwise the preparation goes on, and the leader's next turn decides again.
 async fn change_when_prepared(
-    core: &Core,
+    core: &Arc<Core>,
     leadership: &mut LeaderTerm,
     voters: BTreeSet<NodeId>,
 ) -> Result<(), LedgerError> {
@@ -269,7 +304,14 @@ fn candidate(
     now: Duration,
 ) -> Candidate {
     let node = member.node;
-    let silent = silent_millis(core, leadership, node, now);
+    let mut silent = silent_millis(core, leadership, node, now);
+    if member.faults.contains(&HostFault::Stalled)
+        && member.standing == Standing::Active
+        && (raft.voters.contains(&node) || raft.learners.contains(&node))
+    {
+        // Its heartbeats arrive, but the log gets no answers from it.
+        silent = silent.max(stall_millis(core.fleet.config.session_millis)).max(core.fleet.config.stable_millis);
+    }
     let alive = match member.standing {
         // Half a session: a voter should be replaced soon, but not for one lost packet.
         Standing::Active => silent < core.fleet.config.session_millis / 2,

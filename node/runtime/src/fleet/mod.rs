@@ -7,6 +7,7 @@
 
 mod admission;
 mod copies;
+mod declaration;
 mod drain;
 mod frame_router;
 mod gossip;
@@ -14,6 +15,7 @@ mod guests;
 pub(crate) mod history;
 mod leader;
 mod log;
+pub mod observe;
 mod rejoin;
 mod scaling;
 mod sealing;
@@ -26,6 +28,7 @@ use std::time::Duration;
 
 use crate::core::Core;
 use crate::task::Task;
+pub use admission::certificates;
 pub use admission::issue_token;
 pub use admission::sign_api;
 pub use admission::{JOIN_TOKEN_FILE, PEERS_FILE};
@@ -50,9 +53,14 @@ pub fn start(core: &Arc<Core>) -> Vec<Task> {
         tasks.push(Task::start(log::storing::run(core.clone())));
     }
     if core.config.name.is_some()
+        || core.env.network.host_name().is_some()
+        || core.fleet.config.advertise.is_some()
         || core.ledger.read(|state| state.member(core.node).is_some_and(|own| own.name.is_some()))
     {
         tasks.push(Task::start(session::naming::record(core.clone())));
+    }
+    if core.fleet.peers.fabric().is_some() || core.ledger.read(|state| state.members().len() > 1) {
+        tasks.push(Task::start(declaration::keep(core.clone())));
     }
     if core.fleet.peers.fabric().is_some() {
         tasks.push(Task::start(gossip::talk(core.clone())));
@@ -60,6 +68,7 @@ pub fn start(core: &Arc<Core>) -> Vec<Task> {
         tasks.push(Task::start(drain::watch(core.clone())));
         tasks.push(Task::start(frame_router::follow(core.clone())));
         tasks.push(Task::start(admission::keep_certificate(core.clone())));
+        tasks.push(Task::start(admission::key_sharing::keep_shared(core.clone())));
         let founder = core.clone();
         tasks.push(Task::start(async move { admission::issue_first(&founder).await }));
         tasks.extend(core.config.scaling.clone().map(|config| Task::start(scaling::serve(core.clone(), config))));

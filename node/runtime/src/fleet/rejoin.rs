@@ -1,4 +1,4 @@
-//! A node whose ledger is damaged comes back empty, as another node.
+//! A node whose ledger is damaged, or was restored from an older copy, comes back empty, as another node.
 //!
 //! A disk that lost what it acknowledged must not vote again under its old name: others count on what it said. The broken
 //! storage is kept aside; the fleet replaces the old member by the new one, and everything is copied from the others. Not
@@ -16,9 +16,14 @@ use skein_node_cluster::ledger::{Boot, LEDGER_NAME, LedgerError};
 use skein_node_cluster::pki::{self, Authority};
 use skein_protocol::rpc::peer::{RenewRequest, Signed};
 use skein_wire::{Format, Kind};
+use tokio::time::{Instant, sleep};
 
 /// A member answers within this time: it records the change and has a certificate signed.
 const ASK_DEADLINE: Duration = Duration::from_secs(30);
+/// Members are asked for this long. They may still be starting, or wait for the session of an earlier successor to expire.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// The pause after a member has not helped.
+const ASK_PAUSE: Duration = Duration::from_millis(500);
 
 /// Sets the broken ledger aside and gets a new identity from one of `peers`; `why` is what is wrong with the ledger.
 ///
@@ -45,9 +50,16 @@ pub async fn come_back(
     let request = RenewRequest { node, csr: csr.clone() };
     // Whatever format the fleet uses, it reads this one.
     let frame = Format::OLDEST.encode(Kind::Renew, &request).map_err(|source| LedgerError::NotStorable { source })?;
-    let mut last = "no other member is known".to_owned();
+    let mut last = "no other member is known, so name one with --join".to_owned();
     let mut signed = None;
-    for peer in peers {
+    let give_up = Instant::now() + PATIENCE;
+    for (asked, peer) in peers.iter().cycle().enumerate() {
+        if asked >= peers.len() {
+            if Instant::now() >= give_up {
+                break;
+            }
+            sleep(ASK_PAUSE).await;
+        }
         match fabric.call(*peer, None, frame.clone(), ASK_DEADLINE).await {
             Ok(answer) => match skein_wire::decode_answer::<Signed>(Kind::Renew, &answer) {
                 Ok(answer) => {
@@ -70,7 +82,9 @@ pub async fn come_back(
             Err(error) => last = format!("{peer}: {error}"),
         }
     }
-    let signed = signed.ok_or_else(|| failed(format!("{why}; and no member gave this node a new identity: {last}")))?;
+    let next = "Start it again once the other voters have a quorum; if they cannot, see `skein docs backup`";
+    let signed =
+        signed.ok_or_else(|| failed(format!("{why}; and no member gave this node a new identity: {last}. {next}")))?;
     let installing = env.clone();
     let install = move || -> Result<(), LedgerError> {
         let now = installing.clock.wall_millis();

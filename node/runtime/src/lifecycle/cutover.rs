@@ -1,4 +1,4 @@
-//! On the leader: moves cut-overs from step to step, and runs the command that stops and starts their writers.
+//! On the leader, or on a qualified node in its place: moves cut-overs from step to step, and runs the command that stops and starts their writers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,7 +40,7 @@ pub(super) async fn drive(core: Arc<Core>) {
                 () = &mut tick => break,
             }
         }
-        if !core.ledger.is_leader() || !core.may_act() {
+        if !core.may_act() {
             continue;
         }
         let now = core.now();
@@ -56,7 +56,9 @@ pub(super) async fn drive(core: Arc<Core>) {
                 }
                 _ => true,
             };
-            open.map(|cutover| (cutover, next(state, cutover, now)))
+            open.filter(|cutover| core.ledger.is_leader() || core.is_steward(state, &cutover.policy))
+                .map(|cutover| (cutover, next(state, cutover, now)))
+                .filter(|(cutover, next)| core.drives(state, cutover, next))
                 .filter(is_due)
                 .map(|(cutover, next)| (cutover.clone(), next))
                 .collect()
@@ -110,11 +112,14 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
             // A command that stops writers must not outlive a timeout, an abort or this leader.
             let is_wanted = || {
                 core.ledger.read(|state| {
-                    state.cutovers().get(&number).is_some_and(|now| next(state, now, core.now()) == decided)
+                    state
+                        .cutovers()
+                        .get(&number)
+                        .is_some_and(|now| next(state, now, core.now()) == decided && core.drives(state, now, &decided))
                 })
             };
             let superseded = async {
-                while core.ledger.is_leader() && core.may_act() && is_wanted() {
+                while core.may_act() && is_wanted() {
                     sleep(TICK).await;
                 }
             };

@@ -17,6 +17,7 @@ pub mod published;
 pub mod readiness;
 pub mod retirement;
 mod schedule;
+pub(crate) mod second_node;
 mod spread;
 mod sweep;
 

@@ -59,7 +59,9 @@ impl Listings {
         for table in state.migrations().changed_since(&mut self.cursor) {
             self.schedule(core, state, table);
         }
-        let due: Vec<&Migration> = self.next.due(now).filter_map(|id| state.migration(id)).collect();
+        let fitness = skein_ledger::fitness::Fitness::of(state);
+        let due = self.next.due(now).filter_map(|id| state.migration(id));
+        let due: Vec<&Migration> = due.filter(|table| fitness.may_run(core.node, table)).collect();
         for table in &due {
             self.last.insert(table.id, LastListing { at_millis: now, run: table.run, format: state.format() });
             self.schedule(core, state, table);
@@ -109,7 +111,7 @@ pub(super) async fn watch(core: Arc<Core>) {
         }
         let due = core.ledger.read(|state| listings.take_due(&core, state));
         let check = async |table: Migration| {
-            if let Err(error) = check(&core, &table).await {
+            if let Some(Err(error)) = core.while_qualified(&table.policy, check(&core, &table)).await {
                 tracing::warn!(migration = %table.id, %error, "a table on probation cannot be checked now");
             }
         };
@@ -119,7 +121,7 @@ pub(super) async fn watch(core: Arc<Core>) {
 
 async fn check(core: &Core, table: &Migration) -> Result<(), FollowError> {
     let Some(published) = Published::of(table) else { return Ok(()) };
-    let tables = retirement::facts(core, table, &published).await;
+    let tables = retirement::facts(core, table, &published, retirement::FactsFor::Probation).await;
     if table.can_open_round() {
         let failure = match &tables {
             Ok(tables) => tables.iter().find_map(|facts| facts.unreadable.clone()).map(Failure::transient),

@@ -39,6 +39,14 @@ pub struct Scrape {
     pub quorum: bool,
     /// Milliseconds since this node knew that it is up to date.
     pub age_millis: u64,
+    /// Whether the fleet can work and can lose a node.
+    pub is_healthy: bool,
+    /// Running nodes that can sign certificates.
+    pub signers: u64,
+    /// Warnings about certificates in the status.
+    pub certificate_warnings: u64,
+    /// The seconds until each of this node's certificates expires.
+    pub certificates: Vec<(&'static str, u64)>,
     /// Invariants that did not hold.
     pub invariants_broken: u64,
     /// Messages that their receivers have not taken yet.
@@ -62,6 +70,10 @@ pub fn render(scrape: &Scrape) -> String {
     text.head("migrations", "gauge", "Migrations by phase.");
     for (phase, count) in &scrape.phases {
         text.line("migrations", &format!("{{phase=\"{phase}\"}}"), count);
+    }
+    text.head("certificate_expiry_seconds", "gauge", "Seconds until a certificate of this node expires.");
+    for (kind, seconds) in &scrape.certificates {
+        text.line("certificate_expiry_seconds", &format!("{{certificate=\"{kind}\"}}"), seconds);
     }
     let of_lags = [
         ("follow_lag_seconds", "Age of the oldest change that a policy's followed tables may lack."),
@@ -96,6 +108,9 @@ pub fn render(scrape: &Scrape) -> String {
             node.connections_resting,
         ),
         ("fleet_nodes_active", "Nodes with a session.", scrape.nodes_active),
+        ("fleet_healthy", "1 if the fleet can work and can lose a node.", u64::from(scrape.is_healthy)),
+        ("fleet_signers", "Running nodes that can sign certificates.", scrape.signers),
+        ("certificate_warnings", "Warnings about certificates in the status.", scrape.certificate_warnings),
         ("fleet_voters", "Nodes that vote.", scrape.voters),
         ("fleet_quorum", "1 if the ledger can record entries.", u64::from(scrape.quorum)),
         ("fleet_age_milliseconds", "Time since this node last knew that its ledger was current.", scrape.age_millis),

@@ -30,6 +30,8 @@ pub(super) struct DiskFaults {
     room: Option<usize>,
     sync_takes: Duration,
     busy_until: Option<Instant>,
+    /// While this is set, no sync returns.
+    pub(super) hangs: bool,
     inflicted: BTreeMap<&'static str, u64>,
 }
 
@@ -54,6 +56,7 @@ impl DiskFaults {
     pub(super) fn heal(&mut self) {
         (self.fail_sync, self.fail_write, self.room) = (None, None, None);
         self.sync_takes = Duration::ZERO;
+        self.hangs = false;
     }
 
     pub(super) fn inflicted(&self) -> BTreeMap<&'static str, u64> {

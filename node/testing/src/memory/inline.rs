@@ -1,11 +1,16 @@
 //! Blocking work in place: no threads, so the order of everything is the runtime's.
 
+use std::time::Duration;
+
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use skein_node_cluster::host::{Blocking, Work};
-use tokio::time::sleep_until;
+use tokio::time::{sleep, sleep_until};
 
 use super::storage::MemoryStorage;
+
+/// A hanging sync returns within this time after the disk works again.
+const HANG_POLL: Duration = Duration::from_millis(100);
 
 /// Runs blocking work in place.
 #[derive(Debug, Clone, Copy, Default)]
@@ -28,10 +33,13 @@ impl Blocking for DiskBlocking {
         async move {
             let before = self.0.lock().faults.syncs();
             work();
-            let until = {
-                let core = self.0.lock();
-                core.faults.busy_until().filter(|_| core.faults.syncs() > before)
-            };
+            if self.0.lock().faults.syncs() == before {
+                return;
+            }
+            while self.0.lock().faults.hangs {
+                sleep(HANG_POLL).await;
+            }
+            let until = self.0.lock().faults.busy_until();
             if let Some(until) = until {
                 sleep_until(until).await;
             }
@@ -49,7 +57,7 @@ impl skein_node_cluster::host::Processors for FourCores {
         4
     }
 
-    fn idle_time(&self) -> Option<std::time::Duration> {
+    fn idle_time(&self) -> Option<Duration> {
         None
     }
 }

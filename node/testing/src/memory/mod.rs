@@ -36,7 +36,7 @@ pub use links::{Links, Trip};
 pub use log::MemoryLog;
 pub use network::MemoryNetwork;
 pub use outbound::MemoryOutbound;
-pub use storage::MemoryStorage;
+pub use storage::{FolderCopy, MemoryStorage};
 pub use weather::Weather;
 
 /// The machine of one node: its storage and clock outlive a crash of the node.

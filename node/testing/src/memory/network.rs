@@ -62,6 +62,10 @@ impl Network for MemoryNetwork {
         Ok(Box::new(MemoryListener { address, accepted }))
     }
 
+    async fn resolve(&self, host: &str, _port: u16) -> io::Result<Vec<SocketAddr>> {
+        Err(io::Error::new(io::ErrorKind::NotFound, format!("the network in memory has no host {host}")))
+    }
+
     async fn datagrams(&self, _at: SocketAddr) -> io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
         Err(io::Error::new(io::ErrorKind::Unsupported, "the network in memory carries no datagrams; use its fabric"))
     }

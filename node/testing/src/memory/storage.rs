@@ -28,6 +28,13 @@ const CRASH_IN_OPERATION: &str = "crash in a disk operation";
 #[derive(Debug, Clone)]
 pub struct MemoryStorage(Arc<Mutex<Core>>);
 
+/// A copy of a node's data folder. The default is an empty folder.
+#[derive(Debug, Default)]
+pub struct FolderCopy {
+    disks: BTreeMap<String, Vec<u8>>,
+    files: BTreeMap<String, Vec<u8>>,
+}
+
 #[derive(Debug)]
 pub(super) struct Core {
     random: ChaCha8Rng,
@@ -152,6 +159,33 @@ impl MemoryStorage {
     /// From now on each sync takes so long, one after the other.
     pub fn set_sync_takes(&self, takes: Duration) {
         self.lock().faults.set_sync_takes(takes);
+    }
+
+    /// From now on no sync returns, until [`MemoryStorage::heal`].
+    pub fn hang(&self) {
+        self.lock().faults.hangs = true;
+    }
+
+    /// Copies the data folder at one instant, as a snapshot of the file system does.
+    #[must_use]
+    pub fn back_up(&self) -> FolderCopy {
+        let core = self.lock();
+        let disks = core.disks.iter().map(|(name, disk)| (name.clone(), disk.bytes().to_vec())).collect();
+        FolderCopy { disks, files: core.files.clone() }
+    }
+
+    /// Replaces the data folder of a stopped node, durably.
+    pub fn restore(&self, copy: &FolderCopy) {
+        let mut core = self.lock();
+        core.files.clone_from(&copy.files);
+        core.unsynced_files.clear();
+        core.unsynced_rename = None;
+        core.disks.clear();
+        for (name, bytes) in &copy.disks {
+            let disk = core.disks.entry(name.clone()).or_default();
+            disk.write(0, bytes);
+            disk.sync();
+        }
     }
 
     /// The device works again: no faults but a crash that was ordered.

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
+use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
     CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FoundRows,
@@ -257,6 +257,18 @@ impl<P: DataPlane> SourceReader for Faulty<P> {
 
     async fn probe(&self, request: ProbeRequest) -> Result<(), Failure> {
         self.inner.probe(request).await
+    }
+
+    async fn identify(&self, connection: ConnectionName) -> Result<StorageIdentity, Failure> {
+        self.inner.identify(connection).await
+    }
+
+    async fn identify_file(&self, location: String) -> Result<Option<StorageIdentity>, Failure> {
+        self.inner.identify_file(location).await
+    }
+
+    async fn probe_scratch(&self) -> Result<(), Failure> {
+        self.inner.probe_scratch().await
     }
 
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {

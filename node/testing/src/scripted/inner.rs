@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use super::faults::fault::Call;
 use super::faults::{Faults, Strike};
+use super::hosts::Hosts;
 use super::lifecycle::entries::{self, Entries};
 use super::outside::Author;
 use super::publication::{By, Naming, Record};
@@ -80,6 +81,7 @@ pub(super) struct Inner {
     pub(super) entries: Entries,
     pub(super) spark: Spark,
     pub(super) faults: Faults,
+    pub(super) hosts: Hosts,
     pub(super) record: Record,
     late: Vec<Late>,
     kills: Vec<usize>,
@@ -109,6 +111,7 @@ impl Inner {
             entries: Entries::default(),
             spark: Spark::default(),
             faults: Faults::new(seed),
+            hosts: Hosts::default(),
             record: Record::default(),
             late: Vec::new(),
             kills: Vec::new(),
@@ -140,11 +143,11 @@ impl Inner {
     }
 
     /// Counts a call; what goes wrong with it.
-    pub(super) fn enter(&mut self, call: Call, table: Option<&TableName>) -> Option<Strike> {
+    pub(super) fn enter(&mut self, machine: Option<usize>, call: Call, table: Option<&TableName>) -> Option<Strike> {
         *self.calls.entry(call).or_default() += 1;
         let now = self.now();
         self.settle(now);
-        self.faults.strike(call, table, now)
+        self.hosts.strike(machine, call).or_else(|| self.faults.strike(call, table, now))
     }
 
     /// Counts a call for the ambush, if one is laid; whether the machine is to be stopped before it, and after it.

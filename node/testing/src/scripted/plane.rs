@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep};
+use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::data_plane::traffic::{StoreCounts, TrafficSide};
 use skein_model::data_plane::{
@@ -77,6 +77,7 @@ impl ScriptedPlane {
     /// Begins a call: lets time pass; what goes wrong with it, and whether its machine is to be stopped after it.
     async fn enter(&self, call: Call, table: Option<&TableName>) -> (Option<Strike>, bool) {
         sleep(self.world.duration()).await;
+        self.world.wait_for_mounts(self.machine).await;
         let (before, after) = self.world.lock().ambushed(call, self.machine);
         if before {
             self.wait_in_ambush().await;
@@ -97,7 +98,7 @@ impl ScriptedPlane {
 
     async fn strike(&self, call: Call, table: Option<&TableName>) -> Option<Strike> {
         Self::count(call);
-        let strike = self.world.lock().enter(call, table)?;
+        let strike = self.world.lock().enter(self.machine, call, table)?;
         match &strike.effect {
             Effect::Hold(gate) => gate.clone().pass().await,
             Effect::Slow(longer) => {
@@ -139,7 +140,7 @@ impl ScriptedPlane {
         let outcome = {
             let mut inner = self.world.lock();
             let outcome = match self.begin(&mut inner, call, table, strike.as_ref()) {
-                Ok(()) => act(&mut inner, strike.as_ref()),
+                Ok(()) => inner.seen_from(self.machine, call, |inner| act(inner, strike.as_ref())),
                 Err(failure) => Err(failure),
             };
             self.end(&mut inner, call, table, strike.as_ref(), outcome)
@@ -289,7 +290,23 @@ impl SourceReader for ScriptedPlane {
     }
 
     async fn probe(&self, request: ProbeRequest) -> Result<(), Failure> {
+        self.world.wait_for_mounts(self.machine).await;
+        self.world.lock().hosts.probe(self.machine, &request)?;
         self.world.lock().faults.probe(&request)
+    }
+
+    async fn identify(&self, connection: ConnectionName) -> Result<StorageIdentity, Failure> {
+        self.world.wait_for_mounts(self.machine).await;
+        self.world.lock().hosts.identify(self.machine, &connection)
+    }
+
+    async fn identify_file(&self, _: String) -> Result<Option<StorageIdentity>, Failure> {
+        self.world.wait_for_mounts(self.machine).await;
+        Ok(Some(StorageIdentity::default()))
+    }
+
+    async fn probe_scratch(&self) -> Result<(), Failure> {
+        self.world.lock().hosts.probe_scratch(self.machine)
     }
 
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
@@ -346,7 +363,7 @@ impl BatchRunner for ScriptedPlane {
         let begun = {
             let mut inner = self.world.lock();
             let begun = self.begin(&mut inner, call, table, strike);
-            begun.and_then(|()| batch::read(&mut inner, &request, strike))
+            begun.and_then(|()| inner.seen_from(self.machine, call, |inner| batch::read(inner, &request, strike)))
         };
         let outcome = match begun {
             Err(failure) => Err(failure),

@@ -111,7 +111,7 @@ impl SourceTable {
 }
 
 /// One source.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Source {
     /// Nothing while it is gone.
     files: Option<Vec<SourceTable>>,

@@ -173,6 +173,8 @@ impl Object {
 pub(super) struct Store {
     objects: BTreeMap<String, Object>,
     ever: BTreeSet<String>,
+    /// Published files that a restored ledger may not know.
+    pub(super) forgotten: BTreeSet<String>,
     /// Data files with a flipped bit, which only the hash of their bytes shows.
     pub(super) rotten: BTreeSet<String>,
     /// Those of them that a table had when it was handed over.

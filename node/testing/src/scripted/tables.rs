@@ -294,7 +294,7 @@ pub(super) fn collect(inner: &mut Inner, machine: Option<usize>, request: &Colle
     let author =
         Author { migration: request.migration, run: request.run, epoch: request.up_to, attempt: Attempt::default() };
     let mut collected = Collected::default();
-    // The engine keeps every file that a table lists. A node may rely on that in two cases only: rejects can be a round ahead of
+    // The engine keeps every file that a table lists. An intact ledger relies on that in two cases only: rejects can be a round ahead of
     // the ledger, and a table that was renamed before its commit was confirmed has files of a run that counts as unpublished.
     let name = (request.connection.clone(), request.name.clone());
     let is_of_rejects = inner.table(&name).is_some_and(|table| table.purpose == Purpose::Rejects);
@@ -302,6 +302,8 @@ pub(super) fn collect(inner: &mut Inner, machine: Option<usize>, request: &Colle
     if !request.keep.iter().any(|location| location.starts_with(&folder)) {
         listed.extend(inner.entries.renamed_by_owners.iter().flat_map(|name| inner.reachable(name)));
     }
+    // After a recovery from a backup, only the table knows the files of later rounds.
+    listed.extend(inner.store.forgotten.iter().cloned());
     for location in inner.store.below(&folder).into_iter().filter(|location| !listed.contains(location)) {
         let epoch = location[folder.len()..].split('-').next().and_then(|epoch| epoch.parse().ok()).map(Epoch);
         if request.keep.contains(&location) || epoch.is_none_or(|epoch| epoch > request.up_to) {

@@ -358,6 +358,12 @@ impl World {
         inner.reachable(&present_name(&inner, target))
     }
 
+    /// Protects a table's present files from collections, as the engine does, because its ledger goes back to a backup.
+    pub fn expect_forgotten_rounds(&self, target: &TableName) {
+        let files = self.reachable(target);
+        self.lock().store.forgotten.extend(files);
+    }
+
     /// The numbers of a source, sorted.
     #[must_use]
     pub fn source(&self, table: &TableName) -> Vec<u64> {

@@ -6,6 +6,7 @@ mod inference;
 mod missing_rows;
 mod programme;
 mod removals;
+mod restored;
 pub(crate) mod rounds;
 mod spread;
 mod tasks;

@@ -33,6 +33,8 @@ pub(crate) struct Company {
     pub(crate) hosts: Vec<MemoryHost>,
     /// The nodes that run.
     pub(crate) sites: Vec<Site>,
+    /// The configuration that each node joined with.
+    configs: Vec<Config>,
     skipped_millis: Arc<AtomicU64>,
 }
 
@@ -71,6 +73,7 @@ impl Company {
             voters: many,
             hosts: Vec::new(),
             sites: Vec::new(),
+            configs: Vec::new(),
             skipped_millis: Arc::default(),
         };
         for _ in 0..many {
@@ -103,6 +106,7 @@ impl Company {
         };
         let mut config = Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() };
         change(number, &mut config);
+        self.configs.push(config.clone());
         let plane = Arc::new(ScriptedPlane::new(self.world.clone()));
         let wall = self
             .sites
@@ -135,6 +139,22 @@ impl Company {
     pub(crate) async fn stop(&mut self, number: usize) {
         self.hosts.remove(number);
         self.sites.remove(number).node.stop().await.unwrap();
+    }
+
+    /// Restarts a node with a changed configuration. No node may have left yet.
+    pub(crate) async fn reconfigure(&mut self, number: usize, change: impl FnOnce(&mut Config)) {
+        let Site { node, clock, .. } = self.sites.remove(number);
+        node.stop().await.unwrap();
+        let mut config = self.configs[number].clone();
+        change(&mut config);
+        let ground = Ground { host: self.hosts[number].clone(), world: self.world.clone(), config };
+        let env = Env { clock, ..ground.env(DAWN) };
+        self.sites.insert(number, ground.start_in(env).await.unwrap());
+    }
+
+    /// The machine of a node, on which it can be started again. No node may have left yet.
+    pub(crate) fn ground(&self, number: usize) -> Ground {
+        Ground { host: self.hosts[number].clone(), world: self.world.clone(), config: self.configs[number].clone() }
     }
 
     /// A machine loses its power; its node is none of the sites any more.

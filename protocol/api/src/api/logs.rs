@@ -31,6 +31,9 @@ pub struct NodeLogLine {
 pub struct SilentNode {
     /// The node.
     pub node: NodeId,
+    /// Its name, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node_name: Option<String>,
     /// Why it did not answer.
     pub why: String,
 }

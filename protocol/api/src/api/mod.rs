@@ -47,6 +47,8 @@ pub use events::{
 };
 pub use fleet::bottleneck::{BottleneckCause, FleetBottleneck, TimeShare, WaitingTables};
 pub use fleet::demand::FleetDemand;
+pub use fleet::dial::DialFault;
+pub use fleet::health::{FleetCause, FleetCauseKind};
 pub use fleet::history::{FleetHistory, HistoryQuery, HistorySpan, NodeUsage, Usage};
 pub use fleet::{
     DEFAULT_TOKEN_SECONDS, Digest, DrainRequest, FleetView, JoinToken, MAX_TOKEN_SECONDS, NodeDetail, NodeRole,

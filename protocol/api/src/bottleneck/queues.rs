@@ -66,13 +66,13 @@ impl TableQueues {
                 queues.moving.insert(migration.policy.clone());
             }
             if let Some(obstacle) = obstacle {
-                queues.add(migration, obstacle, now);
+                queues.add(state, migration, obstacle, now);
             }
         }
         queues
     }
 
-    fn add(&mut self, migration: &Migration, obstacle: Obstacle, now: u64) {
+    fn add(&mut self, state: &State, migration: &Migration, obstacle: Obstacle, now: u64) {
         let constraint = match obstacle {
             Obstacle::Limit(limit) => {
                 self.limit(migration, &limit, now).tables += 1;
@@ -84,7 +84,7 @@ impl TableQueues {
                 Constraint::plain(Cause::Slots)
             }
             Obstacle::Slot(None) | Obstacle::Planning => Constraint::plain(Cause::Slots),
-            Obstacle::Outage(resource) => Constraint::on(Cause::Outage, &resource),
+            Obstacle::Outage(resource) => Constraint::on(Cause::Outage, &state.with_node_names(&resource.to_string())),
             Obstacle::Settling(_) => Constraint::plain(Cause::Settling),
             Obstacle::Retry(_) => Constraint::plain(Cause::Retry),
             Obstacle::Approval => Constraint::plain(Cause::Approval),

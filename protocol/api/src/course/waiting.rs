@@ -22,6 +22,9 @@ pub fn waits_for(
     connection_limits: Option<&BTreeMap<ConnectionName, u32>>,
     now: u64,
 ) -> Option<String> {
+    if let Some(problem) = state.stranded(migration) {
+        return Some(format!("a node that qualifies for it ({})", problem.why));
+    }
     let no_limits = BTreeMap::new();
     let Some(obstacle) = Obstacles::new(state, connection_limits.unwrap_or(&no_limits), now).of(migration) else {
         return if migration.phase == Phase::Validation { witness(state, migration) } else { None };
@@ -29,7 +32,7 @@ pub fn waits_for(
     Some(match obstacle {
         Obstacle::Outage(resource) => {
             let again = again(migration, now).map(|again| format!(", and {again}")).unwrap_or_default();
-            format!("{resource} to work again{again}")
+            state.with_node_names(&format!("{resource} to work again{again}"))
         }
         Obstacle::Settling(until) => {
             format!("its newest files to stay unchanged until {} (`follow.settle`)", shown::time(until))

@@ -70,7 +70,7 @@ impl Happened {
             at_millis: self.at_millis,
             actor: self.actor.clone(),
             kind: self.kind,
-            what: self.sentence(policy.as_ref(), &migrations, count),
+            what: self.sentence(state, policy.as_ref(), &migrations, count),
             policy,
             migrations,
             migrations_count: count,
@@ -98,10 +98,16 @@ impl Happened {
         self.parts.iter().filter(wanted).filter(covered)
     }
 
-    fn sentence(&self, policy: Option<&PolicyName>, migrations: &[EventMigration], count: u64) -> String {
-        let detail = &self.detail;
+    fn sentence(
+        &self,
+        state: &State,
+        policy: Option<&PolicyName>,
+        migrations: &[EventMigration],
+        count: u64,
+    ) -> String {
+        let detail = state.with_node_names(&self.detail);
         if self.is_about_nodes() {
-            let nodes: Vec<String> = self.nodes.iter().map(ToString::to_string).collect();
+            let nodes: Vec<String> = self.nodes.iter().map(|node| state.node_label(*node)).collect();
             let (word, nodes) = (if nodes.len() == 1 { "node" } else { "nodes" }, nodes.join(", "));
             let concerned = match count {
                 0 => String::new(),

@@ -111,7 +111,13 @@ fn seeds() -> Vec<(&'static str, Vec<u8>)> {
         ("signed", payload(Kind::Answer, &Signed { chain: "chain".to_owned(), ca: "ca".to_owned() })),
         ("gossip", payload(Kind::Gossip, &gossip)),
         ("refusal", payload(Kind::Refusal, &problem)),
-        ("heartbeat", payload(Kind::Heartbeat, &Heartbeat { node, session: SessionNo(3 << 16) })),
+        (
+            "heartbeat",
+            payload(
+                Kind::Heartbeat,
+                &Heartbeat { node, session: SessionNo(3 << 16), condition: Some(Default::default()) },
+            ),
+        ),
         ("pulse", payload(Kind::Answer, &Pulse::Over)),
         ("steal", payload(Kind::Steal, &StealRequest { thief: load })),
         ("steal_answer", payload(Kind::Answer, &StealAnswer { given: 300, lent: 1 })),

@@ -5,7 +5,9 @@ use proptest::option;
 use proptest::prelude::*;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use skein_decisions::fleet::conditions::HostCondition;
 use skein_decisions::fleet::load::PeerLoad;
+use skein_ledger::members::HostFault;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo};
 use skein_model::problem::{Code, Problem};
@@ -115,8 +117,9 @@ proptest! {
     }
 
     #[test]
-    fn heartbeats_survive(node in node(), session: u64, over: bool) {
-        survives(Kind::Heartbeat, &Heartbeat { node, session: SessionNo(session) });
+    fn heartbeats_survive(node in node(), session: u64, over: bool, fault in option::of(problem())) {
+        let condition = fault.map(|problem| HostCondition { faults: vec![HostFault::Scratch(problem)], ..HostCondition::default() });
+        survives(Kind::Heartbeat, &Heartbeat { node, session: SessionNo(session), condition });
         survives(Kind::Answer, &if over { Pulse::Over } else { Pulse::Alive });
     }
 

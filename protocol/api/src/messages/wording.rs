@@ -158,7 +158,7 @@ fn outage(state: &State, resource: &Resource) -> MessageText {
     let mut details = vec![format!("Tables that wait: {}", number(waiting.len() as u64))];
     details.extend(waiting.first().map(|outage| format!("The error has the code {}", outage.cause.problem.code)));
     MessageText {
-        title: format!("Outage: {resource} is unavailable"),
+        title: state.with_node_names(&format!("Outage: {resource} is unavailable")),
         details,
         next: waiting.first().map(|outage| outage.problem().next).unwrap_or_default(),
         page: "/console/inbox".to_owned(),

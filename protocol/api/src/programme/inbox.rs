@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
+use skein_ledger::fitness::Fitness;
 use skein_ledger::outage::{Outage, Resource};
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::ProposalState;
@@ -35,6 +36,7 @@ pub enum InboxKind {
     Paused,
     /// Followed tables lag by more than their `maxLag`. With the code `LATE_WRITE`: tables lack rows that were written after their cut-over.
     /// With the code `CONNECTION_RESTING`: tables wait for a connection or a disk that is down, full or read-only.
+    /// With the code `CONNECTION_UNKNOWN`: no node qualifies for the tables.
     Lagging,
     /// Plans need an approval.
     Approval,
@@ -192,7 +194,8 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
                 .push(wait);
         }
         for (key, waits) in &causes {
-            let Some(item) = of_tables(record, waits) else { continue };
+            let Some(mut item) = of_tables(record, waits) else { continue };
+            item.summary = state.with_node_names(&item.summary);
             items.push(if key.blocks_others { item.blocking(state, &dependants) } else { item });
         }
         if is_awaited {
@@ -203,6 +206,7 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         items.extend(cutovers.filter_map(|cutover| of_cutover(state, record, cutover)));
         items.extend(of_proposals(state, record));
         items.extend(of_missing_documents(state, record));
+        items.extend(of_stranded(state, record));
     }
     items.sort_by_key(|item| (item.kind, item.since));
     let fixes = OpenFixes::of(state);
@@ -423,6 +427,28 @@ fn of_missing_documents(state: &State, record: &PolicyRecord) -> Option<InboxIte
         command: words(&["show", &table.id.to_string()]),
         migrations: lacking.iter().map(|(_, table)| table.id).collect(),
         ..of_policy(record, InboxKind::Paused, summary, since)
+    })
+}
+
+/// The item of a policy's tables for which no node qualifies.
+fn of_stranded(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+    let mut takers = state.active().filter(|member| member.takes_work());
+    if !state.checks_fitness() || takers.any(|member| state.obstacle(member.node, record.needs()).is_none()) {
+        return None;
+    }
+    let fitness = Fitness::of(state);
+    let tables: Vec<&Migration> = tables_of(state, record).filter(|table| fitness.is_stranded(table)).collect();
+    let table = *tables.first()?;
+    let problem = state.stranded(table)?;
+    let summary = shown::counted_as(tables.len() as u64, "table waits", "tables wait") + " for a node that qualifies";
+    let since = state.members().values().map(|member| member.changed_at).fold(record.applied_at, u64::max);
+    Some(InboxItem {
+        tables: tables.len() as u64,
+        code: Some(problem.code),
+        example: Some(InboxExample { id: table.id, dataset: table.dataset.clone(), why: Some(problem.why) }),
+        command: words(&["fleet", "show"]),
+        migrations: tables.iter().map(|table| table.id).collect(),
+        ..of_policy(record, InboxKind::Lagging, summary, since)
     })
 }
 

@@ -224,7 +224,8 @@ pub fn undo(migration: &Migration, plan: Option<&Plan>) -> String {
 /// The connection's name in sentences about a target whose connection is not configured any more.
 #[must_use]
 pub fn unknown_target(connection: &ConnectionName) -> Vec<ReaderHint> {
-    let command = format!("the connection {connection} is not in this node's configuration any more");
+    let command =
+        format!("the connection {connection} is not in this node's configuration, or differs from the fleet's");
     vec![ReaderHint { reader: "any".to_owned(), command }]
 }
 

@@ -5,11 +5,13 @@
 //! Not here: credentials (`peer`), the ledger's own calls.
 
 use serde::{Deserialize, Serialize};
+use skein_decisions::fleet::conditions::HostCondition;
 use skein_decisions::fleet::load::PeerLoad;
 pub use skein_ledger::logs::{LINE_CHARS, LogLevel, LogLine};
+use skein_model::data_plane::ProbeRequest;
 use skein_model::data_plane::traffic::{Traffic, TrafficPlaces};
 use skein_model::hash::Hash256;
-use skein_model::ids::{Attempt, BatchId, Epoch, MigrationId, NodeId, Run, SessionNo};
+use skein_model::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, NodeId, Run, SessionNo, TableName};
 
 /// `Kind::Heartbeat`: a node tells the leader that it lives. The answer is a [`Pulse`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,6 +20,8 @@ pub struct Heartbeat {
     pub node: NodeId,
     /// Its session.
     pub session: SessionNo,
+    /// The state of its host. Absent before format 10.
+    pub condition: Option<HostCondition>,
 }
 
 /// What a leader says to a heartbeat.
@@ -27,6 +31,45 @@ pub enum Pulse {
     Alive,
     /// The session is over: open another.
     Over,
+    /// The session goes on, and the leader has applied the entry with this index. Only a heartbeat with a condition gets this.
+    AliveAt(u64),
+    /// The session goes on, but the node must not act until its ledger has caught up. Likewise.
+    Stalled,
+}
+
+/// `Kind::Probe`: a node whose probe has failed asks another to run the same one. The answer is whether it has passed there.
+///
+/// The default probes the scratch space.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct ProbeCall {
+    /// `None` for the scratch space.
+    pub connection: Option<ConnectionName>,
+    writes: bool,
+    tables: Vec<TableName>,
+    folders: Vec<String>,
+    others: Vec<TableName>,
+    reaches_engine: bool,
+}
+
+impl From<ProbeRequest> for ProbeCall {
+    fn from(request: ProbeRequest) -> Self {
+        /// Keeps the call within its frame.
+        const MOST_NAMES: usize = 32;
+        let ProbeRequest { connection, writes, mut tables, mut folders, others, reaches_engine } = request;
+        tables.truncate(MOST_NAMES);
+        // The table's own folder is the last.
+        folders.drain(..folders.len().saturating_sub(MOST_NAMES));
+        Self { connection: Some(connection), writes, tables, folders, others, reaches_engine }
+    }
+}
+
+impl ProbeCall {
+    /// The request for the data plane; `None` for the scratch space.
+    #[must_use]
+    pub fn request(&self) -> Option<ProbeRequest> {
+        let Self { connection, writes, tables, folders, others, reaches_engine } = self.clone();
+        Some(ProbeRequest { connection: connection?, writes, tables, folders, others, reaches_engine })
+    }
 }
 
 /// `Kind::Steal`: a node without work asks one that has some. The answer is a [`StealAnswer`].

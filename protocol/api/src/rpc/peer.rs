@@ -93,6 +93,19 @@ pub struct ApiSignRequest {
     pub names: Vec<String>,
 }
 
+/// `Kind::AuthorityKey`: a node gives the authority's key to a voter. The answer says whether the voter has stored it.
+#[derive(Serialize, Deserialize)]
+pub struct AuthorityKey {
+    /// The private key, PEM.
+    pub pem: String,
+}
+
+impl fmt::Debug for AuthorityKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("AuthorityKey(..)")
+    }
+}
+
 /// A signed certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signed {

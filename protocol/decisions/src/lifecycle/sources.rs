@@ -1,5 +1,6 @@
 //! The source of a migration as one listing. A merge's tables are listed one by one, and united as their inspections are.
 
+use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::Inspection;
@@ -12,7 +13,7 @@ use skein_policy::Policy;
 use super::TableIndex;
 
 /// The tables that a migration reads.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SourceTables {
     connection: ConnectionName,
     tables: Vec<SourceTable>,
@@ -23,7 +24,7 @@ pub struct SourceTables {
     may_be_missing: bool,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct SourceTable {
     dataset: TableName,
     reading: ReadOptions,
@@ -109,6 +110,12 @@ impl SourceTables {
                 .for_each(|table| table.dataset = skein_model::lifecycle::backup_name(&table.dataset));
         }
         self
+    }
+
+    /// The connection that has them.
+    #[must_use]
+    pub fn connection(&self) -> &ConnectionName {
+        &self.connection
     }
 
     /// The tables that are listed.

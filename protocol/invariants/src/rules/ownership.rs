@@ -4,7 +4,7 @@
 
 use skein_ledger::entry::{Answer, Entry, Request};
 use skein_ledger::migration::Phase;
-use skein_ledger::outage::{BlockedJob, OutageChange};
+use skein_ledger::outage::{BlockedJob, OutageChange, Resource};
 use skein_model::ids::{Attempt, Epoch, Run};
 
 use super::transitions::short;
@@ -38,9 +38,17 @@ pub(crate) fn epochs_grow(step: &AppliedChange<'_>) -> Verdict {
     if after.epoch == before.epoch {
         return Ok(());
     }
-    ensure(is_about_nodes(step.entry) || matches!(step.entry, Entry::Transferred { .. }), || {
-        format!("{} raised its epoch", short(step.entry))
-    })?;
+    let may_move = match step.entry {
+        Entry::Transferred { .. } => true,
+        // A new version of a policy can need a connection that the owner lacks.
+        Entry::PolicyApplied { .. } => changed,
+        // Another host may have more space, or more rights.
+        Entry::Outage(_, OutageChange::Met { cause, .. }) => {
+            changed && (!cause.is_total || cause.resource == Resource::NodeDisk(before.owner))
+        }
+        entry => is_about_nodes(entry),
+    };
+    ensure(may_move, || format!("{} raised its epoch", short(step.entry)))?;
     ensure(!after.runs(), || format!("a hand-out of epoch {} is open in epoch {}", before.epoch, after.epoch))
 }
 

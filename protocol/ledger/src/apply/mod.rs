@@ -5,6 +5,7 @@ mod allowed;
 mod audit;
 mod comparison;
 mod cutovers;
+mod definitions;
 mod findings;
 mod joins;
 mod kept;
@@ -102,6 +103,7 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     let ahead = (!state.exports.is_empty()).then(|| Milestone::ahead(state, &proposal.entry, stamp.at_millis));
     let answer = audit::has_room(state, &proposal.entry).and_then(|()| fold(state, stamp, &proposal.entry));
     let answer = answer.unwrap_or_else(Answer::Refused);
+    definitions::after_entry(state, stamp, &proposal.entry);
     if let Some(milestone) = ahead.flatten().filter(|_| answer == Answer::Applied).and_then(|one| one.confirmed(state))
     {
         exports::reached(state, &milestone);
@@ -147,6 +149,8 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             access::person_signed_in(state, stamp, (*session, *attempt), person)
         }
         Entry::PersonSignedOut { sessions, .. } => Ok(access::person_signed_out(state, sessions)),
+        Entry::Declared(node, declaration) => definitions::declared(state, stamp, *node, declaration),
+        Entry::FaultsFound(node, faults) => members::faults_found(state, stamp, *node, faults),
         Entry::NodeNamed { node, name } => members::named(state, *node, name.as_ref()),
         Entry::MessagesQueued { incidents, messages } => outbox::queued(state, stamp.at_millis, incidents, messages),
         Entry::MessageSent { message } => Ok(outbox::sent(state, *message)),

@@ -3,11 +3,13 @@
 use skein_model::defects::{self, Defect};
 use skein_model::ids::{MigrationId, NodeId, SessionNo};
 use skein_model::problem::{Code, Problem};
+use skein_wire::Format;
 
 use super::{Stamp, enter, quarantine};
 use crate::cutover::CutoverStep;
 use crate::due::Place;
 use crate::entry::{Answer, Fence, TransferReason};
+use crate::fitness::Fitness;
 use crate::migration::history::HistoryEvent;
 use crate::migration::{BatchCounts, Migration, Phase};
 use crate::placement::{SeatLoad, place};
@@ -50,11 +52,82 @@ pub(super) fn taken_up(state: &mut State, stamp: Stamp<'_>, node: NodeId, sessio
     }
 }
 
-/// Closes what dead nodes ran, and gives what belongs to nodes without a session to others.
+/// Closes the batches of dead and unfit nodes, and gives their migrations to others.
 pub(super) fn rehome(state: &mut State, stamp: Stamp<'_>, death: &Death) {
     if !death.nodes.is_empty() {
         close_run_by(state, stamp, death);
     }
+    leave_dead_owners(state, stamp, death);
+    leave_unfit_owners(state, stamp, None);
+    close_unfit_runs(state, stamp);
+}
+
+/// Moves the migrations whose owners do not qualify for them, looking at all unless `only` names some. A migration for which no
+/// node qualifies stays where it is.
+pub(super) fn leave_unfit_owners(state: &mut State, stamp: Stamp<'_>, only: Option<&[MigrationId]>) {
+    if !state.checks_fitness() {
+        return;
+    }
+    let fitness = Fitness::of(state);
+    let misplaced = |migration: &Migration| {
+        (!fitness.may_own(migration.owner, migration)).then(|| (migration.id, seconds_left(migration)))
+    };
+    let items: Vec<(MigrationId, u64)> = match only {
+        Some(ids) => ids.iter().filter_map(|id| misplaced(state.migration(*id)?)).collect(),
+        None => state.migrations.values().filter_map(misplaced).collect(),
+    };
+    if items.is_empty() {
+        return;
+    }
+    let placed = fitness.place(&seats(state), &items);
+    for (id, to) in placed {
+        state.change(id, stamp, |migration| {
+            // The outage was the old owner's, so the new one need not wait.
+            if migration.outage.take().is_some() {
+                migration.work.not_before = 0;
+                migration.update_batches(|counts| counts.has_open(), |batch| batch.not_before = 0);
+            }
+            take_over(migration, to)
+        });
+    }
+}
+
+/// Gives a migration to another node that qualifies, if there is one. It keeps its outage and its pause.
+pub(super) fn try_another_owner(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    let Some(migration) = state.migration(id) else { return };
+    if stamp.format < Format::DEFINITIONS {
+        return;
+    }
+    let mut others = seats(state);
+    others.retain(|seat| seat.node != migration.owner);
+    let placed = Fitness::of(state).place(&others, &[(id, seconds_left(migration))]);
+    for (id, to) in placed {
+        state.change(id, stamp, |migration| take_over(migration, to));
+    }
+}
+
+fn take_over(migration: &mut Migration, to: NodeId) -> Option<HistoryEvent> {
+    let from = std::mem::replace(&mut migration.owner, to);
+    adopt(migration, &Death::none(), HistoryEvent::TakenOver { from, to })
+}
+
+/// A batch on an unfit node may hang for ever, or read other data than the plan was made from.
+fn close_unfit_runs(state: &mut State, stamp: Stamp<'_>) {
+    let fitness = Fitness::of(state);
+    let mut unfit = Vec::new();
+    for migration in state.due(Phase::Execution) {
+        let runners = migration.batches_where(BatchCounts::has_running).filter_map(|(_, batch)| batch.runner);
+        let nodes: Vec<NodeId> = runners.filter(|runner| !fitness.may_own(*runner, migration)).collect();
+        if !nodes.is_empty() {
+            unfit.push((migration.id, Death { nodes, blamed: false }));
+        }
+    }
+    for (id, runners) in unfit {
+        state.change(id, stamp, |migration| close_batches_of(migration, &runners));
+    }
+}
+
+fn leave_dead_owners(state: &mut State, stamp: Stamp<'_>, death: &Death) {
     let seats = seats(state);
     let active: std::collections::BTreeSet<NodeId> = state.active().map(|member| member.node).collect();
     let homeless = state.migrations.values().filter(|migration| !active.contains(&migration.owner));
@@ -67,7 +140,12 @@ pub(super) fn rehome(state: &mut State, stamp: Stamp<'_>, death: &Death) {
         let Some(first) = active.first() else { return };
         items.iter().map(|(id, _)| (*id, *first)).collect()
     } else {
-        place(&seats, &items)
+        let mut placed = Fitness::of(state).place(&seats, &items);
+        // The rest needs a living owner too, and waits there until a node qualifies.
+        let taken: std::collections::BTreeSet<MigrationId> = placed.iter().map(|(id, _)| *id).collect();
+        let rest: Vec<(MigrationId, u64)> = items.into_iter().filter(|(id, _)| !taken.contains(id)).collect();
+        placed.extend(place(&seats, &rest));
+        placed
     };
     for (id, to) in placed {
         state.change(id, stamp, |migration| {
@@ -89,7 +167,8 @@ pub(super) fn spread(state: &mut State, created: &[MigrationId]) {
         }
     }
     let items: Vec<(MigrationId, u64)> = new().map(|migration| (migration.id, seconds_left(migration))).collect();
-    for (id, to) in place(&seats, &items) {
+    let placed = Fitness::of(state).place(&seats, &items);
+    for (id, to) in placed {
         if let Some(migration) = state.migrations.get_mut(&id) {
             let before = Place::owned(migration);
             let part = Part::of(migration);
@@ -150,6 +229,9 @@ fn transfer(
     if migration.running() > 0 || !may_move {
         return Err(super::wrong_phase(migration, "transfer"));
     }
+    if let Some(obstacle) = state.obstacle_for(to, migration).filter(|obstacle| !obstacle.is_pending()) {
+        return Err(state.obstacle_problem(to, &obstacle));
+    }
     let from = migration.owner;
     state.change(fence.migration, stamp, |migration| {
         migration.owner = to;
@@ -202,22 +284,24 @@ fn close_run_by(state: &mut State, stamp: Stamp<'_>, death: &Death) {
         .filter(|migration| migration.batches_where(BatchCounts::has_running).any(|(_, batch)| is_dead(batch.runner)));
     let running: Vec<MigrationId> = running.map(|migration| migration.id).collect();
     for id in running {
-        state.change(id, stamp, |migration| {
-            let mut lost = 0_u32;
-            migration.update_batches(BatchCounts::has_running, |batch| {
-                let open = batch.running.and(batch.runner);
-                if let Some(runner) = open.filter(|runner| death.nodes.contains(runner)) {
-                    batch.close();
-                    lost += 1;
-                    if death.blamed {
-                        batch.deaths.push(runner);
-                    }
-                }
-            });
-            migration.uncollected = true;
-            poisoned(migration).or(Some(HistoryEvent::BatchesLost { batches: lost }))
-        });
+        state.change(id, stamp, |migration| close_batches_of(migration, death));
     }
+}
+
+fn close_batches_of(migration: &mut Migration, death: &Death) -> Option<HistoryEvent> {
+    let mut lost = 0_u32;
+    migration.update_batches(BatchCounts::has_running, |batch| {
+        let open = batch.running.and(batch.runner);
+        if let Some(runner) = open.filter(|runner| death.nodes.contains(runner)) {
+            batch.close();
+            lost += 1;
+            if death.blamed {
+                batch.deaths.push(runner);
+            }
+        }
+    });
+    migration.uncollected = true;
+    poisoned(migration).or(Some(HistoryEvent::BatchesLost { batches: lost }))
 }
 
 /// A higher epoch: what the old one had begun is over; what it recorded stays.

@@ -99,7 +99,6 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
         }
     }
     migrations.extend(&created);
-    ownership::spread(state, &created);
     let record = PolicyRecord {
         policy: AppliedPolicy { datasets: Vec::new(), ..policy.clone() },
         datasets: PolicyRecord::hash_of(&policy.datasets),
@@ -107,8 +106,12 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
         applied_by: stamp.actor.to_owned(),
         applied_at: stamp.at_millis,
         migrations,
+        needs: Default::default(),
     };
     state.policies.insert(policy.name.clone(), record);
+    ownership::spread(state, &created);
+    // The new version may need a connection or a key that an owner lacks.
+    ownership::leave_unfit_owners(state, stamp, Some(&kept));
     super::tasks::left_out::by_selection(state, stamp, policy, &kept);
     kept.iter().for_each(|id| rounds::open_if_requested(state, stamp, *id));
     Answer::PolicyApplied { generation, created, superseded, kept }

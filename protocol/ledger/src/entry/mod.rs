@@ -567,4 +567,8 @@ pub enum Entry {
     UsageReported(Box<crate::usage::UsageReport>),
     /// A round's validation has found a change that a person must approve. The finished batches stay.
     ApprovalAsked(Fence, Box<RulesApproval>),
+    /// A node states its connections and masking keys.
+    Declared(NodeId, Box<crate::definitions::Declaration>),
+    /// The leader has found other faults of a node's host than were recorded.
+    FaultsFound(NodeId, Vec<crate::members::HostFault>),
 }

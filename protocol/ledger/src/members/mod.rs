@@ -3,13 +3,15 @@
 //! A member is admitted once, by a join token or as the founder, and opens a session whenever it starts or comes back. What
 //! it offers stands in its seat. Who is alive at the moment is gossip's hint; who owns what is said here alone.
 
+pub mod names;
 pub mod pool;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
-use skein_model::ids::{NodeId, SessionNo};
+use skein_model::ids::{ConnectionName, NodeId, SessionNo};
+use skein_model::problem::Problem;
 use skein_wire::Format;
 
 /// Between the version of a program and the newest format that it reads.
@@ -92,6 +94,22 @@ impl Standing {
     }
 }
 
+/// A fault of one host that the other hosts do not share.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HostFault {
+    /// No majority of the nodes agrees with its clock.
+    Clock {
+        /// How far it is ahead of the others; negative if it is behind.
+        offset_millis: i64,
+    },
+    /// It cannot write temporary files.
+    Scratch(Problem),
+    /// It cannot use a connection that another node can use.
+    Connection(ConnectionName, Problem),
+    /// Its copy of the ledger does not keep up.
+    Stalled,
+}
+
 /// A node of the fleet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
@@ -113,10 +131,14 @@ pub struct Member {
     pub note: String,
     /// The member that it takes the place of when it opens its first session: that one has lost its ledger.
     pub replaces: Option<NodeId>,
+    /// The node that took its place after its ledger was lost or restored.
+    pub replaced_by: Option<NodeId>,
     /// It joined with a token for the pool, so scaling may remove it.
     pub pooled: bool,
     /// What people call it.
     pub name: Option<String>,
+    /// The faults of its host, as the leader last found them.
+    pub faults: Vec<HostFault>,
 }
 
 impl Member {

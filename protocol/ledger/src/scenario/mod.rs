@@ -2,6 +2,7 @@
 //! them. Every function panics if the ledger refuses an entry that the test relies on.
 
 pub mod documents;
+pub mod hosts;
 pub mod outages;
 
 use std::collections::{BTreeMap, BTreeSet};

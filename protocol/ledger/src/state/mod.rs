@@ -4,6 +4,7 @@ mod approvals;
 mod capacity;
 mod consumers;
 mod cutovers;
+mod definitions;
 mod expected;
 mod identity;
 mod indexed;
@@ -26,7 +27,7 @@ use super::entry::{Answer, RequestKey};
 use super::exports::Milestone;
 use super::members::pool::{Pool, SizePoint};
 use super::members::{JoinToken, Member, Standing};
-use super::migration::{Migration, Phase, Tombstone};
+use super::migration::{HistoryItem, Migration, Phase, Tombstone};
 use super::migrations::Migrations;
 use super::outage::{OutageSpell, Resource};
 use super::outbox::Outbox;
@@ -34,6 +35,7 @@ use super::policies::PolicyRecord;
 use super::tally::{Tally, is_followable};
 use super::views::{View, ViewId};
 use crate::assessed::AssessedDatabase;
+use crate::definitions::Definitions;
 use crate::exports::ExportQueue;
 use crate::fold::Fold;
 use crate::logs::StoredLogs;
@@ -94,6 +96,8 @@ pub struct State {
     pub(super) usage: BTreeMap<(ConnectionName, String), UsageImport>,
     /// Tells this ledger from every other. `None` until the fleet has [`Format::LEDGER_IDENTITY`].
     pub(super) identity: Option<Hash256>,
+    /// The fleet's connections and masking keys.
+    pub(super) definitions: Definitions,
     /// Counts and indexes. They follow from the migrations and have no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -129,6 +133,7 @@ struct Stored {
     logs: StoredLogs,
     usage: BTreeMap<(ConnectionName, String), UsageImport>,
     identity: Option<Hash256>,
+    definitions: Definitions,
 }
 
 impl From<Stored> for State {
@@ -161,6 +166,7 @@ impl From<Stored> for State {
             logs: stored.logs,
             usage: stored.usage,
             identity: stored.identity,
+            definitions: stored.definitions,
             tally,
         }
     }
@@ -254,6 +260,16 @@ impl State {
         &self.members
     }
 
+    /// The member as which a removed node has rejoined, perhaps in several steps. `None` once an operator has removed that one.
+    #[must_use]
+    pub fn successor(&self, node: NodeId) -> Option<&Member> {
+        let mut member = self.member(self.member(node)?.replaced_by?)?;
+        while member.standing == crate::Standing::Removed {
+            member = self.member(member.replaced_by?)?;
+        }
+        Some(member)
+    }
+
     /// One node of the fleet.
     #[must_use]
     pub fn member(&self, node: NodeId) -> Option<&Member> {
@@ -264,6 +280,18 @@ impl State {
     #[must_use]
     pub fn node_label(&self, node: NodeId) -> String {
         self.members.get(&node).and_then(|member| member.name.clone()).unwrap_or_else(|| node.to_string())
+    }
+
+    /// `text` with the names of its nodes in place of their numbers.
+    #[must_use]
+    pub fn with_node_names(&self, text: &str) -> String {
+        crate::members::names::with_labels(text, |node| self.node_label(node))
+    }
+
+    /// A history as people read it. Its events keep the numbers.
+    #[must_use]
+    pub fn shown_history(&self, history: &[HistoryItem]) -> Vec<HistoryItem> {
+        history.iter().map(|item| HistoryItem { what: self.with_node_names(&item.what), ..item.clone() }).collect()
     }
 
     /// Messages for people.

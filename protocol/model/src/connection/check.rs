@@ -24,7 +24,7 @@ pub struct CheckOptions {
 #[serde(rename_all = "camelCase")]
 pub struct CheckStep {
     /// `identity`, `name`, `port`, `ticket`, `hdfs`, `metastore`, `tables`, `engine`, `catalog`, `table`, `file`, `write`,
-    /// `create`, `commit`, `tag`, `format3` or `drop`.
+    /// `create`, `commit`, `tag`, `format3` or `drop`. In a fleet also `node` and `definition`.
     pub step: String,
     /// The address, path or table that was tried.
     pub subject: String,
@@ -34,6 +34,9 @@ pub struct CheckStep {
     pub found: String,
     /// Why it failed, and what to do.
     pub problem: Option<Problem>,
+    /// The name of the node that the step is about, in a fleet of several nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
 }
 
 /// How a step of a check ended.

@@ -25,6 +25,8 @@ pub struct ProbeRequest {
     pub connection: ConnectionName,
     /// Whether it must also accept a new file.
     pub writes: bool,
+    /// Whether the port of Hive or Spark must be open, if it is a connection to one.
+    pub reaches_engine: bool,
     /// The tables that the failed job uses there. Roots that hold none of their files are not probed.
     pub tables: Vec<TableName>,
     /// Further folders that the job reads. Only its plan knows those that a table's own log or manifests name.

@@ -9,7 +9,7 @@ use super::{
     ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SparkRequest,
     StageRequest, StagedTable, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
 };
-use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep};
+use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use crate::data_plane::{
     CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles, CommitRequest, FileReadings, FindRowsRequest,
     FoundRows, ReadFilesRequest, ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest,
@@ -71,6 +71,15 @@ pub trait SourceReader: Send + Sync + 'static {
 
     /// Makes the cheapest calls that show whether a connection works at all. A transient failure means that it does not.
     async fn probe(&self, request: ProbeRequest) -> Result<(), Failure>;
+
+    /// Tells which storage and catalog this host finds behind a connection. It writes and creates nothing.
+    async fn identify(&self, connection: ConnectionName) -> Result<StorageIdentity, Failure>;
+
+    /// The same for one file of a target, which may still be a draft. `None` if this host does not find it.
+    async fn identify_file(&self, location: String) -> Result<Option<StorageIdentity>, Failure>;
+
+    /// Fails if this host cannot write temporary files.
+    async fn probe_scratch(&self) -> Result<(), Failure>;
 
     /// The locations that each table of a connection uses.
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure>;

@@ -10,7 +10,6 @@ use skein_ledger::entry::TransferReason;
 use skein_ledger::members::pool::PoolLimits;
 use skein_ledger::{Entry, Phase, Seat};
 use skein_model::hash::Hash256;
-use skein_model::ids::SessionNo;
 
 use super::model::{Event, Model};
 use super::node::{Node, id_of, index_of};
@@ -109,7 +108,7 @@ impl Model<'_> {
         self.fact(Entry::JoinTokenIssued { token: TOKEN, expires_at: u64::MAX, reason: String::new(), pool });
         self.fact(Entry::MemberAdmitted { node, token: TOKEN, address: String::new() });
         let seat = Seat { slots: self.setting.slots, machine, ..Seat::default() };
-        self.fact(Entry::SessionOpened { node, session: SessionNo(1), seat });
+        self.open_session(node, seat);
         self.wake(index);
     }
 

@@ -13,6 +13,7 @@ use skein_model::hash::Hash256;
 use skein_protocol::api::{self, MAX_PAGE, WhoAmI};
 
 use crate::args::{AuditCommand, AuditFilterArgs, Connection};
+use crate::client::names::Names;
 use crate::client::{Client, sessions};
 use crate::exit::Exit;
 use crate::output::Format;
@@ -66,15 +67,17 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -
         return Ok(Exit::Success);
     }
     let mut table = Table::new(&["?>NUMBER", "WHEN", "WHO", "WHAT", "~SUBJECT AND REASON", "??>MIGRATIONS"]);
+    let names = Names::get(client);
     for record in &gathered.items {
+        let subject = names.in_text(&record.subject);
         table.row(vec![
             record.sequence.to_string().into(),
             output::time(record.at_millis).into(),
             record.actor.clone().into(),
             record.action.replace('_', " ").into(),
             match record.reason.as_str() {
-                "" => record.subject.clone().into(),
-                reason => format!("{} ({reason})", record.subject).into(),
+                "" => subject.into(),
+                reason => format!("{subject} ({reason})").into(),
             },
             if record.migrations == 0 { "-".into() } else { output::number(u64::from(record.migrations)).into() },
         ]);

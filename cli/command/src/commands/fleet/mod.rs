@@ -73,7 +73,12 @@ fn found(init: &FleetInit, format: Format) -> Result<Exit> {
         field("configuration", format!("{config}: write connections into it before the first policy")),
         field("join token", format!("valid until {}, for one node:", output::time(*expires_at))),
     ];
-    let (server, token_file) = (format!("https://{listen}"), format!("{data_dir}/token"));
+    // The API's certificate does not name 0.0.0.0.
+    let server = match listen.parse::<std::net::SocketAddr>() {
+        Ok(address) if address.ip().is_unspecified() => format!("https://localhost:{}", address.port()),
+        _ => format!("https://{listen}"),
+    };
+    let token_file = format!("{data_dir}/token");
     let [config, server, token_file, member] =
         [config, &server, &token_file, fleet_address].map(|word| output::quoted(word));
     output::verdict(Tone::Good, "The fleet is created. No node is running yet.")?;
@@ -196,11 +201,16 @@ fn show(client: &Client, format: Format) -> Result<Exit> {
         return Ok(Exit::Success);
     }
     let active = view.nodes.iter().filter(|row| row.standing == Standing::Active).count() as u64;
-    let (tone, verdict) = match view.trouble() {
-        Some(trouble) => (if view.quorum { Tone::Attention } else { Tone::Bad }, trouble),
-        None => (Tone::Good, format!("The fleet is healthy, with {}.", output::counted(active, "active node"))),
-    };
-    output::verdict(tone, &verdict)?;
+    let causes = view.all_causes();
+    if causes.is_empty() {
+        output::verdict(
+            Tone::Good,
+            &format!("The fleet is healthy, with {}.", output::counted(active, "active node")),
+        )?;
+    }
+    for cause in &causes {
+        output::verdict(if view.quorum { Tone::Attention } else { Tone::Bad }, &cause.summary)?;
+    }
     let upgrade = view.upgrade().map(|upgrade| format!("{upgrade}\n")).unwrap_or_default();
     output::say_lines(&format!("{}\n{upgrade}\n", output::one_line(&head(&view))))?;
     output::print(&node::table(&view.nodes, false))?;

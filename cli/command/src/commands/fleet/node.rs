@@ -6,12 +6,12 @@ use skein_protocol::api::{DrainRequest, NodeDetail, NodeRow, encoded};
 
 use crate::args::NodeCommand;
 use crate::client::Client;
-use crate::client::names;
+use crate::client::names::{self, Names};
 use crate::commands::migrations::list;
 use crate::exit::Exit;
 use crate::input::confirm;
 use crate::output::Format;
-use crate::output::{self, Cell, Table, note};
+use crate::output::{self, Cell, Table, Tone, note};
 
 pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Result<Exit> {
     match command {
@@ -26,9 +26,12 @@ pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Res
             let detail: NodeDetail = client.get(&path(client, node)?, &[])?;
             if !output::document(format, &detail)? {
                 output::print(&text(&detail))?;
+                for cause in client.fleet()?.all_causes().iter().filter(|cause| cause.node == Some(detail.row.node)) {
+                    output::verdict(Tone::Attention, &cause.summary)?;
+                }
                 if detail.row.is_silent() {
                     let purpose = "start skein-node on its machine again; only if it will never be back, remove it";
-                    output::next(purpose, &["node", "remove", &detail.row.node.to_string()]);
+                    output::next(purpose, &["node", "remove", node]);
                 }
             }
         }
@@ -38,7 +41,7 @@ pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Res
             if !output::document(format, &row)? {
                 let said = if *cancel { "takes work again" } else { "hands its work over" };
                 note!("node {} {said}", title(&row));
-                output::next("see what it owns", &["node", "show", &row.node.to_string()]);
+                output::next("see what it owns", &["node", "show", node]);
             }
         }
         NodeCommand::Remove { node, reason, yes } => return remove(client, node, reason, *yes, format),
@@ -50,9 +53,9 @@ fn path(client: &Client, node: &str) -> Result<String> {
     Ok(format!("/v1/nodes/{}", encoded(&names::resolve(client, node)?)))
 }
 
-/// Its name with its id, or its id alone.
+/// Its name, or else its id.
 fn title(row: &NodeRow) -> String {
-    row.name.as_ref().map_or_else(|| row.node.to_string(), |name| format!("{} ({})", output::one_line(name), row.node))
+    row.name.as_deref().map_or_else(|| row.node.to_string(), output::one_line)
 }
 
 fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) -> Result<Exit> {
@@ -77,17 +80,19 @@ fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) 
 
 /// One line for each node.
 pub(crate) fn table(rows: &[NodeRow], addresses: bool) -> String {
-    let mut heads = vec!["NODE", "NAME", "STANDING", "ROLE", ">SLOTS", "??>BACKLOG", "?>OWNED", "???>UNSTARTED"];
+    let names = Names::of(rows);
+    let mut heads = vec!["NODE", "STANDING", "ROLE", ">SLOTS", "??>BACKLOG", "?>OWNED", "???>UNSTARTED"];
     heads.extend(["??ZONE", "???VERSION", ">HEARD", "ADDRESS"]);
     if addresses {
         heads.push("??API");
     }
     let mut table = Table::new(&heads);
+    let mut rows = Vec::from_iter(rows);
+    rows.sort_by_key(|row| row.name.clone());
     // A fleet that scales has removed hundreds of these.
-    for row in rows.iter().filter(|row| row.machine.is_none() || row.standing != Standing::Removed) {
+    for row in rows.into_iter().filter(|row| row.machine.is_none() || row.standing != Standing::Removed) {
         let mut cells: Vec<Cell> = vec![
-            row.node.to_string().into(),
-            row.name.clone().unwrap_or_default().into(),
+            names.label(row.node).into(),
             Cell::standing(row),
             row.role.as_str().into(),
             slots(row).into(),
@@ -131,6 +136,7 @@ fn text(detail: &NodeDetail) -> String {
     line("standing", row.standing_word());
     line("role", row.role.as_str());
     if output::is_verbose() {
+        line("number", &row.node.to_string());
         line("session", &row.session.to_string());
     }
     line("address", &row.address);

@@ -1,6 +1,7 @@
 //! Checks a connection step by step, with the clients that migrations use.
 
 mod abilities;
+mod identify;
 mod probe;
 mod steps;
 
@@ -25,6 +26,8 @@ use skein_model::problem::{Code, Problem, ProblemKind};
 use uuid::Uuid;
 
 use super::{Engine, Target};
+pub(super) use identify::identify_file;
+pub(super) use probe::probe_scratch;
 use steps::{Steps, Stopped};
 
 /// Tables that are tried until one has a file: some are views, empty, or outside of the allowed roots.

@@ -7,7 +7,7 @@ use skein_engine_storage::{kerberos, sockets};
 use skein_model::connection::{CheckResult, CheckStep, KerberosService};
 use skein_model::problem::{Code, Problem};
 
-const CONNECT_TIME: Duration = Duration::from_secs(10);
+pub(super) const CONNECT_TIME: Duration = Duration::from_secs(10);
 
 /// A step failed, and is recorded.
 pub(super) struct Stopped;
@@ -27,7 +27,7 @@ impl Steps {
             Ok(value) => (CheckResult::Ok, describe(value), None),
             Err(problem) => (CheckResult::Failed, problem.what.clone(), Some(without_retry(problem))),
         };
-        let step = CheckStep { step: step.to_owned(), subject: subject.to_owned(), result, found, problem };
+        let step = CheckStep { step: step.to_owned(), subject: subject.to_owned(), result, found, problem, node: None };
         if !self.0.contains(&step) {
             self.0.push(step);
         }
@@ -36,12 +36,19 @@ impl Steps {
 
     pub(super) fn skip(&mut self, (step, subject): (&str, &str), why: &str) {
         let (step, subject, found) = (step.to_owned(), subject.to_owned(), why.to_owned());
-        self.0.push(CheckStep { step, subject, result: CheckResult::Skipped, found, problem: None });
+        self.0.push(CheckStep { step, subject, result: CheckResult::Skipped, found, problem: None, node: None });
     }
 
     pub(super) fn warn(&mut self, (step, subject): (&str, &str), problem: Problem) {
         let (step, subject, found) = (step.to_owned(), subject.to_owned(), problem.what.clone());
-        self.0.push(CheckStep { step, subject, result: CheckResult::Warning, found, problem: Some(problem) });
+        self.0.push(CheckStep {
+            step,
+            subject,
+            result: CheckResult::Warning,
+            found,
+            problem: Some(problem),
+            node: None,
+        });
     }
 
     /// Tries each address of a service. One that works is enough; the others' failures become warnings.

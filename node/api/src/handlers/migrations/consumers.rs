@@ -54,6 +54,7 @@ pub(crate) async fn mapping(
     });
     let unreadable = || Problem::new(Code::Internal, "the mapping", "its policy does not read back", "report this bug");
     let (policy, migrations) = found.ok_or_else(unreadable)?;
+    core.require_policy(&policy).await?;
     let spec = &policy.spec;
     let mut mapping = Mapping {
         policy: name,

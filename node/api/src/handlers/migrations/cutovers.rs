@@ -70,6 +70,7 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
 async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<CutoverView, ApiError> {
     let core = &api.core;
     let migrations: Vec<MigrationId> = BTreeSet::from_iter(asked.migrations.iter().copied()).into_iter().collect();
+    super::tasks::require_undisputed(api, caller, &migrations).await?;
     let (mut preview, policy, renamed) = core.ledger.read(|state| {
         let found = |id: &MigrationId| {
             state.migration(find(state, &caller.rights, &id.to_string())?).ok_or_else(|| none(&id.to_string()))

@@ -75,7 +75,7 @@ pub async fn show(
 
 /// One migration, if it is seen.
 pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail, ApiError> {
-    let now = api.core.env.clock.wall_millis();
+    let now = api.core.now();
     let mut detail = api.core.ledger.read(|state| {
         let id = find(state, rights, name)?;
         let migration = state.migration(id).ok_or_else(|| none(name))?;

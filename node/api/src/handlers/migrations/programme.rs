@@ -31,9 +31,10 @@ pub(crate) async fn show_inbox(
 pub fn overview(api: &Api, caller: &Caller) -> ProgrammeOverview {
     api.core.ledger.read(|state| {
         let config = &api.core.config;
+        let connections: Vec<_> =
+            config.connections.keys().filter(|name| api.core.has_fleet_settings(state, name)).collect();
         let assessed = state.assessed().filter(|one| {
-            config.connections.contains_key(&one.connection)
-                && one.is_shown(config.rules_of(&one.connection), &caller.rights)
+            connections.contains(&&one.connection) && one.is_shown(config.rules_of(&one.connection), &caller.rights)
         });
         let mut overview = ProgrammeOverview::of(state, &seen(state, caller), assessed.collect(), api.core.now());
         overview.blockers.iter_mut().for_each(|item| item.is_mine = is_mine(state, caller, item));
@@ -84,5 +85,9 @@ pub async fn readiness_of(api: &Api, caller: &Caller, name: &str) -> Result<Vec<
     let Some(policy) = core.ledger.read(|state| core.policy_of(state.migration(id)?, state)) else {
         return Ok(Vec::new());
     };
+    let connections = [&policy.spec.source.connection, &policy.spec.target.connection];
+    if !core.ledger.read(|state| connections.iter().all(|connection| core.has_fleet_settings(state, connection))) {
+        core.require_policy(&policy).await?;
+    }
     Ok(readiness::judge(core, &policy, &readiness::tables(core, vec![id]).await, Freshness::Recent).await.items)
 }

@@ -206,6 +206,6 @@ pub fn row(state: &LedgerState, migration: &Migration) -> QuarantineRow {
         batches: failed.take(SHOWN_BATCHES).collect(),
         evidence: evidence.collect(),
         since: migration.changed_at,
-        history: migration.history[skipped..].to_vec(),
+        history: state.shown_history(&migration.history[skipped..]),
     }
 }

@@ -1,5 +1,6 @@
 //! Tasks of published tables: verifications, partial rollbacks, reverts and retirements.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -27,6 +28,7 @@ use tokio::time::timeout;
 use super::actions::operate;
 use super::{Api, ApiError, Caller, find, none};
 use crate::request::extract::{Params, json, reason};
+use crate::request::visibility::sees;
 
 /// Partitions of one rollback. Its entry names them all.
 const MAX_PARTITIONS: usize = 1_000;
@@ -43,10 +45,25 @@ pub async fn request(
     why: &str,
 ) -> Result<ActionAnswer, ApiError> {
     let (what, reason) = (format!("the {}", task.name()), reason(why)?);
+    if matches!(task, Task::Retire) {
+        require_undisputed(api, caller, &migrations).await?;
+    }
     if let Task::Verify { .. } = task {
         sync_adopted(api, caller, &migrations, &what).await?;
     }
     operate(api, caller, migrations, &what, |migrations| Entry::TaskRequested { migrations, task, reason }).await
+}
+
+/// Refuses a final step while the nodes disagree about these tables' connections. It skips tables that the caller does not see.
+pub(super) async fn require_undisputed(api: &Api, caller: &Caller, migrations: &[MigrationId]) -> Result<(), Problem> {
+    let policies: BTreeSet<_> = api.core.ledger.read(|state| {
+        let tables = migrations.iter().filter_map(|id| state.migration(*id));
+        tables.filter(|table| sees(state, &caller.rights, table)).map(|table| table.policy.clone()).collect()
+    });
+    for policy in &policies {
+        api.core.require_undisputed(policy).await?;
+    }
+    Ok(())
 }
 
 /// Lets followed tables that share files with their sources catch up. An overwritten source file is a difference until its round,
@@ -136,6 +153,10 @@ pub async fn verification(api: &Api, caller: &Caller, name: &str) -> Result<Opti
     }
     let rules = api.core.ledger.read(|state| {
         let policy = &state.policies().get(&migration.policy)?.policy;
+        let connections = [&policy.source_connection, &migration.target_connection];
+        if !connections.into_iter().all(|connection| api.core.has_fleet_settings(state, connection)) {
+            return None;
+        }
         let source = api.core.check_table(&policy.owner, &policy.source_connection, &migration.dataset);
         Some(source.and_then(|()| api.core.check_table(&policy.owner, &migration.target_connection, &migration.target)))
     });
@@ -232,6 +253,7 @@ pub async fn retirement(
         return Err(problem.of(&migration.dataset).into());
     };
     let core = &api.core;
+    core.require_undisputed(&migration.policy).await?;
     let since = query.since.unwrap_or_else(|| core.now());
     let withheld = |why: String| Retirement { withheld: vec![why], ..Retirement::of(migration.dataset.clone()) };
     let advice = if let Ok(inventory) = timeout(SLOW, inventory::since(core, since)).await {

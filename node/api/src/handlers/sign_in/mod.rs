@@ -117,7 +117,7 @@ pub(crate) async fn provider_logout(
     let provider = Provider::of(&api).await?;
     let claims = provider.verified(&logout_token).await;
     let logout = claims.and_then(|claims| {
-        let check = |client: &SignInConfig| client.trust.check_logout_token(&claims, api.core.now());
+        let check = |client: &SignInConfig| client.trust.check_logout_token(&claims, api.core.env.clock.wall_millis());
         check(provider.config).or_else(|problem| provider.config.device.as_deref().map_or(Err(problem), check))
     });
     let logout = logout.map_err(|problem| {

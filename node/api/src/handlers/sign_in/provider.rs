@@ -144,7 +144,7 @@ impl<'a> Provider<'a> {
     /// The checked claims of an ID token, completed from the user info where they lack name or groups.
     pub(super) async fn claims(&self, tokens: &Tokens, nonce: Option<&str>) -> Result<Claims, Problem> {
         let (trust, claims) = (&self.config.trust, self.verified(&tokens.id_token).await?);
-        let subject = trust.check_id_token(&claims, nonce, self.api.core.now())?;
+        let subject = trust.check_id_token(&claims, nonce, self.api.core.env.clock.wall_millis())?;
         let Some(url) = self.endpoints.userinfo_endpoint.as_ref().filter(|_| trust.needs_user_info(&claims)) else {
             return Ok(claims);
         };

@@ -336,6 +336,10 @@ impl Network for SystemNetwork {
         quinn::TokioRuntime.wrap_udp_socket(socket)
     }
 
+    async fn resolve(&self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
+        Ok(tokio::net::lookup_host((host, port)).await?.collect())
+    }
+
     fn host_name(&self) -> Option<String> {
         // The one place that needs no foreign function; where it is missing, the name has to be configured.
         let name = fs::read_to_string("/proc/sys/kernel/hostname").ok()?;

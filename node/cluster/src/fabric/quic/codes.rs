@@ -2,7 +2,7 @@
 
 use quinn::{ConnectionError, ReadError, ReadExactError, VarInt, WriteError};
 
-use crate::fabric::CallError;
+use crate::fabric::{CallError, DialFault};
 
 /// The node stops.
 pub(super) const STOPPING: VarInt = VarInt::from_u32(1);
@@ -43,6 +43,22 @@ pub(super) fn of_connection(error: &ConnectionError) -> CallError {
         ConnectionError::Reset | ConnectionError::TimedOut | ConnectionError::LocallyClosed => false,
     };
     of(never_read, why(error))
+}
+
+/// The fault that ended a connection; None if either side closed it in the ordinary way.
+pub(super) fn fault(error: &ConnectionError) -> Option<DialFault> {
+    match error {
+        ConnectionError::TimedOut => Some(DialFault::NoAnswer),
+        ConnectionError::ConnectionClosed(close) if CRYPTO.contains(&u64::from(close.error_code)) => {
+            Some(DialFault::OwnCertificate)
+        }
+        ConnectionError::TransportError(error) if CRYPTO.contains(&u64::from(error.code)) => {
+            Some(DialFault::PeerCertificate)
+        }
+        ConnectionError::ApplicationClosed(close) if [STOPPING, UNUSED].contains(&close.error_code) => None,
+        ConnectionError::LocallyClosed | ConnectionError::Reset => None,
+        _ => Some(DialFault::Refused),
+    }
 }
 
 /// Why there is no connection.

@@ -86,7 +86,7 @@ pub async fn join(
             return Err(JoinError::AnotherFleet { to, why: codes::why(&error) });
         }
         Ok(Err(error)) => return Err(unreachable(codes::why(&error))),
-        Err(_) => return Err(unreachable(format!("nobody answers at {to}"))),
+        Err(_) => return Err(unreachable(crate::fabric::DialFault::NoAnswer.describe(&to.to_string()))),
     };
     let request = JoinRequest { secret: token.secret, node, csr, address: advertise.to_string() };
     let result = match timeout(JOIN_DEADLINE, ask(&world, &connection, &request)).await {

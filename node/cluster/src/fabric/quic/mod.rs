@@ -33,7 +33,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout};
 
-use super::{Answering, CallError, Fabric, FabricSetup, Fabrics};
+use super::{Answering, CallError, DialFault, Fabric, FabricSetup, Fabrics};
 use crate::host::{Blocking, Clock, Entropy, Network};
 pub use join::{JoinError, join};
 use limits::{CLOSE_TIMEOUT, FRAMES_KIB, FREED_LOOK, MAX_HANDSHAKES, MAX_STRANGERS, MAX_STREAMS, RETRY_ABOVE};
@@ -64,7 +64,9 @@ impl QuicFabrics {
     /// When the address is taken or the credentials cannot be used.
     pub async fn open_quic(&self, setup: FabricSetup, answering: Arc<dyn Answering>) -> io::Result<Arc<QuicFabric>> {
         let invalid = |why: String| io::Error::new(io::ErrorKind::InvalidInput, why);
-        let absent = || invalid("this node has no certificate: it must join the fleet first".to_owned());
+        let absent = || {
+            invalid("this node has no certificate: it must join the fleet first, with --join and a token from `skein fleet token`".to_owned())
+        };
         let credentials = setup.identity.present().ok_or_else(absent)?;
         let unusable = |error: rustls::Error| invalid(format!("this node's certificate cannot be used: {error}"));
         tls::check(&credentials).map_err(unusable)?;
@@ -178,6 +180,10 @@ impl Fabric for QuicFabric {
 
     fn cast(&self, to: SocketAddr, frame: Vec<u8>) {
         call::cast(&self.shared, to, frame);
+    }
+
+    fn fault(&self, to: SocketAddr, expected: Option<NodeId>) -> Option<DialFault> {
+        self.shared.pool.fault(to, expected)
     }
 
     fn forget(&self, node: NodeId) {

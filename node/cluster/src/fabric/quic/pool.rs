@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::limits::{CONNECT_TIMEOUT, MAX_CASTS_WAITING, MAX_LINKS, SERVER_NAME, SWEEP_EVERY, UNUSED_AFTER};
 use super::{Shared, codes};
+use crate::fabric::DialFault;
 use crate::pki::node_of;
 
 /// The links, by address.
@@ -37,7 +38,21 @@ struct State {
     dialled: Option<Dialled>,
     /// The dialling under way, for all who wait for it. It goes on when they give up.
     dialling: Option<SharedFuture<BoxFuture<'static, Result<Dialled, String>>>>,
+    /// Why the last dial failed.
+    fault: Option<DialFault>,
     used: Instant,
+}
+
+/// A dial that failed.
+struct DialError {
+    fault: Option<DialFault>,
+    why: String,
+}
+
+impl DialError {
+    fn new(fault: DialFault, why: impl Into<String>) -> Self {
+        Self { fault: Some(fault), why: why.into() }
+    }
 }
 
 /// A connection, and whom it leads to.
@@ -58,7 +73,7 @@ impl Pool {
             return None;
         }
         let link = links.entry(to).or_insert_with(|| {
-            let state = State { dialled: None, dialling: None, used: Instant::now() };
+            let state = State { dialled: None, dialling: None, fault: None, used: Instant::now() };
             let casts = Arc::new(Semaphore::new(MAX_CASTS_WAITING));
             Arc::new(Link { state: Mutex::new(state), uses: AtomicUsize::new(0), casts })
         });
@@ -69,6 +84,18 @@ impl Pool {
     /// Connections that are open.
     pub(super) fn dialled(&self) -> usize {
         self.lock().values().filter(|link| link.state().live().is_some()).count()
+    }
+
+    /// The last error of the link to `to`.
+    pub(super) fn fault(&self, to: SocketAddr, expected: Option<NodeId>) -> Option<DialFault> {
+        let link = self.lock().get(&to)?.clone();
+        let state = link.state();
+        let Some(dialled) = &state.dialled else { return state.fault };
+        match dialled.connection.close_reason() {
+            // In TLS 1.3, a caller learns only after the handshake that its certificate is refused.
+            Some(error) => codes::fault(&error),
+            None => expected.is_some_and(|node| node != dialled.node).then_some(DialFault::OtherNode),
+        }
     }
 
     /// Closes the connections to `node`.
@@ -161,23 +188,25 @@ async fn dial_for(link: Arc<Link>, shared: Arc<Shared>, to: SocketAddr) -> Resul
     let result = dial(&shared, to).await;
     match &result {
         Ok(dialled) => tracing::debug!(peer = %to, node = %dialled.node, "connected"),
-        Err(why) => tracing::debug!(peer = %to, why, "not connected"),
+        Err(DialError { why, .. }) => tracing::debug!(peer = %to, why, "not connected"),
     }
     let mut state = link.state();
     state.dialling = None;
     state.dialled = result.as_ref().ok().cloned();
-    result
+    state.fault = result.as_ref().err().and_then(|error| error.fault);
+    result.map_err(|error| error.why)
 }
 
-async fn dial(shared: &Shared, to: SocketAddr) -> Result<Dialled, String> {
-    let endpoint = shared.endpoint().ok_or("this node's end of the fabric is closed")?;
-    let connecting =
-        endpoint.connect_with(shared.client.clone(), to, SERVER_NAME).map_err(|error| error.to_string())?;
+async fn dial(shared: &Shared, to: SocketAddr) -> Result<Dialled, DialError> {
+    let closed = || DialError { fault: None, why: "this node's end of the fabric is closed".to_owned() };
+    let connecting = shared.endpoint().ok_or_else(closed)?.connect_with(shared.client.clone(), to, SERVER_NAME);
+    let connecting = connecting.map_err(|error| DialError::new(DialFault::Refused, error.to_string()))?;
     let connection = timeout(CONNECT_TIMEOUT, connecting)
         .await
-        .map_err(|_| format!("nobody answers at {to}"))?
-        .map_err(|error| codes::why(&error))?;
-    let node = peer_node(&connection)?.ok_or("the peer has no certificate")?;
+        .map_err(|_| DialError::new(DialFault::NoAnswer, format!("nobody answers at {to} (UDP)")))?
+        .map_err(|error| DialError { fault: codes::fault(&error), why: codes::why(&error) })?;
+    let node = peer_node(&connection).map_err(|why| DialError::new(DialFault::PeerCertificate, why))?;
+    let node = node.ok_or_else(|| DialError::new(DialFault::PeerCertificate, "the peer has no certificate"))?;
     Ok(Dialled { connection, node })
 }
 

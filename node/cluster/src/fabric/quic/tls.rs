@@ -17,10 +17,11 @@ use rustls::sign::CertifiedKey;
 use rustls::version::TLS13;
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
 use skein_model::hash::Hash256;
+use skein_protocol::certificates::CertificateKind;
 
 use super::limits::ALPN;
 use crate::host::WallTime;
-use crate::pki::{Credentials, Identity, node_of};
+use crate::pki::{Credentials, Identity, node_of, validity};
 
 /// The configuration of connections that this node accepts.
 pub(super) fn server(identity: Arc<Identity>, time: Arc<WallTime>) -> Result<QuicServerConfig, Error> {
@@ -166,9 +167,24 @@ impl PeerVerifier {
         }
         let parsed = ParsedCertificate::try_from(leaf)?;
         let algorithms = self.provider.signature_verification_algorithms.all;
-        rustls::client::verify_server_cert_signed_by_trust_anchor(&parsed, &roots, between, now, algorithms)?;
-        node_of(leaf).map_err(|_| CertificateError::ApplicationVerificationFailure)?;
-        Ok(())
+        let verify_at = |time| {
+            rustls::client::verify_server_cert_signed_by_trust_anchor(&parsed, &roots, between, time, algorithms)
+        };
+        let verdict = verify_at(now);
+        let expired = match &verdict {
+            Ok(()) => None,
+            // The dates are checked before the signature, and only a certificate of this fleet may show in the status.
+            Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
+                verify_at(*not_after)?;
+                Some(validity(leaf, CertificateKind::Node).map_err(|_| CertificateError::BadEncoding)?)
+            }
+            Err(_) => return verdict,
+        };
+        let peer = node_of(leaf).map_err(|_| CertificateError::ApplicationVerificationFailure)?;
+        if let Trust::Fleet(identity) = &self.trust {
+            identity.note_peer(peer, expired);
+        }
+        verdict
     }
 }
 

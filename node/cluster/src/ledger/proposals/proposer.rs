@@ -94,18 +94,13 @@ impl<F: Fold> Proposer<F> {
         &self,
         entry: F::Entry,
         actor: &str,
+        at_millis: u64,
         traffic: Option<Box<JobTraffic>>,
     ) -> Result<Answered<F>, LedgerError> {
         let since = self.clock.monotonic();
         let _permit = self.permits.acquire().await.map_err(|_| LedgerError::Stopping)?;
-        let proposal = Proposal {
-            session: self.session,
-            sequence: 0,
-            at_millis: self.clock.wall_millis(),
-            actor: actor.to_owned(),
-            entry,
-            traffic,
-        };
+        let proposal =
+            Proposal { session: self.session, sequence: 0, at_millis, actor: actor.to_owned(), entry, traffic };
         // An entry that does not read back would stop every voter at every start. What reads back is proposed: every node
         // folds the same.
         let format = self.format.get();

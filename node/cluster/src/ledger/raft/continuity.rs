@@ -2,6 +2,14 @@
 //!
 //! openraft would store entries after a gap, and apply them as if nothing were missing.
 
+use super::LogId;
+
+/// Whether an entry of the current leader shows that its log lacks the entry that this node has `applied`. That takes a restored
+/// voter that elected a lagging one. openraft does not compare committed entries, and the two states would silently differ.
+pub(crate) fn contradicts(of_leader: LogId, applied: LogId) -> bool {
+    of_leader.index <= applied.index && of_leader.leader_id > applied.leader_id
+}
+
 /// How the entries of a request relate to the entry that the request names as their predecessor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Continuity {
@@ -30,7 +38,14 @@ impl Continuity {
 
 #[cfg(test)]
 mod tests {
-    use super::Continuity;
+    use super::*;
+
+    #[test]
+    fn only_a_later_term_among_the_applied_entries_contradicts_them() {
+        let id = |term, index| LogId::new(openraft::CommittedLeaderId::new(term, 1), index);
+        let found = [id(1, 5), id(2, 9), id(3, 10), id(3, 9), id(3, 5)].map(|entry| contradicts(entry, id(2, 9)));
+        assert_eq!(found, [false, false, false, true, true]);
+    }
 
     #[test]
     fn heartbeats_and_consecutive_entries_are_whole() {

@@ -97,6 +97,17 @@ impl<F: Fold> LogStore<F> {
         self.head().purged.map_or(Ok(()), |purged| self.coverage.check(purged.index))
     }
 
+    /// Makes `node` stand for election again if it was the leader. openraft would resume its term, and a restored copy would then
+    /// give new entries the ids of forgotten ones. Followers would confirm those without storing them.
+    pub(crate) fn forget_leadership(&self, node: u64) {
+        if let Some(vote) = &mut self.head().vote
+            && vote.leader_id.voted_for() == Some(node)
+            && !defects::is(Defect::RestoreUnnoticed)
+        {
+            *vote = Vote::new(vote.leader_id.term, node);
+        }
+    }
+
     /// The last entry's index, if there is any entry.
     pub(crate) fn last_index(&self) -> Option<u64> {
         self.head().last.map(|id| id.index)

@@ -13,7 +13,7 @@ mod snapshot_data;
 mod snapshots;
 mod types;
 
-pub(crate) use continuity::Continuity;
+pub(crate) use continuity::{Continuity, contradicts};
 pub(crate) use log::LogStore;
 pub(crate) use machine::{Machine, View};
 pub(crate) use network::{Network, SnapshotAnswer};

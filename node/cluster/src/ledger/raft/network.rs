@@ -6,7 +6,6 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 
 use openraft::BasicNode;
 use openraft::error::{
@@ -24,7 +23,7 @@ use skein_wire::{Format, Kind, WireError};
 
 use super::Types;
 use crate::fabric::CallError;
-use crate::ledger::Peers;
+use crate::ledger::envelope::Envelopes;
 
 /// openraft gives an append only one heartbeat, and then sends the same entries again. More than this might never arrive.
 const APPEND_BYTES: usize = 1 << 20;
@@ -39,11 +38,11 @@ pub(crate) enum SnapshotAnswer {
 }
 
 /// Makes connections to peers.
-pub(crate) struct Network(pub(crate) Arc<Peers>);
+pub(crate) struct Network(pub(crate) Arc<Envelopes>);
 
 /// One peer.
 pub(crate) struct Link {
-    peers: Arc<Peers>,
+    envelopes: Arc<Envelopes>,
     target: u64,
 }
 
@@ -74,11 +73,16 @@ fn not_encoded<E: std::error::Error>(error: &WireError) -> RPCError<u64, BasicNo
 
 impl Link {
     fn format(&self) -> Format {
-        self.peers.format().get()
+        self.envelopes.peers.format().get()
     }
 
-    async fn call<A: serde::de::DeserializeOwned>(&self, frame: Vec<u8>, within: Duration) -> Result<A, CallError> {
-        self.peers.call_frame(NodeId(self.target), frame, within).await
+    async fn call<A: serde::de::DeserializeOwned>(
+        &self,
+        kind: Kind,
+        frame: Vec<u8>,
+        option: &RPCOption,
+    ) -> Result<A, CallError> {
+        self.envelopes.call(NodeId(self.target), kind, frame, option.hard_ttl()).await
     }
 }
 
@@ -87,12 +91,12 @@ impl<F: Fold> RaftNetworkFactory<Types<F>> for Network {
 
     async fn new_client(&mut self, target: u64, node: &BasicNode) -> Link {
         // What gossip or the ledger said later is better than what the membership says.
-        if self.0.address(NodeId(target)).is_none()
+        if self.0.peers.address(NodeId(target)).is_none()
             && let Ok(address) = node.addr.parse()
         {
-            self.0.learn(NodeId(target), address);
+            self.0.peers.learn(NodeId(target), address);
         }
-        Link { peers: self.0.clone(), target }
+        Link { envelopes: self.0.clone(), target }
     }
 }
 
@@ -114,7 +118,7 @@ impl<F: Fold> RaftNetwork<Types<F>> for Link {
             }
             Err(error) => return Err(not_encoded(&error)),
         };
-        self.call(frame, option.hard_ttl()).await.map_err(|error| failed(&error))
+        self.call(Kind::RaftAppend, frame, &option).await.map_err(|error| failed(&error))
     }
 
     async fn install_snapshot(
@@ -123,7 +127,7 @@ impl<F: Fold> RaftNetwork<Types<F>> for Link {
         option: RPCOption,
     ) -> Result<InstallSnapshotResponse<u64>, RPCError<u64, BasicNode, RaftError<u64, InstallSnapshotError>>> {
         let frame = self.format().encode(Kind::RaftSnapshot, &request).map_err(|error| not_encoded(&error))?;
-        match self.call(frame, option.hard_ttl()).await.map_err(|error| failed(&error))? {
+        match self.call(Kind::RaftSnapshot, frame, &option).await.map_err(|error| failed(&error))? {
             SnapshotAnswer::Taken(response) => Ok(response),
             SnapshotAnswer::Mismatch(mismatch) => {
                 let error = RaftError::APIError(InstallSnapshotError::SnapshotMismatch(mismatch));
@@ -137,7 +141,8 @@ impl<F: Fold> RaftNetwork<Types<F>> for Link {
         request: VoteRequest<u64>,
         option: RPCOption,
     ) -> Result<VoteResponse<u64>, RPCError<u64, BasicNode, RaftError<u64>>> {
+        self.envelopes.ready_to_vote().await;
         let frame = self.format().encode(Kind::RaftVote, &request).map_err(|error| not_encoded(&error))?;
-        self.call(frame, option.hard_ttl()).await.map_err(|error| failed(&error))
+        self.call(Kind::RaftVote, frame, &option).await.map_err(|error| failed(&error))
     }
 }

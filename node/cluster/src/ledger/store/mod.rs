@@ -3,6 +3,7 @@
 //! In: [`Write`]s, reads. Out: durability (a write is done when its commit is synced), stored bytes.
 //! Holds: [`Store`]. Not here: what the bytes mean (`raft`, `blobs`), which storage it is (`Env`).
 
+mod lineage;
 pub(crate) mod links;
 mod meter;
 pub(crate) mod streams;
@@ -11,7 +12,7 @@ mod writer;
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
 use skein_model::defects::{self, Defect};
@@ -21,6 +22,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::{LedgerError, LedgerMetrics};
 use crate::env::Env;
 use crate::host::LedgerDisk;
+pub(crate) use lineage::{Lineage, Sighting, StartProgress};
 pub(crate) use tables::{SnapshotBytes, Stored, StoredSnapshot};
 
 /// redb's cache. Log entries and blobs are read rarely; this keeps the upper pages of its trees.
@@ -43,6 +45,8 @@ pub(crate) enum Write {
     Vote(Vec<u8>),
     /// Notes whose ledger this is.
     Identity(Vec<u8>),
+    /// Stores only the [`Lineage`], as every commit does.
+    Lineage,
     /// Replaces the snapshot, and purges the log in the same commit.
     Snapshot { snapshot: StoredSnapshot, purge: Option<Purge> },
     /// Adds bytes to the stream of a snapshot that is being written.
@@ -92,12 +96,21 @@ struct Shared {
     database: RwLock<Option<Database>>,
     /// The newest committed position: written along with whatever is written next.
     committed: Mutex<Option<Vec<u8>>>,
+    lineage: Mutex<Lineage>,
     /// Why a commit failed, once one has.
     broken: watch::Sender<Option<String>>,
     /// Whether a commit waits for further writes.
     delays_commits: AtomicBool,
+    /// When the running commit began, on the monotonic clock.
+    committing_since: Mutex<Option<std::time::Duration>>,
     env: Env,
     metrics: Arc<LedgerMetrics>,
+}
+
+impl Shared {
+    fn lineage(&self) -> MutexGuard<'_, Lineage> {
+        self.lineage.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// The ledger's storage. Clones are the same storage.
@@ -124,11 +137,15 @@ impl Store {
             Ok(opened) => opened?,
             Err(error) => return Err(LedgerError::DoesNotOpen { name: name.to_owned(), why: error.to_string() }),
         };
+        let mut lineage = stored.lineage.clone();
+        lineage.begin_start(env.entropy.number());
         let shared = Arc::new(Shared {
+            lineage: Mutex::new(lineage),
             database: RwLock::new(Some(database)),
             committed: Mutex::new(None),
             broken: watch::Sender::new(None),
             delays_commits: AtomicBool::new(false),
+            committing_since: Mutex::new(None),
             env: env.clone(),
             metrics,
         });
@@ -160,6 +177,11 @@ impl Store {
         }
     }
 
+    pub(crate) fn write_pending_for(&self) -> std::time::Duration {
+        let since = *self.shared.committing_since.lock().unwrap_or_else(PoisonError::into_inner);
+        since.map(|since| self.shared.env.clock.monotonic().saturating_sub(since)).unwrap_or_default()
+    }
+
     pub(crate) fn delay_commits(&self, delays: bool) {
         self.shared.delays_commits.store(delays, Ordering::Relaxed);
     }
@@ -172,6 +194,11 @@ impl Store {
     /// leader finds it again.
     pub(crate) fn note_committed(&self, position: Vec<u8>) {
         *self.shared.committed.lock().unwrap_or_else(PoisonError::into_inner) = Some(position);
+    }
+
+    /// The lineage. A change becomes durable with the next write.
+    pub(crate) fn lineage(&self) -> MutexGuard<'_, Lineage> {
+        self.shared.lineage()
     }
 
     /// Reads what is durable.

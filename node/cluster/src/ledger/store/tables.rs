@@ -1,7 +1,7 @@
 //! The tables of the ledger's database, and every access to them, apart from `links` and `streams`.
 //!
 //! `log`: index to entry. `meta`: vote, positions, identity, what the snapshot covers. `snapshot`: the
-//! snapshot in pieces. `blobs`: hash to content. All values but blobs are frames of `protocol::wire`.
+//! snapshot in pieces. `blobs`: hash to content. All values but blobs and the lineage are frames of `protocol::wire`.
 
 use std::ops::Bound;
 
@@ -9,7 +9,7 @@ use redb::{Database, ReadTransaction, ReadableTable, ReadableTableMetadata, Tabl
 use skein_model::hash::Hash256;
 
 use super::streams::{self, Stream};
-use super::{NamedBlob, Purge, Write, links};
+use super::{Lineage, NamedBlob, Purge, Write, links};
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
@@ -20,6 +20,7 @@ const VOTE: &str = "vote";
 const PURGED: &str = "purged";
 const COMMITTED: &str = "committed";
 const IDENTITY: &str = "identity";
+const LINEAGE: &str = "lineage";
 const SNAPSHOT_META: &str = "snapshot";
 const SNAPSHOT_STREAM: &str = "snapshot stream";
 
@@ -33,6 +34,7 @@ pub(crate) struct Stored {
     pub(crate) vote: Option<Vec<u8>>,
     pub(crate) purged: Option<Vec<u8>>,
     pub(crate) committed: Option<Vec<u8>>,
+    pub(crate) lineage: Lineage,
     /// The last log entry.
     pub(crate) last: Option<Vec<u8>>,
 }
@@ -76,7 +78,10 @@ pub(super) fn create(database: &Database) -> Result<(), redb::Error> {
 pub(super) fn stored(transaction: &ReadTransaction) -> Result<Stored, redb::Error> {
     let meta = transaction.open_table(META)?;
     let get = |key| -> Result<_, redb::Error> { Ok(meta.get(key)?.map(|frame| frame.value().to_vec())) };
+    let lineage: Option<Lineage> =
+        get(LINEAGE)?.map(|json| serde_json::from_slice(&json)).transpose().map_err(std::io::Error::from)?;
     Ok(Stored {
+        lineage: lineage.unwrap_or_default(),
         identity: get(IDENTITY)?,
         vote: get(VOTE)?,
         purged: get(PURGED)?,
@@ -142,6 +147,10 @@ pub(super) fn note_committed(transaction: &WriteTransaction, position: &[u8]) ->
     put_meta(transaction, COMMITTED, position)
 }
 
+pub(super) fn note_lineage(transaction: &WriteTransaction, lineage: &Lineage) -> Result<(), redb::Error> {
+    put_meta(transaction, LINEAGE, &serde_json::to_vec(lineage).map_err(std::io::Error::from)?)
+}
+
 /// Makes one write part of a transaction.
 pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(), redb::Error> {
     match write {
@@ -153,6 +162,7 @@ pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(),
         }
         Write::Truncate { from } => transaction.open_table(LOG)?.retain_in(*from.., |_, _| false)?,
         Write::Purge(purge) => purge_log(transaction, purge)?,
+        Write::Lineage => {}
         Write::Vote(frame) => put_meta(transaction, VOTE, frame)?,
         Write::Identity(frame) => put_meta(transaction, IDENTITY, frame)?,
         Write::StreamBytes { stream, offset, bytes } => streams::write(transaction, *stream, *offset, bytes)?,

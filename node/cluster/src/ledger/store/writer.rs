@@ -77,7 +77,9 @@ async fn commit(shared: &Arc<Shared>, group: Vec<Queued>, broken: &mut Option<St
     if broken.is_none() {
         let began = shared.env.clock.monotonic();
         let committing = shared.clone();
+        *shared.committing_since.lock().unwrap_or_else(PoisonError::into_inner) = Some(began);
         let outcome = shared.env.blocking.call(move || commit_now(&committing, &writes)).await;
+        *shared.committing_since.lock().unwrap_or_else(PoisonError::into_inner) = None;
         match outcome {
             Ok(Ok(())) => {
                 let took = shared.env.clock.monotonic().saturating_sub(began);
@@ -102,17 +104,23 @@ fn commit_now(shared: &Shared, writes: &[Write]) -> Result<(), String> {
     let committed = shared.committed.lock().unwrap_or_else(PoisonError::into_inner).take();
     let all = || -> Result<(), redb::Error> {
         let mut transaction = database.begin_write()?;
+        let mut lineage = shared.lineage().clone();
         let only_log = writes.iter().all(|write| matches!(write, Write::Append(_)));
         if only_log && defects::is(Defect::AckBeforeFsync) {
             transaction.set_durability(redb::Durability::None)?;
+        } else {
+            lineage.current.commits += 1;
         }
+        tables::note_lineage(&transaction, &lineage)?;
         for write in writes {
             tables::apply(&transaction, write)?;
         }
         if let Some(position) = &committed {
             tables::note_committed(&transaction, position)?;
         }
-        Ok(transaction.commit()?)
+        transaction.commit()?;
+        shared.lineage().current.commits = lineage.current.commits;
+        Ok(())
     };
     all().map_err(|error| error.to_string())
 }
@@ -143,7 +151,11 @@ impl Write {
     fn bytes(&self) -> usize {
         match self {
             Self::Append(entries) => entries.iter().map(|(_, frame)| frame.len()).sum(),
-            Self::Truncate { .. } | Self::Purge(_) | Self::RemoveBlobs(..) | Self::TrimStreams { .. } => 0,
+            Self::Truncate { .. }
+            | Self::Purge(_)
+            | Self::RemoveBlobs(..)
+            | Self::TrimStreams { .. }
+            | Self::Lineage => 0,
             Self::Vote(frame) | Self::Identity(frame) => frame.len(),
             Self::Snapshot { snapshot, .. } => match &snapshot.data {
                 SnapshotBytes::Frame(frame) => snapshot.meta.len() + frame.len(),

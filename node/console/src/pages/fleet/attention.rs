@@ -4,35 +4,34 @@ use maud::{Markup, html};
 use skein_ledger::access::{Permission, Rights};
 use skein_node_api::Api;
 use skein_node_runtime::fleet::view::source;
+use skein_protocol::api::FleetCause;
 
 use crate::parts::nodes::NodeNames;
+use crate::parts::page::prose;
 
 /// Empty if the fleet is well.
 pub(crate) fn alarms(api: &Api) -> Markup {
     let view = source::view(&api.core);
     let names = NodeNames::read(api);
     let scaling_trouble = api.core.config.scaling.as_ref().and_then(|_| source::demand(&api.core).trouble);
-    let voters = || view.voters.iter().map(|node| names.of(*node)).collect::<Vec<_>>().join(", ");
     html! {
-        @if !view.quorum {
-            div.problem role="alert" {
-                p { strong { "No quorum: nothing can be recorded, and no migration goes on." } }
-                p.next { "What to do: start the missing voters again. "
-                    @if !view.voters.is_empty() { "Voters are the nodes " (voters()) "." } }
-            }
-        }
-        @for row in view.nodes.iter().filter(|row| row.is_silent()) {
-            div.problem id={ "silent-" (row.node) } { p {
-                a href={ "/console/nodes/" (row.node) } { "Node " (names.of(row.node)) } " does not answer. "
-                @if view.quorum { "Other nodes have taken over its work; restart it, or remove it." } @else { "Start it again." }
-            } }
-        }
+        @for cause in view.all_causes() { (cause_notice(&cause, cause.node.map(|node| names.link(node)))) }
         @if let Some(upgrade) = view.upgrade() {
             div.notice { p { strong { "The fleet is being upgraded: " } (upgrade) "." } }
         }
         @if let Some(trouble) = scaling_trouble {
             div.problem role="alert" { p { strong { "Scaling: " } (trouble) "." } }
         }
+    }
+}
+
+/// One reason why the fleet is not healthy.
+pub(super) fn cause_notice(cause: &FleetCause, node_link: Option<Markup>) -> Markup {
+    html! {
+        div.problem role="alert" { p {
+            strong { "The fleet is not healthy: " } (prose(&cause.summary)) "."
+            @if let Some(link) = node_link { " See " (link) "." }
+        } }
     }
 }
 

@@ -138,7 +138,8 @@ fn said(usage: &Usage) -> String {
 
 fn nodes(visitor: &Visitor, view: &FleetView, past: &FleetHistory, names: &NodeNames) -> Markup {
     let drains = visitor.may(Permission::Administer);
-    let members = view.nodes.iter().filter(|row| row.standing != Standing::Removed);
+    let mut members: Vec<&NodeRow> = view.nodes.iter().filter(|row| row.standing != Standing::Removed).collect();
+    members.sort_by_key(|row| row.name.clone());
     html! {
         h2 { "Nodes" }
         div.scrolls tabindex="0" role="region" aria-label="Nodes" { table.dense {

@@ -12,6 +12,7 @@ use skein_ledger::access::Permission;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::handlers::fleet;
+use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{DrainRequest, MigrationRow, NodeDetail, NodeRow};
 
 use crate::live::{About, live};
@@ -30,6 +31,7 @@ pub(crate) fn standing(row: &NodeRow) -> Markup {
     let (kind, sign) = match row.standing {
         _ if row.is_silent() => ("bad", "✕"),
         Standing::Active if row.draining => ("held", "‖"),
+        Standing::Active if row.limited => ("held", "!"),
         Standing::Active => ("good", "✓"),
         Standing::Expired => ("bad", "✕"),
         Standing::Admitted => ("waits", "○"),
@@ -60,7 +62,9 @@ pub(crate) async fn show(
 ) -> Page {
     let detail = fleet::detail(&api, &visitor.caller.rights, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
     let NodeDetail { row, phases, running } = &detail;
+    let causes = source::view(&api.core).all_causes();
     let content = html! {
+        @for cause in causes.iter().filter(|cause| cause.node == Some(row.node)) { (super::attention::cause_notice(cause, None)) }
         div.card { (summary(row)) }
         @if visitor.may(Permission::Administer) { (change(&visitor, row)) }
         h2 { "What it owns" }

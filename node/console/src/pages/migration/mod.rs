@@ -134,7 +134,7 @@ pub(crate) async fn show(
     Path(name): Path<String>,
 ) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
-    let (detail, now) = (&subject.detail, api.core.env.clock.wall_millis());
+    let (detail, now) = (&subject.detail, api.core.now());
     let names = NodeNames::read(&api);
     let ready = migrations::programme::readiness_of(&api, &visitor.caller, &name)
         .await

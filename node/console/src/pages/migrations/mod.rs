@@ -85,8 +85,9 @@ pub(crate) async fn list(
 }
 
 fn line(api: &Api, state: &LedgerState, migration: &Migration) -> Line {
-    let outage =
-        state.outage_of(migration).map(|outage| format!("{}: {}", outage.cause.resource, outage.cause.problem.why));
+    let outage = state
+        .outage_of(migration)
+        .map(|outage| state.with_node_names(&format!("{}: {}", outage.cause.resource, outage.cause.problem.why)));
     let why = migration.problem.as_ref().map(|problem| &problem.why).or(outage.as_ref());
     let why = why.map(|why| shown::shortened(why, PROBLEM_CHARS));
     Line { row: api.core.poll_times.refresh(migration_row(state, migration)), why, fix: None }

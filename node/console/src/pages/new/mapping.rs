@@ -62,6 +62,7 @@ impl Subject {
                 (format!("the mapping of {}", migration.dataset), "the table is published, or about to be");
             return Err(Problem::new(Code::WrongPhase, what, why, "roll the migration back first").into());
         }
+        api.core.require_applied(&migration.policy).await?;
         let text = super::document(api, visitor, &migration.policy)?;
         let sheet = Sheet::new(text.clone());
         let request = InspectRequest {

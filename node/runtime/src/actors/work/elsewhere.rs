@@ -77,7 +77,7 @@ impl Worker {
                 sleep(Duration::from_millis(SESSIONS_UNTIL_EXPIRY * self.core.fleet.config.session_millis)).await;
                 Err(BatchError::Failed(Failure::unknown(Problem::new(
                     Code::Interrupted,
-                    format!("batch {batch} on node {runner}"),
+                    format!("batch {batch} on node {}", self.core.ledger.read(|state| state.node_label(runner))),
                     why,
                     "nothing: it is retried; look at that node if it persists",
                 ))))

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use skein_decisions::lifecycle::{FirstRecord, RoundOutcome, RoundRecord};
+use skein_decisions::lifecycle::{FirstRecord, RoundOutcome, RoundRecord, SourceTables};
 use skein_decisions::machine::outcome;
 use skein_ledger::Entry;
 use skein_ledger::migration::RoundTrigger;
@@ -25,6 +25,9 @@ impl Worker {
     ) -> Result<Entry, WorkError> {
         let (fence, hash) = (self.context.fence, self.plan_hash()?);
         let table = target.table.ok_or_else(|| Failure::permanent(defect("its first copy has staged nothing")))?;
+        if let Some(problem) = self.unshared_source(SourceTables::of_plan(plan)).await? {
+            return Ok(self.paused(problem));
+        }
         let (document, _) = self.core.store(FirstRecord { evidence, staged: target.snapshot }).await?;
         if plan.follow.is_some() {
             // Later changes of the source belong to the first round.

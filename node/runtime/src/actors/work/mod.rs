@@ -17,6 +17,7 @@ mod prepare;
 mod removals;
 mod replan;
 mod rest;
+mod second_node;
 mod stage;
 mod validate;
 mod witness;

@@ -53,6 +53,12 @@ impl Staged {
         self.table.as_ref().map_or("", |table| &table.metadata_location)
     }
 
+    /// Its metadata and one of its data files, which stand for the two folders that it writes to.
+    pub(super) fn sample_files(&self) -> Vec<String> {
+        let metadata = self.table.iter().map(|table| &table.metadata_location);
+        metadata.chain(self.added.first().map(|file| &file.location)).cloned().collect()
+    }
+
     /// The table as it will be. `unchanged` is its state if it gets no commit.
     pub(super) fn view(&self, unchanged: Option<&TargetHead>) -> TableView {
         let base = self.snapshot.as_ref().map(|snapshot| &snapshot.base).or(unchanged);

@@ -165,6 +165,10 @@ impl Worker {
             return self.differs(&plan, problem, evidence).await;
         }
 
+        if let Some(problem) = self.unshared_files([target.sample_files(), rejects.sample_files()].concat()).await? {
+            return Ok(self.paused(problem));
+        }
+
         if !is_round {
             return self.intend_first(&plan, target, evidence).await;
         }

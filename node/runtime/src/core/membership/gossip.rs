@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use skein_decisions::fleet::load::PeerLoad;
 use skein_model::ids::NodeId;
+use skein_protocol::certificates::CertificateValidity;
 use tokio::sync::mpsc;
 
 /// Messages that wait to be taken; more are dropped, gossip comes again.
@@ -30,6 +31,8 @@ pub struct PeerStatus {
     pub(crate) leaving: bool,
     /// It can sign certificates.
     pub(crate) signer: bool,
+    /// Its certificates; empty for a node of release 0.5.
+    pub(crate) certificates: Vec<CertificateValidity>,
 }
 
 /// What this node hears.

@@ -1,14 +1,18 @@
-//! When the leader last heard each node.
+//! When the leader last heard each node, and in which condition.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use skein_decisions::fleet::conditions::HostConditions;
 use skein_model::ids::NodeId;
 
-/// When nodes were heard last, monotonic.
 #[derive(Debug, Default)]
-pub(crate) struct LastHeard(Mutex<BTreeMap<NodeId, Duration>>);
+pub(crate) struct LastHeard {
+    /// On the monotonic clock.
+    times: Mutex<BTreeMap<NodeId, Duration>>,
+    conditions: Mutex<HostConditions>,
+}
 
 impl LastHeard {
     pub(crate) fn note(&self, node: NodeId, now: Duration) {
@@ -21,9 +25,14 @@ impl LastHeard {
 
     pub(crate) fn clear(&self) {
         self.lock().clear();
+        *self.conditions() = HostConditions::default();
+    }
+
+    pub(crate) fn conditions(&self) -> MutexGuard<'_, HostConditions> {
+        self.conditions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Duration>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.times.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

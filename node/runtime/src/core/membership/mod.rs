@@ -1,7 +1,10 @@
 //! What a node knows of its fleet, in memory. The tasks of `fleet` keep it current; only the ledger has authority.
 
+pub mod certificates;
+mod fitness;
 pub mod gossip;
 pub(crate) mod guests;
+pub(crate) mod health;
 pub(crate) mod heard;
 pub(crate) mod history;
 pub mod session;
@@ -20,6 +23,7 @@ use super::Core;
 use crate::config::FleetConfig;
 use gossip::Gossip;
 use guests::BorrowedBatches;
+use health::HostHealth;
 use heard::LastHeard;
 use history::History;
 use session::Session;
@@ -36,6 +40,7 @@ pub struct Fleet {
     /// The other nodes' latest hints about their load.
     pub gossip: Gossip,
     pub(crate) heard: LastHeard,
+    pub(crate) health: HostHealth,
     pub(crate) guests: BorrowedBatches,
     /// How busy the nodes were.
     pub(crate) history: History,
@@ -56,6 +61,7 @@ impl Fleet {
             session: Session::new(alone, config.session_millis),
             gossip: Gossip::new(inbox),
             heard: LastHeard::default(),
+            health: HostHealth::default(),
             guests: BorrowedBatches::default(),
             history: History::default(),
             load: watch::Sender::new(load),

@@ -64,7 +64,8 @@ pub async fn of_migration(core: &Core, migration: MigrationId, most: u32, only_w
                 if !storing::has_format(core) {
                     why.push_str("; no lines are stored until every node is upgraded");
                 }
-                log.silent.push(SilentNode { node, why });
+                let node_name = core.ledger.read(|state| state.member(node)?.name_or_machine());
+                log.silent.push(SilentNode { node, node_name, why });
             }
         }
     }

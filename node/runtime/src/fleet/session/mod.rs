@@ -4,24 +4,27 @@
 //! answered last. A node stops by itself before others may take its place: time is looked at again at each effect, so
 //! that a process that was stopped for a minute finds out before it does anything. Not here: expiring others (`leader`).
 
+pub(super) mod health;
 pub(super) mod naming;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use skein_decisions::fleet::conditions::{HostCondition, LeaderPosition, stall_millis};
+use skein_ledger::members::HostFault;
 use skein_ledger::{Answer, Entry, Standing};
-use skein_model::ids::SessionNo;
+use skein_model::defects::{self, Defect};
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::FileMode;
 use skein_protocol::rpc::calls::{Heartbeat, Pulse};
-use skein_wire::Kind;
+use skein_wire::{Format, Kind};
 use tokio::time::sleep;
 
 use crate::core::membership::session::SessionState;
 use crate::core::{ACTOR, Core};
+use crate::task::Task;
 
-/// Sessions of one start: a node that is expired more often than this within one start is better started anew.
-const SESSION_BITS: u32 = 16;
 /// Heartbeats within one session time: several may be lost.
 const BEATS_PER_SESSION: u32 = 6;
 /// Pause after an unanswered heartbeat, while the node still has work to lose. A new leader refuses heartbeats until a majority follows it.
@@ -34,6 +37,7 @@ pub(super) async fn keep(core: Arc<Core>) {
     let session = &core.fleet.session;
     let beat = Duration::from_millis(core.fleet.config.session_millis) / BEATS_PER_SESSION;
     let mut state = session.watch();
+    let _probes = (!session.alone).then(|| Task::start(health::watch_all(core.clone())));
     loop {
         let now = core.env.clock.monotonic();
         if core.ledger.read(|state| state.member(core.node).is_some_and(|one| one.standing == Standing::Removed)) {
@@ -67,13 +71,21 @@ pub(super) async fn keep(core: Arc<Core>) {
 async fn open(core: &Core) -> Result<(), Problem> {
     let session = &core.fleet.session;
     let sent = core.env.clock.monotonic();
-    let number = SessionNo(core.ledger.boot().boots << SESSION_BITS | session.count_attempt());
+    let attempt = session.count_attempt();
+    let number = core.ledger.boot().session_number(&core.env, attempt).await.map_err(|error| error.problem())?;
     let entry = Entry::SessionOpened { node: core.node, session: number, seat: core.seat() };
     match core.ledger.propose(entry, ACTOR).await {
         Ok((_, Answer::Refused(problem))) if problem.code == Code::NodeRemoved => {
             tracing::error!(code = %problem.code, why = %problem.why, next = %problem.next, "this node was removed");
             session.removed(core.env.clock.monotonic());
             Err(problem)
+        }
+        // Every attempt has a higher number than all before it, unless the data folder has gone back.
+        Ok((_, Answer::Unchanged | Answer::Refused(Problem { code: Code::NoSession, .. })))
+            if !core.ledger.is_leader() =>
+        {
+            core.ledger.mark_outdated();
+            Err(skein_node_cluster::ledger::LedgerError::OutdatedCopy.problem())
         }
         Ok((_, Answer::Refused(problem))) => Err(problem),
         Ok(_) => {
@@ -94,7 +106,14 @@ pub(super) async fn remember_peers(core: &Core) {
     }
     let addresses: Vec<String> = core.ledger.read(|state| {
         let others = state.active().filter(|member| member.node != core.node);
-        others.map(|member| member.seat.address.clone()).collect()
+        let mut lines = Vec::new();
+        for member in others {
+            lines.push(member.seat.address.clone());
+            // The IP address behind a name serves while DNS is down, and after a downgrade to release 0.5.
+            lines.extend(core.fleet.peers.address(member.node).map(|address| address.to_string()));
+        }
+        lines.dedup();
+        lines
     });
     if addresses.is_empty() {
         return;
@@ -117,7 +136,7 @@ async fn pulse_and_pause(core: &Core, interval: Duration) {
     let session = &core.fleet.session;
     let Some(number) = session.number() else { return };
     let sent = core.env.clock.monotonic();
-    let heartbeat = Heartbeat { node: core.node, session: number };
+    let heartbeat = Heartbeat { node: core.node, session: number, condition: condition(core) };
     let pulse = match core.ledger.leader() {
         None => None,
         Some(leader) if leader == core.node => may_answer(core).then(|| beat(core, &heartbeat)),
@@ -131,15 +150,35 @@ async fn pulse_and_pause(core: &Core, interval: Duration) {
     };
     let now = core.env.clock.monotonic();
     let is_urgent = pulse.is_none() && session.may_act(now);
+    let is_behind = pulse == Some(Pulse::Stalled);
+    if !core.fleet.health.is_behind.swap(is_behind, Ordering::Relaxed) && is_behind {
+        tracing::warn!("this node's ledger has stalled: it does no work until it has caught up");
+    }
     match pulse {
         Some(Pulse::Alive) => session.acked(sent, now),
+        Some(Pulse::AliveAt(index)) => {
+            core.fleet.health.leader_applied.store(index, Ordering::Relaxed);
+            session.acked(sent, now);
+        }
         Some(Pulse::Over) => {
             tracing::warn!(session = %number, "the session is over: work under way is given up, another session is opened");
             session.over(now);
         }
-        None => session.tell(now),
+        Some(Pulse::Stalled) | None => session.tell(now),
     }
     sleep(if is_urgent { RETRY_PAUSE } else { interval }).await;
+}
+
+/// This node's report on itself, if the fleet's format has room for it.
+fn condition(core: &Core) -> Option<HostCondition> {
+    if core.fleet.peers.format().get() < Format::DEFINITIONS {
+        return None;
+    }
+    let mut faults = core.fleet.health.faults();
+    if core.disk_hangs() {
+        faults.push(HostFault::Stalled);
+    }
+    Some(HostCondition { applied: *core.ledger.watch().borrow(), wall_millis: core.env.clock.wall_millis(), faults })
 }
 
 /// Whether this node knows which sessions are open. A leader without a quorum may have been replaced, and a new one may not have
@@ -150,15 +189,19 @@ pub(super) fn may_answer(core: &Core) -> bool {
 
 /// What a leader says to a heartbeat.
 pub(super) fn beat(core: &Core, heartbeat: &Heartbeat) -> Pulse {
-    let goes_on = core.ledger.read(|state| {
-        state
-            .member(heartbeat.node)
-            .is_some_and(|member| member.session == heartbeat.session && member.standing == Standing::Active)
-    });
-    if goes_on {
-        core.fleet.heard.note(heartbeat.node, core.env.clock.monotonic());
-        Pulse::Alive
-    } else {
-        Pulse::Over
-    }
+    let now = core.env.clock.monotonic();
+    core.ledger.read_at(|applied, state| {
+        let member = state.member(heartbeat.node);
+        let Some(member) = member.filter(|one| one.session == heartbeat.session && one.standing == Standing::Active)
+        else {
+            return Pulse::Over;
+        };
+        // A stalled node keeps its session. Otherwise it would open one after another, and get tables with each.
+        core.fleet.heard.note(heartbeat.node, now);
+        let Some(condition) = &heartbeat.condition else { return Pulse::Alive };
+        let leader = LeaderPosition { applied, now: u64::try_from(now.as_millis()).unwrap_or(u64::MAX) };
+        let limit = stall_millis(core.fleet.config.session_millis);
+        let has_stalled = core.fleet.heard.conditions().hear(member, condition, leader, limit);
+        if has_stalled && !defects::is(Defect::SicknessIgnored) { Pulse::Stalled } else { Pulse::AliveAt(applied) }
+    })
 }

@@ -95,7 +95,11 @@ async fn collect_reports(core: &Core) -> FleetTimes {
 
 /// The call has its own format and not the fleet's, so that upgraded nodes report while older ones remain.
 async fn ask(core: &Core, node: NodeId, reads: Format) -> Result<Vec<SlotTimes>, SilentNode> {
-    let silent = |why: String| SilentNode { node, why };
+    let silent = |why: String| SilentNode {
+        node,
+        node_name: core.ledger.read(|state| state.member(node)?.name_or_machine()),
+        why,
+    };
     if reads < Format::SLOT_TIMES {
         return Err(silent("it runs an earlier release".to_owned()));
     }

@@ -12,10 +12,11 @@ use skein_ledger::fold::Fold;
 use skein_ledger::{Member, Phase, State};
 use skein_model::ids::NodeId;
 use skein_node_cluster::ledger::RaftView;
-use skein_protocol::api::{FleetView, NodeRole, NodeRow};
+use skein_protocol::api::{FleetCause, FleetCauseKind, FleetView, NodeRole, NodeRow};
 
 use crate::core::Core;
 use crate::core::membership::gossip::PeerStatus;
+use crate::fleet::admission::certificates;
 
 /// A leader whose quorum was silent for longer than this has none.
 const QUORUM_SILENCE_MILLIS: u64 = 2500;
@@ -25,12 +26,19 @@ pub fn has_quorum(core: &Core) -> bool {
     let raft = core.ledger.raft_view();
     match raft.leader {
         None => false,
+        Some(_) if core.disk_hangs() => false,
         Some(leader) if leader == core.node => {
-            raft.voters.len() <= 1 || raft.quorum_silent_millis.is_some_and(|millis| millis < QUORUM_SILENCE_MILLIS)
+            let was_answered = raft.quorum_silent_millis.is_some_and(|millis| millis < QUORUM_SILENCE_MILLIS);
+            raft.voters.len() <= 1 || was_answered && !waits_for_disk(core)
         }
-        // It answers this node's heartbeats.
-        Some(_) => core.may_act() || core.fleet.session.number().is_none(),
+        // The leader answers heartbeats only while it has a quorum.
+        Some(_) => core.may_act(),
     }
+}
+
+/// Whether a write has taken so long that the others may have elected a leader. openraft notices nothing while it waits.
+fn waits_for_disk(core: &Core) -> bool {
+    core.ledger.write_pending_for() >= Duration::from_millis(QUORUM_SILENCE_MILLIS)
 }
 
 /// Milliseconds since this node last knew that it was up to date; 0 for a leader with a quorum.
@@ -44,16 +52,29 @@ pub fn age_millis(core: &Core) -> u64 {
 /// The fleet as this node sees it.
 pub fn view(core: &Core) -> FleetView {
     let (raft, live) = (core.ledger.raft_view(), core.fleet.gossip.live());
-    FleetView {
+    let view = FleetView {
         fleet: core.fleet_name(),
         answered_by: core.node,
         leader: raft.leader,
         term: raft.term,
-        voters: raft.voters.iter().copied().collect(),
+        // Until a change of voters is complete, the fleet still depends on the old ones.
+        voters: raft.voter_sets.first().unwrap_or(&raft.voters).iter().copied().collect(),
         quorum: has_quorum(core),
         format: core.ledger.read(|state| state.format().0),
         nodes: core.ledger.read(|state| rows(core, state, &raft, &live)),
+        causes: Vec::new(),
+    };
+    let mut found = core.ledger.read(|state| {
+        let mut found = FleetCause::of_members(state);
+        found.extend(core.host_obstacle(state).map(|own| FleetCause::of_obstacle(state, core.node, &own)));
+        found
+    });
+    if !found.iter().any(|cause| cause.kind == FleetCauseKind::Clock) {
+        found.extend(FleetCause::of_fleet_time(core.now().abs_diff(core.env.clock.wall_millis())));
     }
+    let of_certificate = |summary| FleetCause { kind: FleetCauseKind::Certificate, node: None, summary };
+    found.extend(certificates::warnings(core).into_iter().map(of_certificate));
+    view.with_causes(found)
 }
 
 fn rows(core: &Core, state: &State, raft: &RaftView, live: &BTreeMap<NodeId, PeerStatus>) -> Vec<NodeRow> {
@@ -89,7 +110,9 @@ fn rows(core: &Core, state: &State, raft: &RaftView, live: &BTreeMap<NodeId, Pee
             },
             owned,
             unstarted,
-            note: member.note.clone(),
+            dial_fault: core.fleet.peers.fault(member.node),
+            limited: false,
+            note: state.with_node_names(&member.note),
         }
     };
     state.members().values().map(row).collect()

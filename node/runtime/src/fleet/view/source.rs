@@ -2,10 +2,14 @@
 //!
 //! The one place between the handlers and the fleet. Not here: routes, forms of answers, decisions.
 
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
 use skein_ledger::{Answer, Entry};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem};
+use tokio::time::timeout;
 
 pub use super::bottleneck::bottleneck;
 pub use super::demand::demand;
@@ -56,4 +60,18 @@ pub fn digest(core: &Core) -> Result<(u64, Hash256), Problem> {
 /// Waits until the local state has everything that was acknowledged anywhere before this call.
 pub async fn read_current(core: &Core) -> Result<(), Problem> {
     core.ledger.read_current(|_, _| ()).await.map_err(|error| error.problem())
+}
+
+/// Waits until this node has applied what the leader had at the last heartbeat. Rights are checked against the local ledger, so a
+/// node that is further behind could let a revoked token make a change.
+pub async fn require_recent(core: &Core) -> Result<(), Problem> {
+    const PATIENCE: Duration = Duration::from_secs(10);
+    let is_cut_off = core.is_stalled() || super::waits_for_disk(core) && !has_quorum(core);
+    let wanted = core.fleet.health.leader_applied.load(Ordering::Relaxed);
+    let mut applied = core.ledger.watch();
+    if !is_cut_off && matches!(timeout(PATIENCE, applied.wait_for(|index| *index >= wanted)).await, Ok(Ok(_))) {
+        return Ok(());
+    }
+    let next = "ask another node, and check this node's disk";
+    Err(Problem::new(Code::LedgerUnavailable, "the node", "its ledger has stalled", next))
 }

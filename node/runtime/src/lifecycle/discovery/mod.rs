@@ -1,4 +1,4 @@
-//! Finds the new tables that policies select: on the leader for those with `follow`, and for a merge that is synced or verified.
+//! Finds the new tables that policies select: on one qualified node for those with `follow`, and for a merge that is synced or verified.
 
 pub mod selection;
 
@@ -25,12 +25,12 @@ pub(super) async fn find_tables(core: Arc<Core>) {
     loop {
         super::until_followed(&core).await;
         sleep(PAUSE).await;
-        if !core.ledger.is_leader() || !core.may_act() {
-            continue;
-        }
         let now = core.now();
         let due: Vec<Arc<Policy>> = core.ledger.read(|state| {
-            let followed = state.policies().values().filter(|record| record.policy.follows);
+            let followed = state
+                .policies()
+                .values()
+                .filter(|record| record.policy.follows && core.is_steward(state, &record.policy.name));
             let policies = followed.filter_map(|record| Some((record, core.parsed_policy(record)?)));
             let due = policies.filter(|(record, policy)| {
                 let last = searched_at.get(&record.policy.name).copied().unwrap_or(0).max(record.applied_at);
@@ -40,35 +40,40 @@ pub(super) async fn find_tables(core: Arc<Core>) {
         });
         let mut listed: BTreeMap<ConnectionName, Vec<TableName>> = BTreeMap::new();
         for policy in due {
-            let (name, connection) = (&policy.metadata.name, &policy.spec.source.connection);
-            searched_at.insert(name.clone(), now);
-            let own = own_listing(&core, &policy).await;
-            if own.is_none() && !listed.contains_key(connection) {
-                match core.act(|plane| plane.select(SelectRequest::readable(connection.clone()))).await {
-                    Ok(tables) => drop(listed.insert(connection.clone(), tables)),
-                    Err(failure) => tracing::warn!(policy = %name, %failure, "new tables cannot be searched for now"),
-                }
-            }
-            let Some(all) = own.as_ref().or(listed.get(connection)) else { continue };
-            let selected = match selected(&core, &policy, all).await {
-                Ok(selected) => selected,
-                Err(problem) => {
-                    tracing::warn!(policy = %name, %problem, "new tables cannot be searched for now");
-                    continue;
-                }
-            };
-            let found = core.ledger.read(|state| {
-                let (record, mut datasets) = new_tables(&core, state, &policy, &selected)?;
-                datasets.retain(|(_, target)| !(record.policy.merges && state.waits_to_join(record, target)));
-                entry(record, &policy, &selected, datasets)
-            });
-            let Some(entry) = found else { continue };
-            if let Err(problem) = core.ledger.read(|state| state.has_room_for(&entry)) {
-                tracing::warn!(policy = %name, %problem, "new tables were not recorded");
-            } else if let Err(error) = core.record(entry).await {
-                tracing::warn!(policy = %name, %error, "new tables were not recorded");
-            }
+            searched_at.insert(policy.metadata.name.clone(), now);
+            core.while_qualified(&policy.metadata.name, search(&core, &policy, &mut listed)).await;
         }
+    }
+}
+
+/// Records a policy's new tables. `listed` has the listings that other policies have made in this turn.
+async fn search(core: &Core, policy: &Arc<Policy>, listed: &mut BTreeMap<ConnectionName, Vec<TableName>>) {
+    let (name, connection) = (&policy.metadata.name, &policy.spec.source.connection);
+    let own = own_listing(core, policy).await;
+    if own.is_none() && !listed.contains_key(connection) {
+        match core.act(|plane| plane.select(SelectRequest::readable(connection.clone()))).await {
+            Ok(tables) => drop(listed.insert(connection.clone(), tables)),
+            Err(failure) => tracing::warn!(policy = %name, %failure, "new tables cannot be searched for now"),
+        }
+    }
+    let Some(all) = own.as_ref().or(listed.get(connection)) else { return };
+    let selected = match selected(core, policy, all).await {
+        Ok(selected) => selected,
+        Err(problem) => {
+            tracing::warn!(policy = %name, %problem, "new tables cannot be searched for now");
+            return;
+        }
+    };
+    let found = core.ledger.read(|state| {
+        let (record, mut datasets) = new_tables(core, state, policy, &selected)?;
+        datasets.retain(|(_, target)| !(record.policy.merges && state.waits_to_join(record, target)));
+        entry(record, policy, &selected, datasets)
+    });
+    let Some(entry) = found else { return };
+    if let Err(problem) = core.ledger.read(|state| state.has_room_for(&entry)) {
+        tracing::warn!(policy = %name, %problem, "new tables were not recorded");
+    } else if let Err(error) = core.record(entry).await {
+        tracing::warn!(policy = %name, %error, "new tables were not recorded");
     }
 }
 

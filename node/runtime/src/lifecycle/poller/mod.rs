@@ -191,7 +191,11 @@ impl Poll {
         let (scope, known_version) = memory.watch.scope(&copied, &self.follow, began);
         let team = &self.policy.metadata.owner;
         let listing = super::list_all(core, team, &sources.under(&self.policy), scope, known_version.as_ref()).await?;
-        let is_target_known = self.published.head(core).await?.is_some_and(|head| {
+        let head = self.published.head(core).await?;
+        if let Some(head) = &head {
+            self.published.require_metadata(core, head).await?;
+        }
+        let is_target_known = head.is_some_and(|head| {
             self.published.is_as_recorded(&head) && self.published.forgotten_handover(core, &head).is_none()
         });
         if !is_target_known {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
 use skein_decisions::lifecycle::next_slot;
+use skein_ledger::fitness::Fitness;
 use skein_ledger::{ChangeCursor, Migration, Phase, State};
 use skein_model::ids::MigrationId;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -25,6 +26,8 @@ const LONGEST_PAUSE_MILLIS: u64 = 60_000;
 const FIRST_POLL_MILLIS: u64 = 60_000;
 /// A table that was published or resumed within this time is polled at once.
 const RECENT_MILLIS: u64 = 10_000;
+/// A poll is put off by this time while the node does not qualify for its table.
+const UNFIT_PAUSE_MILLIS: u64 = 1_000;
 
 /// The followed tables of this node.
 #[derive(Default)]
@@ -47,10 +50,15 @@ impl PollQueue {
         for migration in state.migrations().changed_since(&mut self.cursor).into_iter().chain(returned) {
             self.schedule(core, state, migration, now);
         }
+        let fitness = Fitness::of(state);
         let mut polls = Vec::new();
         while polls.len() < room
             && let Some(id) = self.timetable.pop_due(now)
         {
+            if state.migration(id).is_some_and(|migration| !fitness.may_run(core.node, migration)) {
+                self.timetable.set(id, Some(now + UNFIT_PAUSE_MILLIS));
+                continue;
+            }
             // A table that cannot be polled is scheduled again when it or its policy changes.
             if let Some(poll) = state.migration(id).and_then(|migration| Poll::of(core, state, migration)) {
                 polls.extend(self.take(id).map(|memory| (poll, memory)));
@@ -109,6 +117,14 @@ impl PollQueue {
     }
 }
 
+/// A poll that is dropped loses what the earlier ones had learned.
+async fn run(core: &Core, poll: Poll, memory: Box<Memory>) -> (MigrationId, Box<Memory>) {
+    let id = poll.fence.migration;
+    let policy = poll.policy.clone();
+    let ended = core.while_qualified(&policy.metadata.name, poll.run(core, memory)).await;
+    ended.unwrap_or_else(|| (id, Box::new(Memory { since: core.now(), ..Memory::default() })))
+}
+
 /// Polls for as long as the node runs.
 pub(in crate::lifecycle) async fn poll_all(core: Arc<Core>) {
     let (mut tables, mut running, mut changes) = (PollQueue::default(), FuturesUnordered::new(), core.ledger.watch());
@@ -121,7 +137,7 @@ pub(in crate::lifecycle) async fn poll_all(core: Arc<Core>) {
         let room = if core.may_act() { most - running.len() } else { 0 };
         let (polls, wake_at) = core.ledger.read(|state| tables.due(&core, state, room));
         let is_full = polls.len() == room;
-        running.extend(polls.into_iter().map(|(poll, memory)| poll.run(&core, memory)));
+        running.extend(polls.into_iter().map(|(poll, memory)| run(&core, poll, memory)));
         let earliest = Instant::now() + SHORTEST_PAUSE;
         let pause = Duration::from_millis(if is_full { 1_000 } else { wake_at.saturating_sub(core.now()) });
         let mut wake = earliest.max(Instant::now() + pause);

@@ -12,11 +12,12 @@ mod sources;
 
 use skein_decisions::lifecycle::owners;
 use skein_ledger::Migration;
+use skein_model::connection::is_object;
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, Run, TableName, TableUuid};
 use skein_model::lifecycle::{TargetHead, TargetVersion};
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem};
 
 use crate::core::Core;
 use index::IndexBlobs;
@@ -75,6 +76,18 @@ impl Published {
     /// The table as the catalog has it now.
     pub(crate) async fn head(&self, core: &Core) -> Result<Option<TargetHead>, Failure> {
         core.act(|plane| plane.target_head(self.connection.clone(), self.name.clone())).await
+    }
+
+    /// Fails if the store has lost the table's metadata file. A `head` can come from a cache, so it does not show that.
+    pub(crate) async fn require_metadata(&self, core: &Core, head: &TargetHead) -> Result<(), Failure> {
+        if !is_object(&head.metadata_location) {
+            return Ok(());
+        }
+        let loaded = core.act(|plane| plane.load(self.connection.clone(), self.name.clone())).await?;
+        let Some(table) = loaded.filter(|table| table.is_unreadable()) else { return Ok(()) };
+        let why = format!("{} is missing or damaged", table.metadata_location);
+        let next = "Restore that file; Skein retries automatically";
+        Err(Failure::transient(Problem::new(Code::Io, "reading the published table failed", why, next)))
     }
 
     /// The problem that forbids every change, if the table was handed over and the ledger does not know.

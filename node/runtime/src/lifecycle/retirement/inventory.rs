@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use skein_decisions::lifecycle::retire::{Inventory, RetirementRecord};
 use skein_ledger::Migration;
+use skein_ledger::definitions::Shared;
 use skein_model::connection::Connection;
 
 use crate::core::Core;
@@ -51,6 +52,14 @@ async fn read(core: &Core) -> Inventory {
         if !matches!(connection, Connection::HiveServer2(_) | Connection::Iceberg(_)) {
             let views = core.act(|plane| plane.views(name.clone())).await;
             inventory.views.insert(name.clone(), views.map_err(|failure| failure.problem));
+        }
+    }
+    // A node that lacks a connection, or sees other data there, would overlook tables that use the same folders.
+    for item in core.ledger.read(|state| state.definitions().agreed().clone()).into_keys() {
+        if let Shared::Connection(name) = item
+            && let Err(problem) = core.require_connection(&name).await
+        {
+            inventory.connections.insert(name, Err(problem));
         }
     }
     // After the connections, so that an entry which Skein drops meanwhile is in one of the two.

@@ -25,10 +25,30 @@ use skein_wire::Format;
 
 use super::FollowError;
 use super::published::{Published, read_files};
+use super::second_node::{PAUSES_OF_JOB, PAUSES_OF_REQUEST, SecondNode};
 use crate::core::{Core, DocumentError};
 
 /// A request reads a new table of up to this size. A larger one is read only by the task that retires it.
 const READ_BY_REQUEST_BYTES: u64 = 64 << 20;
+
+/// The purpose of the facts, which decides how much is read for them.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FactsFor {
+    Probation,
+    Request,
+    Retirement,
+    Drop,
+}
+
+impl FactsFor {
+    fn reads_new_table(self, facts: &HandoverFacts) -> bool {
+        match self {
+            Self::Probation | Self::Drop => false,
+            Self::Request => facts.written_files().iter().map(|file| file.bytes).sum::<u64>() <= READ_BY_REQUEST_BYTES,
+            Self::Retirement => true,
+        }
+    }
+}
 
 /// The name that one of a table's sources has now.
 fn source_name(table: &Migration, dataset: &TableName) -> TableName {
@@ -80,6 +100,7 @@ pub(crate) async fn facts(
     core: &Core,
     table: &Migration,
     published: &Published,
+    purpose: FactsFor,
 ) -> Result<Vec<HandoverFacts>, FollowError> {
     let index = published.index(core).await?;
     let mut records = match stored_record(core, table).await? {
@@ -88,7 +109,7 @@ pub(crate) async fn facts(
     }
     .into_iter();
     let target_name = if is_renamed(table) { &table.dataset } else { &table.target };
-    let target = core.act(|plane| plane.live_table(target_name.clone(), index.rules.target.clone())).await?;
+    let mut target = core.act(|plane| plane.live_table(target_name.clone(), index.rules.target.clone())).await?;
     core.require_lake(&published.connection).await?;
     let sources = published.sources(core, &index);
     let mut tables = Vec::new();
@@ -108,6 +129,11 @@ pub(crate) async fn facts(
             unreadable: None,
             auxiliary,
         };
+        // This can take hours, so the sources are listed afterwards.
+        if tables.is_empty() && purpose.reads_new_table(&facts) {
+            read_new_table(core, &mut facts).await?;
+            target.clone_from(&facts.target);
+        }
         let contents = ContentsRequest {
             connection: source.connection.clone(),
             dataset: facts.source_name.clone(),
@@ -117,7 +143,7 @@ pub(crate) async fn facts(
             listing: None,
         };
         let team = team_of(core, table);
-        match read_source(core, &team, contents.clone(), usual.clone(), &mut facts).await {
+        match read_source(core, &team, contents.clone(), usual.clone(), purpose, &mut facts).await {
             Err(failure) if failure.class == Class::Permanent => facts.unreadable = Some(failure.problem),
             outcome => outcome?,
         }
@@ -127,7 +153,7 @@ pub(crate) async fn facts(
             let source_name = backup_name(&source.dataset);
             let contents = ContentsRequest { dataset: source_name.clone(), ..contents };
             let mut renamed = HandoverFacts { source_name, naming: EntryNaming::SetAside, ..facts.clone() };
-            match read_source(core, &team, contents, usual, &mut renamed).await {
+            match read_source(core, &team, contents, usual, purpose, &mut renamed).await {
                 Err(failure) if failure.class == Class::Permanent => renamed.unreadable = Some(failure.problem),
                 outcome => outcome?,
             }
@@ -140,6 +166,16 @@ pub(crate) async fn facts(
         }
         tables.push(facts);
     }
+    if purpose != FactsFor::Probation {
+        // A host with a stale mount would miss a late file.
+        let pauses = if purpose == FactsFor::Request { PAUSES_OF_REQUEST } else { PAUSES_OF_JOB };
+        let second_node = SecondNode { core, dataset: &table.dataset, pauses };
+        let is_aside = is_renamed(table) || tables.iter().all(|facts| facts.naming == EntryNaming::SetAside);
+        let unshared = Box::pin(second_node.unshared_source(team_of(core, table), sources.aside(is_aside))).await?;
+        for facts in tables.iter_mut().filter(|facts| facts.unreadable.is_none()) {
+            facts.unreadable.clone_from(&unshared);
+        }
+    }
     retire::facts_of_merge(&mut tables);
     Ok(tables)
 }
@@ -150,13 +186,16 @@ async fn read_source(
     team: &str,
     contents: ContentsRequest,
     usual: ListRequest,
+    purpose: FactsFor,
     facts: &mut HandoverFacts,
 ) -> Result<(), Failure> {
     core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
     facts.entry = change_entry(core, facts, EntryChange::Read).await?;
     let mut request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
     request.reading.instants &= core.has_programme();
-    let contents = ContentsRequest { listing: Some(request.clone()), ..contents };
+    // Only the probation may reuse the listing of the contents, because its next check finds a file that arrives meanwhile.
+    let listing = (purpose == FactsFor::Probation).then(|| request.clone());
+    let contents = ContentsRequest { listing, ..contents };
     facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
     facts.listing = facts.contents.listing.take();
     if facts.listing.is_none() && facts.contents.can_be_listed() {
@@ -166,8 +205,10 @@ async fn read_source(
 }
 
 /// Adds the damage that only a reading of the new table's files shows.
-pub(crate) async fn read_new_table(core: &Core, tables: &mut [HandoverFacts]) -> Result<(), Failure> {
-    let Some(facts) = tables.first().filter(|facts| facts.target_problem().is_none()) else { return Ok(()) };
+async fn read_new_table(core: &Core, facts: &mut HandoverFacts) -> Result<(), Failure> {
+    if facts.target_problem().is_some() {
+        return Ok(());
+    }
     let table = &facts.index.rules.target;
     let mut target = None;
     if let Some(head) = core.act(|plane| plane.target_head(table.connection.clone(), facts.target_name.clone())).await?
@@ -179,7 +220,7 @@ pub(crate) async fn read_new_table(core: &Core, tables: &mut [HandoverFacts]) ->
             }
         }
     }
-    tables.iter_mut().for_each(|facts| facts.target.clone_from(&target));
+    facts.target = target;
     Ok(())
 }
 
@@ -189,12 +230,10 @@ pub async fn facts_for_request(
     table: &Migration,
     published: &Published,
 ) -> Result<Vec<HandoverFacts>, FollowError> {
-    let mut tables = facts(core, table, published).await?;
+    let mut tables = facts(core, table, published, FactsFor::Request).await?;
     let refusal = table.following.as_ref().and_then(|following| following.task_problem.as_deref());
-    let written = tables.first().map(HandoverFacts::written_files).unwrap_or_default();
-    if written.iter().map(|file| file.bytes).sum::<u64>() <= READ_BY_REQUEST_BYTES {
-        read_new_table(core, &mut tables).await?;
-    } else if let Some(refusal) = refusal.filter(|one| one.kind() == Some(ProblemKind::TargetNotIntact)) {
+    let is_read = tables.first().is_some_and(|facts| FactsFor::Request.reads_new_table(facts));
+    if !is_read && let Some(refusal) = refusal.filter(|one| one.kind() == Some(ProblemKind::TargetNotIntact)) {
         for target in tables.iter_mut().flat_map(|facts| &mut facts.target).filter(|target| target.damaged.is_empty()) {
             target.damaged.push(format!("the last `skein retire` found that {}", refusal.why));
         }

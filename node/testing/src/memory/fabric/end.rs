@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use skein_model::ids::NodeId;
-use skein_node_cluster::fabric::{Answering, CallError, Fabric, FabricSetup, Fabrics, MAX_CAST_BYTES, Peer};
+use skein_node_cluster::fabric::{Answering, CallError, DialFault, Fabric, FabricSetup, Fabrics, MAX_CAST_BYTES, Peer};
 use skein_wire::Kind;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -125,6 +125,11 @@ impl Fabric for MemoryEnd {
             carry(&fabric, from, to, frame, &trip).await;
             drop(permit);
         });
+    }
+
+    fn fault(&self, _to: SocketAddr, _expected: Option<NodeId>) -> Option<DialFault> {
+        // Frames in memory need no connection.
+        None
     }
 
     fn forget(&self, node: NodeId) {

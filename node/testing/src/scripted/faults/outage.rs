@@ -44,7 +44,7 @@ impl Outage {
         }
     }
 
-    pub(super) fn strikes(self, call: Call) -> bool {
+    pub(in crate::scripted) fn strikes(self, call: Call) -> bool {
         let commits = matches!(call, Call::Register | Call::Replace);
         let writes = commits || matches!(call, Call::RunBatch | Call::Stage | Call::StageTombstone);
         match self {
@@ -58,7 +58,7 @@ impl Outage {
         }
     }
 
-    pub(super) fn fails(self, probe: &ProbeRequest) -> bool {
+    pub(in crate::scripted) fn fails(self, probe: &ProbeRequest) -> bool {
         probe.connection.0 == self.connection()
             && match self {
                 Self::SourceDown | Self::LakeDown => true,
@@ -67,7 +67,7 @@ impl Outage {
             }
     }
 
-    pub(super) fn failure(self) -> Failure {
+    pub(in crate::scripted) fn failure(self) -> Failure {
         let failure =
             |code| Failure::transient(Problem::new(code, "a call of the scripted data plane", self.name(), "wait"));
         match self {

@@ -4,6 +4,8 @@
 
 pub(crate) mod bottleneck;
 pub(crate) mod demand;
+pub(crate) mod dial;
+pub(crate) mod health;
 pub(crate) mod history;
 
 use std::collections::BTreeMap;
@@ -16,6 +18,8 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{NodeId, SessionNo};
 
 use super::MigrationRow;
+use dial::DialFault;
+use health::FleetCause;
 
 /// How long a join token is valid unless asked otherwise: long enough to walk to the next machine.
 pub const DEFAULT_TOKEN_SECONDS: u64 = 60 * 60;
@@ -46,6 +50,9 @@ pub struct FleetView {
     pub format: u8,
     /// All nodes that are or were members, by id.
     pub nodes: Vec<NodeRow>,
+    /// Why the fleet is not healthy, the most urgent cause first. A healthy fleet can work, and can lose a node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<FleetCause>,
 }
 
 impl FleetView {
@@ -75,28 +82,6 @@ impl FleetView {
                  go back to its earlier version"
             )
         })
-    }
-
-    /// What is wrong with the fleet and what helps, in one line; None when all is well.
-    #[must_use]
-    pub fn trouble(&self) -> Option<String> {
-        let silent: Vec<NodeId> = self.nodes.iter().filter(|row| row.is_silent()).map(|row| row.node).collect();
-        let who = match silent.as_slice() {
-            [] => String::new(),
-            [_] => format!("node {} does not answer", self.listed(&silent)),
-            several => format!("nodes {} do not answer", self.listed(several)),
-        };
-        match (self.quorum, silent.is_empty()) {
-            (true, true) => None,
-            (true, false) => Some(format!("{who}: start again what is down, or remove it; others do its work")),
-            (false, _) => {
-                let who = if who.is_empty() { who } else { format!(" ({who})") };
-                let voters = self.listed(&self.voters);
-                Some(format!(
-                    "no quorum: nothing can be recorded, and no migration goes on{who}; start the missing voters again, of nodes {voters}"
-                ))
-            }
-        }
     }
 }
 
@@ -145,6 +130,12 @@ pub struct NodeRow {
     pub unstarted: u32,
     /// The last admission, drain or removal, with caller and reason.
     pub note: String,
+    /// The answering node's last error in connecting to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dial_fault: Option<DialFault>,
+    /// Whether its host has a fault, or differs from the fleet. The fleet's `causes` have the details.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub limited: bool,
 }
 
 impl NodeRow {
@@ -154,6 +145,7 @@ impl NodeRow {
         match self.standing {
             Standing::Active if self.is_silent() => "silent",
             Standing::Active if self.draining => "draining",
+            Standing::Active if self.limited => "limited",
             standing => standing.as_str(),
         }
     }
@@ -292,39 +284,4 @@ pub struct Digest {
     pub index: u64,
     /// SHA-256 of the state after it.
     pub digest: Hash256,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn row(node: u64, standing: Standing, last_heard_millis: Option<u64>) -> NodeRow {
-        let json = serde_json::json!({
-            "node": node, "address": "", "api": "", "zone": "", "version": "", "slots": 2, "standing": standing, "draining": false,
-            "role": "voter", "session": 1, "lastHeardMillis": last_heard_millis, "owned": 0, "unstarted": 0, "note": "",
-        });
-        serde_json::from_value(json).unwrap()
-    }
-
-    fn view(quorum: bool, nodes: Vec<NodeRow>) -> FleetView {
-        FleetView { quorum, voters: vec![NodeId(1), NodeId(2), NodeId(3)], nodes, ..FleetView::default() }
-    }
-
-    #[test]
-    fn the_first_thing_said_of_a_fleet_is_what_is_wrong_with_it() {
-        let well = |node| row(node, Standing::Active, Some(0));
-        assert_eq!(view(true, vec![well(1), well(2)]).trouble(), None);
-        let expired = view(true, vec![well(1), row(2, Standing::Expired, None)]).trouble().unwrap();
-        assert!(expired.starts_with("node 2 does not answer"), "{expired}");
-        let dead = view(false, vec![well(1), row(2, Standing::Active, None), row(3, Standing::Active, Some(60_000))]);
-        let said = dead.trouble().unwrap();
-        assert!(said.starts_with("no quorum") && said.contains("nodes 2, 3 do not answer"), "{said}");
-        assert_eq!(dead.nodes.iter().map(NodeRow::standing_word).collect::<Vec<_>>(), ["active", "silent", "silent"]);
-    }
-
-    #[test]
-    fn who_left_or_has_not_come_yet_is_not_missed() {
-        let nodes = [Standing::Left, Standing::Removed, Standing::Admitted].map(|standing| row(2, standing, None));
-        assert_eq!(view(true, nodes.to_vec()).trouble(), None);
-    }
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::{Fence, TransferReason};
+use skein_ledger::fitness::Fitness;
 use skein_ledger::fold::Fold;
 use skein_ledger::placement::by_time;
 use skein_ledger::{Entry, Member, Migration, State};
@@ -37,11 +38,11 @@ impl Steadiness {
 }
 
 /// The followed tables of one node.
-struct Share {
+struct Share<'a> {
     slots: u32,
     tables: u64,
     /// Some that can move now, enough for one step.
-    movable: Vec<Fence>,
+    movable: Vec<&'a Migration>,
 }
 
 /// The transfers that bring `nodes` closer to equal shares. Empty once they are close enough.
@@ -53,35 +54,39 @@ pub fn transfers(state: &State, nodes: &BTreeSet<NodeId>) -> Vec<Entry> {
     if state.format() < Format::SPREADING {
         return Vec::new();
     }
-    let mut shares = shares(state, nodes);
+    let fitness = Fitness::of(state);
+    let mut shares = shares(state, &fitness, nodes);
     let mut moves: BTreeMap<(NodeId, NodeId), Vec<Fence>> = BTreeMap::new();
     for _ in 0..MOST_MOVED {
-        let Some((from, to)) = next_move(&shares) else { break };
+        let Some((from, to)) = next_move(&shares, &fitness) else { break };
         shares.entry(from).and_modify(|share| {
             share.tables -= 1;
-            moves.entry((from, to)).or_default().extend(share.movable.pop());
+            moves.entry((from, to)).or_default().extend(share.movable.pop().map(Migration::fence));
         });
         shares.entry(to).and_modify(|share| share.tables += 1);
     }
     moves.into_iter().map(|((_, to), items)| Entry::Transferred { items, to, reason: TransferReason::Spread }).collect()
 }
 
-fn shares(state: &State, nodes: &BTreeSet<NodeId>) -> BTreeMap<NodeId, Share> {
+fn shares<'a>(state: &'a State, fitness: &Fitness<'_>, nodes: &BTreeSet<NodeId>) -> BTreeMap<NodeId, Share<'a>> {
     let members = state.active().filter(|member| nodes.contains(&member.node) && member.seat.slots > 0);
     let share = |member: &Member| {
         let resting = state.followed_by(member.node).filter(|migration| state.is_between_rounds(migration));
-        let movable = resting.take(MOST_MOVED).map(Migration::fence).collect();
+        let has_taker =
+            |table: &&Migration| nodes.iter().any(|node| *node != member.node && fitness.may_run(*node, table));
+        let movable = resting.filter(has_taker).take(MOST_MOVED).collect();
         Share { slots: member.seat.slots, tables: state.count_followed_by(member.node) as u64, movable }
     };
     members.map(|member| (member.node, share(member))).collect()
 }
 
-/// The fullest node that can give a table and the emptiest node, if they differ by more than is tolerated.
-fn next_move(shares: &BTreeMap<NodeId, Share>) -> Option<(NodeId, NodeId)> {
+/// The fullest node that can give a table and the emptiest node that qualifies for it, if they differ by more than is tolerated.
+fn next_move(shares: &BTreeMap<NodeId, Share<'_>>, fitness: &Fitness<'_>) -> Option<(NodeId, NodeId)> {
     let givers = shares.iter().filter(|(_, share)| !share.movable.is_empty());
     let (from, giver) = givers.max_by(|(_, a), (_, b)| by_time((a.tables, a.slots), (b.tables, b.slots)))?;
-    let (to, taker) =
-        shares.iter().min_by(|(_, a), (_, b)| by_time((a.tables + 1, a.slots), (b.tables + 1, b.slots)))?;
+    let table = giver.movable.last()?;
+    let takers = shares.iter().filter(|(node, _)| fitness.may_run(**node, table));
+    let (to, taker) = takers.min_by(|(_, a), (_, b)| by_time((a.tables + 1, a.slots), (b.tables + 1, b.slots)))?;
     let tolerated = (taker.tables + 1) * (100 + TOLERATED_PERCENT);
     by_time((giver.tables * 100, giver.slots), (tolerated, taker.slots)).is_gt().then_some((*from, *to))
 }

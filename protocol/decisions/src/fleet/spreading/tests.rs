@@ -1,4 +1,4 @@
-use skein_ledger::scenario::{NODE, Scenario};
+use skein_ledger::scenario::{NODE, Scenario, hosts};
 use skein_ledger::{Answer, Seat};
 use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
@@ -10,6 +10,9 @@ const SECOND: NodeId = NodeId(801);
 fn open(scenario: &mut Scenario, node: NodeId, session: u64, slots: u32, reads: Format) {
     let seat = Seat { slots, version: Seat::version_of("test", reads), ..Seat::default() };
     scenario.fact(Entry::SessionOpened { node, session: SessionNo(session), seat });
+    if scenario.state.format() >= Format::DEFINITIONS {
+        hosts::declare(scenario, node, hosts::CONNECTIONS);
+    }
 }
 
 /// A node with two slots follows all tables. Then nodes with so many `slots` join.
@@ -95,4 +98,15 @@ fn a_node_takes_part_a_minute_after_each_start_and_not_while_it_is_drained() {
     assert_eq!(steadiness.observe(&scenario.state, 2 * STEADY_MILLIS), BTreeSet::from([NODE, SECOND]));
     scenario.fact(Entry::DrainRequested { node: SECOND, drain: true, reason: String::new() });
     assert_eq!(steadiness.observe(&scenario.state, 3 * STEADY_MILLIS), BTreeSet::from([NODE]));
+}
+
+#[test]
+fn a_sick_node_gets_its_share_once_it_is_well() {
+    let (mut scenario, _) = fleet(6, &[2, 2], Format::NEWEST);
+    scenario.fact(hosts::read_only_lake(SECOND));
+    step(&mut scenario);
+    assert_eq!(counts(&scenario), [3, 0, 3]);
+    scenario.fact(Entry::FaultsFound(SECOND, Vec::new()));
+    step(&mut scenario);
+    assert_eq!(counts(&scenario), [2, 2, 2]);
 }

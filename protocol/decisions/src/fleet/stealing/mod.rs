@@ -10,6 +10,7 @@
 use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
+use skein_ledger::fitness::Fitness;
 use skein_ledger::migration::{Migration, Phase};
 use skein_ledger::placement::by_time;
 use skein_ledger::state::State;
@@ -17,7 +18,7 @@ use skein_model::ids::{BatchId, ConnectionName, MigrationId, NodeId};
 
 use super::load::{PeerLoad, UNPLANNED_SECONDS, seconds, unstarted};
 use crate::machine::FreeBatches;
-use crate::schedule::backlog::merged;
+use crate::schedule::backlog::{Group, groups, merged};
 use crate::schedule::usage::Usage;
 use crate::schedule::{Running, Waits};
 
@@ -75,11 +76,13 @@ pub fn consent(state: &State, victim: &PeerLoad, running: &Running, thief: &Peer
         .map(|(id, _)| *id)
         .chain(running.preparing.iter().copied())
         .collect();
-    let items = merged(&own).filter(|migration| !busy.contains(&migration.id)).take(MOST_LOOKED_AT);
+    let fitness = Fitness::of(state);
+    let offered = open_to(state, thief.node, own.clone());
+    let may_go = |migration: &&Migration| !busy.contains(&migration.id) && fitness.may_run(thief.node, migration);
+    let items = merged(&offered).filter(may_go).take(MOST_LOOKED_AT);
     let items: Vec<(MigrationId, u64)> = items.map(|migration| (migration.id, seconds(migration))).collect();
-    let sum = |groups: &[crate::schedule::backlog::Group<'_>]| {
-        groups.iter().map(|group| group.seconds(UNPLANNED_SECONDS)).fold(0, u64::saturating_add)
-    };
+    let sum =
+        |groups: &[Group<'_>]| groups.iter().map(|group| group.seconds(UNPLANNED_SECONDS)).fold(0, u64::saturating_add);
     let has = Side {
         slots: victim.slots,
         free: victim.free,
@@ -95,6 +98,14 @@ pub fn consent(state: &State, victim: &PeerLoad, running: &Running, thief: &Peer
         draining: false,
     };
     divide(&has, &wants, &items)
+}
+
+/// Leaves out whole policies for which the thief does not qualify, so that its frequent requests cost no scan of their tables.
+fn open_to<'a>(state: &State, thief: NodeId, mut groups: Vec<Group<'a>>) -> Vec<Group<'a>> {
+    groups.retain(|group| {
+        state.policies().get(group.policy).is_none_or(|record| state.obstacle(thief, record.needs()).is_none())
+    });
+    groups
 }
 
 /// One of two nodes between which work is divided.
@@ -133,7 +144,7 @@ fn divide(victim: &Side, thief: &Side, items: &[(MigrationId, u64)]) -> Vec<Migr
     given
 }
 
-/// Which batches `owner` hands to a node with `free` slots, when it has no whole migration to give.
+/// Which batches `owner` hands to a `thief` with `free` slots, when it has no whole migration to give.
 ///
 /// Its own free slots are fed first; of the rest those of the longest migration go first, until it has none left, as its owner
 /// takes them. (If those went first of which most is left, all of an owner's large migrations would come to their ends together,
@@ -145,12 +156,13 @@ pub fn lend(
     owner: &PeerLoad,
     running: &Running,
     limits: &BTreeMap<ConnectionName, u32>,
+    thief: NodeId,
     free: u32,
     now: u64,
 ) -> Vec<(MigrationId, BatchId)> {
     let keeps = if owner.draining { 0 } else { owner.free as usize };
     let most = keeps.saturating_add(free as usize);
-    let mut pools = pools(state, owner.node, running, now, most);
+    let mut pools = pools(state, owner.node, thief, running, now, most);
     let available: usize = pools.values().map(|pool| pool.batches.len()).sum();
     let mut count = available.saturating_sub(keeps).min(free as usize);
     let mut usage = Usage::of(state, running);
@@ -192,18 +204,23 @@ struct Pool<'a> {
 fn pools<'a>(
     state: &'a State,
     owner: NodeId,
+    thief: NodeId,
     running: &Running,
     now: u64,
     most: usize,
 ) -> BTreeMap<MigrationId, Pool<'a>> {
     let mut waits = Waits::new(state);
-    let mut ready = crate::schedule::backlog::groups(state, owner, Phase::Ready);
+    let fitness = Fitness::of(state);
+    let mut ready = open_to(state, thief, groups(state, owner, Phase::Ready));
     ready.retain(|group| !waits.waits(group.policy));
     let mut pools = BTreeMap::new();
     let mut found = 0;
     for migration in state.due_of(owner, Phase::Execution).chain(merged(&ready)) {
         if found >= most && migration.step() == Phase::Ready {
             break;
+        }
+        if !fitness.may_run(owner, migration) || !fitness.may_run(thief, migration) {
+            continue;
         }
         let Some(free) = FreeBatches::of(migration, now) else { continue };
         let mut batches: Vec<BatchId> =

@@ -1,6 +1,6 @@
 use proptest::prelude::*;
 use skein_ledger::entry::{Entry, TransferReason};
-use skein_ledger::scenario::{NODE, Scenario, batch_id, opened_by};
+use skein_ledger::scenario::{NODE, Scenario, batch_id, hosts, opened_by};
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchNo, SessionNo};
 use uuid::Uuid;
@@ -171,14 +171,14 @@ fn batches_are_lent_from_the_end_of_the_longest_and_own_slots_are_fed_first() {
     let running = Running { batches: vec![(ids[0], batch_id(0))], ..Running::default() };
     let owner = load(&scenario.state, NODE, 1, &running, false);
     assert_eq!((owner.free, owner.open_seconds, owner.running_seconds, owner.backlog_seconds), (0, 500, 100, 30));
-    let lent = |owner: &PeerLoad, free| lend(&scenario.state, owner, &running, &BTreeMap::new(), free, 0);
+    let lent = |owner: &PeerLoad, free| lend(&scenario.state, owner, &running, &BTreeMap::new(), THIEF, free, 0);
     assert_eq!(lent(&owner, 2), [(ids[0], batch_id(5)), (ids[0], batch_id(4))]);
     assert_eq!(lent(&owner, 100).len(), 8, "all that nobody runs");
     assert_eq!(lent(&PeerLoad { free: 7, ..owner }, 100).len(), 1);
     assert_eq!(lent(&PeerLoad { free: 8, ..owner }, 100).len(), 0);
     assert_eq!(lent(&PeerLoad { free: 8, draining: true, ..owner }, 100).len(), 8);
     let lent_already = Running { lent: vec![(ids[0], batch_id(5))], ..running.clone() };
-    assert_eq!(lend(&scenario.state, &owner, &lent_already, &BTreeMap::new(), 1, 0), [(ids[0], batch_id(4))]);
+    assert_eq!(lend(&scenario.state, &owner, &lent_already, &BTreeMap::new(), THIEF, 1, 0), [(ids[0], batch_id(4))]);
 }
 
 #[test]
@@ -191,7 +191,8 @@ fn the_longest_is_brought_to_its_end_before_another_is_lent_from() {
         scenario.finish(ids[0], started);
     }
     let owner = load(&scenario.state, NODE, 1, &Running::default(), false);
-    let lent = lend(&scenario.state, &PeerLoad { free: 0, ..owner }, &Running::default(), &BTreeMap::new(), 3, 0);
+    let lent =
+        lend(&scenario.state, &PeerLoad { free: 0, ..owner }, &Running::default(), &BTreeMap::new(), THIEF, 3, 0);
     assert_eq!(lent, [(ids[0], batch_id(5)), (ids[0], batch_id(4)), (ids[1], batch_id(2))]);
 }
 
@@ -204,11 +205,11 @@ fn lending_keeps_to_the_limits_of_the_policy_and_its_connections() {
     scenario.start(id, 0);
     let running = Running { batches: vec![(id, batch_id(0))], ..Running::default() };
     let owner = load(&scenario.state, NODE, 1, &running, false);
-    let lent = lend(&scenario.state, &owner, &running, &BTreeMap::new(), 9, 0);
+    let lent = lend(&scenario.state, &owner, &running, &BTreeMap::new(), THIEF, 9, 0);
     assert_eq!(lent.iter().map(|(_, batch)| batch.batch).collect::<Vec<_>>(), [BatchNo(8), BatchNo(7)]);
     let policy = &scenario.state.policies().values().next().unwrap().policy;
     for connection in [&policy.source_connection, &policy.target_connection] {
-        assert_eq!(lend(&scenario.state, &owner, &running, &[(connection.clone(), 2)].into(), 9, 0).len(), 1);
+        assert_eq!(lend(&scenario.state, &owner, &running, &[(connection.clone(), 2)].into(), THIEF, 9, 0).len(), 1);
     }
 }
 
@@ -246,7 +247,7 @@ fn skewed_work_on_one_of_five_nodes_is_evened_out_and_the_largest_table_is_lent(
         // The largest table exceeds a node's share, so its owner keeps nothing else and lends its batches.
         let owner = load_of(&scenario, scenario.migration(ids[0]).owner);
         assert_eq!(owner.backlog_seconds, sizes[0]);
-        let lent = lend(&scenario.state, &owner, &idle, &BTreeMap::new(), 4, 0);
+        let lent = lend(&scenario.state, &owner, &idle, &BTreeMap::new(), THIEF, 4, 0);
         assert_eq!(lent.iter().map(|(id, _)| *id).collect::<Vec<_>>(), [ids[0]; 4]);
         let share = sizes[1..].iter().sum::<u64>() / 4;
         for node in nodes.iter().filter(|node| **node != owner.node) {
@@ -268,7 +269,7 @@ fn one_large_table_keeps_ten_nodes_busy_and_no_batch_is_lent_twice() {
         let mut running = Running { batches: vec![(ids[0], own.0)], ..Running::default() };
         for _thief in 0..9 {
             let owner = load(&scenario.state, NODE, 1, &running, false);
-            let lent = lend(&scenario.state, &owner, &running, &BTreeMap::new(), 1, 0);
+            let lent = lend(&scenario.state, &owner, &running, &BTreeMap::new(), THIEF, 1, 0);
             assert_eq!(lent.len(), 1, "turn {turn}");
             running.lent.extend(lent);
         }
@@ -349,4 +350,22 @@ proptest! {
             }
         }
     }
+}
+
+#[test]
+fn a_sick_thief_gets_neither_tables_nor_batches() {
+    let mut scenario = hosts::fleet();
+    for id in submit(&mut scenario, 6) {
+        scenario.plan(id, 4, 100);
+    }
+    let begun = scenario.state.due_of(NODE, Phase::Ready).next().unwrap().id;
+    scenario.start(begun, 0);
+    let owner = PeerLoad { draining: true, ..peer(NODE.0, 2, 200) };
+    let given = |state: &State| {
+        let tables = consent(state, &owner, &Running::default(), &peer(THIEF.0, 2, 0));
+        (tables.len(), lend(state, &owner, &Running::default(), &BTreeMap::new(), THIEF, 2, 0).len())
+    };
+    assert_eq!(given(&scenario.state), (1, 2));
+    scenario.fact(hosts::read_only_lake(THIEF));
+    assert_eq!(given(&scenario.state), (0, 0));
 }

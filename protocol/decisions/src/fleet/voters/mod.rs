@@ -9,6 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::NodeId;
 
+/// The fewest voters that survive the loss of one.
+const FAULT_TOLERANT: usize = 3;
+
 /// A node, as the leader sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Candidate {
@@ -22,7 +25,7 @@ pub struct Candidate {
     pub silent_millis: u64,
     /// It is about to leave.
     pub draining: bool,
-    /// It was removed from the fleet, or said goodbye and has not come back for a while: a node that is started anew is not gone.
+    /// It has shut down cleanly and not come back for a while, or it has rejoined under another id.
     pub gone: bool,
     /// What it shares with nodes that fail together with it.
     pub zone: String,
@@ -139,9 +142,12 @@ impl<'a> Choice<'a> {
     fn voters(&self) -> BTreeSet<NodeId> {
         let stays = |node: &&Candidate| node.is_voter && !node.gone;
         let mut chosen: Vec<&Candidate> = self.fleet.iter().filter(stays).collect();
+        // A voter that stopped without a drain may only be rebooting, so its absence never leaves a single voter.
+        let stopped = self.fleet.iter().filter(|node| node.is_voter && node.gone && !node.draining);
+        chosen.extend(stopped.take(FAULT_TOLERANT.saturating_sub(chosen.len())));
         let mut spares: Vec<&Candidate> = self.fleet.iter().filter(|node| self.may_be_promoted(node)).collect();
         let members = self.fleet.iter().filter(|node| !node.gone && self.counts(node)).count();
-        let wanted = wanted(members, self.rules.most);
+        let wanted = wanted(members.max(chosen.len()), self.rules.most);
 
         self.replace(&mut chosen, &mut spares, Self::is_lost);
         self.replace(&mut chosen, &mut spares, |_, node| node.draining);
@@ -167,7 +173,7 @@ impl<'a> Choice<'a> {
 
     /// A voter that is not coming back soon.
     fn is_lost(&self, node: &Candidate) -> bool {
-        !node.alive && node.silent_millis >= self.rules.stable_millis
+        node.gone || !node.alive && node.silent_millis >= self.rules.stable_millis
     }
 
     /// Puts spares in the places of voters, as long as there are any.
@@ -235,7 +241,7 @@ impl<'a> Choice<'a> {
         let living = chosen.len() - lost;
         let smaller = odd(living.max(1));
         let survives_now = living.saturating_sub(chosen.len() / 2 + 1);
-        if lost > 0 && smaller >= 3 && (smaller - 1) / 2 > survives_now {
+        if lost > 0 && smaller >= FAULT_TOLERANT && (smaller - 1) / 2 > survives_now {
             chosen.retain(|node| !self.is_lost(node));
             while chosen.len() > smaller && self.drop_one(chosen, smaller) {}
         }

@@ -126,8 +126,26 @@ fn who_drains_is_replaced_while_it_is_there_also_the_leader() {
     assert_eq!(ask(&[draining(voter(1)), voter(2), voter(3), learner(4)]), voters(&[2, 3, 4]));
     assert_eq!(ask(&[voter(1), voter(2), draining(voter(3))]), None, "it may be started anew in a moment");
     let left = Candidate { gone: true, ..dead(voter(3), 30_000) };
-    assert_eq!(ask(&[voter(1), voter(2), left]), voters(&[1]), "two are left, and one of them votes");
+    assert_eq!(ask(&[voter(1), voter(2), draining(left)]), voters(&[1]), "two are left, and one of them votes");
     assert_eq!(ask(&[draining(voter(1))]), None, "there is nobody else");
+}
+
+#[test]
+fn a_voter_that_only_stopped_never_leaves_a_single_voter() {
+    let stopped = Candidate { gone: true, ..dead(voter(3), 86_400_000) };
+    let three = [voter(1), voter(2), stopped.clone()];
+    assert_eq!(ask(&three), None);
+    assert_eq!(ask(&[voter(1), voter(2), stopped, dead(learner(4), 90_000)]), None);
+    assert_eq!(next(&three, NodeId(1), Rules { most: 1, ..RULES }), voters(&[1]), "the configuration still decides");
+}
+
+#[test]
+fn a_voter_that_rejoined_keeps_its_place_until_its_successor_is_stable() {
+    let replaced = Candidate { node: NodeId(3), gone: true, is_voter: true, ..Candidate::default() };
+    let mut fleet = [voter(1), voter(2), replaced, Candidate { stable_millis: 0, ..learner(4) }];
+    assert_eq!(ask(&fleet), None);
+    fleet[3] = learner(4);
+    assert_eq!(ask(&fleet), voters(&[1, 2, 4]));
 }
 
 #[test]

@@ -232,6 +232,20 @@ impl TableIndex {
         partitions_of(self.groups.loaded())
     }
 
+    /// The published fingerprints of the partitions that a round finds changed or dropped. Empty if it only adds rows.
+    #[must_use]
+    pub fn rewritten_by(&self, plan: &Plan) -> BTreeMap<Partition, Fingerprint> {
+        let Some(round) = plan.round().filter(|round| !round.replaced.is_empty()) else { return BTreeMap::new() };
+        let names: BTreeSet<&String> = round.partitions.changed.iter().chain(&round.partitions.dropped).collect();
+        let mut rewritten = BTreeMap::new();
+        for (partition, known) in self.loaded_partitions() {
+            if names.contains(&skein_model::lifecycle::partition_name(&plan.source.columns, &partition)) {
+                rewritten.insert(partition, known.fingerprint);
+            }
+        }
+        rewritten
+    }
+
     /// The number of source partitions in the other sections.
     pub(super) fn unloaded_partitions(&self) -> usize {
         self.groups.unloaded().flat_map(|outline| &outline.partitions).map(|chunk| chunk.len()).sum()

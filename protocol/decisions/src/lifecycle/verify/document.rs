@@ -50,7 +50,12 @@ impl Findings {
     pub fn finish(mut self, depth: Depth, at_millis: u64) -> Verification {
         self.all.sort_by_key(|(finding, _)| std::cmp::Reverse(finding.result));
         let result = self.all.first().map_or(Comparison::Equal, |(finding, _)| finding.result);
-        let summary = self.summary(depth);
+        let mut summary = self.summary(depth);
+        if self.has_forgotten_rounds {
+            summary.push_str(
+                ". The ledger has no record of the table's current files; `skein verify --repair` lets it sync again",
+            );
+        }
         let behind = u32::try_from(self.partitions_with(Comparison::Behind)).unwrap_or(u32::MAX);
         let more = self.all.len().saturating_sub(FINDINGS_KEPT) as u64;
         let findings = self.all.into_iter().take(FINDINGS_KEPT).map(|(finding, _)| finding).collect();

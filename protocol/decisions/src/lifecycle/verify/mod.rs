@@ -33,6 +33,7 @@ use super::TableIndex;
 pub use comparison::comparison_problem;
 pub use repair::repair;
 pub use report::{Finding, SampleRow, VerificationReport};
+pub use source::has_forgotten_rounds;
 
 /// Sample rows of each side of a partition.
 pub const SAMPLE_ROWS: usize = 5;
@@ -73,6 +74,8 @@ pub struct Findings {
     suspects: Suspects,
     readings: FileReadings,
     rows: Option<u64>,
+    /// Whether the source alone judges the files that the index lacks.
+    has_forgotten_rounds: bool,
     sums: Vec<(String, RowSum)>,
     checks: Vec<RuleCheck>,
     omissions: Omissions,
@@ -90,6 +93,7 @@ impl Findings {
             suspects,
             readings: FileReadings::new(),
             rows: None,
+            has_forgotten_rounds: false,
             sums: Vec::new(),
             checks: Vec::new(),
             omissions: Omissions::default(),

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::tasks::Comparison;
 use skein_model::data_plane::{BatchResult, Survey, VerifiedBatch};
-use skein_model::lifecycle::{FileGroup, GroupKind, Partition, PlannedVerification};
+use skein_model::lifecycle::{FileGroup, GroupKind, Output, Partition, PlannedVerification};
 use skein_model::plan::Rule;
 use skein_model::shown;
 use skein_model::sums::RowSum;
 use skein_planner::coupling::Coupling;
 
-use super::{Findings, counts, integrity, target_name};
+use super::{Findings, counts, foreign_changes, integrity, target_name};
+use crate::lifecycle::TableIndex;
 
 /// The rows of one Iceberg partition on both sides.
 #[derive(Default)]
@@ -23,7 +24,29 @@ struct BothSums {
     sources: BTreeSet<Partition>,
 }
 
+/// Whether the table seems to have rounds of this migration that its index lacks, as after a recovery from a backup.
+///
+/// This proves nothing. It only says that all rows in doubt come from the source, so that reading both sides in full decides.
+#[must_use]
+pub fn has_forgotten_rounds(index: &TableIndex, survey: &Survey) -> bool {
+    let migration = index.rules.migration;
+    let is_own = survey.last_writer == Some(migration.to_string())
+        || survey.unknown.iter().any(|file| file.is_written_by(migration));
+    if !is_own || survey.missing.is_empty() && survey.unknown.is_empty() {
+        return false;
+    }
+    let copied = index.of_kind(GroupKind::Copied).filter(|group| !group.is_mixed());
+    let of_source: BTreeSet<&String> =
+        copied.flat_map(|group| group.files_in(Output::Target)).map(|file| &file.location).collect();
+    survey.missing.iter().all(|location| of_source.contains(location))
+}
+
 impl Findings {
+    /// Lets equal sums outweigh the index. The batches must have read the whole source and the whole table.
+    pub fn allow_forgotten_rounds(&mut self) {
+        self.has_forgotten_rounds = true;
+    }
+
     /// The second comparison: the sums of the source against those of the table, partition by partition.
     pub fn compare_with_source(&mut self, planned: &PlannedVerification, survey: &Survey, batches: &[&VerifiedBatch]) {
         let mut sums = self.sums_by_partition(planned, batches);
@@ -43,8 +66,18 @@ impl Findings {
             }
         }
 
+        let is_source_read = planned.reads_changed || planned.changed.is_empty();
+        let mut foreign = foreign_changes(&self.index, survey);
         for (partition, BothSums { source, target, sources }) in sums {
             if self.suspects.targets.contains(partition) {
+                continue;
+            }
+            if !is_source_read
+                && sources.is_empty()
+                && let Some(what) = foreign.remove(partition)
+            {
+                // The source may have these rows in files that were not read.
+                self.suspect(partition, what, false);
                 continue;
             }
             let what = counts(source, target);
@@ -63,7 +96,7 @@ impl Findings {
         // Commits of others differ from the index even where the source is not read, or has changed in the same way. Only a table
         // without checksums needs its source to tell a compaction.
         let has_checksums = self.index.of_kind(GroupKind::Copied).all(|group| group.sum.is_some());
-        if !self.has_difference() && (has_checksums || !planned.changed.is_empty()) {
+        if !self.has_difference() && !self.has_forgotten_rounds && (has_checksums || !planned.changed.is_empty()) {
             self.foreign(survey);
         }
         if planned.reads_changed {

@@ -211,6 +211,8 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
             (Change { policy: Some(policy.clone()), ..Change::of(Action::ConsumersReported, subject) }, "")
         }
         Entry::NodeNamed { .. }
+        | Entry::Declared(..)
+        | Entry::FaultsFound(..)
         | Entry::Exported { .. }
         | Entry::ProposalMade { .. }
         | Entry::MessagesQueued { .. }

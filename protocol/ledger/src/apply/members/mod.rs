@@ -10,7 +10,7 @@ use super::ownership::{self, Death};
 use crate::entry::Answer;
 use crate::fold::Fold;
 use crate::members::pool::PoolLimits;
-use crate::members::{JoinToken, Member, Seat, Standing};
+use crate::members::{HostFault, JoinToken, Member, Seat, Standing};
 use crate::state::State;
 
 /// Members that are kept, removed ones included: gossip carries no more identities, and a fleet of a thousand nodes
@@ -169,6 +169,16 @@ pub(super) fn replaced(state: &mut State, stamp: Stamp<'_>, old: NodeId, new: No
         // It may be removed by now: then it asks under another name.
         return known(state, new).map(|_| Answer::Unchanged);
     }
+    // A backup that is restored a second time replaces the node that it became the first time, unless that one still runs.
+    let old = match state.successor(old) {
+        Some(successor) if successor.standing == Standing::Active => {
+            let why = format!("it has rejoined as node {}, which is running", successor.node);
+            let next = "stop that node, or join with an empty data folder and a new join token";
+            return Err(Problem::new(Code::NodeRemoved, format!("node {old}"), why, next));
+        }
+        Some(successor) => successor.node,
+        None => old,
+    };
     let pooled = known(state, old)?.pooled;
     // Whoever dies between its new certificate and its first session asks once more, under a third name.
     let origin = state.members.get(&old).filter(|member| member.standing == Standing::Admitted);
@@ -197,6 +207,9 @@ fn take_place(state: &mut State, stamp: Stamp<'_>, node: NodeId) {
     let gone: Vec<NodeId> = state.members.values().filter(same).map(|member| member.node).collect();
     for name in gone.into_iter().filter(|name| *name != node) {
         if let Ok(member) = known(state, name) {
+            if name == old && stamp.format >= skein_wire::Format::SUCCESSORS {
+                member.replaced_by = Some(node);
+            }
             member.note = format!("its ledger was lost; it is node {node} now");
             stand(member, stamp, Standing::Removed);
             // A disk that forgets is no fault of what ran there.
@@ -232,6 +245,16 @@ pub(super) fn drain(state: &mut State, stamp: Stamp<'_>, node: NodeId, drain: bo
         // What came while nobody could take it has waited for this one.
         ownership::rehome(state, stamp, &Death::none());
     }
+    Ok(Answer::Applied)
+}
+
+pub(super) fn faults_found(state: &mut State, stamp: Stamp<'_>, node: NodeId, faults: &[HostFault]) -> Applied {
+    let member = known(state, node)?;
+    if member.faults == faults {
+        return Ok(Answer::Unchanged);
+    }
+    member.faults = faults.to_vec();
+    ownership::rehome(state, stamp, &Death::none());
     Ok(Answer::Applied)
 }
 
@@ -290,8 +313,10 @@ fn insert(state: &mut State, stamp: Stamp<'_>, node: NodeId, address: &str, note
         changed_at: stamp.at_millis,
         note,
         replaces: None,
+        replaced_by: None,
         pooled: false,
         name: None,
+        faults: Vec::new(),
     };
     state.members.insert(node, member);
 }

@@ -260,6 +260,26 @@ fn a_node_that_lost_its_ledger_may_ask_for_a_new_name_until_it_has_come_back_und
     assert_eq!(code(&scenario.apply(replaced(C, NodeId(24)))), Some(Code::NodeRemoved), "it is back already");
 }
 
+#[test]
+fn a_backup_that_is_restored_again_replaces_its_successor_unless_that_runs_or_was_removed() {
+    let mut scenario = three();
+    for node in [A, B, C] {
+        scenario.fact(opened_reading(node, 100, Format::SUCCESSORS));
+    }
+    let restored = |new| Entry::MemberReplaced { old: C, new, address: "10.0.0.12:7401".to_owned() };
+    let mut last = C;
+    for node in [21, 22, 23].map(NodeId) {
+        scenario.fact(restored(node));
+        scenario.fact(opened_reading(node, 1, Format::SUCCESSORS));
+        assert_eq!(scenario.state.member(last).unwrap().standing, Standing::Removed);
+        assert_eq!(code(&scenario.apply(restored(NodeId(30)))), Some(Code::NodeRemoved));
+        scenario.fact(Entry::SessionClosed { node, session: SessionNo(1) });
+        last = node;
+    }
+    scenario.fact(Entry::MemberRemoved { node: last, reason: "its host is retired".to_owned() });
+    assert_eq!(code(&scenario.apply(restored(NodeId(30)))), Some(Code::NodeRemoved));
+}
+
 /// A node opens a session with a program that reads formats up to this one.
 fn opened_reading(node: NodeId, session: u64, format: Format) -> Entry {
     let seat = Seat { version: Seat::version_of("1.0.0", format), ..Seat::default() };

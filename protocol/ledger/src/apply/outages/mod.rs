@@ -9,13 +9,16 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::Problem;
 
 use super::progress::stale_attempt;
-use super::{Stamp, wrong_phase};
+use super::{Stamp, ownership, wrong_phase};
 use crate::BatchState;
 use crate::entry::{Answer, Fence};
 use crate::migration::Migration;
 use crate::migration::history::HistoryEvent;
 use crate::outage::{BlockedJob, Outage, OutageCause, OutageChange, OutageSpell, Resource};
 use crate::state::State;
+
+/// An outage that no probe shows is tried from another node after this time.
+const OTHER_NODE_AFTER_MILLIS: u64 = 20_000;
 
 pub(super) fn changed(
     state: &mut State,
@@ -41,6 +44,7 @@ pub(super) fn changed(
     if !is_present_job {
         return Err(wrong_phase(migration, "outage"));
     }
+    let may_pass_elsewhere = may_pass_elsewhere(migration, change);
     state.change(fence.migration, stamp, |migration| match change {
         OutageChange::Met { cause, retry_at, .. } => {
             postpone(migration, stamp, job, cause, *retry_at);
@@ -51,7 +55,29 @@ pub(super) fn changed(
             None
         }
     });
+    if may_pass_elsewhere {
+        ownership::try_another_owner(state, stamp, fence.migration);
+    }
     Ok(Answer::Applied)
+}
+
+/// Whether the owner's host may be at fault although its probes pass: its scratch space is too small, or its credentials may only
+/// read. The table moves just once, because the same may be true of every node.
+fn may_pass_elsewhere(migration: &Migration, change: &OutageChange) -> bool {
+    let OutageChange::Met { job, cause, retry_at } = change else { return false };
+    if let Resource::NodeDisk(node) = cause.resource {
+        return node == migration.owner && !matches!(awaited(migration), Some(Resource::NodeDisk(_)));
+    }
+    let Some(known) = &migration.outage else { return false };
+    if known.cause.is_total || cause.is_total {
+        return false;
+    }
+    let last_retry_at = match job {
+        BlockedJob::Batch(..) => migration.stages.iter().flatten().map(|batch| batch.not_before).max().unwrap_or(0),
+        BlockedJob::Work(_) | BlockedJob::Cleanup => migration.work.not_before,
+        BlockedJob::Poll => return false,
+    };
+    (last_retry_at..*retry_at).contains(&(known.since + OTHER_NODE_AFTER_MILLIS))
 }
 
 /// Ends a hand-out as a failure does, without counting it.

@@ -1,10 +1,13 @@
 //! `verify`: compares published tables with their sources.
 
+use std::collections::BTreeSet;
+
 use anyhow::Result;
 use serde::Serialize;
 use skein_decisions::lifecycle::verify::{Finding, VerificationReport};
 use skein_ledger::tasks::Comparison;
 use skein_model::ids::{MigrationId, TableName};
+use skein_model::problem::Code;
 use skein_model::shown;
 use skein_protocol::api::{FollowStatus, MigrationRow, VerifyRequest};
 
@@ -38,6 +41,9 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
     let none = "none of these tables can be verified: they are cut over, or not published\nnext: `skein list` shows how far they are";
     let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, none)?;
     output::tell(&warnings::missing_rows(&tables));
+    // A verification ends this pause, but the next round meets the same files again, as after a recovery from a backup.
+    let modified: BTreeSet<MigrationId> =
+        tables.iter().filter(|row| row.problem == Some(Code::TargetModified)).map(|row| row.id).collect();
     let TaskOutcome { done, refused } = if *last {
         TaskOutcome { done: tables, refused: Vec::new() }
     } else {
@@ -74,11 +80,17 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
     match unequal.iter().map(|row| (result(row), *row)).max_by_key(|(result, _)| *result) {
         _ if format != Format::Table => {}
         Some((Some(Comparison::Differs), row)) if !repair => suggest_repair(client, row, has_own_rows),
+        Some((Some(Comparison::Behind), row)) if !repair && modified.contains(&row.id) => {
+            output::next("let it sync again", &["verify", &next_step::name_of(client, row), "--repair"]);
+        }
         Some((Some(Comparison::Behind), row)) if row.follow.as_ref().is_some_and(can_catch_up) => {
             output::next("copy what has changed in the source", &["sync", &next_step::name_of(client, row), "--wait"]);
         }
         Some((None, row)) => output::next("verify it now", &["verify", &next_step::name_of(client, row)]),
-        _ => next_step::after(client, &done),
+        _ => match done.iter().find(|row| !repair && unequal.is_empty() && modified.contains(&row.id)) {
+            Some(row) => output::next("let it sync again", &["verify", &next_step::name_of(client, row), "--repair"]),
+            None => next_step::after(client, &done),
+        },
     }
     let is_whole = unequal.is_empty() && !skipped.iter().any(|table| table.lacks_rows);
     Ok(match (refused.is_empty(), is_whole) {

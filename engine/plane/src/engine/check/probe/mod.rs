@@ -3,21 +3,31 @@
 //! Unlike a check it reads no data of a table, so a damaged or forbidden one cannot make it fail.
 
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write as _};
+use std::path::Path;
+use std::time::Instant;
 
+use rustix::fs::Access;
+use rustix::io::Errno;
 use skein_engine_catalogs::metastore::Session;
 use skein_engine_sources::{is_vacant_root, vacant_root};
 use skein_engine_storage::blocking::blocking;
-use skein_engine_storage::failure::of_io;
-use skein_engine_storage::files::{Files, path_of};
+use skein_engine_storage::failure::{of_io, of_temporary_file};
+use skein_engine_storage::files::{Files, Unpublished, path_of};
 use skein_engine_storage::refusal::StoreRefusal;
+use skein_engine_storage::sockets;
 use skein_model::connection::{Connection, HostedCatalog, IcebergTarget, is_hdfs, is_object};
 use skein_model::data_plane::{Class, Failure, ProbeRequest};
 use skein_model::glob::DatabaseScope;
 use skein_model::problem::Code;
+use uuid::Uuid;
 
+use super::steps::CONNECT_TIME;
 use super::{Client, Subject, absent_table, may_be_catalogs_rule, write_and_remove};
 use crate::engine::{Engine, Target};
+
+/// A temporary folder that cannot take a file of this size counts as full.
+const SCRATCH_BYTES: usize = 1 << 20;
 
 impl Engine {
     pub(in crate::engine) async fn probe_connection(&self, request: ProbeRequest) -> Result<(), Failure> {
@@ -32,6 +42,28 @@ impl Engine {
         })
         .await
     }
+}
+
+/// Writes a temporary file. Its name is removed first, so the bytes need never reach the disk.
+pub(in crate::engine) fn probe_scratch(files: &Files, folder: &Path) -> Result<(), Failure> {
+    let written = folder.canonicalize().and_then(|folder| {
+        let path = folder.join(format!("_skein_check_{}", Uuid::new_v4().simple()));
+        let mut file = fs::File::create_new(&path)?;
+        files.delete(&path.to_string_lossy(), Unpublished::ProbeFile)?;
+        file.write_all(&vec![1; SCRATCH_BYTES])
+    });
+    written.map_err(|error| of_temporary_file("writing a temporary file", &error))
+}
+
+/// SQLite writes the file, and a journal beside it. Both the file and its folder are created by the first commit.
+fn probe_catalog_file(file: &str) -> Result<(), Failure> {
+    for path in Path::new(file).ancestors().take(2) {
+        match rustix::fs::access(path, Access::WRITE_OK) {
+            Ok(()) | Err(Errno::NOENT) => {}
+            Err(error) => return Err(of_io("writing to the catalog", file, &error.into())),
+        }
+    }
+    Ok(())
 }
 
 fn probe_service(files: &Files, subject: &Subject, request: &ProbeRequest) -> Result<(), Failure> {
@@ -50,6 +82,9 @@ fn probe_service(files: &Files, subject: &Subject, request: &ProbeRequest) -> Re
             unless_refused(target.catalog.probe_read(&absent_table()))?;
             if writes {
                 unless_refused(target.catalog.probe_commit(&absent_table()))?;
+                if let Some(file) = &config.catalog_file {
+                    probe_catalog_file(file)?;
+                }
             }
             target.catalog.probe_rights(&request.others, writes)?;
             if writes && takes_files_outside_of_tables(config, target)? {
@@ -60,6 +95,12 @@ fn probe_service(files: &Files, subject: &Subject, request: &ProbeRequest) -> Re
             }
         }
         Client::Witness(config, _) => {
+            if request.reaches_engine
+                && let Ok(at) = config.destination()
+            {
+                let connected = sockets::connect(&at.host, at.port.unwrap_or_default(), Instant::now() + CONNECT_TIME);
+                judge("reaching the engine", &config.address, connected.map(drop))?;
+            }
             if let Some(staging) = &config.staging {
                 judge("writing to the staging folder", staging, write_and_remove(files, staging))?;
             }

@@ -174,3 +174,12 @@ async fn a_catalog_that_forbids_commits_to_other_tables_too_is_an_outage() {
     let with_others = ProbeRequest { others: vec![TableName::new("db", "other")], ..request(true) };
     assert_eq!(class(&engine, with_others).await, Err(Class::Transient));
 }
+
+#[test]
+fn the_probe_of_scratch_space_leaves_nothing_and_fails_without_its_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    let files = Files::new(Default::default());
+    probe_scratch(&files, folder.path()).unwrap();
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    assert_eq!(probe_scratch(&files, &folder.path().join("missing")).unwrap_err().code(), Code::Io);
+}

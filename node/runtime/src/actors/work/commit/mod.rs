@@ -86,6 +86,16 @@ impl Worker {
     }
 
     async fn send(&self, effect: Effect) -> Result<(), Failure> {
+        // Tags, tombstones and the snapshots that are staged in this loop have had no validation.
+        let metadata = match &effect {
+            Effect::Reserve(_) | Effect::Register(_) => None,
+            Effect::Replace(request) => request.replacement.as_ref(),
+            Effect::Snapshot(request) => Some(&request.staged.table.metadata_location),
+            Effect::Tag(request) => Some(&request.base),
+        };
+        if let Some(problem) = self.unshared_files(metadata.into_iter().cloned().collect()).await? {
+            return Err(Failure::permanent(problem));
+        }
         match effect {
             Effect::Reserve(request) => self.core.act(|plane| plane.reserve(request)).await,
             Effect::Register(request) => self.core.act(|plane| plane.register(request)).await.map(drop),

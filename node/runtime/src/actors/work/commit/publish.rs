@@ -68,10 +68,13 @@ impl Worker {
         match (published, record) {
             (Err(entry), _) => Ok(entry),
             (Ok(()), Some(record)) => self.recorded(intent.evidence, &record).await,
-            (Ok(()), None) => Ok(Entry::Committed {
-                fence: self.context.fence,
-                metadata_location: intent.table.metadata_location.clone(),
-            }),
+            (Ok(()), None) => {
+                let metadata_location = intent.table.metadata_location.clone();
+                Ok(match self.unshared_target(intent.table.uuid, &metadata_location).await? {
+                    Some(problem) => self.paused(problem),
+                    None => Entry::Committed { fence: self.context.fence, metadata_location },
+                })
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! The end of a comparison: its verdict, and the removal of its temporary files.
 
+use skein_decisions::lifecycle::SourceTables;
 use skein_decisions::lifecycle::verify::{Findings, comparison_problem};
 use skein_ledger::Entry;
 use skein_ledger::tasks::{Comparison, Depth, Verified};
@@ -23,6 +24,9 @@ impl Worker {
             Some(Heard::Paused(entry)) => return Ok(*entry),
             Some(heard) => self.testimony(&plan, heard, &evidence_of_source(&plan, &results))?,
         };
+        if let Some(problem) = self.unshared_source(SourceTables::of_plan(&plan)).await? {
+            return Ok(self.paused(problem));
+        }
         let at_millis = self.core.now();
         let listed = self.core.act(|plane| plane.list_source(plan.clone())).await?;
         if let Some(problem) = source_changes::changes(&plan, &listed) {

@@ -20,6 +20,7 @@ use crate::core::DocumentError;
 use crate::lifecycle::inputs::Reach;
 use crate::lifecycle::published::Published;
 use crate::lifecycle::published::pages::with_sections;
+use crate::lifecycle::second_node::SecondView;
 
 impl Worker {
     pub(super) async fn plan_round(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
@@ -69,6 +70,7 @@ impl Worker {
         if detaches && !planner.detach() {
             return refused("the table shares no file with its source", "nothing");
         }
+        let base = planner.base.clone();
         let planning = match self.plan_from_source(migration, published, planner).await {
             Err(WorkError::Failed(failure)) if self.awaits_source(migration, &failure) => {
                 let known = migration.following.as_ref().map(|following| following.lag.clone()).unwrap_or_default();
@@ -91,7 +93,11 @@ impl Worker {
                     "resume the table, or wait for the writer",
                 )
             }
-            RoundPlanning::Nothing(behind) => closed(behind),
+            RoundPlanning::Nothing(behind) => {
+                // A round that commits reads its new metadata file back instead.
+                published.require_metadata(&self.core, &base).await?;
+                closed(behind)
+            }
             RoundPlanning::Paused(problem)
                 if problem.code == Code::Lagging && matches!(task, Some(Task::Repair(_))) =>
             {
@@ -124,6 +130,11 @@ impl Worker {
             Ok(sources) => sources,
             Err(refusal) => return Ok(RoundPlanning::Refused(refusal)),
         };
+        // A sync promises that nothing is missing. In a cut-over, the final proof does.
+        let is_sync = planner.settled.is_none() && !self.is_cutting_over(migration);
+        if is_sync && let Some(problem) = self.unshared_table(&planner, sources).await? {
+            return Ok(RoundPlanning::Paused(problem));
+        }
         let mut planner = Arc::new(planner);
         let begin = |planner: &RoundPlanner| {
             let copied = CopiedPartitions::of(&planner.index);
@@ -167,8 +178,15 @@ impl Worker {
             }
             match self.with(&planner, move |planner| guarded_plan(planner, &narrowed, inspection, is_complete)).await? {
                 RoundPlanning::NeedsAll if !is_complete => is_complete = true,
-                RoundPlanning::Ready(plan, approval) if planner.is_upsert() => {
-                    return Box::pin(self.protect_keys(&planner, &listing, plan, approval)).await;
+                RoundPlanning::Ready(plan, approval) => {
+                    return match self.confirm_rewrite(&planner, sources, &listing, &plan).await? {
+                        SecondView::Differs(problem) => Ok(RoundPlanning::Paused(problem)),
+                        SecondView::Outdated => Ok(RoundPlanning::Nothing(planner.behind.max(1))),
+                        SecondView::Confirmed if planner.is_upsert() => {
+                            Box::pin(self.protect_keys(&planner, &listing, plan, approval)).await
+                        }
+                        SecondView::Confirmed => Ok(RoundPlanning::Ready(plan, approval)),
+                    };
                 }
                 planning => return Ok(planning),
             }

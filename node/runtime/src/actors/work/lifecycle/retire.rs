@@ -10,7 +10,7 @@ use skein_model::problem::{Code, Problem};
 use crate::actors::work::WorkError;
 use crate::actors::work::Worker;
 use crate::lifecycle::published::Published;
-use crate::lifecycle::retirement::{self, inventory};
+use crate::lifecycle::retirement::{self, FactsFor, inventory};
 use crate::lifecycle::{FollowError, probation};
 
 impl Worker {
@@ -18,8 +18,7 @@ impl Worker {
     pub(super) async fn retire(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
         let core = &self.core;
         let inventory = inventory::since(core, migration.retirement_requested_at()).await;
-        let mut tables = retirement::facts(core, migration, published).await?;
-        retirement::read_new_table(core, &mut tables).await?;
+        let tables = retirement::facts(core, migration, published, FactsFor::Retirement).await?;
         if let Some(alert) = probation::alert(core, migration, &tables).await {
             return Ok(alert);
         }
@@ -41,7 +40,7 @@ impl Worker {
             Ok(self.task_refused(Problem::new(Code::CutoverFailed, "dropping the source's entry", why, next)))
         };
         let inventory = inventory::since(core, migration.retirement_requested_at()).await;
-        let tables = retirement::facts(core, migration, published).await?;
+        let tables = retirement::facts(core, migration, published, FactsFor::Drop).await?;
         if tables.iter().any(|facts| self.may_drop(facts)) {
             let advice = self.advise(migration, tables.clone(), &inventory).await?.advice;
             if advice.drop.is_none() {

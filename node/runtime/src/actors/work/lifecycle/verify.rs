@@ -59,6 +59,13 @@ impl Worker {
             self.read_table(&planner, survey, earlier, &mut findings).await?;
         }
         let sources = published.sources(core, index).under(&planner.policy);
+        // The final proof has its own listing confirmed.
+        if depth != Depth::Final
+            && let Some(problem) = self.unshared_table(&planner, &sources).await?
+        {
+            findings.add(Comparison::Unknown, format!("{}: {}", problem.what, problem.why));
+            return self.verified(migration, findings, depth).await;
+        }
         match list_all(core, &planner.policy.metadata.owner, &sources, PartitionScope::All, None).await {
             Err(failure) => findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?),
             Ok(listing) if depth == Depth::Full => {

@@ -10,10 +10,11 @@ use skein_ledger::tasks::Comparison;
 use skein_model::data_plane::{Failure, FileReadings, TableView};
 use skein_model::evidence::RuleCheck;
 use skein_model::lifecycle::{EntryChange, SourceListing};
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem};
 
 use crate::actors::work::{WorkError, Worker};
 use crate::lifecycle::published::Published;
+use crate::lifecycle::second_node::SecondView;
 
 impl Worker {
     /// The files that the cut-over has read already. A cut-over begins with a verification and allows no other task, so the table's last one is its own.
@@ -67,7 +68,32 @@ impl Worker {
         Ok(earlier_verdicts(checks, &last.report.checks))
     }
 
-    /// Notes jobs that may still write, checks of the policy that fail, and obstacles to swapping the names.
+    async fn compare_with_second_node(
+        &self,
+        published: &Published,
+        planner: &RoundPlanner,
+        listing: &SourceListing,
+        findings: &mut Findings,
+    ) -> Result<(), WorkError> {
+        let sources = published.sources(&self.core, &planner.index).under(&planner.policy);
+        let problem = match self.confirm_source(&planner.policy.metadata.owner, &sources, listing).await? {
+            SecondView::Confirmed => match self.unshared_files(vec![planner.base.metadata_location.clone()]).await? {
+                Some(problem) => Some(problem),
+                None => self.unshared_target(planner.base.uuid, &planner.base.metadata_location).await?,
+            },
+            SecondView::Differs(problem) => Some(problem),
+            SecondView::Outdated => {
+                findings.add(Comparison::Behind, "the source has changed during the proof");
+                None
+            }
+        };
+        if let Some(Problem { what, why, .. }) = problem {
+            findings.add(Comparison::Unknown, format!("{what}: {why}"));
+        }
+        Ok(())
+    }
+
+    /// Notes jobs that may still write, checks of the policy that fail, nodes that see other data, and obstacles to swapping the names.
     pub(super) async fn prove(
         &self,
         migration: &Migration,
@@ -78,6 +104,7 @@ impl Worker {
     ) -> Result<(), WorkError> {
         findings.writers(listing, &planner.policy.spec.follow.unwrap_or_default(), self.core.now());
         findings.checked(self.final_checks(migration, planner).await?, None);
+        Box::pin(self.compare_with_second_node(published, planner, listing, findings)).await?;
         let renames = self.cutover(migration).is_some_and(|cutover| cutover.settings.rename);
         if renames && (planner.index.is_guest() || !migration.merged.is_empty()) {
             findings

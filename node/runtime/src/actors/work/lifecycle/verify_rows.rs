@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use skein_decisions::checking::Prepared;
-use skein_decisions::lifecycle::verify::Findings;
-use skein_decisions::lifecycle::{RoundPlanner, SourceTables};
-use skein_ledger::tasks::{Comparison, Depth};
+use skein_decisions::lifecycle::verify::{Findings, has_forgotten_rounds};
+use skein_decisions::lifecycle::{RoundPlanner, SourceTables, TableIndex};
+use skein_ledger::tasks::{Comparison, Depth, Task};
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure, FileReadings, Survey, TableView};
 use skein_model::ids::StageNo;
@@ -23,6 +23,14 @@ use crate::lifecycle::others::{Judgement, RejectsTable};
 use crate::lifecycle::published::read_files;
 
 impl Worker {
+    /// Whether the source must judge files that the index lacks. A repair and a cut-over need a correct index, so for them
+    /// those files stay a difference.
+    fn judges_forgotten_rounds(&self, migration: &Migration, index: &TableIndex, survey: &Survey) -> bool {
+        matches!(migration.open_task(), Some(Task::Verify { repair: false, .. }))
+            && !self.is_cutting_over(migration)
+            && has_forgotten_rounds(index, survey)
+    }
+
     /// The entry with the plan, or why there is none.
     pub(super) async fn plan_verification(
         &self,
@@ -33,8 +41,9 @@ impl Worker {
         others: &Judgement,
     ) -> Result<Result<Entry, String>, WorkError> {
         // Files that are still being written cannot be read, and would make the verification begin again and again.
-        let is_moving =
-            planner.policy.spec.follow.is_some() || migration.earlier.is_some() || self.is_cutting_over(migration);
+        let skips_changes = planner.policy.spec.follow.is_some()
+            && !self.judges_forgotten_rounds(migration, &planner.index, &others.survey);
+        let is_moving = skips_changes || migration.earlier.is_some() || self.is_cutting_over(migration);
         let listing = Arc::new(listing);
         let listed = listing.clone();
         let (scope, outdated) = self
@@ -115,6 +124,10 @@ impl Worker {
             published.survey(core, &index, &round.base).await?
         };
         let mut findings = Findings::new(index.clone(), round.base.version);
+        let is_index_behind = planned.reads_changed && self.judges_forgotten_rounds(migration, &index, &survey);
+        if is_index_behind {
+            findings.allow_forgotten_rounds();
+        }
 
         // First, the data files against the index.
         let verified = results.iter_mut().filter_map(|result| result.verified.as_deref_mut());
@@ -125,8 +138,8 @@ impl Worker {
         unread.retain(|file| !readings.contains_key(&file.location));
         readings.extend(read_files(core, &index.rules.target, &round.base, unread, FileReadings::new()).await?);
         findings.compare_with_index(&survey, readings);
-        // Files that others have removed may be gone.
-        let may_check = !findings.has_difference() && survey.missing.is_empty();
+        // Files that others have removed may be gone, and checks read only the files of the index.
+        let may_check = !findings.has_difference() && survey.missing.is_empty() && !is_index_behind;
         let parts = if may_check && !plan.checks.sql.is_empty() { index.as_one_part() } else { Vec::new() };
         let table = TableView { metadata_location: round.base.metadata_location.clone(), updates: Vec::new() };
         let mut rejects = published.judge_rejects(core, &index, false).await?;

@@ -4,6 +4,9 @@
 //! certificate is signed, by this node if it has the authority's key, else by one that has. Not here: how certificates are
 //! made (`pki`), the way (`fabric`).
 
+pub mod certificates;
+pub(super) mod key_sharing;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +20,7 @@ use skein_model::ids::NodeId;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::Entropy;
 use skein_node_cluster::ledger::{encode_answer, malformed};
-use skein_node_cluster::pki::{self, ApiNames, Authority, JoinToken, PkiError, Renewal};
+use skein_node_cluster::pki::{self, ApiNames, Authority, JoinToken, PkiError};
 use skein_protocol::rpc::peer::{ApiSignRequest, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_wire::Kind;
 use tokio::time::sleep;
@@ -32,10 +35,10 @@ pub const PEERS_FILE: &str = "peers";
 const TOLD_MEMBERS: usize = 16;
 /// A node that signs answers within this time.
 const SIGN_DEADLINE: Duration = Duration::from_secs(10);
-/// The certificate's age is looked at this often.
-const RENEWAL_LOOK: Duration = Duration::from_secs(60 * 60);
-/// After a renewal that failed, it is tried again.
-const RENEWAL_PAUSE: Duration = Duration::from_secs(5 * 60);
+/// Interval between checks of the certificate. It is short because the clock can jump, as when a machine resumes.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(60);
+/// First pause after a failed renewal. A node that has just started needs a moment to find a signer.
+const FIRST_RETRY: Duration = Duration::from_secs(2);
 
 /// Makes a join token: its text, and until when it is valid, milliseconds since 1970.
 pub async fn issue_token(
@@ -91,11 +94,16 @@ pub(super) async fn issue_first(core: &Core) {
 
 /// Lets a stranger in.
 pub(super) async fn join(core: &Core, from: IpAddr, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let request: JoinRequest = skein_wire::decode(Kind::Join, frame).map_err(|error| malformed(&error))?;
+    let mut request: JoinRequest = skein_wire::decode(Kind::Join, frame).map_err(|error| malformed(&error))?;
     let invalid = |why: String| Problem::new(Code::RequestInvalid, "the request to join", why, "correct it");
     request.check().map_err(|error| invalid(error.to_string()))?;
-    if request.address.parse::<std::net::SocketAddr>().is_err() {
+    let Ok(mut address) = request.address.parse::<std::net::SocketAddr>() else {
         return Err(invalid(format!("{:?} is not an address with a port", request.address)));
+    };
+    // The node listens on all interfaces, and its own name does not tell it its address.
+    if address.ip().is_unspecified() {
+        address.set_ip(from.to_canonical());
+        request.address = address.to_string();
     }
     let (node, token) = (request.node, request.secret.hash());
     check_network(core, token, from).await?;
@@ -148,6 +156,11 @@ pub(super) async fn renew(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec
         let entry = Entry::MemberReplaced { old: from, new: request.node, address: address.unwrap_or_default() };
         match core.ledger.propose(entry, ACTOR).await {
             Ok((_, Answer::Refused(problem))) => return Err(problem),
+            // The ledger takes any known id for a repeated request.
+            Ok(_) if core.ledger.read(|state| state.member(request.node).is_none_or(|new| new.replaces.is_none())) => {
+                let why = format!("node {} is a member already", request.node);
+                return Err(Problem::new(Code::JoinRefused, "the certificate", why, "start the node again"));
+            }
             Ok(_) => {
                 tracing::warn!(was = %from, now = %request.node, "a node has lost its ledger and comes back as another")
             }
@@ -203,8 +216,11 @@ pub(super) async fn sign_api_of(core: &Core, from: NodeId, frame: &[u8]) -> Resu
 
 async fn ask_signers<T: Serialize + Sync>(core: &Core, kind: Kind, request: &T) -> Result<Signed, Problem> {
     let mut last = "no node that has it is known".to_owned();
-    let live = core.fleet.gossip.live();
-    for signer in live.into_iter().filter(|(_, said)| said.signer).map(|(signer, _)| signer) {
+    let mut signers = certificates::running_signers(core);
+    signers.retain(|signer| *signer != core.node);
+    // Vary the order, so that one signer with a wrong clock cannot spoil every attempt.
+    signers.sort_by_cached_key(|_| core.random());
+    for signer in signers {
         match core.fleet.peers.call::<_, Signed>(signer, kind, request, SIGN_DEADLINE).await {
             Ok(signed) => return Ok(signed),
             Err(error) => last = format!("node {signer}: {error}"),
@@ -225,8 +241,8 @@ async fn with_authority(
 ) -> Result<Signed, Problem> {
     let failed =
         |why: String| Problem::new(Code::AuthorityUnavailable, "the certificate", why, "look at the node's log");
-    let Some(authority) = core.authority.clone() else { return Err(failed("this node cannot sign".to_owned())) };
-    let (entropy, now) = (core.env.entropy.clone(), core.now());
+    let Some(authority) = core.certificates.authority() else { return Err(failed("this node cannot sign".to_owned())) };
+    let (entropy, now) = (core.env.entropy.clone(), core.env.clock.wall_millis());
     let work = move || sign(&authority, entropy.as_ref(), now);
     match core.env.blocking.call(work).await {
         Ok(Ok(signed)) => Ok(signed),
@@ -237,39 +253,38 @@ async fn with_authority(
 
 /// Renews this node's certificate in time, for as long as the node runs.
 pub(super) async fn keep_certificate(core: Arc<Core>) {
+    let mut retry = FIRST_RETRY;
     loop {
-        let Some(credentials) = core.identity.present() else { return };
-        let pause = match credentials.certificate() {
-            Ok(certificate) => {
-                match pki::renewal(certificate.not_before_millis, certificate.not_after_millis, core.now()) {
-                    Renewal::NotBefore(_) => RENEWAL_LOOK,
-                    Renewal::Due | Renewal::Expired => match renew_own(&core).await {
-                        Ok(()) => RENEWAL_LOOK,
-                        Err(problem) => {
-                            tracing::warn!(code = %problem.code, why = %problem.why, "the certificate is not renewed");
-                            RENEWAL_PAUSE
-                        }
-                    },
-                }
+        match renew_if_due(&core).await {
+            Ok(()) => sleep(RENEWAL_INTERVAL).await,
+            Err(problem) => {
+                tracing::warn!(code = %problem.code, why = %problem.why, next = %problem.next, "the certificate is not renewed");
+                sleep(retry).await;
+                retry = (retry * 2).min(RENEWAL_INTERVAL);
             }
-            Err(error) => {
-                tracing::error!(%error, "this node's certificate does not read");
-                RENEWAL_LOOK
-            }
-        };
-        sleep(pause).await;
+        }
     }
 }
 
-async fn renew_own(core: &Core) -> Result<(), Problem> {
+async fn renew_if_due(core: &Core) -> Result<(), Problem> {
     let failed =
         |why: String| Problem::new(Code::AuthorityUnavailable, "the certificate", why, "look at the node's log");
+    let Some(credentials) = core.identity.present() else { return Ok(()) };
+    let certificate = credentials.certificate().map_err(|error| failed(error.to_string()))?;
+    if !certificate.needs_renewal(core.env.clock.wall_millis()) {
+        return Ok(());
+    }
+    if core.env.clock.wall_millis() > certificate.not_after_millis && certificates::signers(core) == 0 {
+        let why = "it has expired, so the other nodes refuse this one";
+        let next = "if the clock is right, copy ca.key into this node's data folder and restart it";
+        return Err(Problem::new(Code::AuthorityUnavailable, "the certificate", why, next));
+    }
     let env = core.env.clone();
     let prepare = move || pki::prepare_key(env.files.as_ref()).and_then(|key| key.request());
     let csr = core.env.blocking.call(prepare).await.map_err(|error| failed(error.to_string()))?;
     let csr = csr.map_err(|error| failed(error.to_string()))?;
     let signed = signed(core, core.node, csr, None).await?;
-    let (env, node, now) = (core.env.clone(), core.node, core.now());
+    let (env, node, now) = (core.env.clone(), core.node, core.env.clock.wall_millis());
     let install = move || pki::install(env.files.as_ref(), &signed, node, now);
     let installed = core.env.blocking.call(install).await.map_err(|error| failed(error.to_string()))?;
     core.identity.exchange(installed.map_err(|error| failed(error.to_string()))?);

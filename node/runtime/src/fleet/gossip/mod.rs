@@ -3,6 +3,8 @@
 //! In: this node's load, messages of others. Out: who seems to live, and what each has and has room for. Holds: chitchat
 //! over the fabric, and what it last heard. Not here: the fabric, who is a member (the ledger).
 
+mod search;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -17,8 +19,8 @@ use chitchat::{
 use skein_decisions::fleet::load::PeerLoad;
 use skein_ledger::Standing;
 use skein_model::ids::NodeId;
-use skein_node_cluster::fabric::Fabric;
-use skein_node_cluster::ledger::FormatInUse;
+use skein_node_cluster::fabric::{Address, Fabric};
+use skein_node_cluster::ledger::Peers;
 use skein_protocol::rpc::peer;
 use skein_wire::Kind;
 use tokio::time::sleep;
@@ -38,6 +40,7 @@ const MAX_VALUE_BYTES: usize = 1024;
 const LOAD: &str = "load";
 const LEAVING: &str = "leaving";
 const SIGNER: &str = "signer";
+const CERTIFICATES: &str = "certificates";
 
 /// Talks for as long as the node runs.
 pub(super) async fn talk(core: Arc<Core>) {
@@ -45,10 +48,20 @@ pub(super) async fn talk(core: Arc<Core>) {
     let Some(inbox) = core.fleet.gossip.take_inbox() else { return };
     // One inbox outlives every beginning.
     let inbox = Arc::new(tokio::sync::Mutex::new(inbox));
+    let mut address = search::own_address(&core, fabric.address()).await;
+    // Peers remember how far each identity has counted, so every beginning needs a new one.
+    let mut generation = core.ledger.boot().boots << u32::BITS;
     loop {
-        match begin(&core, &fabric, &inbox).await {
+        generation += 1;
+        match begin(&core, &fabric, &inbox, ChitchatId::new(name(core.node), generation, address)).await {
             Ok(handle) => {
-                converse(&core, &handle).await;
+                tokio::select! {
+                    biased;
+                    () = converse(&core, &handle) => {}
+                    () = search::follow_names(&core, fabric.address(), &handle) => {}
+                    () = search::log_faults(&core, fabric.as_ref()) => {}
+                    moved = search::own_address_changed(&core, fabric.address(), address) => address = moved,
+                }
                 if let Err(error) = handle.shutdown().await {
                     tracing::warn!(%error, "gossip did not end cleanly");
                 }
@@ -61,15 +74,21 @@ pub(super) async fn talk(core: Arc<Core>) {
 
 type SharedInbox = Arc<tokio::sync::Mutex<Inbox>>;
 
-async fn begin(core: &Core, fabric: &Arc<dyn Fabric>, inbox: &SharedInbox) -> anyhow::Result<ChitchatHandle> {
-    let address = core.advertised().unwrap_or_else(|| fabric.address());
-    let boots = core.ledger.boot().boots;
+async fn begin(
+    core: &Core,
+    fabric: &Arc<dyn Fabric>,
+    inbox: &SharedInbox,
+    id: ChitchatId,
+) -> anyhow::Result<ChitchatHandle> {
+    let address = id.gossip_advertise_addr;
+    // chitchat would resolve names by itself, outside of the Env.
+    let seeds = core.seeds().into_iter().filter(|seed| matches!(seed, Address::Ip(_)));
     let config = ChitchatConfig {
-        chitchat_id: ChitchatId::new(name(core.node), boots, address),
+        chitchat_id: id,
         cluster_id: "skein".to_owned(),
         gossip_interval: INTERVAL,
         listen_addr: address,
-        seed_nodes: core.seeds().into_iter().map(|seed| seed.to_string()).collect(),
+        seed_nodes: seeds.map(|seed| seed.to_string()).collect(),
         failure_detector_config: FailureDetectorConfig {
             dead_node_grace_period: DEAD_GRACE,
             initial_interval: INTERVAL,
@@ -79,8 +98,8 @@ async fn begin(core: &Core, fabric: &Arc<dyn Fabric>, inbox: &SharedInbox) -> an
         catchup_callback: None,
         extra_liveness_predicate: None,
     };
-    let format = core.fleet.peers.format().clone();
-    let carrier = GossipTransport { fabric: fabric.clone(), format, inbox: inbox.clone(), address };
+    let carrier =
+        GossipTransport { fabric: fabric.clone(), peers: core.fleet.peers.clone(), inbox: inbox.clone(), address };
     spawn_chitchat(config, Vec::new(), &carrier).await
 }
 
@@ -90,6 +109,7 @@ async fn converse(core: &Core, handle: &ChitchatHandle) {
     loop {
         let load = serde_json::to_string(&*core.fleet.load.borrow()).unwrap_or_default();
         let now = (load, core.fleet.is_leaving(), core.is_signer());
+        let certificates = serde_json::to_string(&super::admission::certificates::own(core)).unwrap_or_default();
         let live = handle.chitchat();
         let (heard, identities) = {
             let mut chitchat = live.lock().await;
@@ -100,8 +120,13 @@ async fn converse(core: &Core, handle: &ChitchatHandle) {
                 own.set(SIGNER, if now.2 { "1" } else { "0" });
                 said = now;
             }
+            // Setting an unchanged value sends nothing.
+            chitchat.self_node_state().set(CERTIFICATES, certificates);
             let mut heard = BTreeMap::new();
-            for id in chitchat.live_nodes() {
+            // A node's earlier identity seems alive for a while. The latest one comes last, and replaces it.
+            let mut ids: Vec<&ChitchatId> = chitchat.live_nodes().collect();
+            ids.sort_unstable();
+            for id in ids {
                 let (Some(node), Some(state)) = (number(&id.node_id), chitchat.node_state(id)) else { continue };
                 let value = |key| state.get(key).filter(|value| value.len() <= MAX_VALUE_BYTES);
                 let load = value(LOAD).and_then(|text| serde_json::from_str::<PeerLoad>(text).ok());
@@ -110,6 +135,9 @@ async fn converse(core: &Core, handle: &ChitchatHandle) {
                     load: load.filter(|load| load.node == node),
                     leaving: value(LEAVING) == Some("1"),
                     signer: value(SIGNER) == Some("1"),
+                    certificates: value(CERTIFICATES)
+                        .and_then(|text| serde_json::from_str(text).ok())
+                        .unwrap_or_default(),
                 };
                 heard.insert(node, said);
             }
@@ -136,20 +164,21 @@ fn is_member(core: &Core, node: NodeId) -> bool {
     core.ledger.read(|state| state.member(node).is_some_and(|member| member.standing != Standing::Removed))
 }
 
-/// Members that the ledger knows and gossip does not are talked to once in a while.
+/// Talks to members that chitchat cannot reach by itself: one that is not heard, and one that does not know its own IP address.
 fn greet(core: &Core, handle: &ChitchatHandle, heard: &BTreeMap<NodeId, PeerStatus>) {
     let random = core.random();
     let unheard: Vec<SocketAddr> = core.ledger.read(|state| {
         let members = state.members().values().filter(|member| member.standing != Standing::Removed);
         let others = members.filter(|member| member.node != core.node && !heard.contains_key(&member.node));
-        others.filter_map(|member| member.seat.address.parse().ok()).collect()
+        others.filter_map(|member| core.fleet.peers.address(member.node)).collect()
     });
-    if unheard.is_empty() {
-        return;
-    }
-    let chosen = usize::try_from(random % unheard.len() as u64).unwrap_or_default();
-    if let Err(error) = handle.gossip(unheard[chosen]) {
-        tracing::debug!(%error, "gossip cannot be sent");
+    let unplaced = heard.iter().filter(|(_, said)| said.address.ip().is_unspecified());
+    let unplaced: Vec<SocketAddr> = unplaced.filter_map(|(node, _)| core.fleet.peers.address(*node)).collect();
+    for group in [unheard, unplaced].iter().filter(|group| !group.is_empty()) {
+        let chosen = usize::try_from(random % group.len() as u64).unwrap_or_default();
+        if let Err(error) = handle.gossip(group[chosen]) {
+            tracing::debug!(%error, "gossip cannot be sent");
+        }
     }
 }
 
@@ -163,16 +192,10 @@ fn number(name: &str) -> Option<NodeId> {
 }
 
 /// Carries chitchat's messages over the fabric.
+#[derive(Clone)]
 struct GossipTransport {
     fabric: Arc<dyn Fabric>,
-    format: FormatInUse,
-    inbox: SharedInbox,
-    address: SocketAddr,
-}
-
-struct GossipSocket {
-    fabric: Arc<dyn Fabric>,
-    format: FormatInUse,
+    peers: Arc<Peers>,
     inbox: SharedInbox,
     address: SocketAddr,
 }
@@ -180,20 +203,18 @@ struct GossipSocket {
 #[async_trait]
 impl Transport for GossipTransport {
     async fn open(&self, _: SocketAddr) -> Result<Box<dyn Socket>, anyhow::Error> {
-        let Self { fabric, format, inbox, address } = self;
-        let (fabric, format, inbox) = (fabric.clone(), format.clone(), inbox.clone());
-        Ok(Box::new(GossipSocket { fabric, format, inbox, address: *address }))
+        Ok(Box::new(self.clone()))
     }
 }
 
 #[async_trait]
-impl Socket for GossipSocket {
+impl Socket for GossipTransport {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> Result<(), anyhow::Error> {
         let mut bytes = Vec::new();
         message.serialize(&mut bytes);
         let gossip = peer::Gossip { from: self.address.to_string(), message: bytes };
-        match self.format.get().encode(Kind::Gossip, &gossip) {
-            Ok(frame) => self.fabric.cast(to, frame),
+        match self.peers.format().get().encode(Kind::Gossip, &gossip) {
+            Ok(frame) => self.fabric.cast(self.peers.translate(to), frame),
             Err(error) => tracing::warn!(%error, "a message of gossip is too large"),
         }
         Ok(())

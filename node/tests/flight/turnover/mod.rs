@@ -1,5 +1,7 @@
 //! Nodes that come and go: documents, voters and sessions hold, and no table uses up its attempts.
 
+mod certificates;
+
 use std::time::Duration;
 
 use skein_decisions::lifecycle::Settled;
@@ -276,5 +278,21 @@ fn a_new_session_does_not_expire_before_its_first_heartbeat() {
         company.grow().await;
         sleep(Duration::from_secs(10)).await;
         assert_eq!(company.sites[0].node.stats().sessions_expired, 0);
+    });
+}
+
+#[test]
+fn three_voters_stay_during_a_long_reboot_and_become_one_when_the_node_is_removed() {
+    simulate(async {
+        let mut company = Company::of(3).await;
+        let stopped = company.sites[2].node.id();
+        company.stop(2).await;
+        sleep(Duration::from_secs(120)).await;
+        let founder = &company.sites[0].node;
+        assert_eq!(founder.voters().len(), 3);
+
+        let removal = Entry::MemberRemoved { node: stopped, reason: "sold".to_owned() };
+        founder.ledger().propose(removal, "test").await.unwrap();
+        poll_until("one node votes", || founder.voters().len() == 1).await;
     });
 }

@@ -1,0 +1,100 @@
+//! The steps of a job that a [second node](crate::lifecycle::second_node) must confirm.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use skein_decisions::lifecycle::{RoundPlanner, SourceTables};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableUuid;
+use skein_model::lifecycle::SourceListing;
+use skein_model::plan::Plan;
+use skein_model::problem::Problem;
+use skein_protocol::rpc::observe::{Observed, Sighting, source_fingerprints, target_fingerprint};
+
+use super::{WorkError, Worker};
+use crate::lifecycle::second_node::{PAUSES_OF_JOB, SecondNode, SecondView};
+
+impl Worker {
+    /// Compares the source partitions whose published rows a round would remove or replace.
+    pub(super) async fn confirm_rewrite(
+        &self,
+        planner: &RoundPlanner,
+        sources: &SourceTables,
+        listing: &Arc<SourceListing>,
+        plan: &Plan,
+    ) -> Result<SecondView, WorkError> {
+        if self.second_node().is_missing(sources.connection()) {
+            return Ok(SecondView::Confirmed);
+        }
+        let published = planner.index.rewritten_by(plan);
+        if published.is_empty() {
+            return Ok(SecondView::Confirmed);
+        }
+        let partitions: BTreeSet<_> = published.keys().cloned().collect();
+        let observed = Observed::Source {
+            team: planner.policy.metadata.owner.clone(),
+            tables: sources.clone().aside(self.context.has_swapped_names),
+            partitions: Some(partitions.clone()),
+        };
+        let listing = listing.clone();
+        let seen = self.core.compute(move || source_fingerprints(&listing, Some(&partitions))).await?;
+        let pairs = seen.into_iter().zip(published.into_values());
+        let sightings = pairs.map(|(seen, published)| Sighting { seen, published: Some(published) }).collect();
+        Ok(Box::pin(self.second_node().ask(observed, sightings)).await?)
+    }
+
+    /// Compares a listing of the whole source.
+    pub(super) async fn confirm_source(
+        &self,
+        team: &str,
+        sources: &SourceTables,
+        listing: &SourceListing,
+    ) -> Result<SecondView, WorkError> {
+        if self.second_node().is_missing(sources.connection()) {
+            return Ok(SecondView::Confirmed);
+        }
+        let observed = Observed::Source { team: team.to_owned(), tables: sources.clone(), partitions: None };
+        let listing = listing.clone();
+        let seen = self.core.compute(move || source_fingerprints(&listing, None)).await?;
+        let sightings = seen.into_iter().map(|seen| Sighting { seen, published: None }).collect();
+        Ok(Box::pin(self.second_node().ask(observed, sightings)).await?)
+    }
+
+    /// The problem of a target that other nodes do not find in this state or a later one.
+    pub(super) async fn unshared_target(&self, uuid: TableUuid, location: &str) -> Result<Option<Problem>, WorkError> {
+        let observed = Observed::Target(self.context.target_connection.clone(), self.context.target.clone());
+        let sighting = Sighting { seen: target_fingerprint(uuid, location), published: None };
+        Ok(Box::pin(self.second_node().ask(observed, vec![sighting])).await?.into_problem())
+    }
+
+    /// See [`SecondNode::unshared_source`].
+    pub(super) async fn unshared_source(&self, sources: SourceTables) -> Result<Option<Problem>, WorkError> {
+        let team = self.core.ledger.read(|state| {
+            let record = state.policies().get(&state.migration(self.context.id)?.policy)?;
+            Some(record.policy.owner.clone())
+        });
+        let sources = sources.aside(self.context.has_swapped_names);
+        Ok(Box::pin(self.second_node().unshared_source(team.unwrap_or_default(), sources)).await?)
+    }
+
+    /// See [`SecondNode::unshared_files`].
+    pub(super) async fn unshared_files(&self, locations: Vec<String>) -> Result<Option<Problem>, Failure> {
+        Box::pin(self.second_node().unshared_files(&self.context.target_connection, locations)).await
+    }
+
+    /// The problem of a published table whose current metadata file or source other nodes see differently.
+    pub(super) async fn unshared_table(
+        &self,
+        planner: &RoundPlanner,
+        sources: &SourceTables,
+    ) -> Result<Option<Problem>, WorkError> {
+        match self.unshared_files(vec![planner.base.metadata_location.clone()]).await? {
+            Some(problem) => Ok(Some(problem)),
+            None => self.unshared_source(sources.clone()).await,
+        }
+    }
+
+    fn second_node(&self) -> SecondNode<'_> {
+        SecondNode { core: &self.core, dataset: &self.context.dataset, pauses: PAUSES_OF_JOB }
+    }
+}

@@ -1,0 +1,313 @@
+//! Asks a second node whether it sees a table as this one does, before a step that a stale mount would make harmful.
+//!
+//! The identity of a connection cannot show a snapshot of a disk, a stale mount below its root, or another service on `localhost`.
+
+pub(crate) mod observing;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::pin::pin;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
+use skein_decisions::lifecycle::SourceTables;
+use skein_decisions::machine::outcome::is_of_the_fleet;
+use skein_ledger::definitions::Shared;
+use skein_ledger::fitness::Obstacle;
+use skein_ledger::fold::Fold;
+use skein_ledger::members::HostFault;
+use skein_ledger::{Standing, State};
+use skein_model::connection::{Connection, is_object};
+use skein_model::data_plane::activity::Activity;
+use skein_model::data_plane::{Failure, is_placed};
+use skein_model::defects::{self, Defect};
+use skein_model::ids::{ConnectionName, NodeId, TableName};
+use skein_model::lifecycle::Fingerprint;
+use skein_model::outgoing::destination;
+use skein_model::problem::{Code, Problem};
+use skein_protocol::rpc::observe::{Agreement, ObserveCall, Observed, Sighting};
+use skein_wire::Format;
+use tokio::time::sleep;
+
+use super::until;
+use crate::core::Core;
+
+/// Seconds between the attempts. Together they outlast the minute for which an NFS client caches a folder.
+pub(crate) const PAUSES_OF_JOB: &[u64] = &[1, 2, 4, 8, 16, 32];
+/// A person waits for the answer, and can ask again.
+pub(crate) const PAUSES_OF_REQUEST: &[u64] = &[1];
+/// A third node is asked too if the second has not agreed within this time. Either of them is enough.
+const THIRD_NODE_AFTER: Duration = Duration::from_secs(2);
+/// The time for the listing of a very large table.
+const DEADLINE: Duration = Duration::from_secs(30 * 60);
+/// Jobs that give up their slots between two attempts.
+const MOST_WAITING: usize = 16;
+
+/// The result of asking other nodes.
+pub(crate) enum SecondView {
+    /// Another node sees the same, or no other node qualifies.
+    Confirmed,
+    /// The data has changed since this node read it.
+    Outdated,
+    /// The nodes have seen different data at every attempt.
+    Differs(Problem),
+}
+
+impl SecondView {
+    /// For callers to which a writer is no obstacle.
+    pub(crate) fn into_problem(self) -> Option<Problem> {
+        match self {
+            Self::Confirmed | Self::Outdated => None,
+            Self::Differs(problem) => Some(problem),
+        }
+    }
+}
+
+/// One comparison, over all its attempts.
+struct Inquiry {
+    observed: Observed,
+    sightings: Vec<Sighting>,
+    /// This node's fingerprints when it last read them again; empty before that.
+    earlier: Vec<Fingerprint>,
+}
+
+/// Compares one table with other nodes.
+pub(crate) struct SecondNode<'a> {
+    pub(crate) core: &'a Core,
+    /// The source's name in messages.
+    pub(crate) dataset: &'a TableName,
+    /// Seconds between the attempts.
+    pub(crate) pauses: &'static [u64],
+}
+
+impl SecondNode<'_> {
+    /// The problem of a source that other nodes see differently, so that this one must give no verdict on it.
+    /// It costs two listings, which are spent only on sources that each host reaches in its own way.
+    pub(crate) async fn unshared_source(&self, team: String, tables: SourceTables) -> Result<Option<Problem>, Failure> {
+        let connection = tables.connection();
+        if self.is_missing(connection) || !self.core.config.connections.get(connection).is_some_and(depends_on_host) {
+            return Ok(None);
+        }
+        let observed = Observed::Source { team, tables, partitions: None };
+        let seen = self.read_own(observed.clone()).await?;
+        let sightings = seen.into_iter().map(|seen| Sighting { seen, published: None }).collect();
+        Ok(self.ask(observed, sightings).await?.into_problem())
+    }
+
+    /// The problem of a target's files that only this node has. A commit beside them would break the table for every other host.
+    pub(crate) async fn unshared_files(
+        &self,
+        connection: &ConnectionName,
+        locations: Vec<String>,
+    ) -> Result<Option<Problem>, Failure> {
+        let Some(config @ Connection::Iceberg(lake)) = self.core.config.connections.get(connection) else {
+            return Ok(None);
+        };
+        if self.is_missing(connection) || !depends_on_host(config) {
+            return Ok(None);
+        }
+        let mut files = BTreeMap::new();
+        for location in locations {
+            // A REST catalog reads its store itself, and may hold the only keys to it.
+            if is_placed(&location) || is_object(&location) && lake.rest.is_some() {
+                continue;
+            }
+            // A file that is missing here too is left to the step that needs it.
+            if let Some(identity) = self.core.act(|plane| plane.identify_file(location.clone())).await? {
+                files.insert(location, identity);
+            }
+        }
+        if files.is_empty() {
+            return Ok(None);
+        }
+        let sightings = vec![Sighting { seen: 1, published: None }; files.len()];
+        Ok(self.ask(Observed::Files(connection.clone(), files), sightings).await?.into_problem())
+    }
+
+    /// Whether there is no node to ask.
+    pub(crate) fn is_missing(&self, connection: &ConnectionName) -> bool {
+        self.core.ledger.read(|state| self.qualified_others(state, connection)).is_none()
+    }
+
+    /// The other running nodes that qualify for a connection. `None` if there are none, and none is about to declare it.
+    fn qualified_others(&self, state: &State, connection: &ConnectionName) -> Option<Vec<NodeId>> {
+        if Fold::format(state) < Format::DEFINITIONS || defects::is(Defect::DifferenceIgnored) {
+            return None;
+        }
+        let needs = BTreeSet::from([Shared::Connection(connection.clone())]);
+        let mut qualified = Vec::new();
+        let mut is_any_pending = false;
+        for member in state.members().values() {
+            if member.node != self.core.node && member.standing == Standing::Active {
+                match state.obstacle(member.node, &needs) {
+                    // A listing needs neither the clock nor scratch space.
+                    None | Some(Obstacle::Sick(HostFault::Clock { .. } | HostFault::Scratch(_))) => {
+                        qualified.push(member.node)
+                    }
+                    Some(obstacle) => is_any_pending |= obstacle.is_pending(),
+                }
+            }
+        }
+        (is_any_pending || !qualified.is_empty()).then_some(qualified)
+    }
+
+    /// Compares until the nodes agree, or the pauses are used up.
+    pub(crate) async fn ask(&self, observed: Observed, sightings: Vec<Sighting>) -> Result<SecondView, Failure> {
+        let activity = match observed {
+            Observed::Source { .. } => Activity::Source,
+            Observed::Target(..) => Activity::Catalog,
+            Observed::Files(..) => Activity::Target,
+        };
+        let _asking = activity.begin();
+        let mut inquiry = Inquiry { observed, sightings, earlier: Vec::new() };
+        let mut view = self.ask_once(&mut inquiry).await?.unwrap_or(SecondView::Confirmed);
+        for &seconds in self.pauses {
+            if !matches!(view, SecondView::Differs(_)) {
+                break;
+            }
+            let without_slot = self.core.waiting.enter(MOST_WAITING, self.core);
+            sleep(Duration::from_secs(seconds)).await;
+            drop(without_slot);
+            // A difference does not end because the node that showed it has stopped.
+            view = self.ask_once(&mut inquiry).await?.unwrap_or(view);
+        }
+        Ok(view)
+    }
+
+    /// `None` if no other node qualifies. If none of those that do can answer, the failure uses up no attempt of the job.
+    async fn ask_once(&self, inquiry: &mut Inquiry) -> Result<Option<SecondView>, Failure> {
+        let core = self.core;
+        let (connection, table) = match &inquiry.observed {
+            Observed::Source { tables, .. } => (tables.connection(), self.dataset),
+            Observed::Target(connection, name) => (connection, name),
+            Observed::Files(connection, _) => (connection, self.dataset),
+        };
+        let Some(mut nodes) = core.ledger.read(|state| self.qualified_others(state, connection)) else {
+            return Ok(None);
+        };
+        let first = core.random() % nodes.len().max(1) as u64;
+        nodes.rotate_left(usize::try_from(first).unwrap_or_default());
+        nodes.truncate(2);
+
+        let call = &ObserveCall::Table(inquiry.observed.clone());
+        let calls = FuturesUnordered::new();
+        for (position, &node) in nodes.iter().enumerate() {
+            calls.push(async move {
+                if position > 0 {
+                    sleep(THIRD_NODE_AFTER).await;
+                }
+                (node, observing::ask::<Vec<Fingerprint>>(core, node, call, DEADLINE).await)
+            });
+        }
+        // A node whose mount hangs never answers, but it soon stops qualifying.
+        let one_is_unfit = until(core, |state| {
+            let qualified = self.qualified_others(state, connection).unwrap_or_default();
+            nodes.iter().any(|node| !qualified.contains(node))
+        });
+        let mut answers = pin!(calls.take_until(one_is_unfit));
+
+        let label = |node| core.ledger.read(|state| state.node_label(node));
+        let mut differing = Vec::new();
+        let mut silence = "no other node is ready to compare it".to_owned();
+        while let Some((node, answer)) = answers.next().await {
+            let theirs = match answer {
+                Ok(Err(failure)) if is_of_the_fleet(&failure) || failure.unavailable.is_some() => {
+                    silence = format!("{} cannot compare it: {}", label(node), failure.problem.why);
+                    continue;
+                }
+                Err(error) => {
+                    silence = format!("{} cannot compare it: {error}", label(node));
+                    continue;
+                }
+                Ok(theirs) => theirs,
+            };
+            if theirs.as_ref().is_ok_and(|theirs| confirms_all(&inquiry.sightings, theirs)) {
+                return Ok(Some(SecondView::Confirmed));
+            }
+            let own = self.read_own(inquiry.observed.clone()).await?;
+            match theirs {
+                Ok(theirs) => match judge_all(&inquiry.sightings, &theirs, &own, &inquiry.earlier) {
+                    Agreement::Confirmed => return Ok(Some(SecondView::Confirmed)),
+                    Agreement::Outdated => return Ok(Some(SecondView::Outdated)),
+                    Agreement::Differs => differing.push(label(node)),
+                },
+                Err(failure) => differing.push(format!("{} ({})", label(node), failure.problem.why)),
+            }
+            inquiry.earlier = own;
+        }
+        let what = format!("{table} in connection {connection}");
+        if differing.is_empty() {
+            return Err(Failure::transient(Problem::new(Code::NoSession, what, silence, "nothing: it is retried")));
+        }
+        differing.sort();
+        let why = format!("{} sees other data than {}", label(core.node), differing.join(" and "));
+        tracing::warn!(%table, %connection, why, "the nodes see different data");
+        let next = "make these hosts reach the same storage and catalog, or drain the one that is wrong; then resume the table or ask again";
+        Ok(Some(SecondView::Differs(Problem::new(Code::ConnectionUnknown, what, why, next))))
+    }
+
+    /// A source that cannot be read may be in the middle of an overwrite, so that is worth another attempt.
+    async fn read_own(&self, observed: Observed) -> Result<Vec<Fingerprint>, Failure> {
+        observing::fingerprints(self.core, observed).await.map_err(|failure| match failure.code() {
+            Code::SourceUnreadable => Failure::transient(failure.problem),
+            _ => failure,
+        })
+    }
+}
+
+fn confirms_all(sightings: &[Sighting], theirs: &[Fingerprint]) -> bool {
+    sightings.len() == theirs.len() && sightings.iter().zip(theirs).all(|(one, theirs)| one.is_confirmed_by(*theirs))
+}
+
+fn judge_all(
+    sightings: &[Sighting],
+    theirs: &[Fingerprint],
+    own: &[Fingerprint],
+    earlier: &[Fingerprint],
+) -> Agreement {
+    let mut worst = Agreement::Confirmed;
+    for (position, sighting) in sightings.iter().enumerate() {
+        let Some((theirs, own)) = theirs.get(position).zip(own.get(position)) else { return Agreement::Differs };
+        worst = worst.max(sighting.judge(*theirs, *own, earlier.get(position).copied()));
+    }
+    worst
+}
+
+/// Whether a connection has a local path or a loopback address.
+fn depends_on_host(connection: &Connection) -> bool {
+    let mut places = connection.places();
+    let mut urls: Vec<String> = connection.store_endpoint().map(str::to_owned).into_iter().collect();
+    urls.extend(connection.glue().and_then(|glue| glue.endpoint));
+    if let Connection::Iceberg(lake) = connection {
+        places.extend(lake.catalog_file.clone());
+        urls.extend(lake.rest.as_ref().map(|rest| rest.uri.clone()));
+    }
+    let destinations = urls.iter().chain(&places).filter_map(|url| destination(url, &["http", "https", "hdfs"]).ok());
+    let mut hosts: Vec<String> = destinations.map(|found| found.host).collect();
+    if let Some(metastore) = connection.metastore() {
+        hosts.extend(metastore.addresses().into_iter().map(|address| address.host));
+    }
+    let is_loopback = |host: &String| host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
+    places.iter().any(|place| !is_object(place)) || hosts.iter().any(is_loopback)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_local_paths_and_loopback_addresses_depend_on_the_host() {
+        for (warehouse, endpoint, expected) in [
+            ("s3://legacy", "https://store.example", false),
+            ("/srv/legacy", "https://store.example", true),
+            ("s3://legacy", "http://localhost:9000", true),
+            ("s3://legacy", "http://[::1]:9000", true),
+        ] {
+            let config = json!({"kind": "hive-files", "warehouse": warehouse, "storage": {"aws_endpoint": endpoint}});
+            assert_eq!(depends_on_host(&serde_json::from_value(config).unwrap()), expected, "{warehouse} {endpoint}");
+        }
+    }
+}
