@@ -2,7 +2,7 @@
 
 from costs import require_between
 from faults import overwrite, with_one_wrong_bit
-from rig import require
+from rig import require, wait_until
 from scene import Scene, random_rows
 from store import refusal
 
@@ -42,3 +42,23 @@ def verification_of_large_file(scene: Scene) -> None:
     require_between("reads of each published byte", traffic.of(below=key).read() / store.size(key), 1, 1.1, traffic)
     overwrite(store, key, with_one_wrong_bit(store.objects[key].content))
     scene.run("verify", "db.large").expect(DIFFERS)
+
+
+def deleted_metadata(scene: Scene) -> None:
+    """Neither a sync nor a poll takes its cached copy for the table's metadata file."""
+
+    def copy_and_delete(table: str, every: str) -> None:
+        polls = scene.metric("skein_follow_polls_total")
+        scene.add_days(table, range(1))
+        scene.copy(table, follow={"every": every, "settle": "1s"}, run={"attempts": 1})
+        wait_until(lambda: scene.metric("skein_follow_polls_total") > polls, "the first poll")
+        scene.store.remove(scene.catalog().load_table(f"db.{table}").metadata_location.removeprefix("s3://"))
+
+    def shown(table: str) -> str:
+        return scene.run("show", f"db.{table}", "-o", "json").stdout
+
+    copy_and_delete("synced", every="366d")
+    scene.run("sync", "db.synced", "--wait").expect(3)
+    require("metadata.json is missing or damaged" in shown("synced"), "the sync has stopped for another reason")
+    copy_and_delete("polled", every="1s")
+    wait_until(lambda: "reading the published table failed" in shown("polled"), "a poll to miss the file")

@@ -5,6 +5,7 @@ import json
 from costs import require_between
 from rig import require, wait_until
 from scene import DAY_SECONDS, SOURCES, Scene
+from store import Request
 
 
 def add_checksum_files(scene: Scene, for_each_file: int) -> None:
@@ -49,3 +50,57 @@ def verification_and_probation(scene: Scene) -> None:
     require("on probation cannot be" not in (scene.folder / "node.log").read_text(), "a check of the probation has failed")
     reads = len(verification.of("GET", "HEAD", below="old"))
     require_between("source reads of a verification", reads, files, files + 40, verification)
+
+
+def doubled_slashes(scene: Scene) -> None:
+    """Hidden keys with `//` are omissions, also in a table whose listing would be split. A data file with `//` stops its table."""
+    scene.add_days("large", range(4))
+    add_checksum_files(scene, 300)
+    scene.add_days("small", range(2))
+    hidden = ("/_old.parquet", "dt=2020-01-01//.older.parquet")
+    for table in ("small", "large"):
+        for path in (*hidden, "/_SUCCESS"):
+            scene.store.put(f"{SOURCES}/{table}/{path}", b"bytes", DAY_SECONDS)
+        scene.store.put(f"{SOURCES}/{table}/dt=2020-01-02//", b"", DAY_SECONDS)
+        scene.copy(table)
+        scene.judge(table)
+        report = scene.run("report", f"db.{table}", "-o", "json").expect(0).stdout
+        for path in hidden:
+            require(f'"{path}"' in report, f"the report of db.{table} does not list {path}")
+        require("_SUCCESS" not in report, "a known marker is listed as an omission")
+
+    key = f"{SOURCES}/refused//0.parquet"
+    scene.store.put(key, b"bytes", DAY_SECONDS)
+    scene.apply("refused", ["refused"])
+    scene.run("wait", "refused").expect(3)
+    shown = scene.run("show", "db.refused", "-o", "json")
+    require(key in shown.stdout, f"the key is not named: {shown}")
+
+
+def late_file_during_retirement(scene: Scene) -> None:
+    """A file arrives while the new table is read, or while a side file of the source is opened."""
+    store = scene.store
+    scene.add_days("retired", range(1))
+    [source] = scene.rows
+    manifest = f"{SOURCES}/retired/manifest"
+    store.put(manifest, json.dumps({"entries": [{"url": f"s3://{source}"}]}).encode(), DAY_SECONDS)
+    scene.copy("retired", cutover={"quiet": "1s"})
+    scene.run("cutover", "--policy", "retired", "--yes")
+    scene.run("cutovers", "1", "--wait")
+    scene.run("cutover", "--policy", "retired", "--confirm").expect(0)
+    late = source.replace("0.parquet", "late.parquet")
+
+    def retire_with_write_at(trigger: str) -> None:
+        def write(request: Request) -> None:
+            if request.kind == "GET" and request.key == trigger:
+                store.put(late, store.objects[source].content)
+
+        store.fault = write
+        answer = scene.run("retire", "db.retired", "--dry-run", "-o", "json")
+        store.fault = None
+        require(late in store.objects, f"{trigger} was not read")
+        require("late.parquet" in answer.stdout, f"a file that arrived while {trigger} was read is missed: {answer}")
+        store.remove(late)
+
+    retire_with_write_at(scene.published_files("retired")[0])
+    retire_with_write_at(manifest)
