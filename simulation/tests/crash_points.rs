@@ -7,7 +7,7 @@ mod size;
 use std::process::Command;
 
 /// What is done to the target's name, and which call of the data plane does it: the owner is struck round that call.
-const CHANGES: [(&str, usize); 4] = [("publish", 4), ("rollback", 2), ("cancel", 2), ("again", 8)];
+const CHANGES: [(&str, usize); 4] = [("publish", 6), ("rollback", 2), ("cancel", 2), ("again", 9)];
 
 fn run(arguments: &[&str]) -> (bool, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_skein-sim"))
@@ -45,6 +45,11 @@ fn an_owner_that_is_struck_while_its_change_of_a_name_is_late_is_adopted_and_doe
             let (well, text) = run(&["--brief", "--only", &point]);
             assert!(well, "{point}\n{text}");
             assert!(text.contains("another machine went on"), "{point}\n{text}");
+            let calls = text.lines().find_map(|line| line.strip_prefix("calls: ")).expect("it lists the calls");
+            assert!(
+                matches!(calls.split(' ').nth(call), Some("Register" | "Replace")),
+                "{point} changes no name: {calls}"
+            );
         }
     }
 }
@@ -70,7 +75,7 @@ fn the_founder_saves_the_addresses_of_the_nodes_that_joined_after_it() {
 }
 
 #[test]
-fn the_founder_who_alone_can_sign_rejoins_after_it_lost_its_ledger() {
+fn the_founder_rejoins_after_it_lost_its_ledger() {
     let (well, text) = run(&["--only", "rejoin/founder"]);
     assert!(well, "{text}");
 }
