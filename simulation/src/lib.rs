@@ -24,6 +24,7 @@ pub mod defect;
 mod elastic;
 mod entering;
 mod fleet;
+mod hosts;
 pub mod hunt;
 pub mod kinds;
 mod ledgers;

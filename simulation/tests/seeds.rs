@@ -113,3 +113,10 @@ fn several_ledgers_on_one_lake_delete_no_published_file_and_bring_each_row_once(
     let output = simulate(&[&["run", "--from=8000000000", "--twice=1"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
 }
+
+#[test]
+fn tables_stay_in_sync_while_a_host_differs_is_sick_is_restored_or_is_lost() {
+    let size: &[&str] = sized(&["--seeds=9"], &["--seeds=200", "--demand=3"]);
+    let output = simulate(&[&["run", "--from=9000000000", "--twice=2"], size].concat());
+    assert!(output.status.success(), "{}", said(&output));
+}

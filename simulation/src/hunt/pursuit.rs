@@ -106,7 +106,8 @@ fn pursue(defect: &str, start: u64, plan: &Plan, log: &Log) -> Result<Option<Cat
         Some("scaling") => crate::elastic::FIRST_SEED,
         Some("follow" | "cutover") => crate::plan::live::FIRST_SEED,
         Some("spark") => crate::plan::spark::FIRST_SEED,
-        Some("lifecycle") => crate::plan::lives::FIRST_SEED,
+        Some("lifecycle" | "late" | "guard") => crate::plan::lives::FIRST_SEED,
+        Some("host") => crate::hosts::FIRST_SEED,
         Some("shared") => crate::ledgers::FIRST_SEED,
         _ => 0,
     };
