@@ -25,6 +25,7 @@ fn config(scratch: &Scratch, listening: &str) -> Config {
         slots: 1,
         host: own_host(),
         launcher: Vec::new(),
+        advertises_name: false,
         listening: listening.to_owned(),
         connections: Lake::new(scratch.path()).connections(),
     }

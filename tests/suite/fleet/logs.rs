@@ -17,6 +17,11 @@ fn a_failed_tables_warnings_survive_the_kill_and_the_removal_of_their_node_and_a
     }
     let mut fleet = Fleet::start(scratch.path(), 3, Options::new(Program::Node, 1, lake.connections()));
     let client = fleet.client().among(0..1);
+    let names = until("the three nodes of one host have three names", || {
+        let name = |place| Some(fleet.row(&client, place)?["name"].as_str()?.to_owned());
+        let [first, second, third] = [name(0)?, name(1)?, name(2)?];
+        (first != second && second != third && first != third).then_some([first, second, third])
+    });
     client.apply(&policy("music", "music.*"), "music");
     until("every table is quarantined", || (client.count("music", "quarantined") == TABLES).then_some(()));
     let quarantines = |table: &str| {
@@ -43,10 +48,10 @@ fn a_failed_tables_warnings_survive_the_kill_and_the_removal_of_their_node_and_a
 
     fleet.nodes[place].kill();
     until("its session has expired", || (fleet.row(&client, place)?["standing"] == "expired").then_some(()));
-    fleet.nodes[0].cli().run(&["node", "remove", &writer.to_string(), "--yes"]).ended_with(0);
+    fleet.nodes[0].cli().run(&["node", "remove", &names[place], "--yes"]).ended_with(0);
     fleet.nodes[0].kill();
     fleet.nodes[0].restart();
     until("the restarted node shows the line", || (quarantines(&table) == lines).then_some(()));
     let printed = fleet.nodes[0].cli().run(&["logs", &table, "--warnings"]).ended_with(0).stdout;
-    assert!(printed.contains(&format!("node {writer}")) && printed.contains("FILE_DAMAGED"), "{printed}");
+    assert!(printed.contains(&format!("node {} ", names[place])) && printed.contains("FILE_DAMAGED"), "{printed}");
 }

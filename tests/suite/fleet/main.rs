@@ -5,6 +5,7 @@
 mod credentials;
 mod encryption;
 mod following;
+mod hosts;
 mod joins_and_leaves;
 mod kills;
 mod logs;

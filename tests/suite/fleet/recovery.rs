@@ -34,6 +34,7 @@ fn three_voters_lose_two_disks_and_the_authority_and_every_table_is_published_on
     for lost in &fleet.nodes[..2] {
         std::fs::remove_dir_all(root.join(&lost.name).join("data")).unwrap();
     }
+    std::fs::remove_file(fleet.nodes[2].data.join("ca.key")).unwrap();
 
     let said = by_the_page(root, &fleet.nodes[2], "recover");
     assert!(said.matches("is removed").count() == 2 && said.contains("new certificate authority"), "{said}");

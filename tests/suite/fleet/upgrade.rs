@@ -2,7 +2,7 @@
 
 use skein_tests::{Program, until};
 
-use crate::support::{Fleet, Lake, Options, Scratch, number, policy};
+use crate::support::{Config, Fleet, Lake, Options, Scratch, number, policy};
 
 const NODES: usize = 3;
 
@@ -17,13 +17,37 @@ fn steps(round: u32, last: bool) -> Vec<(usize, Program)> {
     there.iter().map(|place| (*place, Program::Node)).chain(back).collect()
 }
 
+/// Released nodes whose files differ in nothing that affects a result.
+fn released_options(lake: &Lake) -> Options {
+    fn adjust(place: usize, config: &mut Config) {
+        config.slots = 1 + place;
+        // The connections are folders, so nothing is ever sent to this endpoint.
+        let keys = format!("aws_access_key_id: key-of-node-{place}, aws_secret_access_key: secret-of-node-{place}");
+        let storage = format!("    storage: {{ {keys}, aws_endpoint: 'https://127.0.0.1:9' }}\n    kind:");
+        config.connections = config.connections.replace("    kind:", &storage);
+    }
+    Options { adjust, ..Options::new(Program::ReleasedNode, 1, lake.connections()) }
+}
+
+/// The check fails for a node that differs from the fleet, or that has not declared its connections.
+fn assert_all_qualify(fleet: &Fleet) {
+    for connection in ["legacy", "lake"] {
+        let check = fleet.nodes[0].cli().document(&["connections", "check", connection]);
+        let steps = check.as_array().expect("it has steps");
+        let matching = steps
+            .iter()
+            .filter(|step| step["step"] == "definition" && step["subject"] == connection && step["result"] == "ok");
+        assert_eq!(matching.count(), NODES, "{check:#}");
+    }
+    fleet.healthy();
+}
+
 #[test]
 #[ignore = "it needs a released node: run tests/upgrade"]
 fn a_released_fleet_is_upgraded_and_taken_back_under_load_and_loses_and_doubles_nothing() {
     let scratch = Scratch::new("upgrade");
     let lake = Lake::new(scratch.path());
-    let options = Options::new(Program::ReleasedNode, 1, lake.connections());
-    let mut fleet = Fleet::start(scratch.path(), NODES, options);
+    let mut fleet = Fleet::start(scratch.path(), NODES, released_options(&lake));
     let (rounds, datasets) = (number("SKEIN_FLEET_ROUNDS", 3), number("SKEIN_FLEET_DATASETS", 250));
     println!("| round | node, program, how the one before ended, committed by then |\n|---|---|");
     let mut first = Vec::new();
@@ -63,6 +87,7 @@ fn a_released_fleet_is_upgraded_and_taken_back_under_load_and_loses_and_doubles_
         }
     }
     assert_eq!(fleet.client().fleet()["format"], skein_wire::VERSION, "all nodes read it now");
+    assert_all_qualify(&fleet);
 
     // The release has published these tables.
     fleet.nodes[0].cli().run(&["verify", "--policy", "round-1"]).ended_with(0);
@@ -81,7 +106,7 @@ const WITH_ROUNDS: u64 = 7;
 fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_its_whole_life() {
     let scratch = Scratch::new("upgrade-rounds");
     let lake = Lake::new(scratch.path());
-    let mut fleet = Fleet::start(scratch.path(), NODES, Options::new(Program::ReleasedNode, 1, lake.connections()));
+    let mut fleet = Fleet::start(scratch.path(), NODES, released_options(&lake));
     if fleet.client().fleet()["format"].as_u64() < Some(WITH_ROUNDS) {
         return println!("this release has no rounds");
     }
@@ -133,6 +158,7 @@ fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_i
     // The upsert's rows equal those that it displaced.
     others.extend(followed.into_iter().chain(leaving));
     lake.agrees(&others);
+    assert_all_qualify(&fleet);
     fleet.assert_agreement();
 }
 

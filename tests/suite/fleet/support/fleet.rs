@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use serde_json::Value;
+use skein_protocol::api::FleetView;
 use skein_tests::{Program, until};
 
 use super::node::PLAIN;
@@ -18,11 +19,13 @@ pub(crate) struct Options {
     pub(crate) connections: String,
     /// For each node, its host and what starts it; the loopback and nothing where the list ends.
     pub(crate) places: Vec<(String, Vec<String>)>,
+    /// Changes the configuration of the node at each place.
+    pub(crate) adjust: fn(usize, &mut Config),
 }
 
 impl Options {
     pub(crate) fn new(program: Program, slots: usize, connections: String) -> Self {
-        Self { program, slots, connections, places: Vec::new() }
+        Self { program, slots, connections, places: Vec::new(), adjust: |_, _| () }
     }
 }
 
@@ -50,11 +53,16 @@ impl Fleet {
         let mut fleet =
             Self { root: root.to_owned(), options, nodes: Vec::new(), token: String::new(), host: own_host() };
         let founder = Node::start(root, "node-1", &fleet.config(0), None);
-        let token = std::fs::read_to_string(founder.token_file()).expect("the token is readable");
-        token.trim().clone_into(&mut fleet.token);
         fleet.nodes.push(founder);
+        fleet.use_token_of(0);
         fleet.grow(nodes - 1);
         fleet
+    }
+
+    /// New clients call with this node's own token, which is valid until the node is removed.
+    pub(crate) fn use_token_of(&mut self, place: usize) {
+        let token = std::fs::read_to_string(self.nodes[place].token_file()).expect("the token is readable");
+        token.trim().clone_into(&mut self.token);
     }
 
     pub(crate) fn config(&self, place: usize) -> Config {
@@ -62,7 +70,10 @@ impl Fleet {
             self.options.places.get(place).cloned().unwrap_or_else(|| (self.host.clone(), Vec::new()));
         let Options { program, slots, connections, .. } = &self.options;
         let (listening, connections) = (PLAIN.to_owned(), connections.clone());
-        Config { program: *program, slots: *slots, host, launcher, listening, connections }
+        let mut config =
+            Config { program: *program, slots: *slots, host, launcher, advertises_name: false, listening, connections };
+        (self.options.adjust)(place, &mut config);
+        config
     }
 
     /// Lets so many more nodes join, beside each other, and waits until they have sessions.
@@ -85,10 +96,25 @@ impl Fleet {
     pub(crate) fn active(&self, nodes: usize) -> Value {
         until(&format!("{nodes} nodes are active"), || {
             let view = self.client().get("/v1/fleet").ok()?;
-            let active = view["nodes"].as_array()?.iter().filter(|row| row["standing"] == "active").count();
-            let voters = view["voters"].as_array()?.len();
+            let rows = view["nodes"].as_array()?;
+            let active = rows.iter().filter(|row| row["standing"] == "active").count();
+            let is_removed =
+                |voter: &Value| rows.iter().any(|row| row["node"] == *voter && row["standing"] == "removed");
+            let voters = view["voters"].as_array()?.iter().filter(|voter| !is_removed(voter)).count();
             (active == nodes && voters == most_voters(nodes) && view["leader"].is_u64()).then_some(view)
         })
+    }
+
+    /// Waits until every running node calls the fleet healthy.
+    pub(crate) fn healthy(&self) {
+        let client = self.client();
+        for node in &client.nodes {
+            until(&format!("{node} calls the fleet healthy"), || {
+                let view: FleetView =
+                    serde_json::from_value(client.of(node).get("/v1/fleet").ok()?).expect("it is a fleet");
+                view.trouble().is_none().then_some(())
+            });
+        }
     }
 
     /// Where a node that runs waits for others.

@@ -1,8 +1,9 @@
-//! Networks that can be cut: each node in a network namespace of its own, two bridges, one wire between them.
+//! Networks that can be cut: each node in network and mount namespaces of its own, two bridges, one wire between them.
 //!
 //! Everything is made inside of a network and mount namespace that the test enters by starting itself anew, so the machine's
 //! own network stays as it is, and the kernel tidies up.
 
+use std::io::Write;
 use std::process::{Command, Stdio};
 
 /// Tells the test that it was started inside.
@@ -22,9 +23,14 @@ pub(crate) fn in_a_world_of_its_own(name: &str, test: impl FnOnce()) {
         status.is_ok_and(|status| status.success())
     };
     let Some(entry) = entries.iter().find(able) else {
-        eprintln!("SKIPPED: {name}: network namespaces (unshare, ip netns, bridges) are not permitted on this machine");
+        let why = "it needs iproute2, and the right to create network and mount namespaces";
+        assert!(skein_tests::sized(true, false), "the full size cannot skip {name}: {why}");
+        // The test harness would hide `eprintln!`, because the test passes.
+        std::io::stderr().write_all(format!("SKIPPED: {name}: {why}\n").as_bytes()).expect("standard error is open");
         return;
     };
+    // Nothing can be downloaded inside.
+    skein_tests::python();
     let own = std::env::current_exe().expect("a test knows its own path");
     let status = Command::new("unshare")
         .args(*entry)
@@ -45,6 +51,11 @@ impl Networks {
     pub(crate) fn new(left: usize, right: usize) -> Self {
         run("mount --make-rprivate /");
         run("mount -t tmpfs tmpfs /run");
+        // Names come from a file of the test's own, and no name server is asked.
+        for (file, content) in [("hosts", ""), ("nsswitch.conf", "hosts: files\n")] {
+            std::fs::write(format!("/run/{file}"), content).expect("it can be written");
+            run(&format!("mount --bind /run/{file} /etc/{file}"));
+        }
         run("ip link set lo up");
         for side in ["left", "right"] {
             run(&format!("ip link add name br-{side} type bridge"));
@@ -78,6 +89,20 @@ impl Networks {
             (format!("{SUBNET}.{number}"), words.to_vec())
         };
         (1..=nodes).map(place).collect()
+    }
+
+    /// Takes the address from a host on the left side, and returns its new one, which ends with `last`.
+    pub(crate) fn readdress(&self, number: usize, last: usize) -> String {
+        run(&format!("ip -n node-{number} -4 addr flush dev in-{number}"));
+        run(&format!("ip -n node-{number} addr add {SUBNET}.{last}/24 dev in-{number}"));
+        run(&format!("ip route add {SUBNET}.{last}/32 dev br-left"));
+        format!("{SUBNET}.{last}")
+    }
+
+    /// From now on `node-1`, `node-2` and so on resolve to these addresses.
+    pub(crate) fn publish_names(&self, addresses: &[String]) {
+        let lines: Vec<String> = (1..).zip(addresses).map(|(number, at)| format!("{at} node-{number}\n")).collect();
+        std::fs::write("/run/hosts", lines.concat()).expect("it can be written");
     }
 
     /// Cuts the wire.

@@ -20,6 +20,8 @@ pub(crate) struct Config {
     pub(crate) host: String,
     /// What starts the program: its words stand before the program's path.
     pub(crate) launcher: Vec<String>,
+    /// Whether it has a `node.name`, under which other nodes reach it. That needs a host of its own.
+    pub(crate) advertises_name: bool,
     /// How its API listens: more of the section `node`.
     pub(crate) listening: String,
     /// The section `connections`.
@@ -33,9 +35,9 @@ pub(crate) const PLAIN: &str = "tls: off, proxies: [10.77.0.0/24]";
 #[derive(Debug)]
 pub(crate) struct Node {
     pub(crate) name: String,
-    config: Config,
+    pub(crate) config: Config,
     folder: PathBuf,
-    data: PathBuf,
+    pub(crate) data: PathBuf,
     child: Option<Child>,
     /// How much of the log is of earlier processes.
     earlier: usize,
@@ -101,7 +103,12 @@ impl Node {
     fn configure(&self, listen: &str, endpoint: &str) {
         let (data, slots) = (self.data.display().to_string(), self.config.slots);
         let connections = &self.config.connections;
-        let listening = &self.config.listening;
+        let mut listening = self.config.listening.clone();
+        let mut endpoint = endpoint.to_owned();
+        if self.config.advertises_name {
+            listening = format!("{listening}, name: {}", self.name);
+            endpoint = format!("{}:7401\n  advertise: {}:7401", self.config.host, self.name);
+        }
         let text = format!(
             "node: {{ listen: '{listen}', dataDir: {data}, slots: {slots}, {listening} }}\nfleet:\n  listen: {endpoint}\n  \
              stableSeconds: {STABLE_SECONDS}\n{connections}"
@@ -212,6 +219,21 @@ impl Node {
         let status = until(&format!("{} ends", self.name), || self.exited());
         self.child = None;
         status.code()
+    }
+
+    /// Starts it again at another address, and does not wait.
+    pub(crate) fn respawn_at(&mut self, host: &str) {
+        host.clone_into(&mut self.config.host);
+        self.configure(&format!("{host}:7400"), &format!("{host}:7401"));
+        self.launch(None);
+    }
+
+    /// Runs a shell command in the mount namespace of its process.
+    pub(crate) fn on_its_host(&self, script: &str) {
+        let pid = self.child.as_ref().expect("it runs").id().to_string();
+        let mut command = without_clouds("nsenter");
+        command.args(["--target", &pid, "--mount", "sh", "-c", script]);
+        run(command, "").ended_with(0);
     }
 
     /// Starts it again where it was, with another program.
