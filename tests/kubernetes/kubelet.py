@@ -38,6 +38,7 @@ class Kubelet:
         self.cluster, self.namespace, self.programs = cluster, namespace, programs
         self.folder = cluster.folder / namespace
         self.containers: dict[str, Container] = {}
+        self.serving_pod = "skein-core-0"
 
     def call(self, path: str, method: str = "GET", body: object = None) -> Any:
         return self.cluster.call(f"/api/v1/namespaces/{self.namespace}/{path}", method, body)
@@ -47,7 +48,7 @@ class Kubelet:
 
     def services(self) -> dict[str, str]:
         found = {service["metadata"]["name"]: service["spec"]["clusterIP"] for service in self.call("services")["items"]}
-        return found | {"skein": found["skein-core-0"]}
+        return found | {"skein": found[self.serving_pod]}
 
     def sync(self) -> None:
         pods = {pod["metadata"]["uid"]: pod for pod in self.call("pods")["items"]}

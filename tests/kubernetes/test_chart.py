@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import tempfile
 import unittest
 from pathlib import Path
@@ -120,6 +121,17 @@ class Chart(unittest.TestCase):
         self.kubelet.call("pods", "DELETE")
         self.until("the core is ready again", lambda: [one.ready for one in self.kubelet.containers.values()] == [True] * 3)
         self.assertEqual(self.get("/v1/status?current=true")["phases"], {"committed": 13})
+
+    def test_the_first_pod_joins_the_others_after_it_has_lost_its_volume(self):
+        self.install("lost-volume")
+        key = self.kubelet.folder / "data-skein-core-1/node/data/ca.key"
+        self.until("the core votes and signs", lambda: len(self.get("/v1/fleet")["voters"]) == 3 and key.exists())
+        lost = self.get("/v1/fleet")["answeredBy"]
+        self.kubelet.serving_pod = "skein-core-1"
+        self.until("the second pod votes", lambda: len(self.get("/v1/fleet")["voters"]) == 3)
+        self.kubelet.remove(self.kubelet.call("pods/skein-core-0", "DELETE")["metadata"]["uid"])
+        shutil.rmtree(self.kubelet.folder / "data-skein-core-0")
+        self.until("a new node votes in its place", lambda: len(set(self.get("/v1/fleet")["voters"]) - {lost}) == 3)
 
     def test_an_autoscaler_that_follows_the_endpoint_stops_only_drained_pods(self):
         self.install("autoscaled", core={"replicas": 1}, scaling={"by": "keda"})

@@ -21,6 +21,13 @@ groups:
         annotations:
           summary: A node found the ledger in a state that must not occur.
           description: Keep the node's log, and report this bug.
+      - alert: SkeinCertificates
+        expr: max by (namespace, job) (skein_certificate_warnings) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate expires within four weeks, or too few nodes can sign.
+          description: Run `skein fleet show`, which names the certificate and the cure.
       - alert: SkeinDifference
         expr: sum by (namespace, job) (increase(skein_differences_total[30m])) > 0
         labels: { severity: warning }
