@@ -343,6 +343,7 @@ step('nobody sees names or counts of the tables of other teams', async () => {
     '/skein/reports',
     '/skein/reports.csv',
     '/skein/fleet/bottleneck',
+    '/skein/status',
     '/catalog/entities',
     '/catalog/entity-facets?facet=metadata.title',
     '/skein/connections/legacy/tables?limit=1000',

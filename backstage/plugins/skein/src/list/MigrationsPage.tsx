@@ -20,6 +20,7 @@ import { PhaseBar } from '../parts/phases';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { Bottleneck } from '../programme/Bottleneck';
+import { FleetTrouble } from '../programme/FleetTrouble';
 import { Programme } from '../programme/Programme';
 import { ProgrammeTabs } from '../programme/ProgrammeTabs';
 import { rootRouteRef } from '../routes';
@@ -77,6 +78,7 @@ export function MigrationsPage(): JSX.Element {
       />
       <Container>
         <Stack>
+          {page.value && <FleetTrouble />}
           {showsProgramme && page.value && <Programme root={root} loaded={programme} />}
           {policies.length === 1 && <PolicyStep policy={policies[0]} />}
           {Boolean(programme.value?.grid.length) && <Bottleneck />}

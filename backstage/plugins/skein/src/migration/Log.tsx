@@ -23,12 +23,12 @@ export function Log({ id }: { id: string }): JSX.Element {
       <Await loaded={loaded}>
         {({ lines, silent, dropped }) => (
           <>
-            {silent.map(({ node, why }) => (
+            {silent.map(({ node, nodeName, why }) => (
               <Alert
                 key={node}
                 icon
                 status="warning"
-                title={`Node ${node} did not answer: ${why}`}
+                title={`Node ${nodeName ?? node} did not answer: ${why}`}
                 description={isStored ? 'Only its stored warnings and errors are shown.' : 'Its lines are missing.'}
               />
             ))}
