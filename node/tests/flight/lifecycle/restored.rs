@@ -101,6 +101,26 @@ fn a_restored_voter_does_not_elect_a_lagging_one_that_has_heard_of_its_later_wri
     });
 }
 
+/// The silent voter may know that the node was restored, and that the leader has been deposed.
+#[test]
+fn a_restarted_voter_takes_no_entries_while_it_asks_the_other_voters() {
+    simulate(async {
+        let mut company = Company::of(3).await;
+        sleep(MINUTE).await;
+        let [silent, restarted] = [1, 2].map(|number| company.ground(number));
+        switch_off(&restarted, company.sites.remove(2));
+        issue_token(&company.sites[0], "missed").await;
+        let now = switch_off(&silent, company.sites.remove(1));
+
+        let site = restarted.start(now).await.unwrap();
+        let has_token = || site.node.read(|state| state.access().tokens().values().any(|token| token.name == "missed"));
+        sleep(std::time::Duration::from_millis(1_800)).await;
+        assert!(!has_token());
+        sleep(MINUTE).await;
+        assert!(has_token());
+    });
+}
+
 #[test]
 fn no_node_rejoins_under_the_id_of_another_member() {
     simulate(async {

@@ -26,7 +26,7 @@ use crate::fabric::CallError;
 use crate::host::Clock;
 use clock::{FleetClock, HostTime};
 
-/// After a start, a node stays out of elections until it has heard every voter, but no longer than this. A restarted follower
+/// After a start, a node neither votes nor takes entries until it has heard every voter, but no longer than this. A restarted follower
 /// waits about as long for its leader anyway.
 const ROLL_CALL: Duration = Duration::from_secs(2);
 /// The pause between greetings during the roll call.
