@@ -269,7 +269,7 @@ fn endpoint(old: &Value, new: &Value, released: &Value, today: &Value, place: &s
 const LEFT_OUT_IF_UNKNOWN: &[&str] = &[
     // A permission, an offer or a detail is missing.
     "Action", "Audience", "BulkAction", "CutoverDecision", "FacetName", "HistorySpan", "PlanLine", "ProofLevel", "Role", "Rows",
-    "SparkRole", "TransferCause",
+    "DialFault", "SparkRole", "TransferCause",
     // Parts of plans. `skein approve` refuses such a plan.
     "ChangeMode", "Conversion", "DeletionVector", "GroupKind", "LineReader", "Origin", "PackMode", "Planned", "RecordFormat",
     "Rule", "SparkReading", "TextEncoding",

@@ -20,6 +20,7 @@ const STAND_INS: &[(&str, &str)] = &[
     ("DiffSign", r#""warning""#),
     ("EventKind", r#""task""#),
     ("Fate", r#""kept""#),
+    ("FleetCauseKind", r#""unreachable""#),
     ("InboxKind", r#""paused""#),
     ("LogLevel", r#""warn""#),
     ("NextKind", r#""unknown""#),
