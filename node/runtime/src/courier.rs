@@ -49,7 +49,7 @@ impl From<String> for Undelivered {
     }
 }
 
-/// What a webhook said, unless it took the message. Some repeat what they were asked, and the address may be a secret.
+/// The reply of a webhook that refused a message. Some replies repeat the request, whose address may be a secret.
 pub(crate) fn refusal(answer: &OutboundAnswer, url: &str, secret: &str) -> Option<String> {
     if (200..300).contains(&answer.status) {
         return None;

@@ -1,4 +1,4 @@
-//! What the leader does for the fleet. It ends the sessions of silent nodes, records the faults of hosts, and keeps the voters.
+//! The leader ends the sessions of silent nodes, records the faults of hosts, and keeps the voters.
 //!
 //! In: heartbeats, gossip, the ledger's members, the consensus' own view. Out: entries, changes of the membership. Holds:
 //! when each node was heard last, from the moment on that this node leads. Not here: deciding (`fleet::expiry`,
