@@ -47,6 +47,11 @@ pub(crate) async fn authorize(State(guard): State<Guard>, mut request: Request, 
     let allowed = caller.and_then(|caller| Ok(caller.authorized(guard.permission, guard.what)?));
     match allowed {
         Ok(caller) => {
+            // The nodes' own tokens still work on a stalled node, so that an operator can see what is wrong.
+            let is_revocable = caller.token.is_some() || caller.session.is_some();
+            if is_revocable && let Err(problem) = source::require_recent(&api.core).await {
+                return ApiError::from(problem).into_response();
+            }
             if let Some(token) = caller.token.filter(|token| api.uses.is_news(*token, &api.core, now)) {
                 record_use(api.clone(), token);
             }

@@ -25,6 +25,7 @@ use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{approvals, programme};
 use skein_node_api::request::auth::Caller;
 use skein_node_api::request::visibility::sees;
+use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::encoded;
 
 use super::parts::page::{ErrorPage, MOST_COUNTED};
@@ -39,6 +40,10 @@ const FETCH_SITE: &str = "sec-fetch-site";
 /// Lets a request pass that comes from somebody who is signed in and may ask for this place; others are shown where to sign in, or told
 /// what they lack.
 pub(super) async fn visit(State((api, place)): State<(Arc<Api>, Place)>, mut request: Request, next: Next) -> Response {
+    // A stalled node would not learn that a session has ended.
+    if let Err(problem) = source::require_recent(&api.core).await {
+        return ErrorPage::outside(problem.into()).into_response();
+    }
     let Some(visitor) = visitor(&api, request.headers()) else { return to_sign_in(&request) };
     if let Needs::SignedIn([first, others @ ..]) = place.needs
         && !others.iter().any(|permission| visitor.caller.rights.has(*permission))

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_ledger::access::{Permission, Role};
 
-use crate::support::site::{Site, named_policy, policy, simulate};
+use crate::support::site::{DAWN, Ground, Site, named_policy, policy, simulate};
 
 impl Site {
     /// Makes a token; its text.
@@ -172,6 +172,22 @@ fn a_token_is_shown_once_tells_who_it_is_and_opens_nothing_when_it_is_taken_back
         assert_eq!(status, StatusCode::UNAUTHORIZED);
         assert!(answer["detail"].as_str().unwrap().contains("revoked by admin"), "{answer}");
         assert_eq!(site.get("/v1/tokens").await[0]["reason"], "lost");
+    });
+}
+
+#[test]
+fn a_node_that_cannot_record_a_revocation_serves_no_read_with_the_token() {
+    simulate(async {
+        let ground = Ground::new(7);
+        let site = ground.start(DAWN).await.unwrap();
+        let token = site.token("ann", &["viewer"], &[]).await;
+        ground.host.storage.hang();
+        let (status, _) = site.call(Method::DELETE, "/v1/tokens/ann?reason=lost", "").await;
+        assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
+        tokio::time::sleep(std::time::Duration::from_secs(60)).await;
+        let (status, answer) = site.get_as(&token, "/v1/migrations").await;
+        assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{answer}");
+        assert_eq!(site.call(Method::GET, "/v1/fleet", "").await.0, StatusCode::OK);
     });
 }
 

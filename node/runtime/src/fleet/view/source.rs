@@ -63,7 +63,7 @@ pub async fn read_current(core: &Core) -> Result<(), Problem> {
 }
 
 /// Waits until this node has applied what the leader had at the last heartbeat. Rights are checked against the local ledger, so a
-/// node that is further behind could let a revoked token make a change.
+/// node that is further behind could accept a revoked token.
 pub async fn require_recent(core: &Core) -> Result<(), Problem> {
     const PATIENCE: Duration = Duration::from_secs(10);
     let is_cut_off = core.is_stalled() || super::waits_for_disk(core) && !has_quorum(core);
