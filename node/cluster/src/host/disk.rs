@@ -2,8 +2,26 @@
 
 use std::fmt::Debug;
 use std::io;
+use std::time::Duration;
 
 use redb::StorageBackend;
+use serde::{Deserialize, Serialize};
+
+/// Tells a file from its copies. It has no device number, because a reboot can change that.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct FileIdentity {
+    /// The inode number. A new file can get that of a deleted one.
+    pub inode: u64,
+    /// The creation time since the Unix epoch, if the system reports it.
+    pub created: Option<Duration>,
+}
+
+impl FileIdentity {
+    /// Whether the two are known to be different files.
+    pub(crate) fn differs_from(self, other: Self) -> bool {
+        self.inode != other.inode || self.created.zip(other.created).is_some_and(|(own, other)| own != other)
+    }
+}
 
 /// Where the ledger's database lives. Calls block.
 pub trait LedgerDisk: Debug + Send + Sync + 'static {
@@ -25,4 +43,10 @@ pub trait LedgerDisk: Debug + Send + Sync + 'static {
     /// # Errors
     /// When it cannot be renamed.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
+
+    /// The identity of the file behind the storage `name`.
+    ///
+    /// # Errors
+    /// When there is no such storage, or it cannot be examined.
+    fn identity(&self, name: &str) -> io::Result<FileIdentity>;
 }

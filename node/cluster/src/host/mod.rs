@@ -16,7 +16,7 @@ mod warnings;
 
 pub use blocking::{Blocking, BlockingError, Work};
 pub use clock::Clock;
-pub use disk::LedgerDisk;
+pub use disk::{FileIdentity, LedgerDisk};
 pub use entropy::Entropy;
 pub use files::{FileMode, MAX_NODE_FILE_BYTES, NodeFiles};
 pub use log::{LogLines, NoLog};

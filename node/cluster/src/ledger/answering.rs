@@ -50,9 +50,7 @@ impl<F: Fold> Ledger<F> {
 
     async fn answer_raft(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let kind = skein_wire::kind_of(frame).map_err(|error| malformed(&error))?;
-        // Entries wait too: an older copy may have forgotten a term, and would give a deposed leader its majority back.
-        self.0.envelopes.ready_to_vote().await;
-        self.0.envelopes.check_not_outdated().map_err(|error| error.problem())?;
+        self.0.envelopes.admit(kind).await.map_err(|error| error.problem())?;
         match kind {
             Kind::RaftVote => self.vote(frame).await,
             Kind::RaftSnapshot => self.install(frame).await,

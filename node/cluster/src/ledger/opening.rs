@@ -129,6 +129,9 @@ async fn start<F: Fold>(
         Way { node: boot.node.0, raft: raft.clone(), funnel: funnel.clone(), peers: peers.clone(), view: view.clone() };
     let mut tasks = JoinSet::new();
     tasks.spawn(envelopes.clone().call_roll());
+    if store.lineage().is_unconfirmed_copy {
+        tasks.spawn(postpone_elections(raft.clone(), envelopes.clone()));
+    }
     tasks.spawn(view.clone().request_snapshots(raft.clone(), config.snapshot_every));
     Ok(Inner {
         _tasks: tasks,
@@ -143,6 +146,13 @@ async fn start<F: Fold>(
         store,
         metrics,
     })
+}
+
+/// A copy may wait for long. If it raised its term meanwhile, it would depose the leader afterwards.
+async fn postpone_elections<F: Fold>(raft: Raft<Types<F>>, envelopes: Arc<Envelopes>) {
+    raft.runtime_config().elect(false);
+    envelopes.ready_to_vote().await;
+    raft.runtime_config().elect(true);
 }
 
 /// Counts this start, and makes sure that boot file and ledger are of the same node.

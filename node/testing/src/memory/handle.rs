@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use redb::StorageBackend;
 use skein_node_cluster::host::files::{check_length, check_name};
-use skein_node_cluster::host::{FileMode, LedgerDisk, NodeFiles};
+use skein_node_cluster::host::{FileIdentity, FileMode, LedgerDisk, NodeFiles};
 
 use super::storage::{Core, MemoryStorage, gone};
 use super::undo::Disk;
@@ -79,6 +79,13 @@ impl LedgerDisk for Handle {
             return Err(gone());
         }
         Ok(())
+    }
+
+    fn identity(&self, name: &str) -> io::Result<FileIdentity> {
+        let core = self.storage.lock();
+        core.check(self.generation)?;
+        core.disks.get(name).ok_or(io::ErrorKind::NotFound)?;
+        Ok(FileIdentity { inode: core.inode, created: None })
     }
 }
 

@@ -49,6 +49,8 @@ pub(super) struct Core {
     pub(super) lying: bool,
     pub(super) faults: DiskFaults,
     pub(super) disks: BTreeMap<String, Disk>,
+    /// The inode number that every disk reports.
+    pub(super) inode: u64,
     /// Disks that are open: as on a real machine, a database has one user.
     pub(super) open: BTreeSet<String>,
     pub(super) files: BTreeMap<String, Vec<u8>>,
@@ -76,6 +78,7 @@ impl MemoryStorage {
             lying: false,
             faults: DiskFaults::default(),
             disks: BTreeMap::new(),
+            inode: 0,
             open: BTreeSet::new(),
             files: BTreeMap::new(),
             given: BTreeMap::new(),
@@ -186,6 +189,11 @@ impl MemoryStorage {
             disk.write(0, bytes);
             disk.sync();
         }
+    }
+
+    /// Replaces the files of a stopped node with copies, as `cp` or `tar` do. A restore alone keeps their identity.
+    pub fn copy_files(&self) {
+        self.lock().inode += 1;
     }
 
     /// The device works again: no faults but a crash that was ordered.

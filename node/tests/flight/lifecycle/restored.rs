@@ -101,6 +101,81 @@ fn a_restored_voter_does_not_elect_a_lagging_one_that_has_heard_of_its_later_wri
     });
 }
 
+#[test]
+fn a_copied_folder_elects_nobody_while_the_only_voter_that_knows_better_is_down() {
+    simulate(async {
+        let mut company = Company::of(3).await;
+        sleep(MINUTE).await;
+        let [leader, lagging, restored] = [0, 1, 2].map(|number| company.ground(number));
+        switch_off(&lagging, company.sites.remove(1));
+        let backup = restored.host.storage.back_up();
+        for name in ["missed", "second", "third"] {
+            issue_token(&company.sites[0], name).await;
+        }
+        switch_off(&leader, company.sites.remove(0));
+        let now = switch_off(&restored, company.sites.remove(0));
+        restored.host.storage.restore(&backup);
+        restored.host.storage.copy_files();
+
+        let lagging = lagging.start(now).await.unwrap();
+        let mut copy = restored.start(now).await.unwrap();
+        for _ in 0..4 {
+            sleep(MINUTE / 4).await;
+            assert_eq!(lagging.node.ledger().leader(), None);
+            copy = restored.start(switch_off(&restored, copy)).await.unwrap();
+        }
+        let _leader = leader.start(lagging.clock.wall_millis()).await.unwrap();
+        assert_detected(&copy).await;
+        sleep(MINUTE).await;
+        assert!(lagging.get("/v1/tokens?current=true").await.to_string().contains("missed"));
+    });
+}
+
+#[test]
+fn a_fleet_that_moved_to_new_disks_works_and_then_reboots_with_a_majority() {
+    for size in [1, 3] {
+        simulate(async {
+            let mut company = Company::of(size).await;
+            sleep(MINUTE).await;
+            let machines: Vec<_> = (0..company.sites.len()).map(|number| company.ground(number)).collect();
+            for is_move in [true, false] {
+                let now = company.sites[0].clock.wall_millis();
+                for machine in &machines {
+                    switch_off(machine, company.sites.remove(0));
+                    if is_move {
+                        machine.host.storage.copy_files();
+                    }
+                }
+                for machine in machines.iter().take(if is_move { 3 } else { 2 }) {
+                    company.sites.push(machine.start(now).await.unwrap());
+                }
+                sleep(MINUTE).await;
+                issue_token(&company.sites[0], &format!("moved-{is_move}")).await;
+            }
+        });
+    }
+}
+
+#[test]
+fn a_leader_with_a_quorum_of_its_own_confirms_a_copy_while_a_voter_is_down() {
+    simulate(async {
+        let mut company = Company::of(5).await;
+        sleep(MINUTE).await;
+        let [leader, moved] = [0, 3].map(|number| company.ground(number));
+        company.crash(4);
+        let now = switch_off(&moved, company.sites.remove(3));
+        moved.host.storage.copy_files();
+        issue_token(&company.sites[0], "missed").await;
+
+        let copy = moved.start(now).await.unwrap();
+        sleep(MINUTE / 6).await;
+        // The next leader needs the copy's vote.
+        switch_off(&leader, company.sites.remove(0));
+        sleep(MINUTE).await;
+        assert!(copy.get("/v1/tokens?current=true").await.to_string().contains("missed"));
+    });
+}
+
 /// The silent voter may know that the node was restored, and that the leader has been deposed.
 #[test]
 fn a_restarted_voter_takes_no_entries_while_it_asks_the_other_voters() {

@@ -7,7 +7,7 @@
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
@@ -24,7 +24,8 @@ use super::Env;
 use crate::fabric::quic::QuicFabrics;
 use crate::host::files::{check_length, check_name};
 use crate::host::{
-    Blocking, ByteStream, Clock, Entropy, FileMode, LedgerDisk, Network, NoLog, NodeFiles, StreamListener, Work,
+    Blocking, ByteStream, Clock, Entropy, FileIdentity, FileMode, LedgerDisk, Network, NoLog, NodeFiles,
+    StreamListener, Work,
 };
 pub use outbound::{SystemOutbound, http_client};
 
@@ -187,6 +188,14 @@ impl LedgerDisk for Folder {
         let folder = self.root.join(LEDGER);
         fs::rename(folder.join(from), folder.join(to))?;
         sync_folder(&folder)
+    }
+
+    fn identity(&self, name: &str) -> io::Result<FileIdentity> {
+        check_name(name)?;
+        let metadata = fs::metadata(self.root.join(LEDGER).join(name))?;
+        // Not every file system has creation times.
+        let created = metadata.created().ok().and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
+        Ok(FileIdentity { inode: metadata.ino(), created })
     }
 }
 

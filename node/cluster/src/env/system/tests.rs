@@ -29,6 +29,20 @@ fn a_folder_that_cannot_be_made_is_refused_by_name() {
 }
 
 #[test]
+fn a_ledger_file_keeps_its_identity_until_it_is_copied() {
+    let folder = folder();
+    let disk = SystemEnv::open(folder.path()).unwrap().folder;
+    let path = |name: &str| folder.path().join(LEDGER).join(name);
+    fs::write(path("first"), b"one").unwrap();
+    let original = disk.identity("first").unwrap();
+    fs::write(path("first"), b"two").unwrap();
+    fs::rename(path("first"), path("renamed")).unwrap();
+    fs::copy(path("renamed"), path("first")).unwrap();
+    assert!(!disk.identity("renamed").unwrap().differs_from(original));
+    assert!(disk.identity("first").unwrap().differs_from(original));
+}
+
+#[test]
 fn node_files_are_replaced_whole_and_keep_their_mode() {
     let folder = folder();
     let system = SystemEnv::open(folder.path()).unwrap();

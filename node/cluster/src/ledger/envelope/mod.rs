@@ -27,10 +27,12 @@ use crate::host::Clock;
 use clock::{FleetClock, HostTime};
 
 /// After a start, a node neither votes nor takes entries until it has heard every voter, but no longer than this. A restarted follower
-/// waits about as long for its leader anyway.
+/// waits about as long for its leader anyway. The limit does not apply to a database that is known to be a copy.
 const ROLL_CALL: Duration = Duration::from_secs(2);
 /// The pause between greetings during the roll call.
 const GREETING_PAUSE: Duration = Duration::from_millis(100);
+/// The pause between the warnings of a copy that waits.
+const WARNING_PAUSE: Duration = Duration::from_secs(30);
 /// The starts that are remembered of another node. The start of a copy must not displace the evidence against it.
 const STARTS_SEEN: usize = 3;
 
@@ -39,6 +41,7 @@ const STARTS_SEEN: usize = 3;
 pub(crate) struct RaftEnvelope {
     pub(crate) from: NodeId,
     leads: bool,
+    last_log_index: Option<u64>,
     wall_millis: u64,
     fleet_millis: Option<u64>,
     /// Of the sender, the receiver and the voters.
@@ -64,6 +67,10 @@ struct Knowledge {
     starts: BTreeMap<NodeId, Vec<StartProgress>>,
     /// The nodes from which this start has received an envelope.
     heard: BTreeSet<NodeId>,
+    /// The last node that claimed to lead.
+    leader: Option<NodeId>,
+    /// Whether a leader has shown this copy that it has a quorum without it.
+    has_proven_leader: bool,
 }
 
 impl Knowledge {
@@ -93,7 +100,13 @@ impl Envelopes {
     pub(crate) fn new(node: NodeId, peers: Arc<Peers>, store: Store, host_clock: Arc<dyn Clock>) -> Self {
         let stored = store.lineage().clone();
         let clock = FleetClock::new(stored.fleet_millis);
-        let mut knowledge = Knowledge { clock, starts: BTreeMap::new(), heard: BTreeSet::new() };
+        let mut knowledge = Knowledge {
+            clock,
+            starts: BTreeMap::new(),
+            heard: BTreeSet::new(),
+            leader: None,
+            has_proven_leader: false,
+        };
         for sighting in stored.sightings {
             knowledge.merge(sighting);
         }
@@ -180,13 +193,14 @@ impl Envelopes {
         }
         let mut sightings = self.knowledge().sightings_of(&nodes);
         let start = self.store.lineage().current;
-        // A start is stored with its first commit.
-        if start.commits > 0 {
+        // A start is stored with its first commit. The starts of a waiting copy would displace the evidence against it.
+        if start.commits > 0 && !self.refuses_entries() {
             sightings.push(Sighting { node: self.node, start });
         }
         RaftEnvelope {
             from: self.node,
             leads: self.leads(),
+            last_log_index: self.raft.get().and_then(|raft| raft.borrow().last_log_index),
             wall_millis: self.host_clock.wall_millis(),
             fleet_millis: self.fleet_millis(),
             sightings,
@@ -215,6 +229,9 @@ impl Envelopes {
         let mut knowledge = self.knowledge();
         let host = self.host_time();
         knowledge.heard.insert(envelope.from);
+        if is_from_leader {
+            knowledge.leader = Some(envelope.from);
+        }
         knowledge.clock.note_wall_clock(envelope.from, envelope.wall_millis, host);
         if let Some(millis) = envelope.fleet_millis {
             knowledge.clock.follow(millis, is_from_leader, host);
@@ -246,14 +263,14 @@ impl Envelopes {
             self.exchange(to, Vec::new(), deadline).await?;
         }
         let answer = self.exchange(to, frame, deadline).await?;
-        skein_wire::decode_answer(kind, &answer).map_err(|error| CallError::Unknown { why: error.to_string() })
+        skein_wire::decode_answer(kind, &answer.frame.0).map_err(|error| CallError::Unknown { why: error.to_string() })
     }
 
-    async fn exchange(&self, to: NodeId, frame: Vec<u8>, deadline: Duration) -> Result<Vec<u8>, CallError> {
+    async fn exchange(&self, to: NodeId, frame: Vec<u8>, deadline: Duration) -> Result<RaftEnvelope, CallError> {
         let answer = self.peers.call(to, Kind::RaftEnvelope, &self.wrap(to, frame), deadline).await;
         let answer: RaftEnvelope = answer.inspect_err(|error| self.note_refusal(error))?;
         self.receive(&answer).await.map_err(|error| CallError::Unknown { why: error.to_string() })?;
-        Ok(answer.frame.0)
+        Ok(answer)
     }
 
     /// Only a node that has a successor gets this refusal. Other removed nodes get no connection.
@@ -269,11 +286,82 @@ impl Envelopes {
 
     /// Asks every voter what it knows of this node. Otherwise a lagging voter could get its vote just by calling first.
     pub(crate) async fn call_roll(self: Arc<Self>) {
-        let is_complete = !self.are_used() || timeout(ROLL_CALL, self.greet_voters(GREETING_PAUSE)).await.is_ok();
+        if self.is_unconfirmed_copy() {
+            self.confirm_copy().await;
+        } else if self.are_used() && timeout(ROLL_CALL, self.greet_voters(GREETING_PAUSE)).await.is_err() {
+            tracing::debug!("the roll call ends without some voters");
+        }
         self.may_vote.send_replace(true);
-        if !is_complete {
+        if self.are_used() {
             // Nobody calls a node that has been replaced, so it must keep asking.
             self.greet_voters(ROLL_CALL).await;
+        }
+    }
+
+    fn is_unconfirmed_copy(&self) -> bool {
+        self.store.lineage().is_unconfirmed_copy
+    }
+
+    fn refuses_entries(&self) -> bool {
+        self.is_unconfirmed_copy() && !self.knowledge().has_proven_leader
+    }
+
+    /// Waits until this copy is known to be current. A majority of answers is not enough, since only the leader of the time may
+    /// have heard of the original's last commits.
+    async fn confirm_copy(&self) {
+        // At an older format, no node can tell.
+        if self.peers.format().get() >= Format::RAFT_ENVELOPES {
+            tokio::select! {
+                biased;
+                () = self.greet_voters(GREETING_PAUSE) => {}
+                () = self.catch_up_with_proven_leader() => {}
+                () = self.keep_warning() => {}
+            }
+        }
+        self.store.lineage().is_unconfirmed_copy = false;
+        // A failure stops the whole store, which reports it.
+        self.store.submit(Write::Lineage, Box::new(drop)).await;
+    }
+
+    /// Returns the end of the leader's log. A leader gives a read index only while a quorum follows it, and this copy refuses its
+    /// calls until then. So that log has every committed entry that the original has acknowledged.
+    async fn prove_leader(&self, leader: NodeId) -> Result<Option<u64>, CallError> {
+        // The read index itself counts proposals, and not the log's entries.
+        self.peers.call::<_, u64>(leader, Kind::ReadIndex, &(), ROLL_CALL).await?;
+        Ok(self.exchange(leader, Vec::new(), ROLL_CALL).await?.last_log_index)
+    }
+
+    async fn catch_up_with_proven_leader(&self) {
+        let index = loop {
+            sleep(GREETING_PAUSE).await;
+            let Some(leader) = self.knowledge().leader.take() else { continue };
+            match self.prove_leader(leader).await {
+                Ok(index) => break index,
+                Err(error) => tracing::debug!(%leader, %error, "the leader has shown no quorum without this node"),
+            }
+        };
+        self.knowledge().has_proven_leader = true;
+        while self.applied_index() < index {
+            sleep(GREETING_PAUSE).await;
+        }
+    }
+
+    fn applied_index(&self) -> Option<u64> {
+        self.raft.get()?.borrow().last_applied.map(|id| id.index)
+    }
+
+    async fn keep_warning(&self) {
+        sleep(ROLL_CALL).await;
+        loop {
+            for voter in self.voters().into_iter().filter(|voter| !self.has_heard(*voter)) {
+                tracing::warn!(
+                    %voter,
+                    address = self.peers.address(voter).map(tracing::field::display),
+                    "this node's data folder is a copy, so it does not vote until this voter or a leader confirms that it is current; \
+                     start the voter, or, if it is lost and the fleet has no leader, use `skein-node recover` (see `skein docs backup`)"
+                );
+            }
+            sleep(WARNING_PAUSE).await;
         }
     }
 
@@ -288,6 +376,19 @@ impl Envelopes {
                 sleep(pause).await;
             }
         }
+    }
+
+    /// Holds one of Raft's calls back during the roll call. A copy refuses it instead, because its wait has no limit.
+    ///
+    /// This includes entries: an older copy may have forgotten a term, and would give a deposed leader its majority back.
+    pub(crate) async fn admit(&self, kind: Kind) -> Result<(), LedgerError> {
+        if !self.is_unconfirmed_copy() {
+            self.ready_to_vote().await;
+        } else if kind == Kind::RaftVote || self.refuses_entries() {
+            let why = "this node's data folder is a copy, and the other voters have not confirmed it yet".to_owned();
+            return Err(LedgerError::Unavailable { why });
+        }
+        self.check_not_outdated()
     }
 
     /// Waits for the end of the roll call.

@@ -7,6 +7,8 @@
 use serde::{Deserialize, Serialize};
 use skein_model::ids::NodeId;
 
+use crate::host::FileIdentity;
+
 /// The starts that a database remembers. Reports about earlier ones prove nothing.
 const STARTS_KEPT: usize = 16;
 /// A recovery skips more starts than the lost original can have had.
@@ -42,12 +44,23 @@ pub(crate) struct Lineage {
     pub(crate) fleet_millis: u64,
     /// Whether this database is known to be an older copy. Only a recovery opens it again.
     pub(crate) is_outdated: bool,
+    /// The file in which this was stored.
+    file: Option<FileIdentity>,
+    /// Whether this database was copied from another file, and the fleet has not yet confirmed that it is current.
+    #[serde(default)]
+    pub(crate) is_unconfirmed_copy: bool,
 }
 
 impl Lineage {
+    pub(super) fn note_file(&mut self, file: FileIdentity) {
+        self.is_unconfirmed_copy |= self.file.is_some_and(|stored| stored.differs_from(file));
+        self.file = Some(file);
+    }
+
     pub(super) fn begin_start(&mut self, id: u64) {
         self.earlier.push(self.current);
-        if self.earlier.len() >= STARTS_KEPT {
+        // A copy must still recognise a report against it after any number of starts.
+        while !self.is_unconfirmed_copy && self.earlier.len() >= STARTS_KEPT {
             self.earlier.remove(0);
         }
         self.current = StartProgress { number: self.current.number + 1, id, commits: 0 };
@@ -56,7 +69,7 @@ impl Lineage {
     /// Makes this copy the original, whatever other nodes have seen.
     pub(crate) fn become_original(&mut self) {
         let current = StartProgress { number: self.current.number + RECOVERY_JUMP, ..self.current };
-        *self = Self { current, ..Self::default() };
+        *self = Self { current, file: self.file, ..Self::default() };
     }
 
     /// Whether this database lacks a commit that its node has reported.
@@ -86,6 +99,27 @@ mod tests {
             assert!(!lineage.lacks(reported), "before start {id}");
             lineage = started(&lineage, id, 1);
         }
+    }
+
+    #[test]
+    fn another_file_is_an_unconfirmed_copy_at_every_start_until_it_is_recovered() {
+        let file =
+            |seconds: Option<u64>| FileIdentity { inode: 7, created: seconds.map(std::time::Duration::from_secs) };
+        let mut lineage = started(&Lineage::default(), 1, 10);
+        for created in [None, Some(1), Some(1)] {
+            lineage.note_file(file(created));
+            assert!(!lineage.is_unconfirmed_copy);
+        }
+        let reported = started(&lineage, 2, 40).current;
+        for id in 3..50 {
+            lineage.note_file(file(Some(2)));
+            lineage = started(&lineage, id, 1);
+            assert!(lineage.is_unconfirmed_copy);
+            assert!(lineage.lacks(reported), "start {id}");
+        }
+        lineage.become_original();
+        lineage.note_file(file(Some(2)));
+        assert!(!lineage.is_unconfirmed_copy);
     }
 
     #[test]

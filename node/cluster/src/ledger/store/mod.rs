@@ -131,13 +131,16 @@ impl Store {
         let (named, metered) = (name.to_owned(), metrics.clone());
         let opened = env.blocking.call(move || {
             let meter = |backend| meter::Metered { backend, clock: clock.clone(), metrics: metered.clone() };
-            open_database(disk.as_ref(), &named, meter).map_err(|error| not_opened(&named, &error))
+            let (database, stored) =
+                open_database(disk.as_ref(), &named, meter).map_err(|error| not_opened(&named, &error))?;
+            disk.identity(&named).map(|file| (database, stored, file)).map_err(LedgerError::storage)
         });
-        let (database, stored) = match opened.await {
+        let (database, stored, file) = match opened.await {
             Ok(opened) => opened?,
             Err(error) => return Err(LedgerError::DoesNotOpen { name: name.to_owned(), why: error.to_string() }),
         };
         let mut lineage = stored.lineage.clone();
+        lineage.note_file(file);
         lineage.begin_start(env.entropy.number());
         let shared = Arc::new(Shared {
             lineage: Mutex::new(lineage),
