@@ -43,6 +43,12 @@ pub async fn body_of(mut response: reqwest::Response) -> reqwest::Result<Option<
     Ok(Some(body))
 }
 
+/// The time of a response by its server's clock, in milliseconds since 1970. None without a valid `Date` header.
+pub fn date_of(response: &reqwest::Response) -> Option<u64> {
+    let date = response.headers().get(reqwest::header::DATE)?.to_str().ok()?;
+    chrono::DateTime::parse_from_rfc2822(date).ok()?.timestamp_millis().try_into().ok()
+}
+
 /// Resolves names for HTTP clients.
 #[derive(Debug)]
 struct Resolver;

@@ -85,6 +85,7 @@ class Fault:
     fail_item  the first partition of a BatchCreatePartition is not created
     deny       every `Operation` on the `Table` (DATABASE.NAME) is denied, without a hint at the missing right
 
+    `Time` sets the date of the responses, in seconds since 1970.
     GetFault also tells how many listings of partitions have begun since SetFault, and how many partitions were sent.
     """
 
@@ -186,6 +187,9 @@ class Front(BaseHTTPRequestHandler):
         self.send_header("Content-Length", str(len(sent)))
         self.end_headers()
         self.wfile.write(sent)
+
+    def date_time_string(self, timestamp: float | None = None) -> str:
+        return super().date_time_string(FAULT.rule.get("Time", timestamp))
 
     def log_message(self, *arguments):
         pass

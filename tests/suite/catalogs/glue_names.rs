@@ -381,6 +381,11 @@ fn a_name_is_not_used_again_while_its_deletion_may_arrive() {
         let mut input = json!({ "Name": left["Name"], "Parameters": left["Parameters"] });
         input["Parameters"]["skein.deleting"] = json!({ "sender": swapper.uuid, "until": 1 }).to_string().into();
         call(&tables.aws, "CreateTable", json!({ "DatabaseName": left["DatabaseName"], "TableInput": input }));
+        // Only Glue's clock counts, however far the host's is ahead of it.
+        tables.set_fault(json!({ "Time": 0 }));
+        let refusal = swapper.change(&opposite).unwrap_err().problem;
+        assert!(refusal.why.contains("has not confirmed the deletion"), "{refusal}");
+        tables.set_fault(json!({}));
         swapper.change(&opposite).unwrap();
         tables.assert_after(&opposite, &original);
     }

@@ -5,8 +5,9 @@ mod marks;
 mod objects;
 mod read;
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -44,6 +45,7 @@ pub struct Glue {
     storage: StorageOptions,
     runtime: Arc<IoRuntime>,
     link: OnceLock<Result<(reqwest::Client, AwsSigner), String>>,
+    answered_at: AtomicU64,
 }
 
 /// Why a call failed.
@@ -101,6 +103,11 @@ impl From<GlueError> for Failure {
     }
 }
 
+/// This host's clock, which also dates the signatures of its requests.
+fn now_millis() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+}
+
 fn is_read(operation: &str) -> bool {
     operation.starts_with("Get")
 }
@@ -108,7 +115,12 @@ fn is_read(operation: &str) -> bool {
 impl Glue {
     /// Nothing is called yet.
     pub fn new(config: GlueCatalog, storage: StorageOptions, runtime: Arc<IoRuntime>) -> Self {
-        Self { config, storage, runtime, link: OnceLock::new() }
+        Self { config, storage, runtime, link: OnceLock::new(), answered_at: AtomicU64::new(0) }
+    }
+
+    /// Glue's own time at its last successful response. Marks expire by it, because signed requests do.
+    pub(crate) fn answered_at(&self) -> u64 {
+        self.answered_at.load(Ordering::Relaxed)
     }
 
     /// Checks that the rows of a table may be read from its files.
@@ -176,9 +188,12 @@ impl Glue {
         let secrets = signer.sign(&mut request).await.map_err(|why| (GlueCause::NotSent, why))?;
         let response = client.execute(request).await.map_err(failed)?;
         let status = response.status();
+        let date = outgoing::date_of(&response);
         let too_long = || (GlueCause::Unusable, format!("its response exceeds {} bytes", outgoing::MAX_ANSWER_BYTES));
         let body = outgoing::body_of(response).await.map_err(failed)?.ok_or_else(too_long)?;
         if status.is_success() {
+            // AWS always sends a date, but an emulator may not.
+            self.answered_at.store(date.unwrap_or_else(now_millis), Ordering::Relaxed);
             return serde_json::from_slice(if body.is_empty() { b"{}" } else { &body })
                 .map_err(|error| (GlueCause::Unusable, format!("its response cannot be read: {error}")));
         }

@@ -5,8 +5,6 @@
 //! entry is gone, the request has arrived and the name is safe. If the marked entry is still there, the name is left alone until
 //! the mark expires.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
@@ -16,20 +14,17 @@ use skein_model::shown;
 use super::names::WholeEntry;
 use super::{Archive, GlueEntries};
 use crate::glue::marks::DeletionMark;
-use crate::glue::{CONCURRENT, Glue, GlueCause, GlueError, GlueTable, NOT_FOUND};
+use crate::glue::{CONCURRENT, Glue, GlueCause, GlueError, GlueTable, NOT_FOUND, now_millis};
 
 /// A try that has stalled for longer than this after making its mark sends nothing.
 pub(super) const SEND_WITHIN_MILLIS: u64 = 3 * 60_000;
-/// AWS accepts a signed request for at most 15 minutes.
+/// AWS accepts a signed request for at most 15 minutes after its date. The sender's clock gives both that date and the mark's
+/// end, so the mark outlasts the request on Glue's clock, even if the sender's is wrong.
 pub(super) const MARK_MILLIS: u64 = 20 * 60_000;
 
-pub(super) fn now_millis() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
-}
-
 /// Why the entry's name cannot be used yet, if a delayed request may still delete the entry.
-fn pending_deletion(name: &TableName, table: &GlueTable) -> Option<String> {
-    let mark = table.deletion_mark().filter(|mark| now_millis() < mark.until)?;
+fn pending_deletion(name: &TableName, table: &GlueTable, glue_time: u64) -> Option<String> {
+    let mark = table.deletion_mark().filter(|mark| glue_time < mark.until)?;
     Some(format!(
         "Glue has not confirmed the deletion of {name}, and may still apply it. Leave that entry alone, and try again after {}",
         shown::time(mark.until)
@@ -38,8 +33,8 @@ fn pending_deletion(name: &TableName, table: &GlueTable) -> Option<String> {
 
 impl GlueTable {
     /// Fails for as long as a delayed request may still delete this entry.
-    pub(crate) fn check_not_being_deleted(&self, name: &TableName) -> Result<(), Failure> {
-        let Some(why) = pending_deletion(name, self) else { return Ok(()) };
+    pub(crate) fn check_not_being_deleted(&self, name: &TableName, glue_time: u64) -> Result<(), Failure> {
+        let Some(why) = pending_deletion(name, self, glue_time) else { return Ok(()) };
         let next = "Wait until then, and retry the table if it has stopped";
         Err(Failure::transient(Problem::new(Code::CatalogUnavailable, format!("target {name}"), why, next)))
     }
@@ -48,7 +43,7 @@ impl GlueTable {
 impl GlueEntries<'_> {
     /// Refuses to use a name that a delayed request may still delete.
     pub(super) fn check_reusable(&self, name: &TableName, entry: Option<&WholeEntry>) -> Result<(), Failure> {
-        match entry.and_then(|entry| pending_deletion(name, &entry.table)) {
+        match entry.and_then(|entry| pending_deletion(name, &entry.table, self.glue.answered_at())) {
             Some(why) => Err(self.refused(why)),
             None => Ok(()),
         }
@@ -56,7 +51,7 @@ impl GlueEntries<'_> {
 
     /// Deletes the entry, unless an earlier try may have asked for that. Stopped writers need not wait for a leftover entry.
     pub(super) fn delete_once(&self, name: &TableName, entry: &WholeEntry) -> Result<(), Failure> {
-        if let Some(why) = pending_deletion(name, &entry.table) {
+        if let Some(why) = pending_deletion(name, &entry.table, self.glue.answered_at()) {
             tracing::warn!(%name, why, "an unused entry may stay in Glue; delete it later");
             return Ok(());
         }

@@ -126,7 +126,7 @@ impl GlueEntries<'_> {
             created_at: source.table.created_at(),
             has_parameters: source.table.parameters.is_some(),
             indexes,
-            unconfirmed: unconfirmed_batches(names.backup.as_ref()),
+            unconfirmed: unconfirmed_batches(names.backup.as_ref(), self.glue.answered_at()),
         };
         self.put(&backup, names.backup.as_ref(), mark.add_to(source.input.clone()))?;
         if !present.is_empty() {

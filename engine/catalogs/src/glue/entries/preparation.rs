@@ -96,7 +96,8 @@ impl GlueEntries<'_> {
             }
             _ => {
                 let present = names.backup.as_ref();
-                self.put(&backup, present, with_batch_marks(draft_of(source), &unconfirmed_batches(present)))
+                let marks = unconfirmed_batches(present, self.glue.answered_at());
+                self.put(&backup, present, with_batch_marks(draft_of(source), &marks))
             }
         }
     }

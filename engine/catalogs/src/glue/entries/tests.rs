@@ -122,8 +122,7 @@ fn a_draft_keeps_the_files_and_blocks_neither_another_migration_nor_a_source_tha
 
 #[test]
 fn a_batch_is_unconfirmed_until_its_request_has_expired() {
-    let marks =
-        [1, u64::MAX].map(|until| BatchMark { sender: uuid::Uuid::nil(), until, writes: vec![(json!(["1"]), None)] });
+    let marks = [1, 2].map(|until| BatchMark { sender: uuid::Uuid::nil(), until, writes: vec![(json!(["1"]), None)] });
     let draft = WholeEntry::of(with_batch_marks(hive(), &marks)).unwrap();
-    assert_eq!(unconfirmed_batches(Some(&draft)), marks[1..]);
+    assert_eq!(unconfirmed_batches(Some(&draft), 1), marks[1..]);
 }

@@ -10,14 +10,15 @@ use skein_model::shown;
 use uuid::Uuid;
 
 use super::GlueEntries;
-use super::deletion::{MARK_MILLIS, SEND_WITHIN_MILLIS, now_millis};
+use super::deletion::{MARK_MILLIS, SEND_WITHIN_MILLIS};
 use super::names::WholeEntry;
 use super::partitions::PartitionHashes;
 use crate::glue::marks::{BatchMark, PartitionWrite, with_batch_marks};
+use crate::glue::now_millis;
 
 /// The batches that may still arrive in a draft or a backup.
-pub(super) fn unconfirmed_batches(entry: Option<&WholeEntry>) -> Vec<BatchMark> {
-    entry.into_iter().flat_map(|entry| entry.table.batch_marks()).filter(|mark| now_millis() < mark.until).collect()
+pub(super) fn unconfirmed_batches(entry: Option<&WholeEntry>, glue_time: u64) -> Vec<BatchMark> {
+    entry.into_iter().flat_map(|entry| entry.table.batch_marks()).filter(|mark| glue_time < mark.until).collect()
 }
 
 impl GlueEntries<'_> {
@@ -28,7 +29,7 @@ impl GlueEntries<'_> {
         let Some(draft) = self.glue.whole_entry(&name)?.filter(|entry| entry.table.is_draft_backup()) else {
             return Err(self.unfinished(&format!("{name} was replaced while it was filled")));
         };
-        let mut marks = unconfirmed_batches(Some(&draft));
+        let mut marks = unconfirmed_batches(Some(&draft), self.glue.answered_at());
         marks.retain(|mark| mark.sender != sender);
         marks.extend(next.map(|writes| BatchMark { sender, until: began + MARK_MILLIS, writes }));
         self.put(&name, Some(&draft), with_batch_marks(draft.input.clone(), &marks))?;

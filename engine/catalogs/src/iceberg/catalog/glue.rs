@@ -157,7 +157,7 @@ impl GlueCatalog {
         if found != expected {
             return Ok(Replaced::Differs { found: Some(found) });
         }
-        present.check_not_being_deleted(name)?;
+        present.check_not_being_deleted(name, self.glue.answered_at())?;
         let outcome = match replacement {
             None => self.glue.delete_unchanged(name, &present),
             Some(location) => {
