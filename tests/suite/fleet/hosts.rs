@@ -45,6 +45,30 @@ fn a_fleet_survives_the_loss_of_its_founder_new_addresses_and_a_restored_folder(
     });
 }
 
+#[test]
+fn rows_are_replaced_only_once_the_other_member_is_back() {
+    in_a_world_of_its_own("hosts::rows_are_replaced_only_once_the_other_member_is_back", || {
+        let mut site = Site::start(2);
+        site.follow_tables();
+        site.assert_in_sync();
+        site.fleet.nodes[1].kill();
+        let file = ("db.db/t0/dt=day1/f".to_owned(), "SELECT i AS id FROM range(11) t(i)".to_owned());
+        site.lake.write_files(std::iter::once(file));
+        let has_new_rows = |site: &Site| site.tables().iter().any(|row| row["follow"]["rows"] == 11);
+        let problem = until("the table names the missing node", || {
+            let problem = site.fleet.nodes[0].cli().show("db.t0")["problem"].to_string();
+            problem.contains("node-2 is down").then_some(problem)
+        });
+        assert!(problem.contains("skein node remove"), "{problem}");
+        let trouble = site.fleet.nodes[0].cli().status()["trouble"].to_string();
+        assert!(trouble.contains("no second node"), "{trouble}");
+        assert!(!has_new_rows(&site));
+
+        site.fleet.nodes[1].restart();
+        until("the rows are replaced", || has_new_rows(&site).then_some(()));
+    });
+}
+
 /// Three hosts that share a warehouse and a lake.
 struct Site {
     fleet: Fleet,
@@ -187,6 +211,8 @@ impl Site {
             assert!(problem.contains(&stale.name), "{problem}");
             assert!(problem.contains(&format!("{table} in connection {connection}")), "{problem}");
         }
+        let trouble = stale.cli().status()["trouble"].to_string();
+        assert!(trouble.contains("sees other data"), "{trouble}");
         shell(&format!("rm -r {sources}/t1/dt=late"));
         self.assert_in_sync();
     }

@@ -25,6 +25,10 @@ pub fn waits_for(
     if let Some(problem) = state.stranded(migration) {
         return Some(format!("a node that qualifies for it ({})", problem.why));
     }
+    if let Some(outage) = state.outage_of(migration).filter(|outage| outage.lacks_second_node()) {
+        let problem = &outage.cause.problem;
+        return Some(format!("a second node to confirm its data ({}; {})", problem.why, problem.next));
+    }
     let no_limits = BTreeMap::new();
     let Some(obstacle) = Obstacles::new(state, connection_limits.unwrap_or(&no_limits), now).of(migration) else {
         return if migration.phase == Phase::Validation { witness(state, migration) } else { None };

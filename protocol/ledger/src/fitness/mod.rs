@@ -1,6 +1,7 @@
 //! Decides whether a node qualifies for a piece of work. Placement, stealing, the node's own jobs, `/readyz` and the status all
 //! ask [`State::obstacle`].
 
+mod second_nodes;
 #[cfg(test)]
 mod tests;
 
@@ -19,6 +20,7 @@ use crate::members::{HostFault, Member};
 use crate::migration::Migration;
 use crate::placement::{LEAST_SECONDS, SeatLoad, place};
 use crate::state::State;
+pub use second_nodes::{Confirmation, SecondNodes};
 
 /// The reason why a node may not take some work.
 #[derive(Debug, Clone, PartialEq, Eq)]

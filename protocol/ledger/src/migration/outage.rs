@@ -59,10 +59,19 @@ impl Outage {
         self.cause.resource == *resource || matches!(job, BlockedJob::Batch(..))
     }
 
+    /// Whether the connection works, but no [second node](crate::fitness::SecondNodes) can confirm what the owner sees in it.
+    #[must_use]
+    pub fn lacks_second_node(&self) -> bool {
+        self.cause.problem.code == Code::PeerUnreachable
+    }
+
     /// The outage as people are told of it.
     #[must_use]
     pub fn problem(&self) -> Problem {
         let OutageCause { resource, problem, .. } = &self.cause;
+        if self.lacks_second_node() {
+            return Problem::new(Code::ConnectionResting, &problem.what, &problem.why, &problem.next);
+        }
         let next = match resource {
             Resource::Connection(name) => {
                 format!(

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::{RoundPlanner, SourceTables};
+use skein_ledger::fitness::Confirmation;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableUuid;
 use skein_model::lifecycle::SourceListing;
@@ -23,7 +24,7 @@ impl Worker {
         listing: &Arc<SourceListing>,
         plan: &Plan,
     ) -> Result<SecondView, WorkError> {
-        if self.second_node().is_missing(sources.connection()) {
+        if self.second_node(Confirmation::Required).is_missing(sources.connection()) {
             return Ok(SecondView::Confirmed);
         }
         let published = planner.index.rewritten_by(plan);
@@ -40,7 +41,7 @@ impl Worker {
         let seen = self.core.compute(move || source_fingerprints(&listing, Some(&partitions))).await?;
         let pairs = seen.into_iter().zip(published.into_values());
         let sightings = pairs.map(|(seen, published)| Sighting { seen, published: Some(published) }).collect();
-        Ok(Box::pin(self.second_node().ask(observed, sightings)).await?)
+        Ok(Box::pin(self.second_node(Confirmation::Required).ask(observed, sightings)).await?)
     }
 
     /// Compares a listing of the whole source.
@@ -50,21 +51,39 @@ impl Worker {
         sources: &SourceTables,
         listing: &SourceListing,
     ) -> Result<SecondView, WorkError> {
-        if self.second_node().is_missing(sources.connection()) {
+        if self.second_node(Confirmation::Required).is_missing(sources.connection()) {
             return Ok(SecondView::Confirmed);
         }
         let observed = Observed::Source { team: team.to_owned(), tables: sources.clone(), partitions: None };
         let listing = listing.clone();
         let seen = self.core.compute(move || source_fingerprints(&listing, None)).await?;
         let sightings = seen.into_iter().map(|seen| Sighting { seen, published: None }).collect();
-        Ok(Box::pin(self.second_node().ask(observed, sightings)).await?)
+        Ok(Box::pin(self.second_node(Confirmation::Required).ask(observed, sightings)).await?)
+    }
+
+    /// The problem of a target whose metadata file or catalog entry other nodes see differently during a final proof.
+    pub(super) async fn unproven_target(&self, uuid: TableUuid, location: &str) -> Result<Option<Problem>, WorkError> {
+        let second_node = self.second_node(Confirmation::Required);
+        match Box::pin(second_node.unshared_files(&self.context.target_connection, vec![location.to_owned()])).await? {
+            Some(problem) => Ok(Some(problem)),
+            None => self.compare_target(uuid, location, Confirmation::Required).await,
+        }
     }
 
     /// The problem of a target that other nodes do not find in this state or a later one.
     pub(super) async fn unshared_target(&self, uuid: TableUuid, location: &str) -> Result<Option<Problem>, WorkError> {
+        self.compare_target(uuid, location, Confirmation::IfAvailable).await
+    }
+
+    async fn compare_target(
+        &self,
+        uuid: TableUuid,
+        location: &str,
+        confirmation: Confirmation,
+    ) -> Result<Option<Problem>, WorkError> {
         let observed = Observed::Target(self.context.target_connection.clone(), self.context.target.clone());
         let sighting = Sighting { seen: target_fingerprint(uuid, location), published: None };
-        Ok(Box::pin(self.second_node().ask(observed, vec![sighting])).await?.into_problem())
+        Ok(Box::pin(self.second_node(confirmation).ask(observed, vec![sighting])).await?.into_problem())
     }
 
     /// See [`SecondNode::unshared_source`].
@@ -74,12 +93,14 @@ impl Worker {
             Some(record.policy.owner.clone())
         });
         let sources = sources.aside(self.context.has_swapped_names);
-        Ok(Box::pin(self.second_node().unshared_source(team.unwrap_or_default(), sources)).await?)
+        Ok(Box::pin(self.second_node(Confirmation::IfAvailable).unshared_source(team.unwrap_or_default(), sources))
+            .await?)
     }
 
     /// See [`SecondNode::unshared_files`].
     pub(super) async fn unshared_files(&self, locations: Vec<String>) -> Result<Option<Problem>, Failure> {
-        Box::pin(self.second_node().unshared_files(&self.context.target_connection, locations)).await
+        Box::pin(self.second_node(Confirmation::IfAvailable).unshared_files(&self.context.target_connection, locations))
+            .await
     }
 
     /// The problem of a published table whose current metadata file or source other nodes see differently.
@@ -94,7 +115,7 @@ impl Worker {
         }
     }
 
-    fn second_node(&self) -> SecondNode<'_> {
-        SecondNode { core: &self.core, dataset: &self.context.dataset, pauses: PAUSES_OF_JOB }
+    fn second_node(&self, confirmation: Confirmation) -> SecondNode<'_> {
+        SecondNode { core: &self.core, dataset: &self.context.dataset, pauses: PAUSES_OF_JOB, confirmation }
     }
 }

@@ -9,6 +9,7 @@ use skein_decisions::lifecycle::omissions;
 use skein_decisions::lifecycle::retire::{self, EntryNaming, HandoverFacts, Inventory, RetirementRecord};
 use skein_ledger::Migration;
 use skein_ledger::access::Rights;
+use skein_ledger::fitness::Confirmation;
 use skein_ledger::fold::Fold;
 use skein_model::connection::{Connection, HiveMetastore};
 use skein_model::data_plane::{Class, Failure, FileReading, FileReadings};
@@ -19,7 +20,7 @@ use skein_model::lifecycle::{
 };
 use skein_model::note::RetirementNote;
 use skein_model::plan::{Plan, PlanSource};
-use skein_model::problem::ProblemKind;
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceFormat;
 use skein_wire::Format;
 
@@ -169,9 +170,16 @@ pub(crate) async fn facts(
     if purpose != FactsFor::Probation {
         // A host with a stale mount would miss a late file.
         let pauses = if purpose == FactsFor::Request { PAUSES_OF_REQUEST } else { PAUSES_OF_JOB };
-        let second_node = SecondNode { core, dataset: &table.dataset, pauses };
+        let second_node = SecondNode { core, dataset: &table.dataset, pauses, confirmation: Confirmation::Required };
         let is_aside = is_renamed(table) || tables.iter().all(|facts| facts.naming == EntryNaming::SetAside);
-        let unshared = Box::pin(second_node.unshared_source(team_of(core, table), sources.aside(is_aside))).await?;
+        let unshared = match Box::pin(second_node.unshared_source(team_of(core, table), sources.aside(is_aside))).await
+        {
+            // A job waits for a second node. A request is answered, and its advice is withheld.
+            Err(Failure { problem, .. }) if purpose == FactsFor::Request && problem.code == Code::PeerUnreachable => {
+                Some(Problem { why: format!("{}; {}", problem.why, problem.next), ..problem })
+            }
+            outcome => outcome?,
+        };
         for facts in tables.iter_mut().filter(|facts| facts.unreadable.is_none()) {
             facts.unreadable.clone_from(&unshared);
         }

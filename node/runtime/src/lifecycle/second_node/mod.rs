@@ -4,7 +4,7 @@
 
 pub(crate) mod observing;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::time::Duration;
@@ -13,21 +13,16 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use skein_decisions::lifecycle::SourceTables;
 use skein_decisions::machine::outcome::is_of_the_fleet;
-use skein_ledger::definitions::Shared;
-use skein_ledger::fitness::Obstacle;
-use skein_ledger::fold::Fold;
-use skein_ledger::members::HostFault;
-use skein_ledger::{Standing, State};
+use skein_ledger::State;
+use skein_ledger::fitness::{Confirmation, SecondNodes};
 use skein_model::connection::{Connection, is_object};
 use skein_model::data_plane::activity::Activity;
-use skein_model::data_plane::{Failure, is_placed};
-use skein_model::defects::{self, Defect};
-use skein_model::ids::{ConnectionName, NodeId, TableName};
+use skein_model::data_plane::{Failure, Service, is_placed};
+use skein_model::ids::{ConnectionName, TableName};
 use skein_model::lifecycle::Fingerprint;
 use skein_model::outgoing::destination;
 use skein_model::problem::{Code, Problem};
 use skein_protocol::rpc::observe::{Agreement, ObserveCall, Observed, Sighting};
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use super::until;
@@ -37,8 +32,10 @@ use crate::core::Core;
 pub(crate) const PAUSES_OF_JOB: &[u64] = &[1, 2, 4, 8, 16, 32];
 /// A person waits for the answer, and can ask again.
 pub(crate) const PAUSES_OF_REQUEST: &[u64] = &[1];
-/// A third node is asked too if the second has not agreed within this time. Either of them is enough.
-const THIRD_NODE_AFTER: Duration = Duration::from_secs(2);
+/// More nodes than necessary are asked if the first ones have not agreed within this time.
+const SPARE_NODES_AFTER: Duration = Duration::from_secs(2);
+/// A sick node's mount may hang.
+const DEADLINE_OF_SICK_NODE: Duration = Duration::from_secs(20);
 /// The time for the listing of a very large table.
 const DEADLINE: Duration = Duration::from_secs(30 * 60);
 /// Jobs that give up their slots between two attempts.
@@ -46,7 +43,7 @@ const MOST_WAITING: usize = 16;
 
 /// The result of asking other nodes.
 pub(crate) enum SecondView {
-    /// Another node sees the same, or no other node qualifies.
+    /// Enough nodes see the same, or this one may act alone.
     Confirmed,
     /// The data has changed since this node read it.
     Outdated,
@@ -79,6 +76,7 @@ pub(crate) struct SecondNode<'a> {
     pub(crate) dataset: &'a TableName,
     /// Seconds between the attempts.
     pub(crate) pauses: &'static [u64],
+    pub(crate) confirmation: Confirmation,
 }
 
 impl SecondNode<'_> {
@@ -125,31 +123,13 @@ impl SecondNode<'_> {
         Ok(self.ask(Observed::Files(connection.clone(), files), sightings).await?.into_problem())
     }
 
-    /// Whether there is no node to ask.
+    /// Whether there is no node to ask or to wait for.
     pub(crate) fn is_missing(&self, connection: &ConnectionName) -> bool {
-        self.core.ledger.read(|state| self.qualified_others(state, connection)).is_none()
+        self.core.ledger.read(|state| self.others(state, connection)).is_none()
     }
 
-    /// The other running nodes that qualify for a connection. `None` if there are none, and none is about to declare it.
-    fn qualified_others(&self, state: &State, connection: &ConnectionName) -> Option<Vec<NodeId>> {
-        if Fold::format(state) < Format::DEFINITIONS || defects::is(Defect::DifferenceIgnored) {
-            return None;
-        }
-        let needs = BTreeSet::from([Shared::Connection(connection.clone())]);
-        let mut qualified = Vec::new();
-        let mut is_any_pending = false;
-        for member in state.members().values() {
-            if member.node != self.core.node && member.standing == Standing::Active {
-                match state.obstacle(member.node, &needs) {
-                    // A listing needs neither the clock nor scratch space.
-                    None | Some(Obstacle::Sick(HostFault::Clock { .. } | HostFault::Scratch(_))) => {
-                        qualified.push(member.node)
-                    }
-                    Some(obstacle) => is_any_pending |= obstacle.is_pending(),
-                }
-            }
-        }
-        (is_any_pending || !qualified.is_empty()).then_some(qualified)
+    fn others(&self, state: &State, connection: &ConnectionName) -> Option<SecondNodes> {
+        state.second_nodes(self.core.node, connection, self.confirmation)
     }
 
     /// Compares until the nodes agree, or the pauses are used up.
@@ -175,42 +155,48 @@ impl SecondNode<'_> {
         Ok(view)
     }
 
-    /// `None` if no other node qualifies. If none of those that do can answer, the failure uses up no attempt of the job.
+    /// `None` if this node may act alone. If too few nodes can answer, the failure uses up no attempt of the job.
     async fn ask_once(&self, inquiry: &mut Inquiry) -> Result<Option<SecondView>, Failure> {
         let core = self.core;
-        let (connection, table) = match &inquiry.observed {
-            Observed::Source { tables, .. } => (tables.connection(), self.dataset),
-            Observed::Target(connection, name) => (connection, name),
-            Observed::Files(connection, _) => (connection, self.dataset),
+        let (connection, table, service) = match &inquiry.observed {
+            Observed::Source { tables, .. } => (tables.connection(), self.dataset, Service::Source),
+            Observed::Target(connection, name) => (connection, name, Service::Target),
+            Observed::Files(connection, _) => (connection, self.dataset, Service::Target),
         };
-        let Some(mut nodes) = core.ledger.read(|state| self.qualified_others(state, connection)) else {
+        let Some(SecondNodes { mut nodes, shortage }) = core.ledger.read(|state| self.others(state, connection)) else {
             return Ok(None);
         };
         let first = core.random() % nodes.len().max(1) as u64;
         nodes.rotate_left(usize::try_from(first).unwrap_or_default());
-        nodes.truncate(2);
+        nodes.truncate(self.confirmation.most_asked());
+        let needed = confirmations_needed(nodes.len());
+        let deadline = if shortage.is_some() { DEADLINE_OF_SICK_NODE } else { DEADLINE };
 
         let call = &ObserveCall::Table(inquiry.observed.clone());
         let calls = FuturesUnordered::new();
         for (position, &node) in nodes.iter().enumerate() {
             calls.push(async move {
-                if position > 0 {
-                    sleep(THIRD_NODE_AFTER).await;
+                if position >= needed {
+                    sleep(SPARE_NODES_AFTER).await;
                 }
-                (node, observing::ask::<Vec<Fingerprint>>(core, node, call, DEADLINE).await)
+                (node, observing::ask::<Vec<Fingerprint>>(core, node, call, deadline).await)
             });
         }
         // A node whose mount hangs never answers, but it soon stops qualifying.
         let one_is_unfit = until(core, |state| {
-            let qualified = self.qualified_others(state, connection).unwrap_or_default();
-            nodes.iter().any(|node| !qualified.contains(node))
+            self.others(state, connection).is_none_or(|now| {
+                now.shortage.is_some() != shortage.is_some() || nodes.iter().any(|node| !now.nodes.contains(node))
+            })
         });
         let mut answers = pin!(calls.take_until(one_is_unfit));
 
         let label = |node| core.ledger.read(|state| state.node_label(node));
+        let mut confirming = 0;
         let mut differing = Vec::new();
         let mut silence = "no other node is ready to compare it".to_owned();
-        while let Some((node, answer)) = answers.next().await {
+        while confirming < needed
+            && let Some((node, answer)) = answers.next().await
+        {
             let theirs = match answer {
                 Ok(Err(failure)) if is_of_the_fleet(&failure) || failure.unavailable.is_some() => {
                     silence = format!("{} cannot compare it: {}", label(node), failure.problem.why);
@@ -223,12 +209,13 @@ impl SecondNode<'_> {
                 Ok(theirs) => theirs,
             };
             if theirs.as_ref().is_ok_and(|theirs| confirms_all(&inquiry.sightings, theirs)) {
-                return Ok(Some(SecondView::Confirmed));
+                confirming += 1;
+                continue;
             }
             let own = self.read_own(inquiry.observed.clone()).await?;
             match theirs {
                 Ok(theirs) => match judge_all(&inquiry.sightings, &theirs, &own, &inquiry.earlier) {
-                    Agreement::Confirmed => return Ok(Some(SecondView::Confirmed)),
+                    Agreement::Confirmed => confirming += 1,
                     Agreement::Outdated => return Ok(Some(SecondView::Outdated)),
                     Agreement::Differs => differing.push(label(node)),
                 },
@@ -236,8 +223,15 @@ impl SecondNode<'_> {
             }
             inquiry.earlier = own;
         }
+        if confirming == needed {
+            return Ok(Some(SecondView::Confirmed));
+        }
+        // The job waits as in an outage. A sick node's dissent pauses no table, because its fault may explain it.
+        if let Some(problem) = shortage.clone() {
+            return Err(Failure { unavailable: Some(service), ..Failure::transient(problem) });
+        }
         let what = format!("{table} in connection {connection}");
-        if differing.is_empty() {
+        if differing.len() <= confirming {
             return Err(Failure::transient(Problem::new(Code::NoSession, what, silence, "nothing: it is retried")));
         }
         differing.sort();
@@ -254,6 +248,11 @@ impl SecondNode<'_> {
             _ => failure,
         })
     }
+}
+
+/// The nodes that form a majority together with the owner, which is never enough by itself.
+fn confirmations_needed(asked: usize) -> usize {
+    asked.div_ceil(2).max(1)
 }
 
 fn confirms_all(sightings: &[Sighting], theirs: &[Fingerprint]) -> bool {
@@ -297,6 +296,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn two_hosts_that_agree_are_a_majority_of_three_but_not_of_four() {
+        assert_eq!([0, 1, 2, 3, 4].map(confirmations_needed), [1, 1, 1, 2, 2]);
+    }
 
     #[test]
     fn only_local_paths_and_loopback_addresses_depend_on_the_host() {

@@ -3,11 +3,12 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_decisions::fleet::conditions::CLOCK_TOLERANCE_MILLIS;
-use skein_ledger::fitness::Obstacle;
+use skein_ledger::fitness::{Confirmation, Obstacle};
 use skein_ledger::members::HostFault;
-use skein_ledger::{Standing, State};
+use skein_ledger::outage::{Outage, Resource};
+use skein_ledger::{Phase, Standing, State};
 use skein_model::ids::NodeId;
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
 use super::{FleetView, NodeRow};
@@ -66,7 +67,7 @@ impl FleetCause {
         Self { kind, node: Some(node), summary: format!("{why}; {next}") }
     }
 
-    /// The recorded faults and differences of the nodes that run.
+    /// The recorded faults and differences of the nodes that run, and those that only a table has shown.
     #[must_use]
     pub fn of_members(state: &State) -> Vec<Self> {
         let mut causes = Vec::new();
@@ -75,7 +76,29 @@ impl FleetCause {
             let obstacles = differences.chain(member.faults.iter().cloned().map(Obstacle::Sick));
             causes.extend(obstacles.map(|obstacle| Self::of_obstacle(state, member.node, &obstacle)));
         }
+        if state.checks_fitness() {
+            causes.extend(Self::of_paused_table(state));
+            causes.extend(Self::of_missing_second_node(state));
+        }
         causes
+    }
+
+    /// The first table that is paused because hosts see it differently. Skein cannot tell which host is wrong.
+    fn of_paused_table(state: &State) -> Option<Self> {
+        let mut problems = state.in_phase(Phase::Paused).filter_map(|table| table.problem.as_deref());
+        let Problem { what, why, next, .. } = problems.find(|problem| problem.code == Code::ConnectionUnknown)?;
+        let summary = format!("a table is paused ({what}): {why}; {next}");
+        Some(Self { kind: FleetCauseKind::Differs, node: None, summary })
+    }
+
+    fn of_missing_second_node(state: &State) -> Option<Self> {
+        let Problem { what, why, next, .. } = state.outages().find_map(|(resource, spell)| {
+            let Resource::Connection(connection) = resource else { return None };
+            let mut tables = spell.migrations.iter().filter_map(|id| state.migration(*id));
+            let table = tables.find(|table| state.outage_of(table).is_some_and(Outage::lacks_second_node))?;
+            state.second_nodes(table.owner, connection, Confirmation::Required)?.shortage
+        })?;
+        Some(Self { kind: FleetCauseKind::Unreachable, node: None, summary: format!("{what}: {why}; {next}") })
     }
 
     /// The cause for a fleet's own time that is this far from the hosts' clocks, if that is too far. It comes from a leader's wrong clock.
