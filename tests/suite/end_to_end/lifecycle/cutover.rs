@@ -116,7 +116,9 @@ fn no_table_is_handed_over_unless_all_are_proved() {
 #[test]
 fn a_job_that_ignores_the_stop_ends_in_the_timeout_and_the_writers_go_on() {
     let world = three_days();
-    let node = with_command(&world, "mkdir -p legacy/warehouse/music.db/plays/dt=3/_temporary/0");
+    // The storage's clock is years behind, so only the listings show that the folder is new.
+    let job = "cd legacy/warehouse/music.db/plays/dt=3; mkdir -p _temporary; touch -t 202001010000 _temporary";
+    let node = with_command(&world, job);
     node.cli.apply(&followed("cutover: { stop: command, quiet: 1s, timeout: 4s }"));
     let given_up = cutover(&node.cli, &[], 3);
     assert!(given_up["problem"]["why"].to_string().contains("waited for longer than 4 s"), "{given_up:#}");

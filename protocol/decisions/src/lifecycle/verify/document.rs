@@ -75,7 +75,7 @@ impl Findings {
             witness: self.witness,
             sums: self.sums,
         };
-        Verification { report, suspects: self.suspects, readings: self.readings }
+        Verification { report, suspects: self.suspects, readings: self.readings, staging: self.staging }
     }
 
     /// The result in a sentence. The findings must be sorted, the worst first.

@@ -10,6 +10,7 @@ pub(super) mod integrity;
 mod repair;
 mod report;
 mod source;
+mod staging;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,6 +35,7 @@ pub use comparison::comparison_problem;
 pub use repair::repair;
 pub use report::{Finding, SampleRow, VerificationReport};
 pub use source::has_forgotten_rounds;
+pub use staging::StagingFolders;
 
 /// Sample rows of each side of a partition.
 pub const SAMPLE_ROWS: usize = 5;
@@ -49,6 +51,9 @@ pub struct Verification {
     /// In a cut-over, the files that were read. Its final proof reads all others.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub readings: FileReadings,
+    /// In a cut-over, the source's staging folders. Earlier releases neither write nor read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub staging: Option<StagingFolders>,
 }
 
 /// The partitions in which a table does not have the rows that were copied.
@@ -73,6 +78,7 @@ pub struct Findings {
     all: Vec<(Finding, Option<String>)>,
     suspects: Suspects,
     readings: FileReadings,
+    staging: Option<StagingFolders>,
     rows: Option<u64>,
     /// Whether the source alone judges the files that the index lacks.
     has_forgotten_rounds: bool,
@@ -92,6 +98,7 @@ impl Findings {
             all: Vec::new(),
             suspects,
             readings: FileReadings::new(),
+            staging: None,
             rows: None,
             has_forgotten_rounds: false,
             sums: Vec::new(),
@@ -226,9 +233,16 @@ impl Findings {
         }
     }
 
+    /// Records the staging folders that a cut-over's final proof will compare its own listing with.
+    pub fn record_staging(&mut self, listing: &SourceListing, now: u64) {
+        self.staging = Some(StagingFolders::of(&listing.writers, None, now));
+    }
+
     /// Notes jobs and transactions that may still write. Signs older than `maxLag` are the litter of jobs that died.
-    pub fn writers(&mut self, listing: &SourceListing, follow: &Follow, now: u64) {
-        for writer in listing.writers.iter().filter(|writer| now < writer.modified_at + follow.max_lag_millis()) {
+    pub fn writers(&mut self, listing: &SourceListing, earlier: Option<&StagingFolders>, follow: &Follow, now: u64) {
+        let staging = StagingFolders::of(&listing.writers, earlier, now);
+        for writer in listing.writers.iter().filter(|writer| now < staging.written_at(writer) + follow.max_lag_millis())
+        {
             let place = writer.partition.as_ref().map_or_else(|| "the source".to_owned(), |one| self.index.name(one));
             let age = shown::seconds(now.saturating_sub(writer.modified_at) / 1_000);
             let sign = writer
@@ -240,6 +254,7 @@ impl Findings {
                 format!("{place} has the staging folder of a running job{}", sign.unwrap_or_default()),
             );
         }
+        self.staging = Some(staging);
         if listing.acid.as_ref().is_some_and(|acid| !acid.state.write_ids.open.is_empty()) {
             self.add(Comparison::Behind, "a transaction that writes the source is open");
         }

@@ -52,9 +52,14 @@ impl Worker {
         if let Some(refusal) = self.prepare_swap(migration, published, index).await? {
             return Ok(refusal);
         }
+        let mut staging = None;
         // The source is listed after the files are read, so that a write during a long reading is seen.
         if depth == Depth::Final {
-            let earlier = self.readings_of_cutover(migration).await?;
+            let mut earlier = FileReadings::new();
+            if let Some(last) = self.verification_of_cutover(migration).await? {
+                earlier = last.readings;
+                staging = last.staging;
+            }
             self.compare_rejects(index, &others.rejects, Some(earlier.clone()), &mut findings).await?;
             self.read_table(&planner, survey, earlier, &mut findings).await?;
         }
@@ -82,7 +87,7 @@ impl Worker {
                     findings.add(Comparison::Behind, "others have added or removed rows since the last upsert");
                 }
                 if depth == Depth::Final && survey.is_as_known() && !findings.has_difference() {
-                    self.prove(migration, published, &planner, &listing, &mut findings).await?;
+                    self.prove(migration, published, &planner, &listing, staging.as_ref(), &mut findings).await?;
                 }
             }
         }

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use skein_decisions::checking::earlier_verdicts;
-use skein_decisions::lifecycle::verify::{Findings, Verification};
+use skein_decisions::lifecycle::verify::{Findings, StagingFolders, Verification};
 use skein_decisions::lifecycle::{RoundPlanner, RoundRecord};
 use skein_ledger::Migration;
 use skein_ledger::tasks::Comparison;
-use skein_model::data_plane::{Failure, FileReadings, TableView};
+use skein_model::data_plane::{Failure, TableView};
 use skein_model::evidence::RuleCheck;
 use skein_model::lifecycle::{EntryChange, SourceListing};
 use skein_model::problem::{Code, Problem};
@@ -17,11 +17,13 @@ use crate::lifecycle::published::Published;
 use crate::lifecycle::second_node::SecondView;
 
 impl Worker {
-    /// The files that the cut-over has read already. A cut-over begins with a verification and allows no other task, so the table's last one is its own.
-    pub(super) async fn readings_of_cutover(&self, migration: &Migration) -> Result<FileReadings, WorkError> {
-        let Some(verified) = migration.verified() else { return Ok(FileReadings::new()) };
-        let last: Verification = self.core.document("the last verification", verified.document).await?;
-        Ok(last.readings)
+    /// A cut-over begins with a verification and allows no other task, so the table's last one is its own.
+    pub(super) async fn verification_of_cutover(
+        &self,
+        migration: &Migration,
+    ) -> Result<Option<Verification>, WorkError> {
+        let Some(verified) = migration.verified() else { return Ok(None) };
+        Ok(Some(self.core.document("the last verification", verified.document).await?))
     }
 
     /// The policy's checks over a table whose files are proved unchanged. A large table is not read again while its writers wait.
@@ -77,10 +79,7 @@ impl Worker {
     ) -> Result<(), WorkError> {
         let sources = published.sources(&self.core, &planner.index).under(&planner.policy);
         let problem = match self.confirm_source(&planner.policy.metadata.owner, &sources, listing).await? {
-            SecondView::Confirmed => match self.unshared_files(vec![planner.base.metadata_location.clone()]).await? {
-                Some(problem) => Some(problem),
-                None => self.unshared_target(planner.base.uuid, &planner.base.metadata_location).await?,
-            },
+            SecondView::Confirmed => self.unproven_target(planner.base.uuid, &planner.base.metadata_location).await?,
             SecondView::Differs(problem) => Some(problem),
             SecondView::Outdated => {
                 findings.add(Comparison::Behind, "the source has changed during the proof");
@@ -100,9 +99,10 @@ impl Worker {
         published: &Published,
         planner: &RoundPlanner,
         listing: &SourceListing,
+        staging: Option<&StagingFolders>,
         findings: &mut Findings,
     ) -> Result<(), WorkError> {
-        findings.writers(listing, &planner.policy.spec.follow.unwrap_or_default(), self.core.now());
+        findings.writers(listing, staging, &planner.policy.spec.follow.unwrap_or_default(), self.core.now());
         findings.checked(self.final_checks(migration, planner).await?, None);
         Box::pin(self.compare_with_second_node(published, planner, listing, findings)).await?;
         let renames = self.cutover(migration).is_some_and(|cutover| cutover.settings.rename);

@@ -19,6 +19,7 @@ use super::verify_source::{has_attempts_left, unreadable_source};
 use crate::actors::work::witness::{Heard, evidence_of_source};
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::lifecycle::inputs::{FEW_FILES, Reach};
+use crate::lifecycle::list_all;
 use crate::lifecycle::others::{Judgement, RejectsTable};
 use crate::lifecycle::published::read_files;
 
@@ -195,6 +196,15 @@ impl Worker {
                 findings.add(Comparison::Behind, format!("sample rows could not be read: {}", failure.problem.why));
             }
             outcome => outcome?,
+        }
+        if self.is_cutting_over(migration) && !findings.has_difference() {
+            let policy = core.ledger.read(|state| core.policy_of(state.migration(migration.id)?, state));
+            let policy = policy.ok_or_else(|| Failure::permanent(defect("its policy is not there")))?;
+            let sources = published.sources(core, &index).under(&policy);
+            match list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await {
+                Ok(listing) => findings.record_staging(&listing, core.now()),
+                Err(failure) => findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?),
+            }
         }
         self.verified(migration, findings, Depth::Full).await
     }
