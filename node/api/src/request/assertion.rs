@@ -6,7 +6,7 @@ use skein_ledger::access::groups::Grants;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::config::Portal;
 
-use crate::jwt::UnverifiedJwt;
+use crate::jwt::{JwtKind, UnverifiedJwt};
 
 /// Room for a person with a thousand groups.
 const MAX_BYTES: usize = 64 << 10;
@@ -44,12 +44,15 @@ pub(super) fn verify(token: &str, portals: &[Portal], now: u64) -> Result<Person
     }
     let malformed =
         || refused("expected an HS256 token with the claims iss, aud, sub, exp and groups", "see `skein docs access`");
-    let jwt = UnverifiedJwt::parse(token).filter(|jwt| jwt.header.alg == "HS256").ok_or_else(malformed)?;
-    let claims: Claims = jwt.claims().ok_or_else(malformed)?;
-    let signature = jwt.signature().ok_or_else(malformed)?;
+    let jwt = UnverifiedJwt::parse(token, JwtKind::PortalAssertion, now)
+        .map_err(|error| refused(error.to_string(), error.advice()))?;
+    if jwt.header.alg != "HS256" {
+        return Err(malformed());
+    }
+    let claims: Claims = serde_json::from_value(jwt.claims.into()).map_err(|_| malformed())?;
     let is_signer = |portal: &&Portal| {
         let key = hmac::Key::new(hmac::HMAC_SHA256, portal.signing_secret.expose().as_bytes());
-        portal.name == claims.iss && hmac::verify(&key, jwt.message, &signature).is_ok()
+        portal.name == claims.iss && hmac::verify(&key, jwt.message, &jwt.signature).is_ok()
     };
     let portal = portals.iter().find(is_signer).ok_or_else(|| {
         let next = "give every node the portal's name and signingSecret in the section `portals`";

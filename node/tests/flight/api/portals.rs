@@ -69,6 +69,7 @@ fn forged_expired_and_foreign_assertions_are_refused() {
             with("aud", json!("another")),
             with("exp", json!(DAWN / 1000 - 1)),
             with("exp", json!(u64::MAX)),
+            with("nbf", json!(DAWN / 1000 + 200)),
             with("sub", json!("admin")),
             with("sub", json!("user:a\nb")),
             with("groups", json!(vec!["team-red"; 10_000])),

@@ -118,6 +118,7 @@ fn expired_forged_and_foreign_tokens_open_no_session() {
         for (token, why) in [
             (of(json!({ "exp": DAWN / 1000 - 120 })), "expired"),
             (of(json!({ "iss": "https://other.example" })), "its issuer"),
+            (of(json!({ "nbf": DAWN / 1000 + 200 })), "not valid yet"),
             (of(json!({ "aud": "grafana" })), "another client"),
             (of(json!({ "nonce": "of a browser" })), "another sign-in"),
             (signed(&key(2), &good), "no key of the provider"),

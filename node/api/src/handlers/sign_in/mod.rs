@@ -24,6 +24,7 @@ use skein_protocol::api::{RevokeQuery, SignedOut};
 
 use crate::Api;
 use crate::error::ApiError;
+use crate::jwt::JwtKind;
 use crate::request::attempts::address;
 use crate::request::auth::{self, Caller, SESSION_PREFIX};
 use crate::request::extract::{Params, reason};
@@ -115,7 +116,7 @@ pub(crate) async fn provider_logout(
     let Form(LogoutForm { logout_token }) = form.map_err(wrong)?;
     api.provider_attempts.check(address(peer), api.core.now())?;
     let provider = Provider::of(&api).await?;
-    let claims = provider.verified(&logout_token).await;
+    let claims = provider.verified(&logout_token, JwtKind::LogoutToken).await;
     let logout = claims.and_then(|claims| {
         let check = |client: &SignInConfig| client.trust.check_logout_token(&claims, api.core.env.clock.wall_millis());
         check(provider.config).or_else(|problem| provider.config.device.as_deref().map_or(Err(problem), check))

@@ -19,6 +19,7 @@ use skein_protocol::api::encoded;
 use super::signature::SignedToken;
 use crate::Api;
 use crate::error::ApiError;
+use crate::jwt::JwtKind;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 const ENDPOINTS_KEPT: Duration = Duration::from_secs(300);
@@ -134,8 +135,8 @@ impl<'a> Provider<'a> {
     }
 
     /// The claims of a token that the provider signed. Its keys are read each time, so rotation needs no care.
-    pub(super) async fn verified(&self, token: &str) -> Result<Claims, Problem> {
-        let token = SignedToken::parse(token)?;
+    pub(super) async fn verified(&self, token: &str, kind: JwtKind) -> Result<Claims, Problem> {
+        let token = SignedToken::parse(token, kind, self.api.core.env.clock.wall_millis())?;
         let url = &self.endpoints.jwks_uri;
         let KeySet { keys } = document(url, &call(self.api, self.config, url, Vec::new(), None).await?)?;
         token.verify(&keys)
@@ -143,7 +144,7 @@ impl<'a> Provider<'a> {
 
     /// The checked claims of an ID token, completed from the user info where they lack name or groups.
     pub(super) async fn claims(&self, tokens: &Tokens, nonce: Option<&str>) -> Result<Claims, Problem> {
-        let (trust, claims) = (&self.config.trust, self.verified(&tokens.id_token).await?);
+        let (trust, claims) = (&self.config.trust, self.verified(&tokens.id_token, JwtKind::IdToken).await?);
         let subject = trust.check_id_token(&claims, nonce, self.api.core.env.clock.wall_millis())?;
         let Some(url) = self.endpoints.userinfo_endpoint.as_ref().filter(|_| trust.needs_user_info(&claims)) else {
             return Ok(claims);

@@ -5,7 +5,7 @@ use serde_json::Value;
 use skein_ledger::access::identity::{Claims, refused};
 use skein_model::problem::Problem;
 
-use crate::jwt::{UnverifiedJwt, decode};
+use crate::jwt::{JwtKind, UnverifiedJwt, decode};
 
 /// The first byte of a curve's point that is given by both coordinates.
 const UNCOMPRESSED_POINT: u8 = 4;
@@ -42,46 +42,54 @@ pub(super) struct SignedToken<'a> {
 }
 
 impl<'a> SignedToken<'a> {
-    pub(super) fn parse(token: &'a str) -> Result<Self, Problem> {
-        let unsigned = || {
-            let why = "it is not signed with RSA, ECDSA (P-256, P-384) or Ed25519";
-            refused(why, "let the provider sign with RS256, and not encrypt")
-        };
-        let jwt = UnverifiedJwt::parse(token).ok_or_else(unsigned)?;
-        let algorithm = SignatureAlgorithm::named(&jwt.header.alg).ok_or_else(unsigned)?;
-        if jwt.header.crit.as_ref().is_some_and(|extensions| !extensions.is_empty()) {
-            return Err(refused("it has critical extensions (crit)", "let the provider sign without extensions"));
-        }
+    /// `now` is in milliseconds since 1970.
+    pub(super) fn parse(token: &'a str, kind: JwtKind, now: u64) -> Result<Self, Problem> {
+        let jwt = UnverifiedJwt::parse(token, kind, now).map_err(|error| refused(error.to_string(), error.advice()))?;
+        let algorithm = SignatureAlgorithm::named(&jwt.header.alg).ok_or_else(|| {
+            refused("it is not signed with RSA, ECDSA (P-256, P-384) or Ed25519", "let the provider sign with RS256")
+        })?;
         Ok(Self { algorithm, jwt })
     }
 
     /// The claims, if one of the provider's keys signed them.
-    pub(super) fn verify(&self, keys: &[Value]) -> Result<Claims, Problem> {
-        let named = keys.iter().filter(|key| self.jwt.header.kid.as_ref().is_none_or(|id| key["kid"] == **id));
-        let claims = named.filter(|key| key["use"] != "enc").find_map(|key| self.claims_signed_by(key));
-        claims.ok_or_else(|| refused("no key of the provider signed it", "sign in again"))
+    pub(super) fn verify(self, keys: &[Value]) -> Result<Claims, Problem> {
+        if keys.iter().any(|key| self.may_use(key) && self.is_signed_by(key)) {
+            return Ok(self.jwt.claims);
+        }
+        Err(refused("no key of the provider signed it", "sign in again"))
     }
 
-    /// A key set may hold kinds of keys that Skein has no use for.
-    fn claims_signed_by(&self, key: &Value) -> Option<Claims> {
-        let part = |name: &str| key[name].as_str().and_then(decode);
-        let message = self.jwt.message;
-        let signature = self.jwt.signature()?;
-        let verified = match (self.algorithm, key["kty"].as_str()?) {
-            (SignatureAlgorithm::Rsa(parameters), "RSA") => {
-                RsaPublicKeyComponents { n: part("n")?, e: part("e")? }.verify(parameters, message, &signature)
+    /// A key that states its purpose or its algorithm is used for no other (RFC 8725, 3.1).
+    fn may_use(&self, key: &Value) -> bool {
+        let header = &self.jwt.header;
+        let allows = |field: &str, value: &str| key[field].is_null() || key[field] == value;
+        let operations = &key["key_ops"];
+        header.kid.as_ref().is_none_or(|id| key["kid"] == **id)
+            && allows("use", "sig")
+            && allows("alg", &header.alg)
+            && (operations.is_null() || operations.as_array().is_some_and(|all| all.iter().any(|one| one == "verify")))
+    }
+
+    /// A key set may hold kinds of keys that Skein has no use for. ring refuses a key with an empty part.
+    fn is_signed_by(&self, key: &Value) -> bool {
+        let part = |name: &str| key[name].as_str().and_then(decode).unwrap_or_default();
+        // Some Java libraries put a sign byte before a number, which ring would refuse.
+        let number = |name: &str| Vec::from_iter(part(name).into_iter().skip_while(|byte| *byte == 0));
+        let UnverifiedJwt { message, signature, .. } = &self.jwt;
+        let verified = match (self.algorithm, key["kty"].as_str()) {
+            (SignatureAlgorithm::Rsa(parameters), Some("RSA")) => {
+                RsaPublicKeyComponents { n: number("n"), e: number("e") }.verify(parameters, message, signature)
             }
-            (SignatureAlgorithm::Ecdsa(curve), "EC") => {
-                let point = [vec![UNCOMPRESSED_POINT], part("x")?, part("y")?].concat();
-                UnparsedPublicKey::new(curve, point).verify(message, &signature)
+            (SignatureAlgorithm::Ecdsa(curve), Some("EC")) => {
+                let point = [vec![UNCOMPRESSED_POINT], part("x"), part("y")].concat();
+                UnparsedPublicKey::new(curve, point).verify(message, signature)
             }
-            (SignatureAlgorithm::Ed25519, "OKP") => {
-                UnparsedPublicKey::new(&signature::ED25519, part("x")?).verify(message, &signature)
+            (SignatureAlgorithm::Ed25519, Some("OKP")) => {
+                UnparsedPublicKey::new(&signature::ED25519, part("x")).verify(message, signature)
             }
-            _ => return None,
+            _ => return false,
         };
-        verified.ok()?;
-        self.jwt.claims()
+        verified.is_ok()
     }
 }
 
@@ -89,6 +97,8 @@ impl<'a> SignedToken<'a> {
 mod tests {
     use std::collections::BTreeMap;
 
+    use base64::Engine;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
     use serde::Deserialize;
     use serde_json::json;
 
@@ -110,7 +120,7 @@ mod tests {
     }
 
     fn claims(token: &str, keys: &[Value]) -> Result<Claims, Problem> {
-        SignedToken::parse(token)?.verify(keys)
+        SignedToken::parse(token, JwtKind::IdToken, 0)?.verify(keys)
     }
 
     #[test]
@@ -124,11 +134,22 @@ mod tests {
     }
 
     #[test]
-    fn a_key_with_another_id_use_or_type_is_passed_over() {
-        for (field, value) in [("kid", "other"), ("use", "enc"), ("kty", "oct")] {
+    fn an_rsa_key_may_state_its_algorithm_and_have_a_sign_byte() {
+        let SampleTokens { mut keys, valid, .. } = samples();
+        let modulus = decode(keys[0]["n"].as_str().unwrap()).unwrap();
+        keys[0]["n"] = json!(URL_SAFE_NO_PAD.encode([vec![0], modulus].concat()));
+        keys[0]["alg"] = json!("RS256");
+        assert!(claims(&valid["RS256"], &keys).is_ok());
+        assert!(claims(&valid["PS256"], &keys).is_err());
+    }
+
+    #[test]
+    fn a_key_with_another_id_purpose_algorithm_or_type_is_passed_over() {
+        let changes = json!({ "kid": "other", "use": "enc", "key_ops": ["encrypt"], "alg": "PS512", "kty": "oct" });
+        for (field, value) in changes.as_object().unwrap() {
             let SampleTokens { mut keys, valid, .. } = samples();
             for key in &mut keys {
-                key[field] = json!(value);
+                key[field] = value.clone();
             }
             for name in ["RS256", "ES256", "EdDSA"] {
                 assert!(claims(&valid[name], &keys).is_err(), "{name} {field}");

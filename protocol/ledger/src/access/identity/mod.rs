@@ -13,7 +13,7 @@ use super::groups::{Grants, GroupRule};
 pub type Claims = Map<String, Value>;
 
 /// The clocks of provider and node may differ by this much.
-const CLOCK_SECONDS: u64 = 60;
+pub const CLOCK_SECONDS: u64 = 60;
 /// A token reaches the node right after it was issued. An older one is a replay.
 pub const FRESH_SECONDS: u64 = 10 * 60;
 /// No token's name has a colon, so the audit log cannot confuse a person with a token.
@@ -101,7 +101,7 @@ impl Trust {
         if issued.saturating_add(FRESH_SECONDS) <= now {
             return Err(refused(format!("it was not issued within the last {FRESH_SECONDS} s"), clocks));
         }
-        if issued.max(seconds("nbf").unwrap_or_default()) > now + CLOCK_SECONDS {
+        if issued > now + CLOCK_SECONDS {
             return Err(refused("it is not valid yet", clocks));
         }
         Ok(())

@@ -37,7 +37,7 @@ fn a_fresh_token_for_this_client_and_this_sign_in_is_accepted() {
         json!({}),
         json!({ "aud": ["skein"] }),
         json!({ "aud": ["api", "skein"], "azp": "skein" }),
-        json!({ "iat": NOW + 30, "nbf": NOW + 30 }),
+        json!({ "iat": NOW + 30 }),
         json!({ "exp": NOW as f64 + 0.5 }),
     ] {
         assert_eq!(check(changes.clone()), Ok("7".to_owned()), "{changes}");
@@ -52,7 +52,7 @@ fn expired_foreign_and_replayed_tokens_are_refused_each_with_its_reason() {
         (json!({ "exp": null }), "not an ID token"),
         (json!({ "iat": NOW - 600 }), "within the last"),
         (json!({ "iat": null }), "within the last"),
-        (json!({ "nbf": NOW + 61 }), "not valid yet"),
+        (json!({ "iat": NOW + 61 }), "not valid yet"),
         (json!({ "iss": "https://id.example/" }), "its issuer"),
         (json!({ "aud": "other" }), "another client"),
         (json!({ "aud": "other", "azp": "skein" }), "another client"),
