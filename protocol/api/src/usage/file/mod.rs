@@ -5,6 +5,8 @@
 mod tests;
 mod values;
 
+use std::io::Read;
+
 use csv::{ReaderBuilder, StringRecord, Trim};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use skein_model::problem::{Code, Problem};
@@ -14,6 +16,8 @@ use super::{DAY_MILLIS, DateOrder, MAX_FILE_BYTES};
 use values::ReadTime;
 
 const MAX_ROWS: usize = 500_000;
+/// The longest record, including the line breaks within its quotes. Its fields take many times that much memory.
+const MAX_LINE_BYTES: usize = 64 << 10;
 const MAX_NAME_CHARS: usize = 500;
 /// The header must be among this many records. Titles and comments may stand above it.
 const HEADER_SEARCH: usize = 20;
@@ -112,6 +116,8 @@ fn decode(bytes: &[u8]) -> Result<String, Problem> {
 struct Line {
     number: u64,
     fields: StringRecord,
+    /// If set, there are no fields, and no further line is read.
+    is_too_long: bool,
 }
 
 impl Line {
@@ -134,16 +140,36 @@ fn heading(field: &str) -> String {
 fn lines(text: &str, delimiter: u8) -> impl Iterator<Item = Line> + '_ {
     let mut builder = ReaderBuilder::new();
     builder.has_headers(false).flexible(true).trim(Trim::All).delimiter(delimiter);
-    let all = builder.from_reader(text.as_bytes()).into_records().map(move |record| {
-        let fields = record.expect("a flexible reader of a string, with an ASCII delimiter, has no errors");
+    let mut reader = builder.from_reader(Read::take(text.as_bytes(), 0));
+    let mut is_too_long = false;
+    let all = std::iter::from_fn(move || {
+        if is_too_long {
+            return None;
+        }
         // The reader's position is before the empty lines that it skips.
-        let number = fields.position().map_or(0, |at| {
-            let skipped = text.as_bytes().iter().skip(at.byte() as usize).take_while(|byte| **byte == b'\n');
-            at.line() + skipped.count() as u64
-        });
-        Line { number, fields }
+        let position = reader.position().byte() as usize;
+        let skipped = text.as_bytes()[position..].iter().take_while(|byte| **byte == b'\n').count();
+        let number = reader.position().line() + skipped as u64;
+        // The reader has no limit of its own, so its input ends one byte after the longest line and its line break.
+        let last_end = position + skipped + MAX_LINE_BYTES + 1;
+        let input = reader.get_mut();
+        let handed_over = text.len() - input.get_ref().len();
+        input.set_limit((last_end + 1).saturating_sub(handed_over) as u64);
+        let mut fields = StringRecord::new();
+        let found = reader.read_record(&mut fields);
+        is_too_long = reader.position().byte() as usize > last_end;
+        if is_too_long {
+            fields.clear();
+        } else if !found.expect("a flexible reader of a string, with an ASCII delimiter, has no errors") {
+            return None;
+        }
+        Some(Line { number, fields, is_too_long })
     });
-    all.filter(|line| line.fields.iter().any(|field| !field.is_empty()))
+    all.filter(|line| line.is_too_long || line.fields.iter().any(|field| !field.is_empty()))
+}
+
+fn too_long() -> String {
+    format!("it is longer than {} KiB, or a quote is never closed", MAX_LINE_BYTES >> 10)
 }
 
 /// The position of the header, and of each column.
@@ -167,6 +193,10 @@ impl Header {
         let mut fewest_missing = REQUIRED.len();
         for delimiter in stated.filter(u8::is_ascii).into_iter().chain(*b",;\t|") {
             for line in lines(text, delimiter).take(HEADER_SEARCH) {
+                // With another delimiter, its quotes may end sooner.
+                if line.is_too_long && fewest_missing == REQUIRED.len() {
+                    why = format!("line {}: {}", line.number, too_long());
+                }
                 let headings = line.headings();
                 let columns = REQUIRED.map(|(_, names)| column(&headings, names));
                 if let [Some(table), Some(reader), Some(count), Some(last_read)] = columns {
@@ -226,6 +256,9 @@ impl Header {
 
     /// `None` for a line that records no read.
     fn row(&self, line: &Line, order: Option<DateOrder>, now: u64) -> Result<Option<UsageRow>, String> {
+        if line.is_too_long {
+            return Err(too_long());
+        }
         if line.fields.iter().any(|field| field.contains(END_MARK)) {
             return Err("a quote is never closed".to_owned());
         }

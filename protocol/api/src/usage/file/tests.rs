@@ -102,6 +102,20 @@ fn rows_that_were_sorted_above_the_header_are_read() {
     assert_eq!(rows(file.as_bytes(), None, NOW).unwrap().len(), 2);
 }
 
+#[test]
+fn a_line_beyond_the_limit_refuses_the_file_also_if_quotes_hide_its_line_breaks() {
+    let row = "d.t,ann,1,2026-01-31";
+    let longest = format!("{row}{}", " ".repeat(MAX_LINE_BYTES - row.len()));
+    let gap = "\n".repeat(2 * MAX_LINE_BYTES);
+    assert_eq!(read(&format!("{longest}\n{longest}{gap}{row}"), None).unwrap().len(), 3);
+    let repeated = [",", "€ é", "€€,", "\"\n\","].map(|part| part.repeat(MAX_LINE_BYTES + 1));
+    for line in repeated.into_iter().chain([format!("{longest} ")]) {
+        let why = read(&format!("{row}\n\n{line}\n{row}"), None).unwrap_err().why;
+        assert_eq!(why, "line 4: it is longer than 64 KiB, or a quote is never closed");
+        assert!(rows(line.as_bytes(), None, NOW).unwrap_err().why.contains("longer than 64 KiB"));
+    }
+}
+
 fn any_row() -> impl Strategy<Value = UsageRow> {
     ("[a-z]{1,5}\\.[a-z_0-9]{1,8}", "[a-zé][a-z€ü ,;|\"\t]{0,9}[a-z]", 0..5_000_000_000_u64, 0..90_000_000_u64)
         .prop_map(|(table, reader, count, age)| UsageRow {
