@@ -11,7 +11,7 @@ use skein_model::glob::DatabaseScope;
 use super::address::{CatalogAddress, is_catalog};
 use super::connections::{absolute, lake};
 use super::source::{check_outside, is_iceberg, legacy, tell_assumption};
-use super::{OwnNode, copy, scratch, write, yaml};
+use super::{OwnNode, copy, scratch, secrets, write};
 use crate::args::InitArgs;
 use crate::client::Client;
 use crate::commands::connections;
@@ -38,6 +38,12 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     )?)?;
     let target =
         absolute(&answer(&arguments.target, "--target", "Where shall the Iceberg tables be stored?", Some("lake"))?)?;
+    let mut addresses = [&source, &target].into_iter().chain(&arguments.catalog).chain(&arguments.reading.root);
+    if addresses.any(|address| secrets::is_in_address(address)) {
+        bail!(
+            "an address contains a password or a token, which would be written into the configuration\nnext: remove it; `skein docs storage` and `skein docs catalogs` show how to pass credentials"
+        );
+    }
     let mut legacy = legacy(&source, &arguments.reading, &DatabaseScope::Readable)?;
     let (wanted, new_policy) = match &arguments.policy {
         Some(file) => (check_policy(file)?, None),
@@ -59,12 +65,14 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         legacy["warehouse"] = json!(folder.join("unused"));
     }
     let lake = lake(&target, arguments.catalog.as_deref(), folder, &arguments.reading)?;
-    let connections = json!({ "legacy": legacy, "lake": lake });
+    let mut connections = json!({ "legacy": legacy, "lake": lake });
 
     let checking = scratch()?;
     let node = OwnNode::start(checking.path(), &connections)?;
     std::fs::create_dir_all(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
     let steps = notable_steps(&node.client, &connections["legacy"])?;
+    let secrets_folder = folder.join("secrets");
+    let has_secrets = secrets::move_to_files(&mut connections, &secrets_folder)?;
     write(&config_file, &configuration(arguments, &folder.join("node"), &connections)?)?;
     if let Some(policy) = &new_policy {
         write(&policy_file, policy)?;
@@ -90,6 +98,13 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         (Exit::Success, "start the node, and plan the policy")
     };
     output::print(&connections::render_steps(&steps))?;
+    if has_secrets {
+        let note = format!(
+            "the secrets of --storage are in {}. Keep that folder out of version control.",
+            secrets_folder.display()
+        );
+        output::tell(&output::hanging("note: ", &note));
+    }
     if !copied.is_empty() {
         let warning = format!(
             "the node will refuse the copied tables with TARGET_EXISTS: {}. To migrate them with the node, run `skein init` with \
@@ -169,7 +184,7 @@ fn answer(given: &Option<String>, flag: &str, question: &str, default: Option<&s
 
 fn configuration(arguments: &InitArgs, data: &Path, connections: &Value) -> Result<String> {
     let indented = |name: &str| -> Result<String> {
-        Ok(yaml(&connections[name])?.lines().map(|line| format!("    {line}\n")).collect())
+        Ok(serde_yaml_ng::to_string(&connections[name])?.lines().map(|line| format!("    {line}\n")).collect())
     };
     Ok(format!(
         "# A node's configuration. `skein docs configuration` has every key.

@@ -183,6 +183,17 @@ fn the_keys_of_a_store_are_not_stored_below_the_target() {
 }
 
 #[test]
+fn init_refers_to_the_keys_of_a_store_and_its_node_finds_them() {
+    let world = World::with(&[("a.db/t/x", FEW)]);
+    let keys = "--storage aws_access_key_id=id --storage aws_secret_access_key=canary";
+    let init =
+        "skein init --dir home --source legacy/warehouse --target new --storage aws_endpoint=https://127.0.0.1:1";
+    shell(world.root(), &format!("{init} {keys}")).ended_with(0);
+    assert_eq!(shell(world.root(), "grep -rl canary home").stdout, "home/secrets/aws_secret_access_key\n");
+    shell(world.root(), "skein-node check-config --config home/skein-node.yaml").ended_with(0);
+}
+
+#[test]
 fn wrong_places_and_rules_are_refused_by_name_and_leave_nothing() {
     let world = World::with(&[("a.db/t/x", FEW)]);
     for (command, why) in [
