@@ -26,17 +26,19 @@ pub(crate) struct Call {
     pub(crate) path: String,
     pub(crate) body: String,
     pub(crate) key: Option<String>,
+    /// The caller's token, if that is not the machine's administrator.
+    pub(crate) token: Option<String>,
 }
 
 impl Call {
     /// Reads something.
     pub(crate) fn get(path: String) -> Self {
-        Self { method: Method::GET, path, body: String::new(), key: None }
+        Self { method: Method::GET, path, body: String::new(), key: None, token: None }
     }
 
     /// Asks for something.
     pub(crate) fn post(path: impl Into<String>, body: String) -> Self {
-        Self { method: Method::POST, path: path.into(), body, key: None }
+        Self { method: Method::POST, path: path.into(), body, key: None, token: None }
     }
 }
 
@@ -64,7 +66,8 @@ impl Underway {
 
 /// Makes a call on a machine's node; nothing if none runs there.
 pub(crate) fn call(machine: &Machine, call: Call) -> Option<Underway> {
-    let (router, token) = (machine.node()?.router(), machine.token()?);
+    let router = machine.node()?.router();
+    let token = call.token.or_else(|| machine.token())?;
     let request = Request::builder().method(call.method).uri(call.path);
     let mut request = request.header("authorization", format!("Bearer {token}"));
     request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());

@@ -15,6 +15,7 @@ compile_error!(
      replaces that; without it one seed does not give one schedule"
 );
 
+mod approvals;
 pub mod auditor;
 mod client;
 mod clock;

@@ -15,6 +15,7 @@ use skein_model::problem::Code;
 use skein_node_cluster::ledger::Applied;
 use tokio::time::Instant;
 
+use crate::approvals::VersionApprovals;
 use crate::marks;
 
 /// The costly invariants are checked each time that so many entries were applied, and at the end.
@@ -41,6 +42,7 @@ struct Inner {
     frames: u64,
     /// Folds what the nodes apply, once, and looks at the invariants.
     follower: Follower,
+    approvals: VersionApprovals,
     /// The machine that told of an entry behind a gap.
     gap: Option<usize>,
     /// The keys of requests that were applied.
@@ -93,7 +95,9 @@ impl Tape {
             inner.removals.insert(index);
         }
         match inner.follower.feed(index, proposal, &applied.answer) {
-            Fed::Checked(violations) => {
+            Fed::Checked(mut violations) => {
+                let Inner { approvals, follower, .. } = &mut *inner;
+                violations.extend(approvals.feed(index, proposal, &applied.answer, follower.state()));
                 inner.violated(violations);
                 inner.violations.extend(refusal_of_guard(&proposal.entry));
                 if let Entry::PolicyApplied { key: Some(key), .. } = &proposal.entry
@@ -127,6 +131,7 @@ impl Tape {
             inner.gap = None;
             if index > inner.follower.index() {
                 let violations = inner.follower.jump(index, state);
+                inner.approvals = VersionApprovals::default();
                 inner.violated(violations);
             }
         }

@@ -52,6 +52,20 @@ impl Source {
         }
     }
 
+    /// Repeats the check that every inspection makes, for a caller who reads rows by a stored plan.
+    ///
+    /// # Errors
+    /// When Lake Formation governs the table, or the catalog cannot be asked.
+    pub fn check_lake_formation(&self, table: &TableName) -> Result<(), Failure> {
+        match self {
+            Self::Hive(HiveSource { origin: Origin::Metastore(metastore), .. }) => {
+                metastore.glue.as_ref().map_or(Ok(()), |glue| glue.check_lake_formation(table))
+            }
+            Self::Hive(_) => Ok(()),
+            Self::Iceberg(source) => source.catalog.load_source(table).map(drop),
+        }
+    }
+
     /// The owner and properties of each table.
     ///
     /// # Errors

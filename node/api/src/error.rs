@@ -9,6 +9,8 @@ use skein_node_runtime::core::DocumentError;
 use skein_policy::PolicyError;
 use skein_protocol::api::ProblemDocument;
 
+use crate::refusals;
+
 /// The media type of problem documents.
 pub(super) const PROBLEM_MEDIA_TYPE: &str = "application/problem+json";
 
@@ -77,6 +79,7 @@ fn status_of(code: Code) -> StatusCode {
 
 impl From<Problem> for ApiError {
     fn from(problem: Problem) -> Self {
+        refusals::note(&problem);
         Self { status: status_of(problem.code), problem: problem.shown(), errors: Vec::new() }
     }
 }

@@ -5,12 +5,16 @@
 
 mod anomalies;
 #[doc(hidden)]
+pub mod disclosure;
+#[doc(hidden)]
 pub mod error;
 #[doc(hidden)]
 pub mod handlers;
 mod jwt;
 #[doc(hidden)]
 pub mod lists;
+#[doc(hidden)]
+pub mod refusals;
 #[doc(hidden)]
 pub mod report;
 #[doc(hidden)]
@@ -36,6 +40,7 @@ pub use handlers::migrations::actions::MAX_ITEMS;
 pub use handlers::overview::status_of;
 use handlers::sign_in::provider::Discovered;
 use lists::roster::MigrationIndex;
+use refusals::RefusalLog;
 use request::attempts::Attempts;
 pub use request::auth::TOKEN_FILE;
 use request::auth::{Tokens, Uses};
@@ -73,6 +78,7 @@ pub struct Api {
     pub tokens: Tokens,
     /// When the use of access tokens was recorded.
     uses: Uses,
+    refusals: RefusalLog,
     /// What lists of migrations look through.
     roster: MigrationIndex,
     /// Wrong tokens on the sign-in page.
@@ -107,6 +113,7 @@ pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Rout
         frontend,
         tokens,
         uses: Uses::default(),
+        refusals: RefusalLog::default(),
         wrong_tokens: Attempts::new(WRONG_TOKENS),
         provider_attempts: Attempts::new(PROVIDER_ATTEMPTS),
         discovered: Discovered::default(),

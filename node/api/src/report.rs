@@ -20,6 +20,8 @@ use skein_planner::script::printable::printable_script;
 use skein_protocol::api::{EvidenceRows, Report, TrafficReport};
 
 use super::anomalies::anomalies;
+use super::disclosure::Disclosure;
+use super::request::auth::Caller;
 use super::rows::migration_detail;
 use super::selecting::iceberg;
 pub use skein_decisions::judge;
@@ -31,7 +33,7 @@ const MAX_BATCHES: usize = 1000;
 const READS_AT_ONCE: usize = 16;
 
 /// The report of a migration as it is now.
-pub async fn report(core: &Core, migration: &Migration) -> Result<Report, DocumentError> {
+pub async fn report(core: &Core, caller: &Caller, migration: &Migration) -> Result<Report, DocumentError> {
     let mut detail = core.ledger.read(|state| migration_detail(state, &core.config, migration, core.now()));
     detail.row = core.poll_times.refresh(detail.row);
     drift::annotate(core, &mut detail.row).await;
@@ -76,10 +78,10 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         traffic: traffic(core, whole, plan.as_ref()),
         table,
     };
+    // The rest is derived from the evidence, so it must see only what the caller may.
+    let disclosure = Disclosure::of_migration(core, whole).await?;
+    report = disclosure.serve(core, caller, "the report", report).await.map_err(DocumentError::Bad)?;
     if let Some(first) = plan.as_ref().filter(|plan| !plan.kind().is_round()) {
-        if let Some(table) = drift::of_migration(core, whole.id).await {
-            report::later::hide_values(&mut report, first, &table.masked_late);
-        }
         let index = drift::index_after_rounds(core, whole).await?;
         let list = omissions::of_table(first, report.table.as_ref(), index.as_ref());
         report::later::set_omissions(&mut report, list);

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::definitions::Shared;
 use skein_ledger::entry::AppliedPolicy;
+use skein_ledger::protection::WritingPolicy;
 use skein_model::connection::Connection;
 use skein_model::data_plane::SelectRequest;
 use skein_model::ids::{ConnectionName, TableName};
@@ -146,13 +147,15 @@ pub(crate) fn iceberg<'a>(
     }
 }
 
-/// The policy as the ledger keeps it.
+/// The policy as the ledger keeps it, unless it would change another policy's approved table without that table's approval.
 pub(super) fn applied(
     core: &Core,
     policy: &Policy,
     datasets: Vec<(TableName, TableName)>,
 ) -> Result<AppliedPolicy, Problem> {
-    AppliedPolicy::of(policy, core.config.batch_memory_bytes, datasets).map_err(|error| {
+    let applied = AppliedPolicy::of(policy, core.config.batch_memory_bytes, datasets).map_err(|error| {
         Problem::new(Code::Internal, "the policy", error.to_string(), "report this bug with the policy")
-    })
+    })?;
+    core.ledger.read(|state| state.check_new_version(WritingPolicy::of(policy), &applied))?;
+    Ok(applied)
 }

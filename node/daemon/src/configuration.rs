@@ -54,6 +54,13 @@ pub(crate) fn check(file: &Path) -> Result<()> {
     let config = read(file)?;
     let missing = missing(&config);
     let mut warnings = config.warnings();
+    // Further tokens are in the ledger, which a running node has locked.
+    if config.open_connections(false).is_none()
+        && Path::new(&config.data_dir).join("ledger").exists()
+        && let Some(open) = config.open_connections(true)
+    {
+        warnings.push(format!("if `skein token list` shows several teams, there are {open}"));
+    }
     let mut errors = Vec::new();
     for (name, connection) in &config.connections {
         match check_credentials(connection) {

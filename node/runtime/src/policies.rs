@@ -3,7 +3,7 @@
 use skein_ledger::{Answer, Entry};
 use skein_model::ids::PolicyName;
 use skein_model::problem::Problem;
-use skein_protocol::api::ApplyAnswer;
+use skein_protocol::api::{ApplyAnswer, PlanDiff, version_summary};
 
 use crate::core::Core;
 use crate::lifecycle::drift;
@@ -27,8 +27,14 @@ pub async fn record(core: &Core, name: PolicyName, entry: Entry, actor: &str) ->
             ApplyAnswer::unchanged(name, generation.unwrap_or_default())
         }
     };
-    let policy = core.ledger.read(|state| core.parsed_policy(state.policies().get(&answer.policy)?));
-    answer.warnings = policy.map(|policy| policy.spec.warnings()).unwrap_or_default();
+    core.ledger.read(|state| {
+        let Some(record) = state.policies().get(&answer.policy) else { return };
+        answer.warnings = core.parsed_version(record.newest()).map(|policy| policy.spec.warnings()).unwrap_or_default();
+        if let Some(pending) = record.pending() {
+            answer.pending = Some(PlanDiff::of_versions(&record.policy.document, &pending.policy.document));
+            answer.warnings.push(version_summary(record));
+        }
+    });
     answer.published = drift::of_policy(core, &answer.policy, None).await;
     Ok(answer)
 }

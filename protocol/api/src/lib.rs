@@ -19,6 +19,7 @@ pub mod next_step;
 pub mod notes;
 pub mod programme;
 pub mod readiness;
+pub mod redaction;
 pub mod report;
 pub mod rpc;
 pub mod stage;

@@ -30,6 +30,8 @@ pub enum Check {
     Keyed(fn(&Keyed<'_>) -> Verdict),
     /// After each applied entry, for the records that it left in the audit log.
     Audit(fn(&Audited<'_>) -> Verdict),
+    /// By the simulation, which keeps its own account of the ledger's entries.
+    Log,
     /// Over the whole state.
     Whole(fn(&Whole<'_>) -> Verdict),
     /// Over the state when nothing happens any more.
@@ -45,6 +47,8 @@ pub enum Check {
 pub enum Level {
     /// After every entry: in the simulation, and in a node that is configured so.
     Entry,
+    /// After every entry, in the simulation only.
+    Log,
     /// Every so often over everything, and at the end.
     Full,
     /// At the end of a seed, when everything was healed.
@@ -58,7 +62,7 @@ impl Level {
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
-            Self::Entry => "entry",
+            Self::Entry | Self::Log => "entry",
             Self::Full => "full",
             Self::End => "end of a seed",
             Self::Auditor => "auditor",
@@ -78,6 +82,7 @@ impl Invariant {
     pub fn level(&self) -> Level {
         match self.check {
             Check::AppliedChange(_) | Check::Proposal | Check::Keyed(_) | Check::Audit(_) => Level::Entry,
+            Check::Log => Level::Log,
             Check::Whole(_) => Level::Full,
             Check::End | Check::World(_) => Level::End,
             Check::Auditor => Level::Auditor,
@@ -162,6 +167,16 @@ pub const ALL: &[Invariant] = &[
         "approval-bound",
         publishing::approval_is_bound,
         "Nothing moves without an approval of exactly the present plan, where one is required.",
+    ),
+    step(
+        "proposals-wait",
+        publishing::proposals_wait,
+        "A run that is planned under a pending version of its policy writes and commits nothing.",
+    ),
+    other(
+        "versions-approved",
+        Check::Log,
+        "Once a policy is approved, another version takes effect only with the approvals that the version in force demands.",
     ),
     step(
         "one-intent",

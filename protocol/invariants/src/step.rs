@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use skein_ledger::entry::{Answer, Entry, Fence};
-use skein_ledger::migration::HistoryItem;
+use skein_ledger::migration::{HistoryItem, Phase};
 use skein_model::ids::{MigrationId, NodeId, PolicyName};
 
 use super::view::{MigrationView, Seen};
@@ -47,6 +47,10 @@ pub struct AppliedChange<'a> {
     pub inverted: u64,
     /// Whether its table is published, and its plan or index is recorded as missing.
     pub lacks_documents: bool,
+    /// Whether its policy had a pending version before this entry.
+    pub had_pending_version: bool,
+    /// Whether this entry is the decision that puts that version in force, or rejects it.
+    pub decides_version: bool,
 }
 
 impl AppliedChange<'_> {
@@ -61,6 +65,22 @@ impl AppliedChange<'_> {
     #[must_use]
     pub fn ends_round(&self) -> bool {
         self.before.is_some_and(|before| before.has_round) && (!self.after.has_round || self.opens_round())
+    }
+
+    /// Whether this entry is a new version of the policy, and the first copy has not got past its approval.
+    pub(crate) fn may_outdate_plan(&self) -> bool {
+        let Some(before) = self.before else { return false };
+        let phase = if before.phase == Phase::Paused { before.from } else { Some(before.phase) };
+        matches!(self.entry, Entry::PolicyApplied { .. })
+            && !before.is_published()
+            && matches!(phase, Some(Phase::Preparation | Phase::Approval))
+    }
+
+    /// Whether this entry rejects the version under which the first copy was planned.
+    pub(crate) fn rejects_first_copy(&self) -> bool {
+        self.decides_version
+            && matches!(self.entry, Entry::Rejected { .. } | Entry::VersionDecided { approve: false, .. })
+            && self.before.is_some_and(|before| before.is_proposed && !before.is_published())
     }
 
     /// The fence under which the entry speaks for this migration, if it has one.
@@ -146,6 +166,8 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::PolicyApplied { .. }
         | Entry::Approved { .. }
         | Entry::Rejected { .. }
+        | Entry::VersionDecided { .. }
+        | Entry::RowsRead { .. }
         | Entry::Requested { .. }
         | Entry::SessionsExpired { .. }
         | Entry::SessionClosed { .. }

@@ -86,6 +86,12 @@ pub struct MigrationView {
     pub is_change: bool,
     /// The first stage of check batches, while its validation has some.
     pub first_check_stage: Option<usize>,
+    /// Whether its run is planned under a pending version of the policy, and is not cancelled.
+    pub is_proposed: bool,
+    /// Whether an approved version has new rules for it, which it has not planned yet.
+    pub is_revised: bool,
+    /// Whether its plan only infers column types.
+    pub is_inferring: bool,
 }
 
 /// One batch before and after an entry.
@@ -176,6 +182,9 @@ impl MigrationView {
             is_task: migration.open_task().is_some(),
             verified: migration.verified().map(|verified| (verified.depth, verified.result, verified.rounds)),
             is_change: migration.is_change(),
+            is_proposed: migration.is_proposed && migration.phase != Phase::Cancelled,
+            is_revised: migration.revised_in.is_some(),
+            is_inferring: migration.is_inferring(),
             first_check_stage: migration.checking.as_ref().map(|checking| checking.first_stage as usize),
             has_handover: migration.handover().is_some(),
             has_round: migration.round().is_some(),

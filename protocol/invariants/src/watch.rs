@@ -4,7 +4,7 @@
 //! last entry left it, what earlier requests were answered, who waits. An entry costs what it touched; [`Watch::whole`] costs
 //! everything. Not here: the sentences themselves; folding (`follower`).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use skein_ledger::audit::Head;
 use skein_ledger::entry::{Answer, Entry};
@@ -36,6 +36,8 @@ pub struct Watch {
     known: BTreeMap<MigrationId, Box<MigrationView>>,
     fleet: Fleet,
     generations: BTreeMap<PolicyName, Generation>,
+    /// The policies with a pending version.
+    pending: BTreeSet<PolicyName>,
     answers: BTreeMap<String, (Hash256, Answer)>,
     /// Keys, the oldest first.
     keys: VecDeque<String>,
@@ -89,6 +91,14 @@ impl Watch {
         {
             self.generations.insert(policy.name.clone(), record.generation);
             self.waiting.recount(index, state, &policy.name);
+            if record.pending().is_some() {
+                self.pending.insert(policy.name.clone());
+            } else {
+                self.pending.remove(&policy.name);
+            }
+        }
+        if is_decision(&proposal.entry) {
+            self.pending.retain(|name| has_pending_version(state, name));
         }
         if let Entry::TablesFound { policy, .. } = &proposal.entry {
             self.waiting.recount(index, state, policy);
@@ -128,6 +138,11 @@ impl Watch {
             ) => [created.as_slice(), superseded, kept].concat(),
             (entry, _) => named(entry),
         };
+        if is_decision(entry) {
+            for name in self.pending.iter().filter(|name| !has_pending_version(state, name)) {
+                ids.extend(state.policies().get(name).into_iter().flat_map(|record| &record.migrations));
+            }
+        }
         ids.sort_unstable();
         ids.dedup();
         ids
@@ -193,6 +208,7 @@ impl Watch {
             let slots = self.fleet.get(&before.owner).map_or(0, |owner| owner.slots);
             inverted = self.waiting.inverted(state, &proposal.entry, (before, slots), proposal.at_millis);
         }
+        let had_pending_version = self.pending.contains(&after.policy);
         let step = AppliedChange {
             index,
             at_millis: proposal.at_millis,
@@ -209,6 +225,10 @@ impl Watch {
             passed_by,
             inverted,
             lacks_documents: state.lacks_essential_documents(migration),
+            had_pending_version,
+            decides_version: had_pending_version
+                && is_decision(&proposal.entry)
+                && !has_pending_version(state, &after.policy),
         };
         for (name, check) in steps() {
             found.note(name, Some(id), check(&step));
@@ -270,11 +290,20 @@ impl Watch {
             state.migrations().iter().map(|(id, migration)| (*id, Box::new(MigrationView::of(migration)))).collect();
         self.fleet = fleet_of(state);
         self.waiting = Waiting::default();
+        self.pending = state.policies().keys().filter(|name| has_pending_version(state, name)).cloned().collect();
         for (name, record) in state.policies() {
             self.generations.insert(name.clone(), record.generation);
             self.waiting.recount(index, state, name);
         }
     }
+}
+
+fn is_decision(entry: &Entry) -> bool {
+    matches!(entry, Entry::Approved { .. } | Entry::Rejected { .. } | Entry::VersionDecided { .. })
+}
+
+fn has_pending_version(state: &State, policy: &PolicyName) -> bool {
+    state.policies().get(policy).is_some_and(|record| record.pending().is_some())
 }
 
 fn fleet_of(state: &State) -> Fleet {

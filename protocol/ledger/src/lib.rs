@@ -25,6 +25,7 @@ mod parts;
 pub mod placement;
 pub mod policies;
 pub mod proposals;
+pub mod protection;
 #[doc(hidden)]
 pub mod scenario;
 pub mod state;

@@ -93,6 +93,12 @@ impl AppliedPolicy {
         })
     }
 
+    /// Whether an approval of this version also holds for `other`, because they differ only in exempt keys.
+    #[must_use]
+    pub fn covers(&self, other: &Self) -> bool {
+        skein_policy::changed_keys(&self.document, &other.document).iter().all(|change| change.is_exempt)
+    }
+
     /// The migrations of the datasets that `wanted` accepts: each one's first dataset, its target, and all its datasets if it is a
     /// merge.
     #[must_use]

@@ -6,9 +6,12 @@ use std::sync::OnceLock;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, TableName};
-use skein_policy::{Approval, Witness};
+use skein_model::problem::{Code, Problem};
+use skein_policy::{Approval, Approver, KeyChange, Witness};
 
+use super::access::Approval as GivenApproval;
 use super::definitions::Shared;
+use super::migration::Migration;
 use super::parts::AppliedPolicy;
 
 /// Those parts of a policy's document that the ledger looks at.
@@ -35,11 +38,11 @@ struct Validation {
 /// A policy and its migrations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PolicyRecord {
-    /// As applied last, without its datasets: its migrations are what became of them.
+    /// The version in force, without its datasets: its migrations are what became of them.
     pub policy: AppliedPolicy,
     /// Hash of the datasets and their targets.
     pub datasets: Hash256,
-    /// Grows with each change of the document.
+    /// Grows with each change of the document, whether or not that is approved.
     pub generation: Generation,
     /// Who applied it last.
     pub applied_by: String,
@@ -47,8 +50,44 @@ pub struct PolicyRecord {
     pub applied_at: u64,
     /// Its migrations of all generations, in the order of their creation.
     pub migrations: Vec<MigrationId>,
+    /// The people who wrote the version in force. Empty if it was applied before format 10.
+    pub authors: Vec<String>,
+    /// The approvals of the version in force, as far as they are known. Each names the hash of a document.
+    pub approvals: Vec<GivenApproval>,
+    /// The newest generation, unless that is in force.
+    pub proposed: Option<Box<ProposedVersion>>,
     #[serde(skip)]
     pub(crate) needs: CachedNeeds,
+}
+
+/// A version of a policy that waits for its approval, or was rejected.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProposedVersion {
+    /// Its datasets are only those that join a published merge once it is approved.
+    pub policy: AppliedPolicy,
+    /// The generation in force.
+    pub replaces: Generation,
+    /// Everybody who has contributed a change that needs an approval.
+    pub authors: Vec<String>,
+    /// The approvals that it has so far.
+    pub approvals: Vec<GivenApproval>,
+    /// The published tables whose rules it changes.
+    pub tables: BTreeSet<MigrationId>,
+    /// Those of them whose next round is planned under this version.
+    pub(crate) due: BTreeSet<MigrationId>,
+    /// Present once it is rejected.
+    pub rejection: Option<VersionRejection>,
+}
+
+/// An approver's decision against a version.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VersionRejection {
+    /// The approver.
+    pub by: String,
+    /// When, milliseconds since 1970.
+    pub at_millis: u64,
+    /// Why, in the approver's words.
+    pub reason: String,
 }
 
 /// Follows from the policy's document, so it is neither stored nor compared.
@@ -66,32 +105,101 @@ impl Eq for CachedNeeds {}
 impl PolicyRecord {
     /// The connections and masking keys that a node needs for this policy's tables.
     pub fn needs(&self) -> &BTreeSet<Shared> {
-        self.needs.0.get_or_init(|| match skein_policy::parse(&self.policy.document) {
-            Ok(policy) => Shared::of_policy(&policy),
-            // The table's owner reports a document that it cannot read.
-            Err(_) => BTreeSet::from([
-                Shared::Connection(self.policy.source_connection.clone()),
-                Shared::Connection(self.policy.target_connection.clone()),
-            ]),
+        self.needs.0.get_or_init(|| {
+            let mut needs = needs_of(&self.policy);
+            if let Some(pending) = self.pending() {
+                needs.extend(needs_of(&pending.policy));
+            }
+            needs
         })
     }
 
-    /// What the policy wants of approvals.
+    /// The version that waits for its approval.
+    #[must_use]
+    pub fn pending(&self) -> Option<&ProposedVersion> {
+        self.proposed.as_deref().filter(|version| version.rejection.is_none())
+    }
+
+    pub(crate) fn require_pending(&self) -> Result<&ProposedVersion, Problem> {
+        self.pending().ok_or_else(|| {
+            let why = match self.rejection() {
+                Some(rejection) => format!("{} has rejected it", rejection.by),
+                None => "it is in force".to_owned(),
+            };
+            Problem::new(Code::WrongPhase, self.newest_name(), why, "apply the version that you want")
+        })
+    }
+
+    pub(crate) fn newest_name(&self) -> String {
+        format!("generation {} of policy {}", self.generation, self.policy.name)
+    }
+
+    /// The rejection of the newest generation.
+    #[must_use]
+    pub fn rejection(&self) -> Option<&VersionRejection> {
+        self.proposed.as_ref()?.rejection.as_ref()
+    }
+
+    /// The pending version, or else the one in force. Edits start from it.
+    #[must_use]
+    pub fn newest(&self) -> &AppliedPolicy {
+        self.pending().map_or(&self.policy, |pending| &pending.policy)
+    }
+
+    /// The version under which a migration's present run is planned.
+    #[must_use]
+    pub fn version_of(&self, migration: &Migration) -> &AppliedPolicy {
+        match &self.proposed {
+            Some(version) if migration.is_proposed => &version.policy,
+            _ => &self.policy,
+        }
+    }
+
+    /// The generation of [`Self::policy`].
+    #[must_use]
+    pub fn generation_in_force(&self) -> Generation {
+        self.proposed.as_ref().map_or(self.generation, |version| version.replaces)
+    }
+
+    /// The keys in which the pending version differs from the one in force.
+    #[must_use]
+    pub fn pending_changes(&self) -> Vec<KeyChange> {
+        let Some(pending) = self.pending() else { return Vec::new() };
+        skein_policy::changed_keys(&self.policy.document, &pending.policy.document)
+    }
+
+    pub(crate) fn authors_in_force(&self) -> &[String] {
+        if self.authors.is_empty() { std::slice::from_ref(&self.applied_by) } else { &self.authors }
+    }
+
+    /// The approval rule in force. A pending version can tighten it, because a connection may demand that, but never loosen it.
     ///
     /// # Errors
     /// When the document cannot be read, which no applied one is.
     pub fn approval(&self) -> Result<Approval, serde_json::Error> {
-        Ok(self.spec()?.approval)
+        let mut rule = spec_of(&self.policy)?.approval;
+        if let Some(pending) = self.pending().filter(|pending| pending.policy.approval_required) {
+            let next = spec_of(&pending.policy)?.approval;
+            rule.count = rule.count.max(next.count);
+            rule.not_by_submitter |= next.not_by_submitter;
+            if next.by == Approver::Owner {
+                rule.by = Approver::Owner;
+            }
+        }
+        Ok(rule)
+    }
+
+    pub(crate) fn readable_approval(&self) -> Result<Approval, Problem> {
+        self.approval().map_err(|error| {
+            let what = format!("the document of policy {}", self.policy.name);
+            Problem::new(Code::Internal, what, error.to_string(), "report this defect")
+        })
     }
 
     /// The legacy engine that must compute the same as the tables hold, if the policy wants one.
     #[must_use]
     pub fn witness(&self) -> Option<Witness> {
-        self.spec().ok()?.validate.witness
-    }
-
-    fn spec(&self) -> Result<Spec, serde_json::Error> {
-        Ok(serde_json::from_str::<Document>(&self.policy.document)?.spec)
+        spec_of(&self.policy).ok()?.validate.witness
     }
 
     /// The hash of datasets and their targets.
@@ -107,5 +215,20 @@ impl PolicyRecord {
             }
         }
         Hash256::of(text.as_bytes())
+    }
+}
+
+fn spec_of(version: &AppliedPolicy) -> Result<Spec, serde_json::Error> {
+    Ok(serde_json::from_str::<Document>(&version.document)?.spec)
+}
+
+fn needs_of(version: &AppliedPolicy) -> BTreeSet<Shared> {
+    match skein_policy::parse(&version.document) {
+        Ok(policy) => Shared::of_policy(&policy),
+        // The table's owner reports a document that it cannot read.
+        Err(_) => BTreeSet::from([
+            Shared::Connection(version.source_connection.clone()),
+            Shared::Connection(version.target_connection.clone()),
+        ]),
     }
 }

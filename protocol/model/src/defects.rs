@@ -288,6 +288,8 @@ catalogue! {
         "What was approved once stays approved under another plan.", seen by "approval is bound to the plan's hash";
     ApprovalForgotten "approval-forgotten"
         "Nobody waits for an approval.", seen by "nothing moves without approval";
+    VersionUnapproved "version-unapproved"
+        "A new version of an approved policy takes effect when it is applied.", seen by "only approved versions run";
 
     // Documents, requests, history.
     BlobBeforeDurable "blob-before-durable"

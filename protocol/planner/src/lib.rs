@@ -30,6 +30,7 @@ mod stages;
 #[cfg(test)]
 mod tests;
 pub mod trial;
+pub mod withheld;
 mod witness;
 
 use std::collections::BTreeMap;

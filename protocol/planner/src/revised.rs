@@ -63,7 +63,7 @@ pub fn revise(policy: &Policy, published: &Plan, masking_keys: BTreeMap<String, 
 }
 
 /// The source as far as a plan remembers it. Comments, and the partition fields of an Iceberg source, are taken from the target.
-fn as_copied(plan: &Plan, masking_keys: BTreeMap<String, String>) -> Inspection {
+pub(super) fn as_copied(plan: &Plan, masking_keys: BTreeMap<String, String>) -> Inspection {
     let Plan { source, target, .. } = plan;
     let comments =
         target.columns.iter().filter_map(|one| Some((one.origin.source_column()?.to_owned(), one.doc.clone()?)));

@@ -7,6 +7,7 @@
 //! `contradictions` finds keys that cannot be meant together.
 
 mod additions;
+mod changes;
 mod clean;
 mod contradictions;
 mod criteria;
@@ -28,6 +29,7 @@ mod unused_masks;
 mod witness;
 mod yaml;
 
+pub use changes::{EXEMPT_KEYS, KeyChange, changed_keys};
 pub use clean::{CleanRule, Direction, Duplicates, KeepOne, Nulls, OrderBy};
 pub use criteria::{AnomalyMode, ColumnGlob, Example, Rejects, RowCheck};
 pub use criteria::{

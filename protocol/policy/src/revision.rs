@@ -1,7 +1,5 @@
-//! What a new version of a policy changes for a dataset.
-//!
-//! In: the versions before and after. Out: whether a dataset is migrated as before, so that its plan, its approvals and its finished
-//! batches stand. Not here: which datasets are selected, and the names of their targets (`planner`).
+//! Finds the tables that a new version of a policy must plan again. The others keep their plans and finished batches. Whether the
+//! version needs an approval is decided in `changes`.
 
 use std::collections::BTreeMap;
 

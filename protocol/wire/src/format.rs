@@ -170,6 +170,10 @@ impl Format {
     pub const SHARED_AUTHORITY: Self = Self(10);
     /// The ledger holds one definition of each connection and masking key.
     pub const DEFINITIONS: Self = Self(10);
+    /// A new version of a protected policy waits for its approval.
+    pub const POLICY_VERSIONS: Self = Self(10);
+    /// The audit log records who was given rows.
+    pub const ROW_READS: Self = Self(10);
 }
 
 impl Format {

@@ -139,6 +139,7 @@ impl Auditor {
 /// The answer to a submission without its warnings, which are about the policy and its tables at the time of each answer.
 fn recorded_part(body: &str) -> String {
     let Ok(serde_json::Value::Object(mut answer)) = serde_json::from_str(body) else { return body.to_owned() };
+    answer.remove("pending");
     answer.remove("published");
     answer.remove("warnings");
     serde_json::Value::Object(answer).to_string()

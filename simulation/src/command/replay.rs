@@ -11,7 +11,7 @@ use clap::Args;
 
 use super::log::{Log, Shown};
 use super::{Summary, again};
-use crate::plan::Without;
+use crate::plan::{Without, versions};
 use crate::{Disks, Outcome, defect, elastic, fleet, hosts, ledgers, run};
 
 /// Which seed, and what of it is shown.
@@ -67,8 +67,8 @@ pub fn main(arguments: Arguments) -> Result<ExitCode> {
     let without = Without(without.iter().copied().collect::<BTreeSet<u32>>());
     let disks = if arguments.lying_disks { Disks::Lying } else { Disks::Honest };
     let outcome = match *seed {
-        hosts::FIRST_SEED.. => hosts::run(*seed),
-        ledgers::FIRST_SEED.. => ledgers::run(*seed),
+        hosts::FIRST_SEED..versions::FIRST_SEED => hosts::run(*seed),
+        ledgers::FIRST_SEED..hosts::FIRST_SEED => ledgers::run(*seed),
         seed if elastic::SEEDS.contains(&seed) => elastic::run(seed),
         seed => run(seed, &without, disks),
     };

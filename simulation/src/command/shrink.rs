@@ -27,7 +27,9 @@ pub struct Arguments {
 /// When a process cannot be started, or the seed does not fail.
 pub fn main(arguments: &Arguments) -> Result<ExitCode> {
     let seed = arguments.seed;
-    if crate::elastic::SEEDS.contains(&seed) || seed >= crate::ledgers::FIRST_SEED {
+    if crate::elastic::SEEDS.contains(&seed)
+        || (crate::ledgers::FIRST_SEED..crate::plan::versions::FIRST_SEED).contains(&seed)
+    {
         bail!("seed {seed} draws its faults on the way; read it with `replay {seed} --log info`");
     }
     let fails = |without: &BTreeSet<u32>| -> Result<Option<String>> {

@@ -107,6 +107,7 @@ fn pursue(defect: &str, start: u64, plan: &Plan, log: &Log) -> Result<Option<Cat
         Some("follow" | "cutover") => crate::plan::live::FIRST_SEED,
         Some("spark") => crate::plan::spark::FIRST_SEED,
         Some("lifecycle" | "late" | "guard") => crate::plan::lives::FIRST_SEED,
+        Some("version") => crate::plan::versions::FIRST_SEED,
         Some("host") => crate::hosts::FIRST_SEED,
         Some("shared") => crate::ledgers::FIRST_SEED,
         _ => 0,

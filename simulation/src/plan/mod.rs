@@ -11,6 +11,7 @@ mod orders;
 pub(crate) mod small;
 pub(crate) mod spark;
 mod swarm;
+pub(crate) mod versions;
 mod work;
 
 use std::collections::BTreeSet;
@@ -71,6 +72,7 @@ impl Profile {
     #[must_use]
     pub(crate) fn of(seed: u64) -> Self {
         match (seed % Self::LARGE_EACH, seed % Self::QUIC_EACH) {
+            _ if seed >= versions::FIRST_SEED => Self::Lives,
             _ if seed >= compared::FIRST_SEED => Self::Small,
             _ if seed >= spark::FIRST_SEED && seed.is_multiple_of(spark::UNFOLLOWED_EACH) => Self::Small,
             _ if seed >= lives::FIRST_SEED => Self::Lives,
@@ -157,7 +159,9 @@ impl Plan {
         if (spark::FIRST_SEED..compared::FIRST_SEED).contains(&seed) {
             spark::apply(&mut plan, &mut part(0x7370_6172));
         }
-        if seed >= compared::FIRST_SEED {
+        if seed >= versions::FIRST_SEED {
+            versions::apply(&mut plan, &mut part(0x7665_7273));
+        } else if seed >= compared::FIRST_SEED {
             plan.places_tables = seed.is_multiple_of(4);
             compared::apply(&mut plan, &mut part(0x636f_6d70));
         }

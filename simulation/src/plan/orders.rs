@@ -24,6 +24,12 @@ pub(crate) enum Wish {
     Approve(usize),
     /// A policy's next generation.
     Change(usize),
+    /// A policy's next generation, which requires no approval.
+    Weaken(usize),
+    /// A policy's pending version is approved, or rejected if it removes a guarded filter.
+    Review(usize),
+    /// A policy's pending version is rejected, through one of its plans if any waits.
+    Reject(usize),
     /// A policy as it is, once more, under the same key.
     Repeat(usize),
     /// A machine's node is drained.
@@ -44,6 +50,9 @@ impl Wish {
             Self::Approve(_) => "approve",
             Self::Sync(..) => "sync",
             Self::Change(_) => "policy change",
+            Self::Weaken(_) => "weaker policy",
+            Self::Review(_) => "review",
+            Self::Reject(_) => "reject",
             Self::Repeat(_) => "repeated submission",
             Self::Drain(_) => "drain",
             Self::Undrain(_) => "undrain",

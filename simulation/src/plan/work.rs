@@ -9,6 +9,7 @@ use skein_model::ids::TableName;
 use skein_model::plan::change::ChangeMode;
 use skein_testing::scripted::{Arrival, Poison, Recipe, SPARK};
 
+use super::versions::Review;
 use super::{Draw, Profile};
 
 /// Files, and thereby batches, of a table: at most.
@@ -59,6 +60,7 @@ pub(crate) struct PolicyPlan {
     pub(crate) recipe: Recipe,
     pub(crate) tables: Vec<TablePlan>,
     pub(crate) approval: bool,
+    pub(crate) review: Option<Review>,
     pub(crate) follows: bool,
     pub(crate) adopts: bool,
     pub(crate) arrival: Arrival,
@@ -82,6 +84,19 @@ pub(crate) struct PolicyPlan {
 impl PolicyPlan {
     pub(crate) fn name(&self) -> String {
         format!("p{}", self.number)
+    }
+
+    pub(crate) fn guards_filter(&self) -> bool {
+        self.review.is_some_and(|review| review.guards_filter)
+    }
+
+    /// The policy without its approval, and without its filter if that is guarded.
+    pub(crate) fn weakened(&self) -> Self {
+        let mut weaker = Self { approval: false, review: None, ..self.clone() };
+        if self.guards_filter() {
+            weaker.recipe.least_plays = None;
+        }
+        weaker
     }
 
     /// Some policies compare null counts alone, some checksums alone: what these do not see is seen by nothing else.
@@ -132,7 +147,11 @@ impl PolicyPlan {
             self.destination(),
         );
         text.push_str(&self.recipe.spec());
-        let _ = writeln!(text, "  approval: {{ required: {} }}", self.approval);
+        let mut approval = format!("required: {}", self.approval);
+        if let Some(Review { count, not_by_submitter, .. }) = self.review {
+            let _ = write!(approval, ", count: {count}, notBySubmitter: {not_by_submitter}");
+        }
+        let _ = writeln!(text, "  approval: {{ {approval} }}");
         text.push_str(self.validation());
         if self.compares.is_some() {
             text.push_str("  strategy: compare\n");
@@ -205,6 +224,7 @@ fn policy(draw: &mut Draw, number: u64, (least, most): (u64, u64), machines: usi
         tables: (0..tables).map(|table| self::table(draw, number, table, &recipe)).collect(),
         recipe,
         approval: draw.chance(25),
+        review: None,
         follows: false,
         adopts: false,
         arrival: Arrival::Alone,

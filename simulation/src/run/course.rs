@@ -6,12 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use serde_json::json;
 use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
 use skein_ledger::{Migration, Standing, State};
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::plan::change::ChangeMode;
 use skein_model::problem::{Code, ProblemKind};
-use skein_protocol::api::MAX_PAGE;
+use skein_protocol::api::{IssuedAccessToken, MAX_PAGE};
 use skein_testing::memory::MemoryLog;
 use skein_testing::scripted::{Arrival, Change, LEGACY, SPARK, Storm, Weather, World, spark_connection};
 
@@ -136,7 +137,7 @@ impl Course {
             fleet,
             world: world.clone(),
             tape: tape.clone(),
-            people: People::new(&plan, tape),
+            people: People::new(seed, &plan, tape),
             outside: Outside::new(&plan),
             inflicting: Inflicting::new(&plan, tape),
             arrivals: Arrivals::new(coming),
@@ -155,6 +156,9 @@ impl Course {
     /// Both stages.
     pub(super) fn run(&mut self) -> Result<(), String> {
         self.form()?;
+        if self.plan.policies.iter().any(|policy| policy.review.is_some()) {
+            self.people.approvers = vec![self.issue_token("ann")?, self.issue_token("ben")?];
+        }
         self.begun = self.fleet.now;
         self.outside.begin(&self.world);
         while self.now() < self.plan.ends() || !self.inflicting.is_over() {
@@ -338,13 +342,25 @@ impl Course {
 
     /// All migrations as the API lists them.
     fn list(&mut self) -> Result<String, String> {
-        let path = format!("/v1/migrations?current=true&limit={MAX_PAGE}");
-        let asked = client::call(&self.fleet.machines[0], Call::get(path)).ok_or("a machine without a node")?;
+        self.call(Call::get(format!("/v1/migrations?current=true&limit={MAX_PAGE}")))
+    }
+
+    /// Makes the token of an approver of both teams.
+    fn issue_token(&mut self, name: &str) -> Result<String, String> {
+        let request = json!({ "name": name, "roles": ["operator", "approver"], "teams": ["team0", "team1"] });
+        let answer = self.call(Call::post("/v1/tokens", request.to_string()))?;
+        Ok(serde_json::from_str::<IssuedAccessToken>(&answer).map_err(|error| error.to_string())?.token)
+    }
+
+    /// Calls the first machine while there are no faults, and waits for its answer.
+    fn call(&mut self, call: Call) -> Result<String, String> {
+        let path = call.path.clone();
+        let asked = client::call(&self.fleet.machines[0], call).ok_or("a machine without a node")?;
         loop {
             self.fleet.pass();
             match asked.take() {
-                Some(Said::Done(page)) => return Ok(page),
-                Some(said) => return Err(format!("liveness: no list of migrations in the end: {said:?}")),
+                Some(Said::Done(body)) => return Ok(body),
+                Some(said) => return Err(format!("liveness: {path} fails without a fault: {said:?}")),
                 None => {}
             }
         }
@@ -443,15 +459,17 @@ impl Course {
     }
 }
 
-/// The migrations and cut-overs that are not at an end, each in a few words.
+/// The migrations, cut-overs and pending versions that are not at an end, each in a few words.
 fn open(state: &State) -> impl Iterator<Item = String> + '_ {
     let open = state.migrations().values().filter(|migration| !migration.step().is_end() || migration.task().is_some());
     let cutovers = state.cutovers().values().filter(|cutover| !cutover.step.is_end());
+    let pending = state.policies().values().filter(|record| record.pending().is_some());
     open.map(|migration| {
         let problem = migration.problem.as_ref().map(|problem| problem.code.to_string());
         format!("{} {} of {} {problem:?}", migration.dataset, migration.step(), migration.owner)
     })
     .chain(cutovers.map(|cutover| format!("cut-over {} at {:?}", cutover.number, cutover.step)))
+    .chain(pending.map(|record| format!("a pending version of {}", record.policy.name)))
 }
 
 fn count_active(state: &State) -> usize {

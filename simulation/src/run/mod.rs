@@ -4,6 +4,7 @@
 
 mod arrivals;
 mod course;
+mod decisions;
 mod inflict;
 mod judge;
 mod lifecycle;

@@ -15,11 +15,11 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
 use skein_wire::Format;
 
-use super::lifecycle;
 use super::outside::{Outside, Question};
+use super::{decisions, lifecycle};
 use crate::client::{self, Call, DEADLINE, Said, Underway};
 use crate::fleet::Fleet;
-use crate::plan::{Order, Plan, PolicyPlan, Wish};
+use crate::plan::{Draw, Order, Plan, PolicyPlan, Wish};
 use crate::tape::Tape;
 
 /// Between two attempts at a submission.
@@ -45,6 +45,7 @@ struct Submission {
     underway: Option<(Underway, Duration, u64)>,
     attempts: u64,
     over: bool,
+    is_accepted: bool,
 }
 
 /// A question that is asked once.
@@ -68,11 +69,15 @@ pub(super) struct People {
     replayed: BTreeMap<MigrationId, u32>,
     undrained: BTreeSet<usize>,
     look_at: Duration,
+    /// The tokens of those who decide besides the administrator, who submits all policies.
+    pub(super) approvers: Vec<String>,
+    /// Chooses who makes each decision.
+    draw: Draw,
     pub(super) counts: BTreeMap<&'static str, u64>,
 }
 
 impl People {
-    pub(super) fn new(plan: &Plan, tape: &Tape) -> Self {
+    pub(super) fn new(seed: u64, plan: &Plan, tape: &Tape) -> Self {
         let submission = |policy: &PolicyPlan| {
             Submission::new(policy, 1, (policy.machine, policy.at), contested(&plan.policies, policy))
         };
@@ -89,6 +94,8 @@ impl People {
             replayed: BTreeMap::new(),
             undrained: BTreeSet::new(),
             look_at: Duration::ZERO,
+            approvers: Vec::new(),
+            draw: Draw::new(seed),
             counts: BTreeMap::new(),
         }
     }
@@ -133,7 +140,12 @@ impl People {
         outside: &mut Outside,
     ) -> bool {
         let (path, body) = question.call();
-        let Some(underway) = client::call(&fleet.machines[machine], Call::post(path, body)) else { return false };
+        let mut call = Call::post(path, body);
+        if question.is_decision() {
+            let person = self.draw.index(self.approvers.len() + 1);
+            call.token = self.approvers.get(person).cloned();
+        }
+        let Some(underway) = client::call(&fleet.machines[machine], call) else { return false };
         let id = outside.asked(now, &question);
         self.tape.note(machine, &format!("asked {question:?}"));
         self.open.push(Once { underway, since: now, machine, id });
@@ -142,11 +154,14 @@ impl People {
 
     fn order(&mut self, order: &Order, fleet: &Fleet, now: Duration, outside: &mut Outside) {
         let question = match order.wish {
-            Wish::Change(policy) => {
+            // It must not overtake the first version, which would leave nothing to weaken.
+            Wish::Weaken(policy) if !self.submissions[policy].is_accepted => return,
+            Wish::Change(policy) | Wish::Weaken(policy) => {
                 self.generations[policy] += 1;
                 let one = {
                     let of = &self.policies[policy];
-                    Submission::new(of, self.generations[policy], (order.machine, now), self.is_contested(of))
+                    let version = if order.wish == Wish::Weaken(policy) { of.weakened() } else { of.clone() };
+                    Submission::new(&version, self.generations[policy], (order.machine, now), self.is_contested(of))
                 };
                 self.submissions.push(one);
                 *self.counts.entry(order.wish.name()).or_default() += 1;
@@ -165,7 +180,12 @@ impl People {
             }
             Wish::Replay => Some(Question::Replay { migrations: Vec::new() }),
             Wish::Discard(policy) => Some(Question::Discard { policy: self.policies[policy].name() }),
-            Wish::Act(..) | Wish::Sync(..) | Wish::Finish(..) | Wish::Approve(_) => {
+            Wish::Act(..)
+            | Wish::Sync(..)
+            | Wish::Finish(..)
+            | Wish::Approve(_)
+            | Wish::Review(_)
+            | Wish::Reject(_) => {
                 let node = fleet.machines[order.machine].node();
                 node.and_then(|node| node.read(|state| self.about_migrations(order.wish, state)))
             }
@@ -189,7 +209,9 @@ impl People {
                     _ => Some(Question::act(wish.name(), newest)),
                 }
             }
-            Wish::Approve(policy) => approval(state, Some(&self.policies[policy].name())),
+            Wish::Approve(policy) => decisions::approve_plans(state, &self.policies[policy..=policy]),
+            Wish::Review(policy) => decisions::review(state, &self.policies[policy]),
+            Wish::Reject(policy) => decisions::reject(state, &self.policies[policy]),
             _ => None,
         }
     }
@@ -220,7 +242,8 @@ impl People {
 
     /// What the caretaker would do about the state.
     fn concerns(&mut self, state: &State) -> Vec<Question> {
-        let mut questions: Vec<Question> = approval(state, None).into_iter().collect();
+        let mut questions: Vec<Question> = decisions::approve_plans(state, &self.policies).into_iter().collect();
+        questions.extend(self.policies.iter().filter_map(|policy| decisions::review(state, policy)));
         questions.extend(state.cutovers().values().filter_map(lifecycle::go_on));
         for migration in state.migrations().values() {
             if let Some(question) = lifecycle::concern(migration, state) {
@@ -281,17 +304,6 @@ fn waits_in_vain(state: &State, migration: &Migration) -> bool {
     })
 }
 
-/// Plans that wait are approved as somebody sees them.
-fn approval(state: &State, policy: Option<&str>) -> Option<Question> {
-    let of = |migration: &&Migration| policy.is_none_or(|policy| migration.policy.0 == policy);
-    let plans = state
-        .in_phase(Phase::Approval)
-        .filter(of)
-        .filter_map(|migration| Some((migration.id, migration.plan.as_ref()?.hash, migration.target.clone())));
-    let items: Vec<_> = plans.collect();
-    (!items.is_empty()).then_some(Question::Approve { items })
-}
-
 impl Submission {
     fn new(policy: &PolicyPlan, generation: u64, (machine, at): (usize, Duration), may_fail: bool) -> Self {
         Self {
@@ -304,6 +316,7 @@ impl Submission {
             underway: None,
             attempts: 0,
             over: false,
+            is_accepted: false,
         }
     }
 
@@ -335,6 +348,7 @@ impl Submission {
         match said {
             Some(Said::Done(_)) => {
                 self.over = true;
+                self.is_accepted = true;
                 if self.attempts > 1 {
                     tape.mark("submission repeated");
                 }

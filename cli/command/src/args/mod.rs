@@ -158,7 +158,7 @@ pub(crate) enum Command {
         #[arg(long, visible_alias = "table", value_name = "DATABASE.TABLE")]
         dataset: Option<String>,
     },
-    /// Show sample rows of one table before and after a policy's rules. Records nothing.
+    /// Show sample rows of one table before and after a policy's rules. Applies nothing.
     Preview {
         /// The document; `-` for standard input.
         file: PathBuf,
@@ -194,7 +194,7 @@ pub(crate) enum Command {
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Approve waiting plans.
+    /// Approve waiting plans and changes to policies.
     Approve {
         #[command(flatten)]
         choice: Choice,
@@ -208,7 +208,7 @@ pub(crate) enum Command {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Reject waiting plans, which cancels their migrations.
+    /// Reject changes to policies, or waiting plans, which cancels their migrations.
     Reject {
         #[command(flatten)]
         choice: Choice,

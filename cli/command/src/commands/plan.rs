@@ -28,6 +28,8 @@ const SHOWN_BEHIND: usize = 5;
 pub(crate) struct PlanRemarks {
     /// Whether the policy is a new version of an applied one.
     revises: bool,
+    /// The changes that would wait for an approval.
+    pending: Option<PlanDiff>,
     pub(crate) warnings: Vec<String>,
     pub(crate) unused_masks: Vec<UnusedMask>,
     pub(crate) published: Vec<PublishedTable>,
@@ -37,7 +39,7 @@ pub(crate) struct PlanRemarks {
 
 pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: Format) -> Result<Exit> {
     let (planned, totals, remarks) = ask(client, &read_policy(file)?, dataset.is_none())?;
-    let PlanRemarks { revises, mut warnings, unused_masks, published, behind, readiness } = remarks;
+    let PlanRemarks { revises, pending, mut warnings, unused_masks, published, behind, readiness } = remarks;
     let outdated = warnings::outdated(&published);
     let changes_published = revises && outdated > 0;
     // Only `apply` counts as something to do: scripts apply whenever the exit code says so.
@@ -73,7 +75,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
     let answer = || {
         serde_json::json!({
             "warnings": warnings, "datasets": planned, "totals": totals, "published": published, "behind": behind,
-            "readiness": readiness, "unusedMasks": unused_masks,
+            "readiness": readiness, "unusedMasks": unused_masks, "pending": pending,
         })
     };
     if format != Format::Table && output::document(format, &answer())? {
@@ -85,6 +87,9 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
     print_verdict(tone, &format!("Plan: {}", verdict(&totals, warnings::counts(&published))), &unused_masks)?;
     output::print(&warnings::of_policy(&warnings, &published))?;
     output::print(&table(&planned))?;
+    if let Some(diff) = &pending {
+        output::print(&format!("\n{}", warnings::of_pending(diff)))?;
+    }
     if output::is_verbose() && !readiness.is_empty() {
         output::print(&format!("\n{}", super::migrations::lifecycle::cutover::readiness(&readiness)))?;
     }
@@ -96,7 +101,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         let has_findings = totals.refused > 0 || readiness.iter().any(ReadinessItem::is_due_before_copy);
         let purpose = if has_findings { "edit the policy, or submit it as it is" } else { "submit the policy" };
         output::next(purpose, &["apply", &again(file), "--wait"]);
-    } else if changes_published {
+    } else if changes_published || revises && pending.is_some() {
         output::next("submit the policy", &["apply", &again(file)]);
     } else if let Some(first) = behind.iter().find(|table| table.problem.is_none()) {
         output::next("catch up", &["sync", &first.dataset.to_string(), "--wait"]);
@@ -190,9 +195,9 @@ pub(crate) fn planned_with(
     let mut remarks = PlanRemarks::default();
     client.stream_policy("/v1/plan", query, document, |line: PlanLine| {
         match line {
-            PlanLine::Selected { datasets, revises, warnings, unused_masks, published, .. } => {
+            PlanLine::Selected { datasets, revises, pending, warnings, unused_masks, published, .. } => {
                 selected = datasets;
-                remarks = PlanRemarks { revises, warnings, unused_masks, published, ..PlanRemarks::default() };
+                remarks = PlanRemarks { revises, pending, warnings, unused_masks, published, ..PlanRemarks::default() };
             }
             PlanLine::Dataset(one) => {
                 planned.push(*one);

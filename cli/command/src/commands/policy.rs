@@ -8,6 +8,7 @@ use anyhow::{Context, Result};
 use skein_ledger::Phase;
 use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
 
+use super::migrations::approvals;
 use super::{wait, warnings};
 use crate::args::{PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
@@ -93,6 +94,9 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
     };
     note!("{}", [vec![text], warnings::counts(published)].concat().join(", "));
     output::tell(&warnings::of_policy(warnings, published));
+    if let Some(diff) = &answer.pending {
+        output::tell(&warnings::of_pending(diff));
+    }
     Ok(())
 }
 
@@ -108,7 +112,7 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
     if output::document(format, &detail)? {
         return Ok(Exit::Success);
     }
-    let PolicyDetail { row, generations, document, next } = &detail;
+    let PolicyDetail { row, generations, document, pending, rejection, approved_by, next } = &detail;
     let head = format!("policy {}, team {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
     let mut text = output::fitted(&head);
     let mut phases = Table::new(&["PHASE", ">TABLES"]);
@@ -125,7 +129,16 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
         ]);
     }
     let document = output::yaml(document)?;
-    text.push_str(&format!("{}\n{}\n{document}", phases.render(), applied.render()));
+    text.push_str(&format!("{}\n{}", phases.render(), applied.render()));
+    if !approved_by.is_empty() {
+        text +=
+            &output::fitted(&format!("\nThe version in force was approved by {}.\n", approvals::names(approved_by)));
+    }
+    text.extend(rejection.iter().map(|sentence| output::fitted(&format!("\n{}\n", output::one_line(sentence)))));
+    if let Some(version) = pending {
+        text += &format!("{}\nThe pending version:", approvals::of_version(version));
+    }
+    text += &format!("\n{document}");
     output::print(&text)?;
     next_step::print(next.as_ref(), Some(policy));
     Ok(Exit::Success)

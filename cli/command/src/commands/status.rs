@@ -143,6 +143,8 @@ pub(crate) fn verdict(status: &Status) -> String {
         (status.lacking_rows.into(), "lacks rows", "lack rows"),
         (status.held.into(), "has held partitions", "have held partitions"),
         (count(status, &[Phase::Approval]), "awaits approval", "await approval"),
+        (status.pending_versions.into(), "policy change pending", "policy changes pending"),
+        (status.rejected_versions.into(), "policy change rejected", "policy changes rejected"),
         (count(status, &[Phase::Cancelled]), "cancelled", "cancelled"),
         (count(status, &[Phase::RolledBack]), "rolled back", "rolled back"),
     ];
@@ -160,7 +162,10 @@ pub(crate) fn print_verdict(status: &Status) -> Result<()> {
     }
     let tone = if status.lacking_rows > 0 || count(status, &[Phase::Quarantined]) > 0 {
         Tone::Bad
-    } else if status.held > 0 || count(status, &[Phase::Committed, Phase::Compared]) < count(status, &Phase::ALL) {
+    } else if status.held > 0
+        || status.pending_versions + status.rejected_versions > 0
+        || count(status, &[Phase::Committed, Phase::Compared]) < count(status, &Phase::ALL)
+    {
         Tone::Attention
     } else {
         Tone::Good

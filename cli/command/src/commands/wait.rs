@@ -48,6 +48,8 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
         match [Phase::Quarantined, Phase::Paused, Phase::Approval].into_iter().find(|phase| has(*phase)) {
             _ if !at_rest(&status) => ("timeout", Exit::TimedOut),
             Some(phase) => (phase.as_str(), Exit::NotCommitted),
+            None if status.pending_versions > 0 => (Phase::Approval.as_str(), Exit::NotCommitted),
+            None if status.rejected_versions > 0 => ("ended", Exit::NotCommitted),
             None if has(Phase::Cancelled) || has(Phase::RolledBack) => ("ended", Exit::NotCommitted),
             None if status.lacking_rows > 0 => ("missing_rows", Exit::NotCommitted),
             None if status.held > 0 => ("held", Exit::NotCommitted),

@@ -39,6 +39,11 @@ pub(crate) fn of_policy(warnings: &[String], published: &[PublishedTable]) -> St
     text
 }
 
+/// The changes of a version that does not take effect by itself.
+pub(crate) fn of_pending(diff: &PlanDiff) -> String {
+    format!("These changes to the policy need an approval:\n{}", output::diff::lines(diff))
+}
+
 /// The warnings of many migrations, each once with its tables.
 pub(crate) fn of_rows<'a>(rows: impl IntoIterator<Item = &'a MigrationRow>) -> String {
     let mut tables: BTreeMap<&str, Vec<String>> = BTreeMap::new();

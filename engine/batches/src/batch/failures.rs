@@ -27,7 +27,7 @@ pub(crate) fn placed(work: &Work<'_>, error: TransformError, place: Place, keep:
         Some(row) => format!("row {} of {path}", first + row as u64),
         None => format!("in {path}, rows from {first}"),
     };
-    error.into_failure(work.plan(), Some(&text))
+    work.shown(error).into_failure(work.plan(), Some(&text))
 }
 
 /// The failure of a checksum that cannot be computed.

@@ -200,6 +200,7 @@ impl Warehouse {
             legacy_engine: None,
             staging: None,
             keys: &Default::default(),
+            quotes_values: true,
         })
     }
 }

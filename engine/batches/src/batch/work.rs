@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use skein_engine_catalogs::iceberg::names::{Handout, staged_path};
 use skein_engine_rows::transform::Transform;
+use skein_engine_rows::transform::{MaskingKeys, TransformError};
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, Throttle};
@@ -102,7 +103,9 @@ pub struct Work<'a> {
     /// The engine that is the plan's witness, where that is known.
     pub legacy_engine: Option<LegacyEngine>,
     /// The keys of keyed hashes.
-    pub keys: &'a skein_engine_rows::transform::MaskingKeys,
+    pub keys: &'a MaskingKeys,
+    /// Whether the node lets errors and evidence quote values of rows.
+    pub quotes_values: bool,
     /// The rate at which the source is read.
     pub throttle: Option<&'a Arc<Throttle>>,
     /// The staging folder of the plan's Spark, in a batch.
@@ -114,6 +117,11 @@ impl<'a> Work<'a> {
     #[must_use]
     pub fn plan(&self) -> &'a Plan {
         &self.request.plan
+    }
+
+    /// The error with only the form of its value, unless values may be quoted.
+    pub(crate) fn shown(&self, error: TransformError) -> TransformError {
+        if self.quotes_values { error } else { error.with_form() }
     }
 
     /// The batch's kind.

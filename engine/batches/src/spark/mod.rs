@@ -23,6 +23,7 @@ pub fn run(
     server: Option<&LegacyServer>,
     files: &Files,
     request: &SparkRequest,
+    quotes_values: bool,
     cancel: &Cancel,
 ) -> Result<(), Failure> {
     let plan = &request.batch.plan;
@@ -32,7 +33,7 @@ pub fn run(
     let folder = StagingFolder::new(files, root, plan.migration);
     let seconds = planned.seconds;
     let deadline = QueryDeadline { until: Instant::now() + Duration::from_secs(seconds), seconds, cancel };
-    let failed = |error| failure(plan, &error);
+    let failed = |error| failure(plan, &error, quotes_values);
     let mut session = server.session(deadline).map_err(failed)?;
     let (engine, _) = session.engine().map_err(failed)?;
     if server.config().engine.unwrap_or(engine) != LegacyEngine::Spark {
@@ -84,10 +85,10 @@ pub(crate) fn unusable(why: String) -> Failure {
 }
 
 /// Every failure is retried: a lost executor and a wrong statement look alike.
-fn failure(plan: &Plan, error: &ServerError) -> Failure {
+fn failure(plan: &Plan, error: &ServerError, quotes_values: bool) -> Failure {
     let why = match error {
-        ServerError::Refused { address, what, why } if plan.withholds_values() => format!(
-            "{address} refuses {what} with {}; its message is withheld, since it may quote a masked or dropped value",
+        ServerError::Refused { address, what, why } if plan.withholds_values() || !quotes_values => format!(
+            "{address} refuses {what} with {}; its message is withheld, since it may quote a hidden value",
             error_names(why)
         ),
         _ => error.to_string(),

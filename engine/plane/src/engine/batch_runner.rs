@@ -52,8 +52,9 @@ impl BatchRunner for Engine {
     async fn run_spark(&self, request: SparkRequest) -> Result<(), Failure> {
         let server = self.spark_of(&request.batch.plan);
         let files = self.files.clone();
+        let quotes_values = self.settings.quotes_values;
         let outcome = blocking_on(Activity::Engine, "running Spark", move |cancel| {
-            spark::run(server.as_deref(), &files, &request, cancel)
+            spark::run(server.as_deref(), &files, &request, quotes_values, cancel)
         })
         .await;
         outcome.map_err(|failure| failure.within(Service::Staging))
@@ -85,6 +86,7 @@ impl BatchRunner for Engine {
         }
         self.locate_data(&mut request.plan).await?;
         let keys = self.settings.masking_keys.clone();
+        let quotes_values = self.settings.quotes_values;
         let counted = Arc::new(Counters::default());
         let mut files = self.files_of(&request).noting_created();
         // The final checksum compares each object in the store with the hash of the bytes that were sent.
@@ -111,6 +113,7 @@ impl BatchRunner for Engine {
                 batch_rows,
                 legacy_engine,
                 keys: &keys,
+                quotes_values,
                 throttle: throttle.as_ref(),
                 staging: staging.as_deref(),
             };
@@ -163,6 +166,14 @@ impl BatchRunner for Engine {
             return workers.try_plan(&request, trial, vended).await;
         }
         self.locate_data(&mut request.plan).await?;
+        // Lake Formation may have begun to govern a table since its plan was made.
+        if matches!(trial, Trial::Sample { shown: 1.. }) {
+            let source = self.source(&request.plan.source.connection)?;
+            let plan = request.plan.clone();
+            let check =
+                move |_: &_| plan.sources().iter().try_for_each(|table| source.check_lake_formation(&table.dataset));
+            blocking_on(Activity::Catalog, "checking the access to a table", check).await?;
+        }
         let files = match trial {
             Trial::Touched | Trial::Measure => self.files_of(&request),
             _ => self.files.with_budgets(SAMPLED_BYTES, 0),
@@ -184,6 +195,7 @@ impl BatchRunner for Engine {
                     batch_rows,
                     legacy_engine: None,
                     keys,
+                    quotes_values: settings.quotes_values,
                     throttle: throttle.as_ref(),
                     staging: None,
                 },

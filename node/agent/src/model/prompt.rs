@@ -72,7 +72,9 @@ impl Question<'_> {
 
     /// A few rows, offending ones first, without the columns that are masked, dropped, computed and masked, or look personal.
     fn rows(&self, sample: &Sample) -> Vec<Value> {
-        if sample.plan.source.can_shift_values() && !super::withheld(self.policy).is_empty() {
+        if sample.plan.can_shift_masked_values()
+            || sample.plan.source.can_shift_values() && !super::withheld(self.policy).is_empty()
+        {
             return Vec::new();
         }
         let (withheld, sent) = (super::withheld(self.policy), self.sent_columns());

@@ -1,9 +1,9 @@
-//! The node at a glance: status, health, metrics, documents about the API itself, blobs.
+//! The node at a glance: status, health, metrics, documents about the API itself.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use axum::extract::{Path, State};
+use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
@@ -16,7 +16,6 @@ use skein_ledger::fitness::Fitness;
 use skein_ledger::outage::{Outage, Resource};
 use skein_ledger::tasks::Task;
 use skein_ledger::{Migration, Phase, State as LedgerState};
-use skein_model::hash::Hash256;
 use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
@@ -29,7 +28,9 @@ use skein_protocol::lake::LakeCounter;
 
 use crate::Api;
 use crate::error::ApiError;
+use crate::handlers::migrations::versions::StandIn;
 use crate::request::auth::Caller;
+use crate::request::compatibility::PlansOnlyClient;
 use crate::request::extract::Params;
 use crate::request::visibility::{sees, sees_policy};
 
@@ -74,10 +75,14 @@ pub async fn bottleneck_of(core: &Core, policy: Option<&PolicyName>, rights: &Ri
 pub(crate) async fn status(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
+    earlier: Option<Extension<PlansOnlyClient>>,
     Params(query): Params<StatusQuery>,
 ) -> Result<Json<Status>, ApiError> {
     check_policy(&api, &caller, &query)?;
-    let status = status_of(&api.core, query.policy.as_ref(), &caller.rights);
+    let mut status = status_of(&api.core, query.policy.as_ref(), &caller.rights);
+    if earlier.is_some_and(|client| client.is_command_line) {
+        StandIn::count_in(&mut status);
+    }
     let next = api.core.ledger.read(|state| {
         let seen = state.policies().values().filter(|record| sees_policy(&caller.rights, record));
         let asked = seen.filter(|record| query.policy.as_ref().is_none_or(|name| *name == record.policy.name));
@@ -112,8 +117,13 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         if core.config.scaling.is_some() {
             troubles.extend(state.pool().target.trouble.as_ref().map(|trouble| format!("scaling: {trouble}")));
         }
-        let policies = state.policies().values().filter(|record| sees_policy(rights, record)).count();
-        status.policies = u32::try_from(policies).unwrap_or(u32::MAX);
+        for record in state.policies().values().filter(|record| sees_policy(rights, record)) {
+            status.policies += 1;
+            if policy.is_none_or(|name| *name == record.policy.name) {
+                status.pending_versions += u32::from(record.pending().is_some());
+                status.rejected_versions += u32::from(record.rejection().is_some());
+            }
+        }
         let mut lake = LakeCounter::default();
         let mut blocked = std::collections::BTreeMap::new();
         let fitness = Fitness::of(state);
@@ -323,17 +333,4 @@ pub(crate) async fn metrics(State(api): State<Arc<Api>>, Extension(caller): Exte
 
 pub(crate) async fn policy_schema() -> Json<serde_json::Value> {
     Json(skein_policy::json_schema())
-}
-
-pub async fn blob(State(api): State<Arc<Api>>, Path(hash): Path<String>) -> Result<Response, ApiError> {
-    let hash: Hash256 = hash
-        .parse()
-        .map_err(|error| ApiError::invalid("the blob", format!("{error}"), "take it from a detail or report"))?;
-    let bytes = api.core.ledger.blobs().get(hash).await?;
-    let bytes =
-        bytes.ok_or_else(|| ApiError::not_found(format!("blob {hash}"), "take its hash from a detail or report"))?;
-    // A blob is what its name says, for ever.
-    let headers =
-        [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "private, immutable, max-age=31536000")];
-    Ok((headers, bytes).into_response())
 }

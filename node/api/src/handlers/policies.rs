@@ -20,12 +20,15 @@ use skein_node_runtime::core::Core;
 use skein_node_runtime::lifecycle::masks;
 use skein_node_runtime::policies;
 use skein_policy::{MAX_DOCUMENT_BYTES, Policy, UnusedMask};
-use skein_protocol::api::{ApplyAnswer, ApplyQuery, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow};
+use skein_protocol::api::{
+    ApplyAnswer, ApplyQuery, GivenApproval, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow, version_summary,
+};
 use skein_protocol::next_step;
 use skein_wire::WireError;
 
 use crate::Api;
 use crate::error::ApiError;
+use crate::handlers::migrations::versions;
 use crate::request::auth::Caller;
 use crate::request::extract::{Params, idempotency_key, reason, text};
 use crate::request::paging;
@@ -90,9 +93,15 @@ pub async fn apply_for(
 pub(crate) fn may_apply(core: &Core, caller: &Caller, policy: &Policy) -> Result<(), Problem> {
     let name = &policy.metadata.name;
     let what = format!("policy {name}");
-    caller.rights_in(&policy.metadata.owner, Permission::Operate, &what)?;
-    let owner = core.ledger.read(|state| state.policies().get(name).map(|record| record.policy.owner.clone()));
-    owner.map_or(Ok(()), |owner| caller.rights_in(&owner, Permission::Operate, &what).map(drop))
+    let may_operate = |team: &String| caller.rights_in(team, Permission::Operate, &what).map(drop);
+    let before = core.ledger.read(|state| state.policies().get(name).map(|record| record.policy.owner.clone()));
+    match (may_operate(&policy.metadata.owner), before.as_ref().map(may_operate)) {
+        (Ok(()), Some(Err(problem))) | (Err(problem), Some(Ok(()))) => {
+            let next = "moving a policy to another team needs an operator of both teams";
+            Err(Problem { next: next.to_owned(), ..problem })
+        }
+        (allowed, _) => allowed,
+    }
 }
 
 /// A policy with the tables that it selects, if the caller sees all of them.
@@ -150,20 +159,28 @@ pub(crate) async fn show(
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
 ) -> Result<Json<PolicyDetail>, ApiError> {
-    Ok(Json(detail(&api.core, &caller.rights, &PolicyName(name))?))
+    let name = PolicyName(name);
+    let detail = detail(&api.core, &caller.rights, &name)?;
+    let pending = api.core.ledger.read(|state| versions::of_policy(state, &caller, state.policies().get(&name)?));
+    Ok(Json(PolicyDetail { pending, ..detail }))
 }
 
-/// One policy, if it is seen.
+/// One policy, if it is seen. `pending` depends on the caller, and is left empty.
 pub fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<PolicyDetail, ApiError> {
-    let found = core.ledger.read(|state| {
+    core.ledger.read(|state| {
         let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
-        seen.map(|record| (policy_row(state, record), generations(state, record), record.policy.document.clone()))
-    });
-    let none = || ApiError::not_found(format!("policy {name}"), "list the policies");
-    let (row, generations, document) = found.ok_or_else(none)?;
-    let document = serde_json::from_str(&document).map_err(|error| {
-        Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
-    })?;
-    let next = core.ledger.read(|state| next_step::of_policy(state, state.policies().get(name)?, core.now()));
-    Ok(PolicyDetail { row, generations, document, next })
+        let record = seen.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
+        let document = serde_json::from_str(&record.newest().document).map_err(|error| {
+            Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
+        })?;
+        Ok(PolicyDetail {
+            row: policy_row(state, record),
+            generations: generations(state, record),
+            document,
+            pending: None,
+            rejection: record.rejection().map(|_| version_summary(record)),
+            approved_by: record.approvals.iter().map(GivenApproval::from).collect(),
+            next: next_step::of_policy(state, record, core.now()),
+        })
+    })
 }

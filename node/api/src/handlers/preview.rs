@@ -1,11 +1,10 @@
-//! Sample rows before and after the rules: of a policy that is being written, or of a migration's plan. Nothing is recorded.
+//! Sample rows before and after the rules: of a policy that is being written, or of a migration's plan.
 
 use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
-use skein_ledger::access::Permission;
 use skein_model::ids::{Generation, MigrationId};
 use skein_model::plan::trial::{RowFate, Trial};
 use skein_model::plan::{Plan, Planned};
@@ -19,6 +18,7 @@ use skein_protocol::api::{PreviewQuery, RowsPreview};
 use super::migrations::{find, none, unplanned};
 use super::policies::{document, may_apply, select};
 use crate::Api;
+use crate::disclosure::{Disclosure, check_rows};
 use crate::error::ApiError;
 use crate::request::auth::Caller;
 use crate::request::extract::Params;
@@ -55,6 +55,7 @@ pub async fn of_policy(
     query: &PreviewQuery,
 ) -> Result<RowsPreview, ApiError> {
     may_apply(core, caller, &policy)?;
+    check_rows(core, caller, &policy.metadata.owner)?;
     let (applied, policy) = (select(core, caller, &policy).await?, Arc::new(policy));
     let wanted = query.dataset.as_ref();
     let found = applied
@@ -73,22 +74,24 @@ pub async fn of_policy(
     };
     let id = MigrationId::derive(&applied.name, Generation::default(), dataset);
     let subject = Subject { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None };
-    of_subject(core, subject, policy, query).await
+    of_subject(core, caller, subject, policy, query).await
 }
 
 async fn of_subject(
     core: &Core,
+    caller: &Caller,
     subject: Subject,
     policy: Arc<Policy>,
     query: &PreviewQuery,
 ) -> Result<RowsPreview, ApiError> {
     let id = subject.id;
+    let draft = policy.clone();
     let inspection = subject.inspect(core, &policy, true).await.map_err(FollowError::into_problem)?;
     match core
         .compute(move || skein_planner::plan(&policy, id, Generation::default(), &subject.target, &inspection))
         .await?
     {
-        Planned::Ready(plan) => sample(core, *plan, query).await,
+        Planned::Ready(plan) => rows_of(core, caller, *plan, Some(draft), sample(query)?).await,
         Planned::Refused(refusal) => {
             Err(refusal.problems.into_iter().next().map_or_else(|| unplanned(&refusal.dataset.to_string()), Into::into))
         }
@@ -109,47 +112,61 @@ pub async fn of_migration(
     let (policy, hash, newer) = core.ledger.read(|state| {
         let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
         let record = state.policies().get(&migration.policy).ok_or_else(|| none(name))?;
-        let policy = &record.policy;
-        let may = |permission| caller.rights_in(&policy.owner, permission, "a preview of rows");
-        may(Permission::Decide).or_else(|_| may(Permission::Operate))?;
+        let policy = record.version_of(migration);
+        check_rows(core, caller, &policy.owner)?;
         migration
             .datasets()
             .try_for_each(|dataset| core.check_table(&policy.owner, &policy.source_connection, dataset))?;
         let is_kept = !migration.is_settled() && migration.stands_for == record.generation;
+        let generation = if migration.is_proposed { record.generation } else { record.generation_in_force() };
         let mut newer = None;
-        if migration.generation != record.generation && !is_kept {
+        if migration.generation != generation && !is_kept {
             let subject = Subject::of(migration);
-            let selecting = core.parsed_policy(record).filter(|policy| policy.spec.source.selects(&subject.dataset));
+            let selecting = core.parsed_version(policy).filter(|policy| policy.spec.source.selects(&subject.dataset));
             newer = selecting.map(|policy| (subject, policy));
         }
         Ok::<_, ApiError>((migration.policy.clone(), migration.table_plan().map(|plan| plan.hash), newer))
     })?;
     core.require_applied(&policy).await?;
     match newer {
-        Some((subject, policy)) => of_subject(core, subject, policy, query).await,
+        Some((subject, policy)) => of_subject(core, caller, subject, policy, query).await,
         None => {
             let root = drift::plan_in_force(core, hash.ok_or_else(|| unplanned(name))?).await?;
-            sample(core, core.whole_plan(root).await?, query).await
+            rows_of(core, caller, core.whole_plan(root).await?, None, sample(query)?).await
         }
     }
 }
 
-async fn sample(core: &Core, plan: Plan, query: &PreviewQuery) -> Result<RowsPreview, ApiError> {
+fn sample(query: &PreviewQuery) -> Result<Trial, ApiError> {
     let shown = query.rows.unwrap_or(USUAL_ROWS);
     if !(1..=MAX_ROWS).contains(&shown) {
         return Err(ApiError::invalid("rows", format!("it is {shown}"), "ask for 1 to 100 rows"));
     }
-    rows_of(core, plan, Trial::Sample { shown: shown as usize }).await
+    Ok(Trial::Sample { shown: shown as usize })
 }
 
-/// The rows that a trial of a plan gives.
-pub(crate) async fn rows_of(core: &Core, plan: Plan, trial: Trial) -> Result<RowsPreview, ApiError> {
+/// The rows that a trial of a plan gives. `draft` is the plan's policy, unless the plan is stored.
+pub(crate) async fn rows_of(
+    core: &Core,
+    caller: &Caller,
+    mut plan: Plan,
+    draft: Option<Arc<Policy>>,
+    trial: Trial,
+) -> Result<RowsPreview, ApiError> {
     core.require_connection(&plan.source.connection).await?;
+    let disclosure = Disclosure::of_plan(core, &plan, draft).await?;
+    disclosure.withheld().hide_in_trial(&mut plan);
     let plan = Arc::new(plan);
     let mut result = core
         .act(|plane| plane.try_plan(plan.clone(), trial, core.config.batch_memory_bytes))
         .await
         .map_err(|failure| failure.problem)?;
+    // A failed cast tells the form and length of its value.
+    for row in &mut result.rows {
+        if let Some(column) = row.failing_column.as_ref().filter(|name| disclosure.withheld().target.contains(*name)) {
+            row.reason = Some(format!("column {column} fails; the details would show a masked value"));
+        }
+    }
     if plan.can_shift_masked_values() {
         // A written row shows no more than the table will. Any other may be a malformed line.
         for row in result.rows.iter_mut().filter(|row| row.fate != RowFate::Written) {
@@ -160,7 +177,7 @@ pub(crate) async fn rows_of(core: &Core, plan: Plan, trial: Trial) -> Result<Row
             }
         }
     }
-    Ok(RowsPreview {
+    let preview = RowsPreview {
         dataset: plan.source.dataset.clone(),
         target: plan.target.name.clone(),
         source_columns: plan.source.columns.clone(),
@@ -168,5 +185,6 @@ pub(crate) async fn rows_of(core: &Core, plan: Plan, trial: Trial) -> Result<Row
         read: result.read,
         broken: result.broken,
         rows: result.rows,
-    })
+    };
+    Ok(disclosure.serve(core, caller, "a preview", preview).await?)
 }

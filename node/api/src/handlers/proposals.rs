@@ -18,7 +18,10 @@ use skein_node_cluster::ledger::LedgerError;
 use skein_node_runtime::agent::accept::{self, Acceptor, Present};
 use skein_node_runtime::agent::workbench::PolicyTables;
 use skein_node_runtime::core::Core;
+use skein_node_runtime::lifecycle::withheld::versions;
 use skein_node_runtime::task::Task;
+use skein_planner::withheld::withheld_paths;
+use skein_policy::Policy;
 use skein_protocol::api::{
     AgentRequest, ApplyAnswer, MAX_WISH_CHARS, ProposalDecision, ProposalDetail, ProposalFilter, ProposalRow,
 };
@@ -26,6 +29,7 @@ use skein_wire::{Format, WireError};
 
 use super::{policies, preview};
 use crate::Api;
+use crate::disclosure::{self, Disclosure, check_rows};
 use crate::error::ApiError;
 use crate::request::auth::Caller;
 use crate::request::extract::{self, Params};
@@ -197,19 +201,40 @@ pub async fn detail(core: &Arc<Core>, caller: &Caller, number: &str) -> Result<P
     let (row, record) = find(core, caller, number)?;
     let body = accept::body(core, &record).await?;
     let mut detail = ProposalDetail { row, body, generation: None, replanned: 0, rows: None, trouble: None };
-    let may = |permission| caller.rights_in(&record.made.team, permission, "the rows of a proposal").is_ok();
-    let sees_rows = may(Permission::Operate) || may(Permission::Decide);
-    if let Err(error) = renew(core, (caller, sees_rows), &record, &mut detail).await {
+    if let Err(error) = renew(core, caller, &record, &mut detail).await {
         detail.trouble = Some(error.into_problem());
     }
-    detail.body.exchanges.retain(|_| sees_rows);
+    let exchanges = std::mem::take(&mut detail.body.exchanges);
+    if !exchanges.is_empty() && check_rows(core, caller, &record.made.team).is_ok() && !may_predate_mask(core, &record)?
+    {
+        let disclosure =
+            Disclosure::new(core, &record.made.team, &record.made.policy, format!("proposal {}", detail.row.number));
+        match disclosure.serve(core, caller, "calls to the model", exchanges).await {
+            Ok(exchanges) => detail.body.exchanges = exchanges,
+            Err(problem) => detail.trouble = Some(problem),
+        }
+    }
     Ok(detail)
+}
+
+/// Whether the rows that the model got may have a column that was masked or dropped since.
+fn may_predate_mask(core: &Core, proposal: &ProposalRecord) -> Result<bool, ApiError> {
+    let AgentProposal { policy, tables, .. } = &proposal.made;
+    core.ledger.read(|state| {
+        let is_newer = state.policies().get(policy).is_some_and(|record| record.applied_at > proposal.at_millis);
+        let versions = versions(core, state, policy)?;
+        let withholds = |version: &Arc<Policy>| {
+            !withheld_paths(&version.spec.schema).is_empty()
+                || tables.iter().any(|table| disclosure::withholds(version, table))
+        };
+        Ok((is_newer || versions.len() > 1) && versions.iter().any(withholds))
+    })
 }
 
 /// Applies the change to the policy as it is now, and reads the rows. These are never stored: a later rule may mask them.
 async fn renew(
     core: &Arc<Core>,
-    (caller, sees_rows): (&Caller, bool),
+    caller: &Caller,
     record: &ProposalRecord,
     detail: &mut ProposalDetail,
 ) -> Result<(), ApiError> {
@@ -232,12 +257,14 @@ async fn renew(
         }
         _ => return Ok(()),
     };
-    if sees_rows {
+    if check_rows(core, caller, &record.made.team).is_ok() {
+        let policy = Arc::new(changed.policy);
         let scan = Scan { shown: SHOWN_ROWS, wanted: detail.body.offenders.clone(), ..Scan::default() };
-        let planned =
-            PolicyTables::of(core, &applied).plan(Arc::new(changed.policy), table, !scan.wanted.is_empty()).await;
+        let planned = PolicyTables::of(core, &applied).plan(policy.clone(), table, !scan.wanted.is_empty()).await;
         match planned.map_err(|failure| failure.problem)?.1 {
-            Planned::Ready(plan) => detail.rows = Some(preview::rows_of(core, *plan, Trial::Scan(scan)).await?),
+            Planned::Ready(plan) => {
+                detail.rows = Some(preview::rows_of(core, caller, *plan, Some(policy), Trial::Scan(scan)).await?)
+            }
             Planned::Refused(refusal) => detail.trouble = refusal.problems.into_iter().next(),
         }
     }

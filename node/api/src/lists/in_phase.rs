@@ -84,7 +84,8 @@ impl InPhase {
         Page { items: items.iter().map(|migration| row(migration)).collect(), total: all.len() as u64, next }
     }
 
-    fn matches(&self, record: &PolicyRecord, migration: &Migration) -> bool {
+    /// Whether the filter selects a migration, whatever its phase.
+    pub(crate) fn matches(&self, record: &PolicyRecord, migration: &Migration) -> bool {
         let problem = migration.problem.as_deref();
         sees_policy(&self.rights, record)
             && self.policy.as_ref().is_none_or(|policy| *policy == migration.policy)

@@ -158,7 +158,7 @@ impl Tokens {
         }
         let Person { name, grants, expires_at } = assertion::verify(token, &config.portals, now)?;
         let rights = grants.with(Permission::Read);
-        Ok(Caller { name, rights, expires_at: Some(expires_at), token: None, session: None, grants: Some(grants) })
+        Ok(Caller { expires_at: Some(expires_at), grants: Some(grants), ..Caller::new(&name, rights) })
     }
 
     /// Whose token this is, at this time (milliseconds since 1970).
@@ -167,19 +167,7 @@ impl Tokens {
             return Err(refused("its token is too long"));
         }
         let hash = Hash256::of(token.as_bytes());
-        // All are compared, each to its end: how long it takes tells nothing.
-        let mut caller = None;
-        for known in &self.0 {
-            if same(&known.sha256, &hash) {
-                caller = Some(Caller::new(&known.name, known.rights.clone()));
-            }
-        }
-        for member in state.members().values().filter(|member| member.standing != Standing::Removed) {
-            if same(&member.seat.token_sha256, &hash) {
-                caller = Some(Caller::new(NODE_TOKEN_NAME, Rights::all()));
-            }
-        }
-        if let Some(caller) = caller {
+        if let Some(caller) = self.holder_in_files(state, |known| same(known, &hash)) {
             return Ok(caller);
         }
         // It is looked up by the hash of a secret: how long that takes tells of the hash at most, of which no token follows.
@@ -190,9 +178,48 @@ impl Tokens {
         if !known.holds(now) {
             return Err(refused(&format!("its token ({}) has expired", known.name)));
         }
-        let (name, rights, expires_at) = (known.name.clone(), known.rights.clone(), known.expires_at);
-        Ok(Caller { name, rights, expires_at, token: Some(hash), session: None, grants: None })
+        Ok(Caller { expires_at: known.expires_at, token: Some(hash), ..Caller::new(&known.name, known.rights.clone()) })
     }
+
+    /// The caller of a console session that was opened with a token, with the rights that the token has at `now`.
+    pub fn of_session(&self, secret: &str, state: &State, now: u64) -> Option<Caller> {
+        let session = state.access().signed_in(&Hash256::of(secret.as_bytes()), now)?;
+        if let Some(token) = &session.token {
+            return state.access().tokens().get(token).map(|token| Caller::new(&token.name, token.rights.clone()));
+        }
+        let (random, seal) = secret.split_once('.')?;
+        let seal: Hash256 = seal.parse().ok()?;
+        self.holder_in_files(state, |token| same(&session_seal(random, token), &seal))
+    }
+
+    /// Searches the configured tokens and the nodes' own. It tests them all, so that its duration reveals nothing.
+    fn holder_in_files(&self, state: &State, is_wanted: impl Fn(&Hash256) -> bool) -> Option<Caller> {
+        let mut caller = None;
+        for known in &self.0 {
+            if is_wanted(&known.sha256) {
+                caller = Some(Caller::new(&known.name, known.rights.clone()));
+            }
+        }
+        for member in state.members().values().filter(|member| member.standing != Standing::Removed) {
+            if is_wanted(&member.seat.token_sha256) {
+                caller = Some(Caller::new(NODE_TOKEN_NAME, Rights::all()));
+            }
+        }
+        caller
+    }
+}
+
+/// The secret of a new console session: a random string, and a seal that ties it to `token`.
+///
+/// The ledger does not know the tokens of a node's files, so the seal says which of them must still exist. The holder cannot
+/// change it, because the ledger has the hash of the whole secret.
+pub fn session_secret(env: &Env, token: &str) -> String {
+    let random = random(env);
+    format!("{random}.{}", session_seal(&random, &Hash256::of(token.as_bytes())))
+}
+
+fn session_seal(random: &str, token: &Hash256) -> Hash256 {
+    Hash256::of(format!("session {random} of {token}").as_bytes())
 }
 
 fn bearer(headers: &HeaderMap) -> Result<&str, ApiError> {

@@ -33,6 +33,12 @@ pub struct HashingClient(pub(crate) ApiVersion);
 #[derive(Debug, Clone, Copy)]
 pub struct InlineClient;
 
+/// Marks a request of a caller that does not announce 0.6, and so knows nothing of pending versions of policies.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PlansOnlyClient {
+    pub(crate) is_command_line: bool,
+}
+
 /// The type of a route's documents. Its schema is generated when the first of them has to be changed.
 pub(crate) struct AnswerType {
     schema_of: fn(&mut SchemaGenerator) -> Schema,
@@ -79,6 +85,10 @@ pub(crate) async fn adapt(
     }
     if version < ApiVersion::V0_5 {
         request.extensions_mut().insert(InlineClient);
+    }
+    if version < ApiVersion::V0_6 {
+        let is_command_line = command_line(&request).is_some();
+        request.extensions_mut().insert(PlansOnlyClient { is_command_line });
     }
     let response = next.run(request).await;
     let Some(downgrade) = Downgrade::to(version) else { return response };

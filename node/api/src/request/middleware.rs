@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Extension;
 use axum::extract::{Request, State};
 use axum::http::header::{HOST, STRICT_TRANSPORT_SECURITY};
 use axum::http::{HeaderValue, Method, Uri};
@@ -18,9 +19,10 @@ use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{AGE_HEADER, APPLIED_INDEX_HEADER, CURRENT_PARAMETER};
 use tokio::time::timeout;
 
-use crate::Api;
+use super::attempts::address;
 use crate::error::{ApiError, explain};
-use crate::server::serve::Encrypted;
+use crate::server::serve::{Encrypted, Peer};
+use crate::{Api, refusals};
 
 /// A handler answers within this time, or the caller is told that it did not. Selecting datasets may list a large
 /// warehouse.
@@ -44,7 +46,10 @@ pub(crate) async fn authorize(State(guard): State<Guard>, mut request: Request, 
     let api = &guard.api;
     let now = api.core.now();
     let caller = api.core.ledger.read(|state| api.tokens.caller(request.headers(), &api.core.config, state, now));
-    let allowed = caller.and_then(|caller| Ok(caller.authorized(guard.permission, guard.what)?));
+    let allowed = caller.and_then(|caller| {
+        refusals::note_caller(&caller.name, &caller.rights);
+        Ok(caller.authorized(guard.permission, guard.what)?)
+    });
     match allowed {
         Ok(caller) => {
             // The nodes' own tokens still work on a stalled node, so that an operator can see what is wrong.
@@ -137,7 +142,8 @@ pub(crate) async fn handle(State(api): State<Arc<Api>>, request: Request, next: 
         {
             return ApiError::from(problem).into_response();
         }
-        next.run(request).await
+        let from = address(request.extensions().get::<Peer>().copied().map(Extension));
+        api.refusals.watch(request, next, from, since).await
     };
     let mut response = match timeout(HANDLER_TIMEOUT, answer).await {
         Ok(response) => explain(response),

@@ -1,7 +1,6 @@
 //! What a caller sees: the policies and migrations of the teams that its token holds for.
 //!
-//! What a caller does not see is answered as if it did not exist. Documents by their hashes (`/v1/blobs`) are not asked whose
-//! they are: nobody finds a hash but in what it sees.
+//! What a caller does not see is answered as if it did not exist.
 
 use std::collections::BTreeSet;
 

@@ -20,15 +20,16 @@ use skein_protocol::api::{
     ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter, ApprovalRow, AuditFilter, AuditHeadQuery,
     AuditPage, CauseRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter, EventPage, Facets,
     Filter, FleetBottleneck, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken, LintAnswer, LogQuery,
-    MessageTest, MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PlanFiles,
-    PlanFilesQuery, PlanLine, PlanQuery, PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewQuery,
-    PreviewRequest, QuarantineFilter, QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery, RevokeQuery,
-    RevokedToken, RoundRow, RoundsQuery, RowsPreview, Status, Summary, SyncRequest, TokenRequest, TokenRow,
-    ViewRequest, ViewRow,
+    MessageTest, MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PendingVersion,
+    PlanFiles, PlanFilesQuery, PlanLine, PlanQuery, PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview,
+    PreviewQuery, PreviewRequest, QuarantineFilter, QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery,
+    RevokeQuery, RevokedToken, RoundRow, RoundsQuery, RowsPreview, Status, Summary, SyncRequest, TokenRequest,
+    TokenRow, ViewRequest, ViewRow,
 };
 
 use super::Api;
-use super::handlers::migrations::{self, actions, approvals, bulk, logs, quarantine};
+use super::disclosure::blobs;
+use super::handlers::migrations::{self, actions, approvals, bulk, logs, quarantine, versions};
 use super::handlers::overview::{self, StatusQuery};
 use super::handlers::{audit, events, fleet, messages, plans, policies, preview, reports, views};
 
@@ -252,6 +253,13 @@ fn of_migrations() -> Vec<Route> {
             get(approvals::list),
         )
         .query(of::<ApprovalFilter>),
+        Route::get(
+            "/v1/approvals/versions",
+            "Versions of policies that wait for an approval, with their changes; the list has no pages",
+            json::<Vec<PendingVersion>>(),
+            get(versions::list),
+        )
+        .query(of::<ApprovalFilter>),
         Route::post(
             "/v1/actions",
             "Pause, resume, cancel, retry or roll back migrations",
@@ -280,7 +288,7 @@ fn of_migrations() -> Vec<Route> {
         .needs(Permission::Read),
         Route::post(
             "/v1/decisions",
-            "Approve or reject plans by their hashes",
+            "Approve or reject plans by their hashes, and pending versions of policies by their numbers",
             (json::<DecisionRequest>(), json::<ActionAnswer>()),
             post(actions::decide),
         )
@@ -460,7 +468,7 @@ fn of_node() -> Vec<Route> {
     vec![
         Route::get("/v1/status", "The node at a glance", json::<Status>(), get(overview::status))
             .query(of::<StatusQuery>),
-        Route::get("/v1/blobs/{hash}", "A document by its hash: plans, evidence", Media::AnyJson, get(overview::blob)),
+        Route::get("/v1/blobs/{hash}", "A document by its hash: plans, evidence", Media::AnyJson, get(blobs::show)),
         Route::get("/v1/openapi.json", "This document", Media::AnyJson, get(openapi::serve)),
         Route::get(
             "/v1/policy-schema.json",

@@ -1,7 +1,7 @@
 //! What is in an evidence bundle: the files of one migration, and those that stand before all of them.
 //!
-//! In: a migration as the ledger has it. Out: files. Documents go in as they were stored, byte for byte, so their SHA-256 is the
-//! name under which people approved them.
+//! Documents go in byte for byte, so their SHA-256 is the name under which people approved them. One that loses withheld values
+//! gets `-masked` in its name.
 
 use std::collections::BTreeSet;
 
@@ -11,11 +11,14 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::pages::{self, PageRef};
 use skein_model::plan::Plan;
+use skein_node_api::disclosure::Disclosure;
 use skein_node_api::handlers::reports;
 use skein_node_api::report::report;
+use skein_node_api::request::auth::Caller;
 use skein_node_api::rows::migration_detail;
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_protocol::api::{Report, Summary};
+use skein_protocol::redaction::StoredDocument;
 use skein_protocol::report::proofs::Adding;
 
 use super::archive::File;
@@ -23,6 +26,8 @@ use super::pages::{filed_migration, filed_summary, style};
 
 /// Characters of a table's name in the name of its folder; the migration's id follows.
 const NAME_CHARS: usize = 80;
+const BUNDLE: &str = "the evidence bundle";
+const WITHHELD: &str = "it may have values that Skein hides";
 
 /// What stands before the migrations.
 pub(super) fn opening(policy: String) -> Vec<File> {
@@ -51,30 +56,32 @@ pub(super) fn summed(summary: &Summary) -> Result<Vec<File>, String> {
 /// last (milliseconds since 1970).
 pub(super) async fn of(
     core: &Core,
+    caller: &Caller,
     migration: &Migration,
     latest: u64,
     proofs: &mut Adding,
     pages: &mut Pages,
 ) -> Result<Vec<File>, String> {
     let folder = folder(migration);
-    let mut gathered =
-        Gathered { core, folder: format!("migrations/{folder}"), files: Vec::new(), missing: String::new() };
+    let disclosure = Disclosure::of_migration(core, migration).await.map_err(said)?;
+    let mut gathered = Gathered {
+        core,
+        caller,
+        disclosure: &disclosure,
+        folder: format!("migrations/{folder}"),
+        files: Vec::new(),
+        missing: String::new(),
+    };
     let detail = core.ledger.read(|state| migration_detail(state, &core.config, migration, latest));
     gathered.json("migration.json", &detail)?;
     if let Some(plan) = &migration.plan
         && let Some(bytes) = gathered.document("plan.json", plan.hash).await?
     {
-        let mut plan: Plan = core
+        let plan: Plan = core
             .compute(move || serde_json::from_slice(&bytes))
             .await
             .map_err(said)?
             .map_err(|error| error.to_string())?;
-        // The stored plan names the partitions of the compared table, whose values may lack their masks.
-        if plan.comparison.is_some() && !plan.masking.hidden.is_empty() {
-            gathered.files.retain(|file| !file.path.ends_with("/plan.json"));
-            plan.hide_compared_partitions();
-            gathered.json("plan-masked.json", &plan)?;
-        }
         gathered.add("script.sql", plan.script);
     }
     let documents = [("refusal.json", migration.refusal), ("difference.json", migration.difference)];
@@ -90,41 +97,56 @@ pub(super) async fn of(
             None => proofs.miss(),
         }
     }
-    // The sums of a comparison name partitions of the table, whose values may lack their masks.
+    // A batch of a comparison has one side only, and proves nothing by itself.
     let batches = (!migration.compares).then(|| batches(migration));
     for (id, hash) in batches.into_iter().flatten() {
         gathered.document(&format!("batches/{id}.json"), hash).await?;
     }
-    match report(core, migration).await {
+    match report(core, caller, migration).await {
         Ok(report) => gathered.report(&folder, migration, &Report { migration: detail, ..report })?,
         Err(DocumentError::Bad(problem)) => gathered.miss("report.json", &problem.to_string()),
         Err(error) => return Err(error.to_string()),
     }
-    // The pages of a masked plan would show what it hides.
-    let is_document = |file: &&File| file.path.ends_with(".json") && !file.path.ends_with("/plan-masked.json");
-    gathered.files.iter().filter(is_document).for_each(|file| pages.add_those_of(&file.bytes));
+    for file in gathered.files.iter().filter(|file| file.path.ends_with(".json")) {
+        let is_plan = file.path.ends_with("/plan.json");
+        pages.add_those_of(&file.bytes, &PageOwner { disclosure: disclosure.clone(), is_plan });
+    }
     Ok(gathered.end())
 }
 
 /// The pages that the packed documents name. A plan's pages can be gigabytes, so they are read and packed one by one.
 #[derive(Default)]
 pub(super) struct Pages {
-    waiting: Vec<PageRef>,
+    waiting: Vec<(PageRef, PageOwner)>,
     seen: BTreeSet<PageRef>,
 }
 
+/// The document that names a page.
+#[derive(Clone)]
+struct PageOwner {
+    disclosure: Disclosure,
+    is_plan: bool,
+}
+
 impl Pages {
-    fn add_those_of(&mut self, document: &[u8]) {
-        self.waiting.extend(pages::named_by(document).into_iter().filter(|page| self.seen.insert(*page)));
+    fn add_those_of(&mut self, document: &[u8], owner: &PageOwner) {
+        let new = pages::named_by(document).into_iter().filter(|page| self.seen.insert(*page));
+        self.waiting.extend(new.map(|page| (page, owner.clone())));
     }
 
     /// The next page as it is stored, or a note that it is missing.
-    pub(super) async fn next(&mut self, core: &Core) -> Result<Option<File>, String> {
-        let Some(hash) = self.waiting.pop().map(PageRef::hash) else { return Ok(None) };
+    pub(super) async fn next(&mut self, core: &Core, caller: &Caller) -> Result<Option<File>, String> {
+        let Some((page, owner)) = self.waiting.pop() else { return Ok(None) };
+        let hash = page.hash();
+        let missing = |why: &str| Ok(Some(File::new(format!("pages/{hash}.missing.txt"), format!("{why}\n"))));
         let Some(bytes) = core.ledger.blobs().get(hash).await.map_err(|error| error.to_string())? else {
-            return Ok(Some(File::new(format!("pages/{hash}.missing.txt"), "no node has this page\n")));
+            return missing("no node has this page");
         };
-        self.add_those_of(&bytes);
+        let stored = if owner.is_plan { StoredDocument::PlanPage(bytes) } else { StoredDocument::Exact(bytes) };
+        let served =
+            owner.disclosure.serve(core, caller, BUNDLE, stored).await.map_err(|problem| problem.to_string())?;
+        let Some(bytes) = served.into_bytes() else { return missing(WITHHELD) };
+        self.add_those_of(&bytes, &owner);
         Ok(Some(File::new(format!("pages/{hash}.json"), bytes)))
     }
 }
@@ -152,6 +174,8 @@ fn said(error: DocumentError) -> String {
 /// The files of one migration so far.
 struct Gathered<'a> {
     core: &'a Core,
+    caller: &'a Caller,
+    disclosure: &'a Disclosure,
     folder: String,
     files: Vec<File>,
     /// What could not be read, line by line.
@@ -173,14 +197,20 @@ impl Gathered<'_> {
         self.missing.push_str(&format!("{name}: {why}\n"));
     }
 
-    /// Adds a document as it is stored; its bytes, if it is there.
+    /// Adds a stored document, and returns the bytes that were added.
     async fn document(&mut self, name: &str, hash: Hash256) -> Result<Option<Vec<u8>>, String> {
-        let bytes = self.core.ledger.blobs().get(hash).await.map_err(|error| error.to_string())?;
-        match &bytes {
-            Some(bytes) => self.add(name, bytes.clone()),
-            None => self.miss(name, &format!("no node has the document {hash}")),
+        let Some(bytes) = self.core.ledger.blobs().get(hash).await.map_err(|error| error.to_string())? else {
+            self.miss(name, &format!("no node has the document {hash}"));
+            return Ok(None);
+        };
+        let served = self.disclosure.serve(self.core, self.caller, BUNDLE, StoredDocument::Exact(bytes)).await;
+        let served = served.map_err(|problem| problem.to_string())?;
+        match &served {
+            StoredDocument::Exact(bytes) | StoredDocument::PlanPage(bytes) => self.add(name, bytes.clone()),
+            StoredDocument::Redacted(bytes) => self.add(&name.replace(".json", "-masked.json"), bytes.clone()),
+            StoredDocument::Withheld => self.miss(name, WITHHELD),
         }
-        Ok(bytes)
+        Ok(served.into_bytes())
     }
 
     fn report(&mut self, folder: &str, migration: &Migration, report: &Report) -> Result<(), String> {

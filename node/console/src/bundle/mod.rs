@@ -17,7 +17,6 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use futures::stream;
 use skein_ledger::Migration;
-use skein_ledger::access::Rights;
 use skein_ledger::policies::PolicyRecord;
 use skein_model::ids::PolicyName;
 use skein_node_api::Api;
@@ -42,7 +41,7 @@ pub(crate) async fn of_migration(
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
 ) -> Result<Response, ApiError> {
-    migration(&api.core, &caller.rights, &name)
+    migration(&api.core, &caller, &name)
 }
 
 pub(crate) async fn of_policy(
@@ -50,24 +49,24 @@ pub(crate) async fn of_policy(
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
 ) -> Result<Response, ApiError> {
-    policy(&api.core, &caller.rights, &PolicyName(name))
+    policy(&api.core, &caller, &PolicyName(name))
 }
 
 /// The bundle of one migration, if it is seen.
-pub(crate) fn migration(core: &Arc<Core>, rights: &Rights, name: &str) -> Result<Response, ApiError> {
+pub(crate) fn migration(core: &Arc<Core>, caller: &Caller, name: &str) -> Result<Response, ApiError> {
     let contents = core.ledger.read(|state| {
-        let id = migrations::find(state, rights, name)?;
+        let id = migrations::find(state, &caller.rights, name)?;
         let migration = state.migration(id).ok_or_else(|| migrations::none(name))?;
         let record = state.policies().get(&migration.policy).ok_or_else(|| migrations::none(name))?;
         Ok::<_, ApiError>(Contents::new(format!("skein-{id}"), record, vec![migration.clone()]))
     })?;
-    Ok(answer(core, contents))
+    Ok(answer(core, caller, contents))
 }
 
 /// The bundle of a policy with its migrations of all generations, if it is seen.
-pub(crate) fn policy(core: &Arc<Core>, rights: &Rights, name: &PolicyName) -> Result<Response, ApiError> {
+pub(crate) fn policy(core: &Arc<Core>, caller: &Caller, name: &PolicyName) -> Result<Response, ApiError> {
     let contents = core.ledger.read(|state| {
-        let record = state.policies().get(name).filter(|record| sees_policy(rights, record));
+        let record = state.policies().get(name).filter(|record| sees_policy(&caller.rights, record));
         let record = record.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
         let count = record.migrations.len();
         if count > MAX_MIGRATIONS {
@@ -81,7 +80,7 @@ pub(crate) fn policy(core: &Arc<Core>, rights: &Rights, name: &PolicyName) -> Re
         let wanted = Wanted { policy: Some(name.clone()), to: contents.latest + 1, ..Wanted::default() };
         Ok(Contents { summary: Some(summary(state, &wanted, |_| true)), ..contents })
     })?;
-    Ok(answer(core, contents))
+    Ok(answer(core, caller, contents))
 }
 
 /// What a bundle is made of, as the ledger had it at one moment.
@@ -112,6 +111,7 @@ impl Contents {
 /// A bundle that is being made.
 struct Work {
     core: Arc<Core>,
+    caller: Caller,
     /// When something happened last, milliseconds since 1970.
     latest: u64,
     /// The policy's document, until it is packed with the guide.
@@ -130,11 +130,13 @@ impl Work {
         if let Some(document) = self.document.take() {
             return Ok(Some(files::opening(document)));
         }
-        if let Some(page) = self.pages.next(&self.core).await? {
+        if let Some(page) = self.pages.next(&self.core, &self.caller).await? {
             return Ok(Some(vec![page]));
         }
         if let Some(migration) = self.migrations.pop_front() {
-            return files::of(&self.core, &migration, self.latest, &mut self.proofs, &mut self.pages).await.map(Some);
+            return files::of(&self.core, &self.caller, &migration, self.latest, &mut self.proofs, &mut self.pages)
+                .await
+                .map(Some);
         }
         let Some(mut summary) = self.summary.take() else { return Ok(None) };
         let proofs = std::mem::take(&mut self.proofs);
@@ -143,13 +145,23 @@ impl Work {
     }
 }
 
-fn answer(core: &Arc<Core>, contents: Contents) -> Response {
+fn answer(core: &Arc<Core>, caller: &Caller, contents: Contents) -> Response {
     let Contents { name, latest, document, summary, migrations } = contents;
     let headers =
         [(CONTENT_TYPE, ARCHIVE.to_owned()), (CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.tar.gz\""))];
     let archive = Archive::new(name, latest / 1000);
     let (core, document, proofs) = (core.clone(), Some(document), Adding::default());
-    let work = Work { core, latest, document, migrations, proofs, pages: files::Pages::default(), summary, archive };
+    let work = Work {
+        core,
+        caller: caller.clone(),
+        latest,
+        document,
+        migrations,
+        proofs,
+        pages: files::Pages::default(),
+        summary,
+        archive,
+    };
     let chunks = stream::try_unfold(Some(work), |work| async move {
         let Some(work) = work else { return Ok(None) };
         // Whoever downloads it sees that it broke off; the log says why.

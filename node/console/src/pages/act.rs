@@ -23,6 +23,7 @@ use super::bulk::{Words, words};
 use super::lifecycle::whole_policy::PolicyTables;
 use super::lifecycle::{consequence, cutovers, missing_rows, tasks};
 use super::migration::Subject;
+use super::policies::versions;
 use crate::Visitor;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, lacks_comment};
@@ -144,6 +145,7 @@ pub(crate) async fn act(
     if verb != BulkAction::Pause || lacks_comment(&fields) {
         let title = format!("{button} {}?", asked.subject(&api, &visitor).await);
         let (at, address) = ("/console/migrations", "/console/act");
+        let versions = versions::of_plans(&api, &visitor, verb, migrations.iter().copied());
         let mut missing = Vec::new();
         if verb == BulkAction::Resume {
             let request = PreviewRequest { action: verb, migrations, filter: None };
@@ -151,7 +153,8 @@ pub(crate) async fn act(
         }
         let does = consequence.as_deref().unwrap_or(does);
         let question = Question { at, address, title, does, button, ends, back: &asked.back };
-        if let Some(page) = question.page_with(&visitor, &fields, html! { (missing_rows::notice(&missing)) (names) }) {
+        let preview = html! { (missing_rows::notice(&missing)) (names) (versions) };
+        if let Some(page) = question.page_with(&visitor, &fields, preview) {
             return Ok(page.into_response());
         }
     }
@@ -171,7 +174,8 @@ async fn carry_out(api: &Api, visitor: &Visitor, verb: BulkAction, asked: &Asked
             Ok(PlanDecision { migration: *migration, plan: plan.ok_or_else(unplanned)? })
         };
         let items = asked.chosen.iter().map(planned).collect::<Result<_, ApiError>>()?;
-        let request = DecisionRequest { approve: verb == BulkAction::Approve, items, seen: Vec::new(), reason };
+        let approve = verb == BulkAction::Approve;
+        let request = DecisionRequest { approve, items, versions: Vec::new(), seen: Vec::new(), reason };
         return actions::decide_on(api, &visitor.caller, request).await;
     };
     let migrations = asked.chosen.iter().map(|(id, _)| *id).collect();

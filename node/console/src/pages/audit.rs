@@ -85,7 +85,7 @@ fn badge(action: Action) -> Markup {
         Action::RolledBack | Action::PartlyRolledBack | Action::Reverted => ("back", "↶"),
         Action::TokenIssued | Action::JoinTokenIssued | Action::NodeAdmitted => ("asks", "+"),
         Action::TokenRevoked | Action::JoinTokenRevoked => ("asks", "−"),
-        Action::SignedIn => ("waits", "→"),
+        Action::SignedIn | Action::RowsRead => ("waits", "→"),
         Action::SignedOut => ("over", "←"),
     };
     html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (words(action)) } }

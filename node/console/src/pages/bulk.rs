@@ -23,6 +23,7 @@ use skein_node_api::handlers::views;
 use skein_protocol::api::{ActionAnswer, BulkAction, Preview, PreviewRequest, Refusals, RefusedAction, Seen};
 
 use super::lifecycle::missing_rows;
+use super::policies::versions;
 use crate::parts::back::{self, BACK};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::notice::{Done, empty_until};
@@ -137,6 +138,7 @@ pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Ext
             form.card.question method="post" action="/console/bulk/confirm" {
                 p { (words.does) @if preview.bytes > 0 { " Their sources have " (shown::bytes(preview.bytes)) "." } }
                 (missing_rows::notice(&preview.still_missing))
+                (versions::of_plans(&api, &visitor, action, preview.seen.iter().map(|seen| seen.migration)))
                 (return_key_sends_nothing())
                 (back::field(&back))
                 input type="hidden" name="csrf" value=(visitor.csrf);

@@ -24,7 +24,10 @@ pub(crate) fn address(fields: &Fields) -> Option<&str> {
 
 /// The way back after an action on migrations. None where some were refused, because a notice has no room for the reasons.
 pub(crate) fn after(fields: &Fields, done: Done, answer: &ActionAnswer) -> Option<Response> {
-    let address = address(fields).filter(|_| answer.refused.is_empty())?;
+    if !answer.refused.is_empty() || answer.versions.iter().any(|version| version.refused.is_some()) {
+        return None;
+    }
+    let address = address(fields)?;
     Some(Notice { done, count: answer.done, empty_until: answer.empty_until }.at(address))
 }
 

@@ -46,6 +46,11 @@ pub(crate) fn fix_address(step: Option<&NextStep>) -> Option<String> {
     step.proposal.map(proposal_address)
 }
 
+/// Only a rejected version is inspected without a table.
+pub(crate) fn is_about_rejected_version(step: &NextStep) -> bool {
+    step.kind == NextKind::Inspect && step.migration.is_none()
+}
+
 pub(crate) fn proposal_address(number: u64) -> String {
     format!("{}/{number}", place::PROPOSALS)
 }
@@ -86,6 +91,9 @@ impl NextPanel<'_> {
             NextKind::ApproveCutover => self.link(&cutover?, self.visitor.may_in(self.team, Permission::Decide)),
             NextKind::ConfirmWriters => self.link(&cutover?, may_operate),
             NextKind::WatchCutover => self.link(&cutover?, true),
+            NextKind::Inspect if is_about_rejected_version(step) => {
+                self.link(&format!("/console/policies/{}", encoded(&step.policy.0)), true)
+            }
             NextKind::Inspect => self.link(&inspection_address(step, table?), true),
             NextKind::ScanConsumers | NextKind::MoveConsumers | NextKind::Unknown => self.command(may_operate),
             NextKind::Done => {

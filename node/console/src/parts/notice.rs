@@ -31,6 +31,11 @@ pub(crate) enum Done {
     Action(BulkAction),
     Discarded,
     Submitted,
+    /// A version of a policy was submitted, and waits for an approval.
+    VersionPending,
+    /// The notice counts the plans that were approved with the version.
+    VersionApproved,
+    VersionRejected,
     /// A policy was submitted as it is applied already.
     Unchanged,
     Drained,
@@ -49,6 +54,9 @@ impl Done {
             Self::Action(action) => action.as_str(),
             Self::Discarded => "discarded",
             Self::Submitted => "submitted",
+            Self::VersionPending => "version-pending",
+            Self::VersionApproved => "version-approved",
+            Self::VersionRejected => "version-rejected",
             Self::Unchanged => "unchanged",
             Self::Drained => "drained",
             Self::Restored => "restored",
@@ -63,6 +71,9 @@ impl Done {
         let others = [
             Self::Discarded,
             Self::Submitted,
+            Self::VersionPending,
+            Self::VersionApproved,
+            Self::VersionRejected,
             Self::Unchanged,
             Self::Drained,
             Self::Restored,
@@ -132,6 +143,10 @@ impl Notice {
             Done::Decided => "Your decision is recorded.".to_owned(),
             Done::Discarded => format!("Discarded {migrations}."),
             Done::Submitted => format!("Submitted, with {}.", counted(count, "new migration")),
+            Done::VersionPending => "Submitted. The new version takes effect once it is approved.".to_owned(),
+            Done::VersionApproved if count == 0 => "Approved the new version.".to_owned(),
+            Done::VersionApproved => format!("Approved the new version and {plans}."),
+            Done::VersionRejected => "Rejected the new version.".to_owned(),
             Done::Unchanged => "Nothing changed: the policy is applied like this already.".to_owned(),
             Done::Drained => "The node is handing over its work.".to_owned(),
             Done::Restored => "The node takes work again.".to_owned(),

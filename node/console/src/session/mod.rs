@@ -23,6 +23,7 @@ use skein_model::problem::{Code, Problem};
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{approvals, programme};
+use skein_node_api::refusals;
 use skein_node_api::request::auth::Caller;
 use skein_node_api::request::visibility::sees;
 use skein_node_runtime::fleet::view::source;
@@ -44,7 +45,13 @@ pub(super) async fn visit(State((api, place)): State<(Arc<Api>, Place)>, mut req
     if let Err(problem) = source::require_recent(&api.core).await {
         return ErrorPage::outside(problem.into()).into_response();
     }
-    let Some(visitor) = visitor(&api, request.headers()) else { return to_sign_in(&request) };
+    let Some(visitor) = visitor(&api, request.headers()) else {
+        if SESSION.read(request.headers()).is_some() {
+            refusals::note(&Problem::new(Code::Unauthorized, place.what, "its session has ended", "sign in again"));
+        }
+        return to_sign_in(&request);
+    };
+    refusals::note_caller(&visitor.caller.name, &visitor.caller.rights);
     if let Needs::SignedIn([first, others @ ..]) = place.needs
         && !others.iter().any(|permission| visitor.caller.rights.has(*permission))
         && let Err(problem) = visitor.caller.check(*first, place.what)
@@ -86,10 +93,11 @@ pub(super) fn visitor(api: &Api, headers: &HeaderMap) -> Option<Visitor> {
 }
 
 pub(super) fn caller(api: &Api, headers: &HeaderMap) -> Option<Caller> {
-    let hash = Hash256::of(SESSION.read(headers)?.as_bytes());
+    let secret = SESSION.read(headers)?;
+    let hash = Hash256::of(secret.as_bytes());
     let now = api.core.now();
     api.core.ledger.read(|state| {
-        let with_token = state.access().signed_in(&hash, now).map(|(name, rights)| Caller::new(name, rights.clone()));
+        let with_token = api.tokens.of_session(secret, state, now);
         with_token.or_else(|| Caller::of_session(hash, SessionKind::Console, &api.core.config, state, now))
     })
 }

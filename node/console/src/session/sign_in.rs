@@ -122,7 +122,7 @@ pub(crate) async fn sign_in(
             return (StatusCode::UNAUTHORIZED, again(&why)).into_response();
         }
     };
-    let secret = auth::random(&core.env);
+    let secret = auth::session_secret(&core.env, wanted.token.trim());
     let expires_at = caller.expires_at.unwrap_or(u64::MAX).min(now + SESSION_MILLIS);
     let entry = Entry::SignedIn {
         session: Hash256::of(secret.as_bytes()),

@@ -76,9 +76,9 @@ impl CircuitBreakers {
 /// The source's and the target's connection.
 fn connections(state: &State, id: MigrationId) -> [ConnectionName; 2] {
     let migration = state.migration(id);
-    let record = migration.and_then(|migration| state.policies().get(&migration.policy));
+    let policy = migration.and_then(|migration| state.version_of(migration));
     [
-        record.map(|record| record.policy.source_connection.clone()).unwrap_or_default(),
+        policy.map(|policy| policy.source_connection.clone()).unwrap_or_default(),
         migration.map(|migration| migration.target_connection.clone()).unwrap_or_default(),
     ]
 }

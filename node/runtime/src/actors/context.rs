@@ -117,7 +117,7 @@ impl JobContext {
             Job::Batch(batch) => migration.batch(batch)?.failures,
             _ => migration.work.failures,
         };
-        let policy = state.policies().get(&migration.policy);
+        let policy = state.version_of(migration);
         Some(Self {
             id: migration.id,
             fence: migration.fence(),
@@ -126,7 +126,7 @@ impl JobContext {
             target: migration.working_name().clone(),
             has_swapped_names: migration.works_under_swapped_names(),
             plan: migration.plan.as_ref().map(|plan| plan.hash),
-            memory_bytes: policy.map_or(u64::MAX, |record| record.policy.batch_memory_bytes),
+            memory_bytes: policy.map_or(u64::MAX, |policy| policy.batch_memory_bytes),
             next_attempt: migration.next_attempt,
             work_attempt: migration.work.attempt,
             failures,

@@ -58,7 +58,6 @@ fn touched(applied: &Applied<State>) -> Touched {
         | Entry::TaskRequested { migrations, .. }
         | Entry::CutoverDecided { migrations, .. }
         | Entry::CutoverAdvanced { migrations, .. } => Touched::Some(migrations.clone()),
-        Entry::Rejected { items, .. } => Touched::Some(items.iter().map(|(id, _)| *id).collect()),
         Entry::Differs { fence, .. }
         | Entry::Replanned { fence, .. }
         | Entry::WrittenLate { fence, .. }
@@ -78,6 +77,8 @@ fn touched(applied: &Applied<State>) -> Touched {
         | Entry::SessionsExpired { .. }
         | Entry::Declared(..)
         | Entry::FaultsFound(..)
+        | Entry::Rejected { .. }
+        | Entry::VersionDecided { .. }
         | Entry::DrainRequested { .. }
         | Entry::MemberRemoved { .. }
         | Entry::MemberReplaced { .. } => Touched::All,

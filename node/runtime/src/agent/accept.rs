@@ -37,9 +37,11 @@ impl Present {
                 .filter(|one| one.stands_for == record.generation);
             let mut datasets: Vec<_> =
                 current.flat_map(|one| one.datasets().map(|dataset| (dataset.clone(), one.target.clone()))).collect();
+            let version = record.newest();
+            datasets.extend_from_slice(&version.datasets);
             datasets.sort();
             datasets.dedup_by(|one, other| one.0 == other.0);
-            Some((core.parsed_policy(record)?, record.generation, AppliedPolicy { datasets, ..record.policy.clone() }))
+            Some((core.parsed_version(version)?, record.generation, AppliedPolicy { datasets, ..version.clone() }))
         };
         let missing = || {
             Problem::new(Code::NotFound, format!("policy {name}"), "there is none of this name", "list the policies")

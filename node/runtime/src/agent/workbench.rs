@@ -19,6 +19,7 @@ use skein_policy::Policy;
 use crate::core::Core;
 use crate::lifecycle::FollowError;
 use crate::lifecycle::inputs::Subject;
+use crate::lifecycle::withheld::by_approved_tables;
 
 /// The tables of one policy.
 pub struct PolicyTables {
@@ -70,7 +71,12 @@ impl Workbench for PolicyTables {
                 skein_planner::plan(&policy, subject.id, Generation::default(), &subject.target, &inspection),
             )
         };
-        self.core.compute(plan).await.map_err(|error| failed(error.into()))
+        let (columns, mut planned) = self.core.compute(plan).await.map_err(|error| failed(error.into()))?;
+        if let Planned::Ready(plan) = &mut planned {
+            let withheld = by_approved_tables(&self.core, plan).await.map_err(|error| failed(error.into()))?;
+            withheld.hide_in_trial(plan);
+        }
+        Ok((columns, planned))
     }
 
     async fn try_plan(&self, plan: Arc<Plan>, trial: Trial) -> Result<TrialResult, Failure> {

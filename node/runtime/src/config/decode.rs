@@ -50,6 +50,10 @@ struct NodeSection {
     /// Iceberg catalogs follow `HTTPS_PROXY` instead.
     #[serde(default)]
     outgoing_proxy: Option<skein_node_cluster::host::Proxy>,
+    /// Whether Skein shows sample rows, and quotes values in errors and evidence; by default `true`. `false` also
+    /// overrides `agent.model.sampleRows`. Set it on every node.
+    #[serde(default)]
+    row_samples: Option<bool>,
     /// The IP address and port of the API and the console; by default `127.0.0.1:7400`. Port 0 means any free port.
     #[serde(default)]
     listen: Option<String>,
@@ -225,6 +229,7 @@ fn decode(
         batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
         outgoing_proxy: node.outgoing_proxy.inspect(|proxy| check_proxy(proxy, &mut errors)),
+        row_samples: node.row_samples.unwrap_or(true),
         data_catalogs: data_catalogs(sections.data_catalogs, &connections, lookup, &mut errors),
         connections,
         connection_rules,
@@ -245,6 +250,9 @@ fn decode(
         version: PROGRAM_VERSION.to_owned(),
         reads: Format::NEWEST,
     };
+    if let Some(model) = &mut config.agent.model {
+        model.sends_rows &= config.row_samples;
+    }
     config.scaling = scaling(sections.scaling, &config, &mut errors);
     if errors.is_empty() { Ok(config) } else { Err(errors) }
 }

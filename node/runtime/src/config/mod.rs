@@ -122,6 +122,8 @@ pub struct Config {
     pub alerts: Option<AlertConfig>,
     /// The proxy of calls to chats, the identity provider and other services outside.
     pub outgoing_proxy: Option<skein_node_cluster::host::Proxy>,
+    /// Whether people, models and messages may get values of rows.
+    pub row_samples: bool,
     /// The data catalogs that are told of migrations.
     pub data_catalogs: Vec<DataCatalog>,
     /// How the agent works.
@@ -216,6 +218,7 @@ impl Config {
             scaling: None,
             alerts: None,
             outgoing_proxy: None,
+            row_samples: true,
             data_catalogs: Vec::new(),
             agent: AgentConfig::default(),
             checks: Checks::default(),
@@ -259,6 +262,8 @@ impl Config {
             .chain(self.sign_in.iter().flat_map(|sign_in| &sign_in.trust.groups));
         let has_teams = has_team_tokens
             || self.tokens.iter().any(|token| token.rights.teams.is_some())
+            || self.connection_rules.values().any(ConnectionRules::names_teams)
+            || self.masking_keys.values().any(|key| key.teams.is_some())
             || groups.any(GroupRule::is_for_teams);
         // A witness or Spark is asked only about tables that the source's rules allow.
         let has_tables = self.connections.iter().filter(|(_, connection)| connection.kind() != "hiveserver2");
@@ -268,7 +273,7 @@ impl Config {
             .collect();
         (has_teams && !open.is_empty()).then(|| {
             format!(
-                "connections without `access` rules ({}): every team can list, copy and write all of their tables; see `skein docs access`",
+                "connections without `access` rules ({}): all teams share them, so every team can copy all of their tables, and write those that need no approval; see `skein docs access`",
                 open.join(", ")
             )
         })

@@ -303,3 +303,27 @@ fn a_read_rate_is_divided_among_the_batches_that_the_fleet_may_run() {
         3
     );
 }
+
+#[test]
+fn a_node_without_row_samples_sends_none_to_its_model() {
+    let agent = "agent: { model: { api: openai, url: 'http://127.0.0.1:1/v1', name: m, sampleRows: true } }";
+    for is_on in [true, false] {
+        let config = parse(&format!("node: {{ dataDir: /d, rowSamples: {is_on} }}\n{agent}"), 2, &lookup).unwrap();
+        assert_eq!(config.agent.model.unwrap().sends_rows, is_on);
+    }
+}
+
+#[test]
+fn rules_for_teams_on_one_connection_bring_a_warning_about_the_others() {
+    let warning = |team: &str| {
+        let access = serde_json::json!([{ "teams": [team], "tables": ["crm.*"] }]);
+        let connections = serde_json::json!({
+            "legacy": { "kind": "hive-files", "warehouse": "/old", "access": access },
+            "lake": { "kind": "iceberg", "catalogFile": "/lake/catalog.db", "warehouse": "/lake" },
+        });
+        let text = serde_json::json!({ "node": { "dataDir": "/d" }, "connections": connections }).to_string();
+        parse(&text, 5, &lookup).unwrap().warnings().concat()
+    };
+    assert!(warning("team-a").contains("without `access` rules (lake)"));
+    assert_eq!(warning("*"), "");
+}

@@ -6,12 +6,12 @@ use std::sync::{Mutex, PoisonError};
 use skein_decisions::lifecycle::drift::PublishedTable;
 use skein_ledger::{Migration, Phase};
 use skein_model::hash::Hash256;
-use skein_model::ids::{Generation, MigrationId};
+use skein_model::ids::MigrationId;
 
 /// Everything of a migration that the comparison depends on.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct DriftKey {
-    generation: Generation,
+    document: Hash256,
     plan: Option<Hash256>,
     phase: Phase,
     rounds: u64,
@@ -20,9 +20,9 @@ pub(crate) struct DriftKey {
 }
 
 impl DriftKey {
-    pub(crate) fn of(migration: &Migration) -> Self {
+    pub(crate) fn of(migration: &Migration, document: Hash256) -> Self {
         Self {
-            generation: migration.stands_for,
+            document,
             plan: migration.plan.as_ref().map(|plan| plan.hash),
             phase: migration.phase,
             rounds: migration.following.as_ref().map_or(0, |following| following.rounds),

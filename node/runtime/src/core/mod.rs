@@ -63,6 +63,9 @@ const PARSED_IN_PLACE_BYTES: usize = 16 << 10;
 /// Who proposes what a node does by itself.
 pub const ACTOR: &str = "node";
 
+/// A policy with the hash of its document.
+type ParsedVersion = (Hash256, Arc<Policy>);
+
 /// What all parts of one running node share.
 pub struct Core {
     /// The only way to the machine and to tables.
@@ -84,6 +87,7 @@ pub struct Core {
     /// The last polls of followed tables.
     pub poll_times: poll_times::PollTimes,
     published_targets: surroundings::PublishedTargets,
+    protected_sources: tokio::sync::Mutex<skein_ledger::protection::SourceLocations>,
     /// How tables compare with their policies.
     pub(crate) drifts: drifts::DriftCache,
     pub(crate) outlines: outline_cache::OutlineCache,
@@ -113,8 +117,8 @@ pub struct Core {
     supervisor: OnceLock<SupervisorHandle>,
     /// Monotonic time of the start.
     pub started: Duration,
-    /// Parsed policies by name, each with the hash of its document.
-    policies: Mutex<BTreeMap<PolicyName, (Hash256, Arc<Policy>)>>,
+    /// The two versions of each policy that were parsed last.
+    policies: Mutex<BTreeMap<PolicyName, Vec<ParsedVersion>>>,
 }
 
 /// What a node proves to others, and with what it begins to look for them.
@@ -183,6 +187,7 @@ impl Core {
             slot_meter: Default::default(),
             poll_times: Default::default(),
             published_targets: Default::default(),
+            protected_sources: Default::default(),
             drifts: Default::default(),
             outlines: Default::default(),
             readiness: Default::default(),
@@ -451,13 +456,14 @@ impl Core {
     /// The policy of a migration, parsed; `None` when another generation has taken its place.
     pub fn policy_of(&self, migration: &Migration, state: &State) -> Option<Arc<Policy>> {
         let record = state.policies().get(&migration.policy)?;
-        self.parsed_policy(record).filter(|_| record.generation == migration.stands_for)
+        self.parsed_version(record.version_of(migration)).filter(|_| record.generation == migration.stands_for)
     }
 
     /// A node that does not know the plan's policy yet keeps to the plan's level, which is right in either case.
     pub(crate) fn compression_effort(&self, plan: &Plan) -> CompressionEffort {
         let policy = self.ledger.read(|state| {
-            let record = state.policies().get(&plan.policy).filter(|record| record.generation >= plan.generation)?;
+            let record =
+                state.policies().get(&plan.policy).filter(|record| record.generation_in_force() >= plan.generation)?;
             self.parsed_policy(record)
         });
         match policy {
@@ -466,19 +472,24 @@ impl Core {
         }
     }
 
-    /// A policy as it was applied last, parsed.
+    /// The version of a policy that is in force, parsed.
     pub fn parsed_policy(&self, record: &skein_ledger::policies::PolicyRecord) -> Option<Arc<Policy>> {
-        let name = &record.policy.name;
+        self.parsed_version(&record.policy)
+    }
+
+    /// Any version of a policy, parsed.
+    pub fn parsed_version(&self, version: &skein_ledger::entry::AppliedPolicy) -> Option<Arc<Policy>> {
+        let name = &version.name;
         let mut cache = self.policies.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((hash, policy)) = cache.get(name)
-            && *hash == record.policy.hash
-        {
+        if let Some((_, policy)) = cache.get(name).into_iter().flatten().find(|(hash, _)| *hash == version.hash) {
             return Some(policy.clone());
         }
-        match skein_policy::parse(&record.policy.document) {
+        match skein_policy::parse(&version.document) {
             Ok(policy) => {
                 let policy = Arc::new(policy);
-                cache.insert(name.clone(), (record.policy.hash, policy.clone()));
+                let known = cache.entry(name.clone()).or_default();
+                known.truncate(1);
+                known.insert(0, (version.hash, policy.clone()));
                 Some(policy)
             }
             Err(errors) => {

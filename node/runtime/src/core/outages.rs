@@ -99,7 +99,7 @@ impl Core {
         self.ledger.read(|state| {
             let migration = state.migration(id)?;
             match service {
-                Service::Source => Some(state.policies().get(&migration.policy)?.policy.source_connection.clone()),
+                Service::Source => Some(state.version_of(migration)?.source_connection.clone()),
                 Service::Target => Some(migration.target_connection.clone()),
                 Service::Staging => Some(self.policy_of(migration, state)?.spec.spark.as_ref()?.connection.clone()),
                 Service::NodeDisk => None,

@@ -39,7 +39,7 @@ impl Core {
     }
 
     /// Where a location leads, if it is on a disk or on HDFS.
-    fn resolved(&self, connection: &ConnectionName, location: &str) -> Option<String> {
+    pub(super) fn resolved(&self, connection: &ConnectionName, location: &str) -> Option<String> {
         if location.starts_with('/') {
             return Some(self.env.files.resolve_given(location));
         }

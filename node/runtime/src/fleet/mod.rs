@@ -59,7 +59,7 @@ pub fn start(core: &Arc<Core>) -> Vec<Task> {
     {
         tasks.push(Task::start(session::naming::record(core.clone())));
     }
-    if core.fleet.peers.fabric().is_some() || core.ledger.read(|state| state.members().len() > 1) {
+    if declaration::is_needed(core) {
         tasks.push(Task::start(declaration::keep(core.clone())));
     }
     if core.fleet.peers.fabric().is_some() {

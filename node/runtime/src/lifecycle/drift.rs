@@ -90,16 +90,17 @@ fn is_under(migration: &Migration, policy: &Policy) -> bool {
         && migration.datasets().any(|dataset| policy.spec.source.selects(dataset))
 }
 
-/// Compares a table with its applied policy; `None` if they cannot differ.
+/// Compares a table with its policy's newest version, even a pending one; `None` if they cannot differ.
 pub async fn of_migration(core: &Core, id: MigrationId) -> Option<PublishedTable> {
-    let (migration, policy) = core.ledger.read(|state| {
+    let (migration, policy, document) = core.ledger.read(|state| {
         let migration = state.migration(id)?;
-        let policy = core.policy_of(migration, state)?;
+        let version = state.policies().get(&migration.policy)?.newest();
+        let policy = core.parsed_version(version)?;
         let is_older = migration.is_settled() && migration.generation != migration.stands_for;
         let may_differ = is_older || !policy.spec.lost_masks(&migration.dataset).is_empty();
-        (may_differ && is_under(migration, &policy)).then(|| (migration.clone(), policy))
+        (may_differ && is_under(migration, &policy)).then(|| (migration.clone(), policy, version.hash))
     })?;
-    let key = DriftKey::of(&migration);
+    let key = DriftKey::of(&migration, document);
     if let Some(known) = core.drifts.get(id, &key) {
         return Some(known);
     }
@@ -129,7 +130,9 @@ pub async fn of_policy(core: &Core, name: &PolicyName, proposed: Option<&Arc<Pol
 pub async fn annotate(core: &Core, row: &mut MigrationRow) {
     let Some(table) = Box::pin(of_migration(core, row.id)).await else { return };
     row.warnings.extend(table.warnings);
-    row.old_rules = table.effect.summary().map(str::to_owned);
+    let waits = core.ledger.read(|state| Some(state.policies().get(&row.policy)?.pending()?.tables.contains(&row.id)));
+    let summary = |text| if waits == Some(true) { "new rules wait for an approval" } else { text };
+    row.old_rules = table.effect.summary().map(summary).map(str::to_owned);
     if let (Some(follow), Some(old_rules)) = (&mut row.follow, &row.old_rules) {
         let says_more = follow.handover.is_some() || follow.behind > 0 || follow.held > 0;
         follow.summary = if says_more { format!("{}; {old_rules}", follow.summary) } else { old_rules.clone() };

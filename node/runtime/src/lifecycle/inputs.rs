@@ -381,9 +381,7 @@ pub(super) async fn tried(
     deletes: Vec<(Option<String>, String)>,
 ) -> Result<Planned, FollowError> {
     let Planned::Ready(plan) = planned else { return Ok(planned) };
-    if let Some(change) = &plan.change
-        && let Err(problem) = core.ledger.read(|state| loads::check(state, &plan, &change.base.ownership))
-    {
+    if let Err(problem) = core.ledger.read(|state| loads::admit(state, &policy, &plan)) {
         let refusal = Refusal {
             dataset: plan.source.dataset.clone(),
             target: Some(plan.target.name.clone()),
@@ -410,7 +408,13 @@ pub(super) async fn tried(
     if trials.is_empty() && policy.spec.examples.is_empty() {
         return Ok(Planned::Ready(plan));
     }
-    let (shared, mut answers) = (Arc::new((*plan).clone()), Vec::new());
+    let mut copy = (*plan).clone();
+    // A plan that withholds any value quotes none in its errors.
+    if !plan.withholds_values() {
+        super::withheld::by_approved_tables(core, &plan).await?.hide_in_trial(&mut copy);
+    }
+    let shared = Arc::new(copy);
+    let mut answers = Vec::new();
     for trial in trials {
         match core.act(|plane| plane.try_plan(shared.clone(), trial.clone(), memory_bytes(core, &policy))).await {
             Err(failure) if failure.class != Class::Permanent => return Err(failure.into()),

@@ -20,6 +20,7 @@ mod schedule;
 pub(crate) mod second_node;
 mod spread;
 mod sweep;
+pub mod withheld;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,11 +1,16 @@
 //! Access tokens in the console: made, shown once, listed, revoked.
 
-use axum::http::StatusCode;
+use axum::http::{Method, StatusCode};
 use serde_json::json;
+use skein_ledger::access::{Rights, Role};
+use skein_model::hash::Hash256;
+use skein_node_cluster::host::FileMode;
+use skein_node_runtime::config::NamedToken;
 
 use crate::support::browser::{Answer, Browser, HOST, token};
 use crate::support::markup::Markup;
-use crate::support::site::{Site, simulate};
+use crate::support::reader::Reader;
+use crate::support::site::{DAWN, Ground, Site, simulate};
 
 const AT: &str = "/console/tokens";
 
@@ -77,5 +82,56 @@ fn the_administrator_of_one_team_neither_sees_nor_makes_tokens() {
         assert_eq!(ann.get(AT).await.status, StatusCode::FORBIDDEN);
         let form = [("csrf", &*ann.csrf().await), ("name", "more"), ("role", "admin"), ("scope", "all")];
         assert_eq!(ann.send(AT, &form, Some(HOST)).await.status, StatusCode::FORBIDDEN);
+    });
+}
+
+#[test]
+fn a_session_has_the_present_rights_of_its_configured_token_and_ends_with_it() {
+    simulate(async {
+        let configured = |name: &str, secret: &str, role| NamedToken {
+            name: name.to_owned(),
+            sha256: Hash256::of(secret.as_bytes()),
+            rights: Rights::of(role),
+        };
+        let names = ["kept", "demoted", "replaced", "removed"];
+        let mut ground = Ground::new(1);
+        ground.config.tokens = names.map(|name| configured(name, name, Role::Admin)).into();
+        let site = ground.start(DAWN).await.unwrap();
+        let mut cookies = Vec::new();
+        for secret in names.into_iter().chain([site.token.as_str()]) {
+            cookies.push(Browser::signed_in(&site, secret).await.cookie);
+        }
+        let token_file = site.node.token_file();
+        site.node.stop().await.unwrap();
+
+        ground.config.tokens = vec![
+            configured("kept", "kept", Role::Admin),
+            configured("demoted", "demoted", Role::Viewer),
+            configured("replaced", "another secret", Role::Admin),
+        ];
+        let env = ground.env(DAWN + 60_000);
+        env.files.write(token_file, b"the new token of the node", FileMode::Secret).unwrap();
+        let site = ground.start_in(env).await.unwrap();
+        let mut statuses = Vec::new();
+        for cookie in cookies {
+            statuses.push(Browser { site: &site, cookie }.get(AT).await.status.as_u16());
+        }
+        assert_eq!(statuses, [200, 403, 303, 303, 303]);
+    });
+}
+
+#[test]
+fn the_stream_of_a_live_page_ends_with_the_token_of_its_session() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        let ann = Browser::signed_in(&site, &token(&site, "ann", &["viewer"], None).await).await;
+        let mut reader = Reader::open(&site.node, "/console/events?after=0", &[("cookie", &ann.cookie)]).await;
+        assert!(reader.next().await.is_some());
+        assert_eq!(site.call(Method::DELETE, "/v1/tokens/ann", "").await.0, StatusCode::OK);
+        let mut messages = 0;
+        while reader.next().await.is_some() {
+            messages += 1;
+            assert!(messages < 3, "the stream goes on");
+        }
     });
 }

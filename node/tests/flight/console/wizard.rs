@@ -239,7 +239,7 @@ fn the_mapping_of_one_dataset_is_changed_without_the_others_before_its_approval(
         let plays = (0..20).find(|index| form.get(&format!("column-{index}")) == "plays").unwrap();
         form.set(&format!("name-{plays}"), "heard").set(&format!("doc-{plays}"), "how often");
         let answer = form.and("go", "preview").send(&olga, &path).await;
-        assert!(answer.text.contains("generation 2 of") && answer.text.contains("+ "), "{}", answer.text);
+        assert!(answer.text.contains("version 2 of") && answer.text.contains("+ "), "{}", answer.text);
         assert!(answer.text.contains("The policy's other tables stay as they are."), "{}", answer.text);
         assert_eq!(site.node.read(|state| state.policies()[&"p".into()].generation.0), 1, "nothing is applied yet");
         let done = form_of(&answer.text).and("go", "apply").send(&olga, &path).await;

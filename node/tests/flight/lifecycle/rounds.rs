@@ -259,7 +259,7 @@ fn documents_of_old_rounds_are_removed_and_history_does_not_grow() {
         sleep(20 * A_POLL).await;
         let mut kept = Vec::new();
         for record in &records {
-            kept.push(site.call(Method::GET, &format!("/v1/blobs/{record}"), "").await.0.is_success());
+            kept.push(site.node.ledger().blobs().get(record.parse().unwrap()).await.unwrap().is_some());
         }
         assert_eq!(kept, [[false; 30].as_slice(), &[true; 100]].concat());
         assert!(

@@ -7,7 +7,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
 use skein_model::problem::Problem;
 
-use super::Seen;
+use super::{DecidedVersion, Seen, VersionDecision};
 
 /// An action on migrations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -69,7 +69,7 @@ pub struct PlanDecision {
     pub plan: Hash256,
 }
 
-/// Approves or rejects plans.
+/// Approves or rejects plans, and pending versions of policies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DecisionRequest {
@@ -78,6 +78,9 @@ pub struct DecisionRequest {
     /// The migrations, each with its plan.
     #[serde(default)]
     pub items: Vec<PlanDecision>,
+    /// The versions. Approving a plan of a pending version approves that version too, even if it is not named here.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub versions: Vec<VersionDecision>,
     /// The migrations as a preview saw them. Those that have changed since are refused.
     #[serde(default)]
     pub seen: Vec<Seen>,
@@ -100,6 +103,9 @@ pub struct ActionAnswer {
     /// Rollbacks and cancellations that had not ended when `skein` stopped waiting. A node does not wait, and counts them as done.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub pending: u32,
+    /// The result for each version that a decision named. `done` and `refused` are about migrations only.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub versions: Vec<DecidedVersion>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
@@ -112,6 +118,7 @@ impl ActionAnswer {
     pub fn add(&mut self, part: Self) {
         self.done += part.done;
         self.refused.extend(part.refused);
+        self.versions.extend(part.versions);
         self.empty_until = self.empty_until.max(part.empty_until);
     }
 }

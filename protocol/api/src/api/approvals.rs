@@ -2,8 +2,9 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_ledger::access::Approval;
 use skein_model::hash::Hash256;
-use skein_model::ids::PolicyName;
+use skein_model::ids::{Generation, PolicyName};
 use skein_model::problem::Problem;
 
 use super::{DiffGroup, MigrationRow, PlanDiff};
@@ -54,6 +55,9 @@ pub struct ApprovalRow {
     /// How the plan differs from the one that was approved last; absent if there is none, or if the node cannot read it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since_approval: Option<PlanDiff>,
+    /// The pending version of the policy that an approval of this plan also approves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<Generation>,
 }
 
 impl ApprovalRow {
@@ -81,6 +85,12 @@ pub struct GivenApproval {
     pub by: String,
     /// When, milliseconds since 1970.
     pub at_millis: u64,
+}
+
+impl From<&Approval> for GivenApproval {
+    fn from(approval: &Approval) -> Self {
+        Self { by: approval.actor.clone(), at_millis: approval.at_millis }
+    }
 }
 
 /// With which plan a migration's present one is compared.

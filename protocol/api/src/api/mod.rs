@@ -76,6 +76,7 @@ pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, Rea
 pub(crate) use next_step::is_plain_name;
 pub use next_step::{NextKind, NextStep};
 pub use policies::diff::{DiffGroup, DiffKind, DiffLine, DiffOverview, DiffSign, PlanDiff};
+pub use policies::versions::{DecidedVersion, PendingVersion, VersionDecision, version_summary};
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanFiles, PlanFilesQuery, PlanLine, PlanTotals,
     PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
@@ -215,6 +216,12 @@ pub struct Status {
     /// Migrations that wait for a connection or a disk that is down, full or read-only. `trouble` names it.
     #[serde(default)]
     pub waiting_for_outages: u32,
+    /// Policies whose newest version waits for an approval.
+    #[serde(default)]
+    pub pending_versions: u32,
+    /// Policies whose newest version was rejected.
+    #[serde(default)]
+    pub rejected_versions: u32,
     /// The most urgent next step of those migrations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,

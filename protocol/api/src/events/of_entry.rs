@@ -1,6 +1,6 @@
 //! Which event an entry is.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::{Request, TransferReason};
 use skein_ledger::fold::Proposal;
@@ -63,6 +63,13 @@ pub(super) fn happened(
         if migrations.is_empty() {
             return None;
         }
+    }
+    if let Entry::Approved { .. } | Entry::Rejected { .. } = proposal.entry {
+        // If it decided a version too, it may have changed other tables of that policy.
+        let named = migrations.iter().filter_map(|id| state.migration(*id));
+        let policies: BTreeSet<&PolicyName> = named.map(|migration| &migration.policy).collect();
+        let all = policies.into_iter().filter_map(|name| state.policies().get(name)).flat_map(|one| &one.migrations);
+        migrations.extend(all.filter(|id| moment.line(**id).is_some()));
     }
     let mut parts: BTreeMap<&PolicyName, Vec<(MigrationId, Phase)>> = BTreeMap::new();
     parts.extend(policy.map(|policy| (policy, Vec::new())));
@@ -127,8 +134,9 @@ impl<'a> Moment<'a> {
         }
         let many = |ids: &[MigrationId]| shown::number(ids.len() as u64);
         let detail = format!(
-            "generation {} was applied; datasets: {} new, {} of earlier ones superseded, {} published already",
+            "generation {} was applied{}; datasets: {} new, {} of earlier ones superseded, {} published already",
             record.generation,
+            if record.pending().is_some() { " and waits for an approval" } else { "" },
             many(created),
             many(superseded),
             many(kept)
@@ -255,6 +263,15 @@ impl<'a> Moment<'a> {
             }
             Entry::Rejected { items, reason } => {
                 self.of_several(EventKind::Rejected, ids(items), &with_reason("their plans were rejected", reason))
+            }
+            Entry::VersionDecided { policy, generation, approve, reason } => {
+                let (name, record) = self.state.policies().get_key_value(policy)?;
+                let (kind, verb) =
+                    if *approve { (EventKind::Approved, "approved") } else { (EventKind::Rejected, "rejected") };
+                let detail = with_reason(&format!("version {generation} of policy {name} was {verb}"), reason);
+                let tables = record.migrations.iter().filter_map(|id| self.state.migration(*id));
+                let current = tables.filter(|table| !self.state.is_superseded(table)).map(|table| table.id);
+                Said { policy: Some(name), ..said(kind, current.collect(), detail) }
             }
             Entry::TaskRequested { migrations, task, reason } => self.of_several(
                 EventKind::Task,

@@ -11,6 +11,7 @@ use skein_model::ids::PolicyName;
 use skein_model::problem::Code;
 
 use super::Event;
+use crate::api::PendingVersion;
 
 /// A fleet that turns messages on is not told of policies that were done longer ago.
 const DONE_NEWS_MILLIS: u64 = 24 * 60 * 60 * 1000;
@@ -19,6 +20,8 @@ const DONE_NEWS_MILLIS: u64 = 24 * 60 * 60 * 1000;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Cause {
     Approval(PolicyName),
+    /// A version waits for an approval, and none of its plans does.
+    Version(PolicyName),
     Difference(Code),
     Quarantined(Code),
     NodeDown,
@@ -32,7 +35,7 @@ pub(super) enum Cause {
 impl Cause {
     pub(super) fn event(&self) -> Event {
         match self {
-            Self::Approval(_) => Event::Approval,
+            Self::Approval(_) | Self::Version(_) => Event::Approval,
             Self::Difference(_) => Event::Difference,
             Self::Quarantined(_) => Event::Quarantined,
             Self::NodeDown | Self::Outage(_) => Event::NodeDown,
@@ -149,9 +152,14 @@ fn of_outages(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident<
 
 fn of_policies(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident<'_>)> {
     state.policies().iter().filter_map(move |(name, record)| {
-        let since = done_at(state, record).filter(|since| now < since.saturating_add(DONE_NEWS_MILLIS))?;
+        let (cause, since) = if PendingVersion::waits_alone(state, record) {
+            (Cause::Version(name.clone()), record.applied_at)
+        } else {
+            let since = done_at(state, record).filter(|since| now < since.saturating_add(DONE_NEWS_MILLIS))?;
+            (Cause::Done(name.clone()), since)
+        };
         let (topic, team) = (Topic::Policy(name.clone()), Some(record.policy.owner.as_str()));
-        Some((Cause::Done(name.clone()), Incident { topic, since, team, migration: None }))
+        Some((cause, Incident { topic, since, team, migration: None }))
     })
 }
 

@@ -79,6 +79,27 @@ fn a_message_waits_while_more_tables_may_fail_but_the_first_waits_five_minutes_a
 }
 
 #[test]
+fn a_pending_version_is_told_once_with_its_keys_and_without_their_values() {
+    let mut scenario = skein_ledger::scenario::hosts::fleet();
+    let rules = [rule("chat", None, &[])];
+    let apply = |scenario: &mut Scenario, filter: &str| {
+        scenario.policy("red", &["t"], |policy| {
+            policy.document = serde_json::json!({ "spec": { "filter": filter } }).to_string();
+            policy.hash = Hash256::of(filter.as_bytes());
+            policy.approval_required = !filter.is_empty();
+        })[0]
+    };
+    let id = apply(&mut scenario, "");
+    scenario.commit(id);
+    apply(&mut scenario, "id > 0");
+    apply(&mut scenario, "name = 'secret'");
+    let messages = queue(&mut scenario, &rules, 10 * MINUTE);
+    assert_eq!(titles(&messages), ["chat: A change to policy red waits for approval"]);
+    assert_eq!(messages[0].text.details[0], "Version 3 changes spec.filter");
+    assert_eq!(queue(&mut scenario, &rules, 100 * MINUTE), []);
+}
+
+#[test]
 fn each_team_hears_of_its_own_tables_and_each_address_once() {
     let mut scenario = started();
     let rules =

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use skein_ledger::outage::Resource;
 use skein_ledger::outbox::{MessageText, Topic};
+use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::PolicyName;
 use skein_model::problem::Code;
@@ -24,6 +25,7 @@ pub(super) fn text(state: &State, cause: &Cause, incidents: &[&Incident<'_>], ea
     migrations.sort_by_key(|migration| &migration.dataset);
     let mut text = match cause {
         Cause::Approval(policy) => approval(state, policy, &migrations),
+        Cause::Version(policy) => version(state, policy),
         Cause::Difference(code) => stopped(Phase::Paused, *code, &migrations),
         Cause::Quarantined(code) => stopped(Phase::Quarantined, *code, &migrations),
         Cause::Lagging(policy) => lagging(policy, &migrations),
@@ -56,14 +58,45 @@ fn approval(state: &State, policy: &PolicyName, migrations: &[&Migration]) -> Me
         format!("{} to {}{why}", one.dataset, one.target)
     }));
     if let Some(record) = state.policies().get(policy) {
-        details.push(format!("Policy {policy} of {}, submitted by {}", record.policy.owner, record.applied_by));
-        details.extend(record.approval().ok().map(|rule| {
-            let count = if rule.count == 1 { "1 approver".to_owned() } else { format!("{} approvers", rule.count) };
-            let team = if rule.by == Approver::Owner { format!(" of {}", record.policy.owner) } else { String::new() };
-            format!("Needs {count}{team}{}", if rule.not_by_submitter { ", other than the submitter" } else { "" })
-        }));
+        if migrations.iter().any(|one| one.is_proposed) {
+            details.push(changed_keys(record));
+        }
+        details.extend(people(record));
     }
     MessageText { title, details, next: "Read each plan, then approve or reject it.".to_owned(), page }
+}
+
+fn version(state: &State, policy: &PolicyName) -> MessageText {
+    let mut details = Vec::new();
+    if let Some(record) = state.policies().get(policy) {
+        details.push(changed_keys(record));
+        details.extend(people(record));
+    }
+    MessageText {
+        title: format!("A change to policy {policy} waits for approval"),
+        details,
+        next: "Read the change, then approve or reject it.".to_owned(),
+        page: format!("/console/approvals?policy={}", encoded(&policy.0)),
+    }
+}
+
+/// Values are left out, because a policy's filters and examples can hold data.
+fn changed_keys(record: &PolicyRecord) -> String {
+    let keys = some(record.pending_changes().into_iter().map(|change| change.path));
+    format!("Version {} changes {}", record.generation, shown::shortened(&keys.join(", "), REASON_CHARS))
+}
+
+/// Who asks for an approval, and who must give it.
+fn people(record: &PolicyRecord) -> Vec<String> {
+    let owner = &record.policy.owner;
+    let authors = record.pending().map_or_else(|| record.applied_by.clone(), |pending| pending.authors.join(", "));
+    let mut lines = vec![format!("Policy {} of {owner}, submitted by {authors}", record.policy.name)];
+    lines.extend(record.approval().ok().map(|rule| {
+        let count = if rule.count == 1 { "1 approver".to_owned() } else { format!("{} approvers", rule.count) };
+        let team = if rule.by == Approver::Owner { format!(" of {owner}") } else { String::new() };
+        format!("Needs {count}{team}{}", if rule.not_by_submitter { ", other than the submitter" } else { "" })
+    }));
+    lines
 }
 
 fn stopped(phase: Phase, code: Code, migrations: &[&Migration]) -> MessageText {

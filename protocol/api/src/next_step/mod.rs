@@ -15,13 +15,13 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
 
-use crate::api::NextStep;
+use crate::api::{NextStep, PendingVersion};
 pub use confirmations::confirmation;
 pub(crate) use names::name_tables;
 pub use need::OpenFixes;
 use need::{Need, PolicyNeeds};
-pub(crate) use wording::of_proposal;
 use wording::{Scope, StepSubject};
+pub(crate) use wording::{of_pending_version, of_proposal};
 
 /// The next step of a table. A superseded migration has none.
 #[must_use]
@@ -44,8 +44,22 @@ pub fn of_policies<'a>(
     now: u64,
 ) -> Option<NextStep> {
     let fixes = OpenFixes::of(state);
-    let subjects = records.into_iter().filter_map(|record| most_urgent(&fixes, record, &record.migrations, now));
-    Some(named(state, subjects.min_by_key(|subject| subject.need)?.step(Scope::Several)))
+    let records = Vec::from_iter(records);
+    let subjects = records.iter().filter_map(|record| most_urgent(&fixes, record, &record.migrations, now));
+    let subject = subjects.min_by_key(|subject| subject.need)?;
+    // A version under which a table has failed needs a correction before it needs an approver.
+    if subject.need > Need::Approval
+        && !subject.first.is_proposed
+        && let Some(record) = records.iter().find(|record| PendingVersion::waits_alone(state, record))
+    {
+        return Some(of_pending_version(record));
+    }
+    if subject.need > Need::Release
+        && let Some(record) = records.iter().find(|record| record.rejection().is_some())
+    {
+        return Some(wording::of_rejected_version(record));
+    }
+    Some(named(state, subject.step(Scope::Several)))
 }
 
 /// The next step of a cut-over. After its end, that is the step of its tables.

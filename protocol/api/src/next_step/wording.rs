@@ -13,7 +13,7 @@ use skein_model::shown;
 
 use super::confirmations::{confirmation, recent_readers, subject};
 use super::need::{Need, OpenFix, is_paused_by_request, predates_policy};
-use crate::api::{CutoverView, NextKind, NextStep};
+use crate::api::{CutoverView, NextKind, NextStep, version_summary};
 use crate::course;
 use crate::usage::UsageEvidence;
 
@@ -47,6 +47,17 @@ pub(crate) fn of_proposal(record: &PolicyRecord, number: u64, summary: &str) -> 
     let command = ["proposals", "show", &number.to_string()];
     let summary = format!("Proposal {number}: {}.", summary.trim_end_matches('.'));
     NextStep { proposal: Some(number), ..plain(record, NextKind::ReviewFix, "Review the proposal", summary, &command) }
+}
+
+/// The step of a policy whose newest version waits for an approval.
+pub(crate) fn of_pending_version(record: &PolicyRecord) -> NextStep {
+    let command = ["approvals", "--policy", &record.policy.name.0, "--all"];
+    plain(record, NextKind::Approve, "Review the change", version_summary(record), &command)
+}
+
+pub(super) fn of_rejected_version(record: &PolicyRecord) -> NextStep {
+    let summary = version_summary(record) + " Apply a corrected version, or the one in force again.";
+    plain(record, NextKind::Inspect, "See the version in force", summary, &["policies", "show", &record.policy.name.0])
 }
 
 fn plain(record: &PolicyRecord, kind: NextKind, label: &str, summary: String, command: &[&str]) -> NextStep {
@@ -86,6 +97,7 @@ impl StepSubject<'_> {
             Need::UrgentHelp | Need::Help | Need::Fix(_) | Need::Approval | Need::Resume => self.stopped(scope),
             Need::Time | Need::Cutover(_) => self.wait(),
             Need::Release => self.release(),
+            Need::Sync | Need::CutoverRequest if self.record.pending().is_some() => of_pending_version(self.record),
             Need::Sync => self.sync(),
             Need::Scan | Need::MovedWriters | Need::MovedReaders => self.consumers(),
             Need::LateReaders | Need::Usage => self.usage(),

@@ -16,7 +16,7 @@ use skein_model::shown;
 
 use super::blocking::{self, BlockedTables, Dependants};
 use super::tables_of;
-use crate::api::{Filter, MissingRows, NextStep};
+use crate::api::{Filter, MissingRows, NextStep, PendingVersion};
 use crate::next_step::{self, OpenFixes};
 use crate::stage::PolicyScans;
 use crate::stage::is_counted;
@@ -38,7 +38,7 @@ pub enum InboxKind {
     /// With the code `CONNECTION_RESTING`: tables wait for a connection or a disk that is down, full or read-only.
     /// With the code `CONNECTION_UNKNOWN`: no node qualifies for the tables.
     Lagging,
-    /// Plans need an approval.
+    /// Plans need an approval. Without an example: a version of the policy needs one.
     Approval,
     /// Policies cannot start, because they run after a rolled-back table, a rejected plan, or a policy that nobody has applied.
     Blocking,
@@ -204,6 +204,7 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         items.extend(of_unapplied_policies(state, record, &dependants));
         let cutovers = state.cutovers().values().filter(|one| !one.step.is_end() && one.policy == record.policy.name);
         items.extend(cutovers.filter_map(|cutover| of_cutover(state, record, cutover)));
+        items.extend(of_pending_version(state, record));
         items.extend(of_proposals(state, record));
         items.extend(of_missing_documents(state, record));
         items.extend(of_stranded(state, record));
@@ -449,6 +450,19 @@ fn of_stranded(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
         command: words(&["fleet", "show"]),
         migrations: tables.iter().map(|table| table.id).collect(),
         ..of_policy(record, InboxKind::Lagging, summary, since)
+    })
+}
+
+fn of_pending_version(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+    if !PendingVersion::waits_alone(state, record) {
+        return None;
+    }
+    let summary = format!("Version {} of the policy waits for an approval", record.generation);
+    let next = next_step::of_pending_version(record);
+    Some(InboxItem {
+        command: next.command.clone(),
+        next: Some(next),
+        ..of_policy(record, InboxKind::Approval, summary, record.applied_at)
     })
 }
 

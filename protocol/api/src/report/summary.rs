@@ -156,7 +156,7 @@ fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wa
         moved: plan.map(|plan| moved(migration, plan.bytes)),
         differences: differences(migration, wanted),
         problem: problem.or(missing_rows.as_ref().map(|_| Code::LateWrite)),
-        approved_by: plan.and_then(|plan| approver(migration, plan, wanted.to)),
+        approved_by: plan.and_then(|plan| approver(record, migration, plan, wanted.to)),
         plan: plan.map(|plan| plan.hash),
         evidence: migration.first_intent().filter(|_| present).map(|intent| intent.evidence),
         verified: verified.filter(|verified| verified.at_millis < wanted.to),
@@ -165,12 +165,19 @@ fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wa
 }
 
 /// Who gave the last approval before `to` that covers the first plan or a round.
-fn approver(migration: &Migration, plan: &PlanSummary, to: u64) -> Option<String> {
+fn approver(record: &PolicyRecord, migration: &Migration, plan: &PlanSummary, to: u64) -> Option<String> {
     let (approved_plan, actor, at) = migration.approved.as_deref()?;
     let has_same_rules =
         plan.rules.as_ref().is_some_and(|rules| migration.approved_rules.as_deref() == Some(&rules.key));
     let is_of_round = migration.first_publication().is_some_and(|first| first.intent.at_millis <= *at);
     if *approved_plan != plan.hash && !has_same_rules && !is_of_round {
+        return None;
+    }
+    // Once approvals are turned off, later versions change the table without one.
+    let is_revised_alone =
+        !migration.approval_required && record.approvals.is_empty() && (*at..to).contains(&record.applied_at);
+    let last_round = migration.following.as_ref().and_then(|following| following.table);
+    if is_revised_alone && last_round.is_some_and(|round| round.at_millis > *at) {
         return None;
     }
     if *at < to {

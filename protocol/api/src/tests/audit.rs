@@ -135,6 +135,7 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
             Entry::SignedIn { session, name: "anna".to_owned(), rights, token: None, expires_at: 1 << 40 },
         ),
         (Action::SignedOut, Entry::SignedOut { session }),
+        (Action::RowsRead, Entry::RowsRead { policy: None, subject: "db.a in legacy".to_owned() }),
     ];
     let tried: BTreeSet<&str> = entries.iter().map(|(action, _)| action.as_str()).chain(recorded_by_chance()).collect();
     assert_eq!(tried, Action::ALL.iter().map(|action| action.as_str()).collect(), "every action is tried");
@@ -144,7 +145,7 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
         assert_eq!((record.action, record.actor.as_str()), (action, "anna"));
         assert_eq!((record.index, record.at_millis), (scenario.entries, 1000 * scenario.entries));
         assert!(!record.subject.is_empty());
-        let asks = !matches!(action, Action::NodeAdmitted | Action::SignedIn | Action::SignedOut);
+        let asks = !matches!(action, Action::NodeAdmitted | Action::SignedIn | Action::SignedOut | Action::RowsRead);
         assert_eq!(record.reason, if asks { "because" } else { "" }, "{action:?}");
     }
     chained(&scenario.state, Head::default());

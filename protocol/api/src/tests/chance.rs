@@ -513,6 +513,60 @@ fn the_ledger_keeps_every_invariant_whatever_is_proposed() {
     assert_eq!(reached.len(), Phase::ALL.len(), "chance must lead everywhere: {reached:?}");
 }
 
+/// A version of one followed policy, a decision on it, or an entry about one of its present tables.
+fn of_versions(chance: &mut Random, state: &State) -> Entry {
+    let reason = "chance".to_owned();
+    let Some(record) = state.policies().values().next().filter(|_| !chance.one_in(50)) else {
+        let document = format!(
+            "{{ apiVersion: skein/v1, kind: MigrationPolicy, metadata: {{ name: p, owner: team }}, spec: {{ \
+             source: {{ connection: legacy, include: ['d.*'] }}, target: {{ connection: lake }}, filter: 'id > {}', \
+             approval: {{ required: {} }}, follow: {{ maxDropPercent: {} }}, run: {{ priority: {} }} }} }}",
+            chance.below(2),
+            !chance.one_in(8),
+            chance.pick(&[10, 20]),
+            chance.pick(&[10, 20]),
+        );
+        let tables = ["a", "b", "c"].map(|name| (TableName::new("d", name), TableName::new("d", name)));
+        let policy = AppliedPolicy::of(&skein_policy::parse(&format!("---\n{document}")).unwrap(), 1, tables.to_vec());
+        return Entry::PolicyApplied { policy: policy.unwrap(), owner: NodeId(1), key: None, reason, accepts: None };
+    };
+    let tables: Vec<&Migration> = state.migrations().values().filter(|one| !state.is_superseded(one)).collect();
+    let table = chance.pick(&tables);
+    match chance.below(100) {
+        0 => {
+            let policy = record.policy.name.clone();
+            Entry::VersionDecided { policy, generation: record.generation, approve: chance.one_in(2), reason }
+        }
+        1 => Entry::Requested { migrations: vec![table.id], request: Request::Rollback, reason },
+        2..14 => {
+            let request = chance.pick(&[Request::Pause, Request::Resume, Request::Cancel, Request::Retry]);
+            Entry::Requested { migrations: vec![table.id], request, reason }
+        }
+        _ => of_work(chance, table),
+    }
+}
+
+#[test]
+fn the_ledger_keeps_every_invariant_while_versions_wait_and_are_decided() {
+    let mut has_proposed_round = false;
+    for log in 1..=LOGS {
+        let mut chance = Random(log);
+        let mut follower = Follower::default();
+        let mut state = State::default();
+        step(
+            1,
+            Entry::SessionOpened { node: NodeId(1), session: SessionNo(1), seat: seat() },
+            &mut state,
+            &mut follower,
+        );
+        for index in 2..ENTRIES {
+            step(index, of_versions(&mut chance, &state), &mut state, &mut follower);
+            has_proposed_round |= state.in_phase(Phase::Approval).any(|one| one.is_proposed && one.is_published());
+        }
+    }
+    assert!(has_proposed_round);
+}
+
 fn step(index: u64, entry: Entry, state: &mut State, follower: &mut Follower) {
     let proposal = Proposal {
         session: 1,

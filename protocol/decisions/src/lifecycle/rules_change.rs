@@ -1,10 +1,9 @@
 //! Compares the approved rules of a followed table with those of a new plan, and decides which published rows must be copied again.
 
-use skein_model::ids::{Generation, TableName};
-use skein_model::plan::{Origin, PLAN_FORMAT, Plan, PlanTarget, SparkRole, TargetColumn};
+use skein_model::ids::TableName;
+use skein_model::plan::{Origin, Plan, PlanTarget, TargetColumn};
 use skein_model::source::SourceColumn;
 use skein_policy::rules::projection::same_name;
-use skein_policy::{CharRule, IntegerRule, Policy, Revision, TimestampRule, TypeRules};
 
 use super::reading;
 use super::rules::{self, rejects_columns};
@@ -38,10 +37,8 @@ pub(super) struct RulesChange {
     pub(super) of_source: Option<String>,
     /// Whether that change is only that the source was created again, with the same columns and format.
     pub(super) is_rebuilt: bool,
-    /// Whether the rules need an approval where the policy requires one.
+    /// Whether the rules are new. The ledger knows whether they were approved with their version of the policy.
     pub(super) by_policy: bool,
-    /// Whether the policy says something else of this table, also if that alters none of its present columns.
-    pub(super) is_revised: bool,
 }
 
 /// Compares the approved rules with those of a new plan. A plan of some partitions may find another format than one of all, so
@@ -89,59 +86,7 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
         Outdated::FilesWith(new_columns)
     };
     let outdates_rejects = approved.rejects.is_some() && rejects_columns(approved) != rejects_columns(new);
-    Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), is_rebuilt, by_policy, is_revised })
-}
-
-/// Whether a new version of the policy is shown to alter nothing for a table. `new` must be a plan of every partition.
-///
-/// Equal plans do not show that: they lack settings such as `validate.anomalies`, and rules for columns that the table may gain. So the
-/// policies must be equal too, except for `schema.types`. Only the hash of the approved policy is kept, so each choice of types is tried.
-pub(super) fn alters_nothing(approved: &Plan, new: &Plan, policy: &Policy) -> bool {
-    let Some(follow) = &approved.follow else { return false };
-    if substance(approved) != substance(&rules::of(new)) {
-        return false;
-    }
-    let dataset = &new.source.dataset;
-    let mut candidate = policy.clone();
-    candidate.spec.schema = policy.spec.schema_of(dataset).into_owned();
-    candidate.spec.exceptions.clear();
-    all_type_rules().into_iter().any(|types| {
-        candidate.spec.schema.types = types;
-        Revision::key(&candidate, dataset) == follow.policy
-    })
-}
-
-fn all_type_rules() -> Vec<TypeRules> {
-    let mut all = Vec::new();
-    for char in [CharRule::KeepPadding, CharRule::Trim] {
-        for timestamp in [TimestampRule::Timestamp, TimestampRule::TimestampTz] {
-            for tinyint in [IntegerRule::Int, IntegerRule::BigInt] {
-                all.extend([IntegerRule::Int, IntegerRule::BigInt].map(|smallint| TypeRules {
-                    char,
-                    tinyint,
-                    smallint,
-                    timestamp,
-                }));
-            }
-        }
-    }
-    all
-}
-
-/// Rules without the parts that differ between two plans which do the same. It lists what to ignore and not what to compare, so that
-/// a new field of a plan needs an approval by default.
-fn substance(rules: &Plan) -> Plan {
-    let mut plan = Plan { generation: Generation::default(), follow: None, undo: String::new(), ..rules.clone() };
-    plan.strategy.reason.clear();
-    plan.readings.clear();
-    // A round gets its format and field ids after this comparison, and Spark never writes one.
-    plan.format = PLAN_FORMAT;
-    plan.target.evolved_ids.clear();
-    if let Some(rejects) = &mut plan.rejects {
-        rejects.target.evolved_ids.clear();
-    }
-    plan.strategy.spark.take_if(|spark| spark.role == SparkRole::Writes);
-    plan
+    Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), is_rebuilt, by_policy })
 }
 
 /// The changes of the source's columns.

@@ -77,6 +77,8 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
         | Entry::AnomaliesMarked { .. }
         | Entry::ConsumersReported { .. }
         | Entry::UsageReported(_)
+        | Entry::VersionDecided { .. }
+        | Entry::RowsRead { .. }
         | Entry::SignedOut { .. } => *answer == Answer::Applied,
         _ => false,
     }
@@ -90,6 +92,7 @@ fn reason(entry: &Entry) -> &str {
         | Entry::ProposalDismissed { reason, .. }
         | Entry::AnomaliesMarked { reason, .. }
         | Entry::Rejected { reason, .. }
+        | Entry::VersionDecided { reason, .. }
         | Entry::Requested { reason, .. }
         | Entry::TaskRequested { reason, .. }
         | Entry::CutoverRequested { reason, .. }

@@ -99,6 +99,8 @@ pub(crate) fn quarantine_exactly_when(step: &AppliedChange<'_>) -> Verdict {
     let deserved = deserves(step);
     match (is_new, deserved) {
         (true, None) => Err(format!("{} quarantined it without a reason that counts", short(step.entry))),
+        // The round has made way for a plan under the pending version.
+        (false, Some(_)) if step.had_pending_version && step.ends_round() => Ok(()),
         (false, Some(why)) => Err(format!("{} left it in {} although {why}", short(step.entry), after.phase)),
         _ => ensure(after.phase != Phase::Quarantined || after.problem.is_some(), || {
             "it is quarantined and nothing says why".to_owned()

@@ -6,7 +6,7 @@ use skein_ledger::entry::Entry;
 use skein_ledger::migration::Phase;
 
 use super::transitions::short;
-use crate::step::AppliedChange;
+use crate::step::{AppliedChange, named};
 use crate::{Verdict, ensure};
 
 /// Lines that are kept of one migration; the oldest make room.
@@ -39,7 +39,9 @@ pub(crate) fn changes_are_told(step: &AppliedChange<'_>) -> Verdict {
         }
         _ => "",
     };
-    ensure(step.told.last().is_none_or(|line| reason.is_empty() || line.has_reason(reason)), || {
+    let is_told = step.told.is_empty() || reason.is_empty() || step.told.iter().any(|line| line.has_reason(reason));
+    // A version that takes effect also writes lines for tables that nobody has named.
+    ensure(is_told || step.decides_version && !named(step.entry).contains(&step.id), || {
         format!("the reason {reason:?} of {} is not told", short(step.entry))
     })
 }

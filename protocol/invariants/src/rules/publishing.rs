@@ -22,6 +22,13 @@ pub(crate) fn approval_is_bound(step: &AppliedChange<'_>) -> Verdict {
         Entry::Approved { items, .. } if step.is_fact() => {
             items.iter().rev().find(|(id, _)| *id == step.id).map(|(_, hash)| (*hash, step.actor.to_owned()))
         }
+        // The approval of a version holds for the first plan with its rules, unless that plan has a question.
+        Entry::Planned { plan, .. }
+            if step.before.is_some_and(|before| before.is_revised && !before.is_proposed)
+                && plan.rules.as_ref().is_some_and(|rules| rules.question.is_none()) =>
+        {
+            after.approved.as_deref().map(|(_, approver)| (plan.hash, approver.clone()))
+        }
         _ => None,
     };
     let held = step.before.and_then(|before| before.approved.clone());
@@ -41,6 +48,26 @@ pub(crate) fn approval_is_bound(step: &AppliedChange<'_>) -> Verdict {
     let approved = after.approved.as_deref().map(|(hash, _)| *hash);
     ensure(!moves || !after.approval_required || approved == plan, || {
         format!("it is in {} with plan {plan:?}, and approved is {approved:?}", after.phase)
+    })
+}
+
+/// A run under a pending version only plans, and stays under that version until it is decided or replaced.
+pub(crate) fn proposals_wait(step: &AppliedChange<'_>) -> Verdict {
+    let after = step.after;
+    if after.is_proposed {
+        let runs = matches!(after.phase, Phase::Ready | Phase::Execution | Phase::Validation) && !after.is_inferring;
+        ensure(!runs && after.phase != Phase::Commit, || format!("it is in {} under a pending version", after.phase))?;
+    }
+    let Some(before) = step.before else { return Ok(()) };
+    ensure(before.is_revised || !after.is_revised || step.decides_version, || {
+        format!("{} approved its next rules", short(step.entry))
+    })?;
+    let may_leave = step.decides_version
+        || step.ends_round()
+        || after.phase == Phase::Cancelled
+        || matches!(step.entry, Entry::PolicyApplied { .. });
+    ensure(!before.is_proposed || after.is_proposed || may_leave, || {
+        format!("{} freed it from its pending version", short(step.entry))
     })
 }
 

@@ -19,7 +19,11 @@ pub(crate) fn legal_transitions(step: &AppliedChange<'_>) -> Verdict {
             format!("it came into being in phase {after} by {}", short(step.entry))
         });
     };
-    if !step.is_fact() && (before == step.after || !step.is_named_twice()) {
+    if step.rejects_first_copy() {
+        return ensure(after == Phase::Cancelled, || format!("its version was rejected, and it is in {after}"));
+    }
+    // A decision on a version reaches all tables of the policy, even one for which the entry was refused.
+    if !step.is_fact() && !step.decides_version && (before == step.after || !step.is_named_twice()) {
         return ensure(before == step.after, || {
             format!("{} was refused and changed it all the same", short(step.entry))
         });
@@ -37,6 +41,7 @@ pub(crate) fn legal_transitions(step: &AppliedChange<'_>) -> Verdict {
 fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
     use Phase as P;
     match step.entry {
+        _ if step.decides_version => true,
         Entry::BatchStarted { .. }
         | Entry::BatchDone { .. }
         | Entry::BatchFailed { .. }
@@ -100,6 +105,7 @@ fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
         Entry::Requested { request, .. } => may_be_asked(step, *request, from, to),
         Entry::Withdrawn { .. } => from == P::RollingBack && matches!(to, P::RolledBack | P::Cancelled),
         Entry::WithdrawRefused { .. } => (from, to) == (P::RollingBack, P::Committed),
+        Entry::PolicyApplied { .. } if to == P::Queued => from != P::Paused && step.may_outdate_plan(),
         // A newer generation takes the place of what has published nothing and is not about to.
         Entry::PolicyApplied { .. } => {
             let unpublished = step.before.is_some_and(|before| before.intent.is_none());
@@ -162,7 +168,7 @@ pub(crate) fn ends_absorb(step: &AppliedChange<'_>) -> Verdict {
         Entry::Requested { request: Request::Cancel, .. } | Entry::PolicyApplied { .. } => {
             before.phase == Phase::Quarantined
         }
-        _ => false,
+        _ => step.rejects_first_copy(),
     };
     ensure(asked || after.phase == before.phase, || format!("{} moved it out of {}", short(step.entry), before.phase))?;
     ensure(after.intent == before.intent && after.plan == before.plan, || {

@@ -113,8 +113,8 @@ pub(crate) fn targets_have_one_migration(whole: &Whole<'_>) -> Verdict {
         }
         // A migration that began under `ifExists` reserves no name, because it may change the table of another one. A later version
         // of the policy can add or remove `ifExists`, so the policy alone does not tell.
-        let may_change = migration.is_change()
-            || whole.state.policies().get(&migration.policy).is_some_and(|record| record.policy.changes_tables);
+        let may_change =
+            migration.is_change() || whole.state.version_of(migration).is_some_and(|version| version.changes_tables);
         let shares = may_change && !whole.state.holds_claim(migration);
         if shares || matches!(migration.phase, Phase::RolledBack | Phase::Cancelled | Phase::Quarantined) {
             continue;

@@ -81,6 +81,8 @@ impl Scene {
             passed_by: self.passed_by,
             inverted: self.inverted,
             lacks_documents: self.lacks_documents,
+            had_pending_version: false,
+            decides_version: false,
         };
         super::list::steps().filter(|(_, check)| check(&step).is_err()).map(|(name, _)| name).collect()
     }

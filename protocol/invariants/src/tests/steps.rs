@@ -323,6 +323,19 @@ fn what_moves_without_the_approval_of_its_own_plan_is_seen() {
 }
 
 #[test]
+fn a_run_that_does_not_wait_for_its_version_is_seen() {
+    let doctors: [fn(&mut Scene); 3] = [
+        |scene| scene.after.is_proposed = true,
+        |scene| scene.before.as_mut().expect("it was there").is_proposed = true,
+        |scene| scene.after.is_revised = true,
+    ];
+    for doctor in doctors {
+        let (mut scenario, id) = begun(|_| ());
+        planned(&mut scenario, id).breaks("proposals-wait", doctor);
+    }
+}
+
+#[test]
 fn a_second_or_a_changed_intent_is_seen() {
     let (mut scenario, id) = begun(|_| ());
     planned(&mut scenario, id);

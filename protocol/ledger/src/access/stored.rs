@@ -3,7 +3,7 @@
 //! A token's text is nowhere: its SHA-256 names it. A token that was revoked or has expired stays for a while, so that lists tell
 //! what became of it and its name is given to nobody else.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
@@ -49,10 +49,10 @@ impl AccessToken {
     }
 }
 
-/// One person's approval of one plan.
+/// One person's approval of a plan, or of a version of a policy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Approval {
-    /// The plan.
+    /// The hash of the plan, or of the policy's document.
     pub plan: Hash256,
     /// By whom.
     pub actor: String,
@@ -65,7 +65,7 @@ pub struct Approval {
 pub struct SignIn {
     /// What the token's holder is called.
     pub name: String,
-    /// What it allows, if the ledger does not have the token.
+    /// The rights at the sign-in. Only nodes of earlier releases authorize calls with them.
     pub rights: Rights,
     /// SHA-256 of the token's text, if the ledger has it.
     pub token: Option<Hash256>,
@@ -114,27 +114,35 @@ pub struct Access {
     pub(crate) people: BTreeMap<Hash256, PersonSession>,
     /// Attempts that opened such a session, and when, for as long as their tokens could be replayed.
     pub(crate) attempts: BTreeMap<Hash256, u64>,
+    /// The accounts that have signed in under each name. They outlive the sessions, as the names of authors do.
+    pub(crate) accounts: BTreeMap<String, BTreeSet<Hash256>>,
 }
 
 impl Access {
+    /// Whether one account has signed in under both names.
+    pub(crate) fn share_account(&self, one: &str, other: &str) -> bool {
+        self.accounts.get(one).zip(self.accounts.get(other)).is_some_and(|(one, other)| !one.is_disjoint(other))
+    }
+
+    /// Remembers the accounts of the sessions that were opened before the ledger kept any.
+    pub(crate) fn remember_accounts(&mut self) {
+        for person in self.people.values() {
+            self.accounts.entry(person.name.clone()).or_default().insert(person.account);
+        }
+    }
+
     /// All tokens by the hashes of their texts, worthless ones too.
     #[must_use]
     pub fn tokens(&self) -> &BTreeMap<Hash256, AccessToken> {
         &self.tokens
     }
 
-    /// Who calls with what a browser keeps, at this time (milliseconds since 1970): its name and its rights. None when nobody
-    /// is signed in so, or no longer.
+    /// A session that has not ended at this time (milliseconds since 1970). If the ledger does not have its token, the node must
+    /// check that the token still exists.
     #[must_use]
-    pub fn signed_in(&self, session: &Hash256, now_millis: u64) -> Option<(&str, &Rights)> {
-        let person = self.sessions.get(session).filter(|person| now_millis < person.expires_at)?;
-        match person.token {
-            None => Some((&person.name, &person.rights)),
-            Some(token) => {
-                let token = self.tokens.get(&token).filter(|token| token.holds(now_millis))?;
-                Some((&token.name, &token.rights))
-            }
-        }
+    pub fn signed_in(&self, session: &Hash256, now_millis: u64) -> Option<&SignIn> {
+        let holds = |token: Hash256| self.tokens.get(&token).is_some_and(|token| token.holds(now_millis));
+        self.sessions.get(session).filter(|person| now_millis < person.expires_at && person.token.is_none_or(holds))
     }
 
     /// Sessions of the identity provider's people, by the hashes of their secrets. Some may have expired.

@@ -70,6 +70,12 @@ impl ConnectionRules {
         self.access.as_ref().is_none_or(|rules| rules.iter().any(fits))
     }
 
+    /// Whether a rule is for particular teams.
+    #[must_use]
+    pub fn names_teams(&self) -> bool {
+        self.access.iter().flatten().flat_map(|rule| &rule.teams).any(|team| team != EVERY_TEAM)
+    }
+
     /// Whether a caller sees `table`. Rights for all teams show every table.
     #[must_use]
     pub fn show(&self, rights: &Rights, table: &TableName) -> bool {

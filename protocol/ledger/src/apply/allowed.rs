@@ -7,15 +7,14 @@ use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_policy::Approval;
-use skein_wire::Format;
 
 use super::wrong_phase;
 use crate::access::Approval as Given;
 use crate::access::forbidden;
-use crate::access::tables::is_same_person;
 use crate::entry::Request;
 use crate::fold::Fold;
 use crate::migration::{Migration, Phase};
+use crate::policies::PolicyRecord;
 use crate::state::{Claim, State};
 use crate::tasks::Task;
 
@@ -147,16 +146,19 @@ impl State {
         actor: &str,
     ) -> Result<(), Problem> {
         waits_for(migration, plan, "approval")?;
-        let applied_by = self.policies.get(&migration.policy).map(|record| record.applied_by.as_str());
-        // Nodes of earlier formats compare whole names, and all nodes must fold alike.
-        let is_actor =
-            |name: &str| name == actor || (self.format() >= Format::SAME_PERSON && is_same_person(name, actor));
-        if rule.not_by_submitter && applied_by.is_some_and(is_actor) {
+        let is_author = |record: &PolicyRecord| {
+            if migration.is_proposed {
+                self.is_author(record, actor)
+            } else {
+                self.has_submitted(record, &record.authors, actor)
+            }
+        };
+        if rule.not_by_submitter && self.policies.get(&migration.policy).is_some_and(is_author) {
             let why = format!("{actor} applied the policy, which wants somebody else to approve its plans");
             return Err(another(migration, why));
         }
         let given: Vec<&Given> = self.approvals_of(migration, plan).collect();
-        if given.iter().any(|approval| is_actor(&approval.actor)) {
+        if given.iter().any(|approval| self.is_same_person(&approval.actor, actor)) {
             let why = format!("{actor} has approved it already; it has {} approvals of {}", given.len(), rule.count);
             return Err(another(migration, why));
         }
@@ -173,9 +175,7 @@ impl State {
 
     /// Whether a migration's policy changes or compares tables that exist, which may be the targets of other migrations.
     pub(super) fn shares_target(&self, migration: &Migration) -> bool {
-        self.policies
-            .get(&migration.policy)
-            .is_some_and(|record| record.policy.changes_tables || record.policy.compares)
+        self.version_of(migration).is_some_and(|policy| policy.changes_tables || policy.compares)
     }
 
     /// Refuses what needs a round of a table that can have none.
@@ -196,6 +196,11 @@ impl State {
         if record.is_none_or(|record| record.generation != migration.stands_for) {
             let why = "a newer generation of its policy has its own migration of this dataset";
             return Err(Problem::new(Code::WrongPhase, "retry", why, "retry that one").of(&migration.dataset));
+        }
+        if migration.is_proposed
+            && let Some(record) = record
+        {
+            record.require_pending().map_err(|problem| problem.of(&migration.dataset))?;
         }
         match self.claims.get(&Claim::of(&migration.target_connection, &migration.target)) {
             Some(other) if *other != migration.id && !self.shares_target(migration) => Err(Problem::new(

@@ -13,6 +13,7 @@ use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::entry::Answer;
 use crate::migration::history::{HistoryEvent, with_reason};
 use crate::migration::{Migration, Phase};
+use crate::policies::PolicyRecord;
 use crate::state::State;
 use crate::tasks::{Depth, Task};
 
@@ -31,6 +32,9 @@ impl State {
         if let Some(open) = self.cutover_of(migration).filter(|cutover| !cutover.step.is_end()) {
             return refuse(format!("cut-over {} is under way", open.number), "`skein cutovers` shows it");
         }
+        if let Some(record) = self.policies.get(&migration.policy).filter(|record| record.pending().is_some()) {
+            return Err(awaits_version(record).of(&migration.dataset));
+        }
         match migration.held() {
             _ if migration.is_handed_over() => Err(tasks::handed_over(migration, "the cut-over")),
             _ if migration.phase != Phase::Committed => Err(wrong_phase(migration, "the cut-over")),
@@ -38,6 +42,12 @@ impl State {
             held => refuse(format!("{held} of its partitions are rolled back"), "`skein resume` copies them again"),
         }
     }
+}
+
+/// After its hand-over, a table could no longer take the rules of a pending version.
+fn awaits_version(record: &PolicyRecord) -> Problem {
+    let why = format!("{} awaits approval", record.newest_name());
+    Problem::new(Code::WrongPhase, "the cut-over", why, "have it approved or rejected first: `skein approvals --all`")
 }
 
 impl Cutover {
@@ -62,10 +72,20 @@ impl Cutover {
             let why = format!("it is at the step `{}`, which does not wait for this", self.step.name());
             return Err(Problem::new(Code::WrongPhase, what, why, "`skein cutovers` shows what it waits for"));
         }
+        self.needs_another(decision, actor, is_same_person)
+    }
+
+    /// Refuses an approval by a person who has requested or approved the cut-over.
+    fn needs_another(
+        &self,
+        decision: CutoverDecision,
+        actor: &str,
+        is_same: impl Fn(&str, &str) -> bool,
+    ) -> Result<(), Problem> {
         let mut barred = self.approved_by.iter().chain(self.settings.not_by_requester.then_some(&self.requested_by));
-        if decision == CutoverDecision::Approve && barred.any(|name| is_same_person(name, actor)) {
+        if decision == CutoverDecision::Approve && barred.any(|name| is_same(name, actor)) {
             let why = format!("{actor} has requested or approved it already, and the policy wants somebody else");
-            return Err(forbidden(&what, why, "let another approver look at it"));
+            return Err(forbidden(&format!("cut-over {}", self.number), why, "let another approver look at it"));
         }
         Ok(())
     }
@@ -126,6 +146,14 @@ pub(super) fn decided(
 ) -> Applied {
     let mut cutover = named(state, number, tables)?;
     cutover.allows(decision, stamp.actor)?;
+    cutover.needs_another(decision, stamp.actor, |one, other| state.access.share_account(one, other))?;
+    if decision != CutoverDecision::Abort
+        && cutover.step <= CutoverStep::Stop
+        && let Some(record) = state.policies.get(&cutover.policy)
+        && record.pending().is_some_and(|pending| tables.iter().any(|id| pending.tables.contains(id)))
+    {
+        return Err(awaits_version(record));
+    }
     let given = reason.to_owned();
     let (event, to) = match (decision, cutover.step) {
         (CutoverDecision::Approve, _) => (HistoryEvent::CutoverApproved { number, reason: given }, None),

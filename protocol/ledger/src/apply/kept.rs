@@ -10,6 +10,7 @@ use skein_policy::{Policy, Revision};
 
 use crate::entry::AppliedPolicy;
 use crate::migration::{Migration, Phase};
+use crate::policies::PolicyRecord;
 use crate::state::State;
 
 /// Why a migration stays as it is.
@@ -21,9 +22,40 @@ pub enum Kept {
     Unchanged,
 }
 
-fn revision(before: &AppliedPolicy, after: &AppliedPolicy) -> Option<Revision> {
-    let read = |policy: &AppliedPolicy| serde_json::from_str::<Policy>(&policy.document).ok();
-    Some(Revision::of(read(before)?, read(after)?))
+fn read(version: &AppliedPolicy) -> Option<Policy> {
+    serde_json::from_str(&version.document).ok()
+}
+
+/// A new version of a policy, compared with each version that its migrations are planned under.
+struct Revisions {
+    of_version_in_force: Option<Revision>,
+    of_proposed: Option<Revision>,
+}
+
+impl Revisions {
+    fn of(record: &PolicyRecord, after: &AppliedPolicy) -> Self {
+        let since = |before: &AppliedPolicy| Some(Revision::of(read(before)?, read(after)?));
+        let of_proposed = record.proposed.as_ref().and_then(|version| since(&version.policy));
+        Self { of_version_in_force: since(&record.policy), of_proposed }
+    }
+
+    fn leave(&self, migration: &Migration) -> bool {
+        let revision = if migration.is_proposed { &self.of_proposed } else { &self.of_version_in_force };
+        revision.as_ref().is_some_and(|revision| migration.datasets().all(|dataset| revision.leaves(dataset)))
+    }
+}
+
+/// The published tables for which `policy` has other rules than the version in force.
+pub(super) fn revised_tables(state: &State, record: &PolicyRecord, policy: &AppliedPolicy) -> BTreeSet<MigrationId> {
+    let Some((before, after)) = read(&record.policy).zip(read(policy)) else { return BTreeSet::new() };
+    let revision = Revision::of(before.clone(), after.clone());
+    let is_revised = |dataset: &TableName| {
+        after.spec.source.selects(dataset)
+            && !revision.leaves(dataset)
+            && Revision::key(&before, dataset) != Revision::key(&after, dataset)
+    };
+    let settled = state.all_migrations_of(record).filter(|one| one.is_settled());
+    settled.filter(|one| one.datasets().any(is_revised)).map(|one| one.id).collect()
 }
 
 impl State {
@@ -31,7 +63,7 @@ impl State {
     #[must_use]
     pub fn kept_by(&self, policy: &AppliedPolicy) -> BTreeMap<MigrationId, Kept> {
         let Some(record) = self.policies.get(&policy.name) else { return BTreeMap::new() };
-        let revision = revision(&record.policy, policy);
+        let revisions = Revisions::of(record, policy);
         let settled = record
             .migrations
             .iter()
@@ -40,7 +72,7 @@ impl State {
         let settled: BTreeSet<&TableName> = settled.flat_map(Migration::datasets).collect();
         let wanted = BTreeSet::from_iter(policy.migrations(|dataset| !settled.contains(dataset)));
         let is_unchanged = |migration: &Migration| {
-            revision.as_ref().is_some_and(|revision| migration.datasets().all(|dataset| revision.leaves(dataset)))
+            revisions.leave(migration)
                 && wanted.contains(&(&migration.dataset, &migration.target, migration.merged.clone()))
         };
         let all = record.migrations.iter().filter_map(|id| self.migrations.get(id));
@@ -60,16 +92,14 @@ impl State {
         let (mut kept, Some(record)) = (self.kept_by(policy), self.policies.get(&policy.name)) else {
             return BTreeMap::new();
         };
-        let revision = revision(&record.policy, policy);
+        let revisions = Revisions::of(record, policy);
         let current = record
             .migrations
             .iter()
             .filter_map(|id| self.migrations.get(id))
             .filter(|one| one.stands_for == record.generation);
         for migration in current {
-            let is_left =
-                revision.as_ref().is_some_and(|revision| migration.datasets().all(|dataset| revision.leaves(dataset)));
-            if is_left || matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) {
+            if revisions.leave(migration) || matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) {
                 kept.entry(migration.id).or_insert(Kept::Unchanged);
             }
         }

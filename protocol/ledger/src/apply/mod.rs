@@ -20,6 +20,7 @@ mod publish;
 mod requests;
 mod rounds;
 mod tasks;
+mod versions;
 mod views;
 
 use skein_model::defects::{self, Defect};
@@ -104,6 +105,9 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     let answer = audit::has_room(state, &proposal.entry).and_then(|()| fold(state, stamp, &proposal.entry));
     let answer = answer.unwrap_or_else(Answer::Refused);
     definitions::after_entry(state, stamp, &proposal.entry);
+    if answer == Answer::Applied {
+        versions::after_entry(state, stamp, &proposal.entry);
+    }
     if let Some(milestone) = ahead.flatten().filter(|_| answer == Answer::Applied).and_then(|one| one.confirmed(state))
     {
         exports::reached(state, &milestone);
@@ -116,6 +120,9 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     }
     if state.format() != stamp.format {
         state.migrations.mark_all_changed();
+        if state.format() >= Format::POLICY_VERSIONS {
+            state.access.remember_accounts();
+        }
     }
     if !repeated {
         audit::leave(state, stamp, proposal, &answer);
@@ -182,6 +189,10 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::Refused { fence, refusal, problem } => progress::refused(state, stamp, *fence, *refusal, problem),
         Entry::Approved { items, reason } => Ok(requests::approved(state, stamp, items, reason)),
         Entry::Rejected { items, reason } => Ok(requests::rejected(state, stamp, items, reason)),
+        Entry::VersionDecided { policy, generation, approve, reason } => {
+            versions::decided(state, stamp, policy, *generation, *approve, reason)
+        }
+        Entry::RowsRead { .. } => Ok(Answer::Applied),
         Entry::BatchStarted { fence, batch, attempt, runner } => {
             progress::batch_started(state, stamp, *fence, (*batch, *attempt), *runner)
         }
@@ -325,6 +336,7 @@ fn next_run(migration: &mut Migration) {
     migration.inferred = Vec::new();
     if migration.round().is_none() {
         (migration.committed_at, migration.following) = (None, None);
+        migration.revised_in = None;
     }
 }
 

@@ -8,7 +8,7 @@ use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyNa
 use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, rounds};
+use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, rounds, versions};
 use crate::due::Place;
 use crate::entry::{Answer, AppliedPolicy, RequestKey};
 use crate::migration::history::HistoryEvent;
@@ -65,7 +65,12 @@ pub(super) fn accepted(
             .and_modify(|record| (record.decided_by, record.generation) = decided);
         // Or else the agent would free a submitter from `notBySubmitter`.
         if let Some(submitter) = submitter.filter(|_| acceptance.is_unattended) {
-            state.policies.entry(policy.name.clone()).and_modify(|record| record.applied_by = submitter);
+            state.policies.entry(policy.name.clone()).and_modify(|record| {
+                if let Some(pending) = &mut record.proposed {
+                    record.authors.iter().for_each(|author| versions::add_author(&mut pending.authors, author));
+                }
+                record.applied_by = submitter;
+            });
         }
     }
     Ok(answer)
@@ -83,36 +88,45 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
     if let Some(circle) = cycle_with(state, &policy.name, &policy.after) {
         return Answer::Refused(in_a_circle(policy, &circle));
     }
-    let earlier = known.map(|record| record.migrations.clone()).unwrap_or_default();
-    earlier.iter().for_each(|id| state.migrations.mark_changed(*id));
-    let (superseded, kept) = supersede(state, stamp, &earlier, (policy, is_proposal), generation);
+    let mut record = versions::next_record(state, stamp, policy, generation);
+    record.migrations.iter().for_each(|id| state.migrations.mark_changed(*id));
+    let (superseded, kept) = supersede(state, stamp, &record, policy, is_proposal);
     let kept_datasets: BTreeSet<TableName> =
         kept.iter().filter_map(|id| state.migrations.get(id)).flat_map(Migration::datasets).cloned().collect();
-    let mut migrations = earlier;
     let mut created = Vec::new();
     for (dataset, target, merged) in policy.migrations(|dataset| !kept_datasets.contains(dataset)) {
         match state.joining(policy, target) {
-            Some(Joining::Now(merge)) => joins::join(state, stamp, merge, merged, policy.follows),
+            Some(Joining::Now(merge)) => match &mut record.proposed {
+                Some(pending) => {
+                    pending.policy.datasets.extend(merged.into_iter().map(|table| (table, target.clone())))
+                }
+                None => joins::join(state, stamp, merge, merged, policy.follows),
+            },
             // The search for new tables finds them again.
             Some(Joining::Later(_)) if policy.follows => {}
             _ => created.push(create(state, stamp, policy, generation, owner, (dataset, merged), target)),
         }
     }
-    migrations.extend(&created);
-    let record = PolicyRecord {
-        policy: AppliedPolicy { datasets: Vec::new(), ..policy.clone() },
-        datasets: PolicyRecord::hash_of(&policy.datasets),
-        generation,
-        applied_by: stamp.actor.to_owned(),
-        applied_at: stamp.at_millis,
-        migrations,
-        needs: Default::default(),
-    };
-    state.policies.insert(policy.name.clone(), record);
+    record.migrations.extend(&created);
+    let is_pending = record.proposed.is_some();
+    if let Some(before) = state.policies.insert(policy.name.clone(), record) {
+        versions::after_apply(state, stamp, &before, &kept);
+    }
+    if is_pending {
+        for id in &created {
+            state.change(*id, stamp, |migration| {
+                migration.is_proposed = true;
+                migration.approval_required = true;
+                None
+            });
+        }
+    }
     ownership::spread(state, &created);
     // The new version may need a connection or a key that an owner lacks.
     ownership::leave_unfit_owners(state, stamp, Some(&kept));
-    super::tasks::left_out::by_selection(state, stamp, policy, &kept);
+    if !is_pending {
+        super::tasks::left_out::by_selection(state, stamp, policy, &kept);
+    }
     kept.iter().for_each(|id| rounds::open_if_requested(state, stamp, *id));
     Answer::PolicyApplied { generation, created, superseded, kept }
 }
@@ -135,6 +149,7 @@ pub(super) fn tables_found(
         ));
     };
     let (policy, mut known) = (record.policy.clone(), state.datasets_of(record));
+    let is_pending = record.pending().is_some();
     let Some(owner) = state.active().map(|member| member.node).next() else { return Ok(Answer::Unchanged) };
     let new = datasets.iter().filter(|(dataset, _)| known.insert(dataset.clone())).cloned().collect();
     let policy = AppliedPolicy { datasets: new, ..policy };
@@ -150,6 +165,8 @@ pub(super) fn tables_found(
                 joins::join(state, stamp, merge, merged, true);
                 kept.push(merge);
             }
+            // Its plan would need an approver anyway. A search after the decision finds the table again.
+            _ if is_pending => {}
             Some(Joining::Later(_) | Joining::Never(_)) | None => {
                 created.push(create(state, stamp, &policy, generation, owner, (dataset, merged), target))
             }
@@ -182,10 +199,6 @@ fn is_postponed(migration: &Migration, stamp: Stamp<'_>) -> bool {
         && migration.outage.is_none()
 }
 
-fn is_paused_by_person(migration: &Migration) -> bool {
-    migration.problem.as_ref().is_some_and(|problem| problem.code == Code::ByRequest)
-}
-
 fn in_a_circle(policy: &AppliedPolicy, circle: &[PolicyName]) -> Problem {
     let names: Vec<&str> = circle.iter().chain(circle.first()).map(|name| name.0.as_str()).collect();
     Problem::new(
@@ -200,15 +213,22 @@ fn in_a_circle(policy: &AppliedPolicy, circle: &[PolicyName]) -> Problem {
 fn supersede(
     state: &mut State,
     stamp: Stamp<'_>,
-    earlier: &[MigrationId],
-    (policy, is_proposal): (&AppliedPolicy, bool),
-    generation: Generation,
+    next: &PolicyRecord,
+    policy: &AppliedPolicy,
+    is_proposal: bool,
 ) -> (Vec<MigrationId>, Vec<MigrationId>) {
+    let generation = next.generation;
     let stays = if is_proposal { state.kept_by_proposal(policy) } else { state.kept_by(policy) };
     let (mut superseded, mut kept) = (Vec::new(), Vec::new());
-    for id in earlier {
+    for id in &next.migrations {
         let Some(migration) = state.migrations.get(id) else { continue };
         if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) && !stays.contains_key(id) {
+            if migration.is_proposed {
+                state.change(*id, stamp, |migration| {
+                    migration.is_proposed = false;
+                    None
+                });
+            }
             continue;
         }
         if let Some(why) = stays.get(id) {
@@ -216,12 +236,7 @@ fn supersede(
             state.change(*id, stamp, |migration| {
                 migration.stands_for = generation;
                 // The new version may be meant as the cure for a round that needs a person.
-                let is_stuck = !is_proposal && migration.is_published() && migration.phase != Phase::Committed;
-                if is_stuck
-                    && migration.round().is_some()
-                    && migration.intent.is_none()
-                    && !is_paused_by_person(migration)
-                {
+                if !is_proposal && next.proposed.is_none() && rounds::is_stuck(migration) {
                     rounds::discard(migration);
                 }
                 Some(match why {
@@ -241,6 +256,7 @@ fn supersede(
         superseded.push(*id);
         state.change(*id, stamp, |migration| {
             end_unpublished(migration, Phase::Cancelled);
+            migration.is_proposed = false;
             Some(HistoryEvent::Superseded { generation })
         });
     }
@@ -300,6 +316,8 @@ fn create(
         inferred: Vec::new(),
         outage: None,
         traffic: None,
+        is_proposed: false,
+        revised_in: None,
     };
     let key = Claim::of(&policy.target_connection, target);
     let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));
@@ -307,13 +325,20 @@ fn create(
     match merge.as_ref().or(claimed).and_then(|other| state.migrations.get(other)) {
         _ if policy.compares || policy.changes_tables && merge.is_none() => {}
         Some(other) => {
+            let is_foreign = other.policy != policy.name
+                && state.policies.get(&other.policy).is_some_and(|record| record.policy.owner != policy.owner);
+            let why = if is_foreign && stamp.format >= Format::POLICY_VERSIONS {
+                "it belongs to a migration of another team".to_owned()
+            } else {
+                format!("it belongs to the migration of {} under policy {}", other.dataset, other.policy)
+            };
             migration.from = Some(Phase::Queued);
             migration.phase = Phase::Quarantined;
             migration.problem = Some(Box::new(
                 Problem::new(
                     Code::TargetCollision,
                     format!("target {target}"),
-                    format!("it belongs to the migration of {} under policy {}", other.dataset, other.policy),
+                    why,
                     match merge {
                         Some(_) => "tables join a merge only between its publication and its cut-over: apply a new version of the policy then, or exclude this one",
                         None => "give one of the two another target name, or cancel the other, then retry",

@@ -45,6 +45,7 @@ pub(super) fn planned(
     if migration.step() != Phase::Preparation {
         return Err(wrong_phase(migration, "plan"));
     }
+    let of_version = state.policies.get(&migration.policy).and_then(|record| record.approvals.last()).cloned();
     state.change(fence.migration, stamp, |migration| {
         migration.stages = plan.batches.iter().copied().map(Batches::new).collect();
         let mut results = None;
@@ -58,8 +59,18 @@ pub(super) fn planned(
                 stage.update(*number as usize, |batch| batch.done = Some((*result, *totals)));
             }
         }
+        // The approval of a version answers for its rules, but not for a change of the source.
+        if let Some(rules) = plan.rules.as_ref().filter(|rules| rules.are_new && !migration.is_proposed)
+            && migration.revised_in.take().is_some()
+            && rules.question.is_none()
+            && let Some(given) = of_version
+        {
+            migration.approved = Some(Box::new((plan.hash, given.actor, given.at_millis)));
+            migration.approved_rules = Some(Box::new(rules.key));
+        }
         let approves = |hash: Hash256| hash == plan.hash || defects::is(Defect::ApprovalCarriesOver);
         let (required, approved) = match &plan.rules {
+            _ if migration.is_proposed && !plan.is_inference => (true, false),
             None => (migration.approval_required, migration.approved.as_ref().is_some_and(|given| approves(given.0))),
             Some(rules) => (
                 rules.question.is_some() || rules.are_new && migration.approval_required,

@@ -1,6 +1,6 @@
 //! What people ask for: approvals, rejections, pause, resume, cancel, retry, rollback.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
@@ -9,7 +9,9 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::Approval;
 use skein_wire::Format;
 
-use super::{Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, rounds, tasks, unknown};
+use super::{
+    Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, rounds, tasks, unknown, versions,
+};
 use crate::access::Approval as Given;
 use crate::entry::{Answer, Request};
 use crate::migration::history::{HistoryEvent, RequestOutcome, with_reason};
@@ -20,22 +22,33 @@ use crate::tasks::Task;
 pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationId, Hash256)], reason: &str) -> Answer {
     // Thousands of plans of one policy may be approved at once: what it wants is read once.
     let mut rules: BTreeMap<PolicyName, Approval> = BTreeMap::new();
-    each(state, items, |state, (id, hash)| {
+    let answer = each(state, items, |state, (id, hash)| {
         let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
         let record = state.policies.get(&migration.policy).ok_or_else(|| unknown(*id))?;
         let rule = match rules.get(&migration.policy) {
             Some(rule) => *rule,
             None => {
-                let rule = record.approval().map_err(|error| unreadable(migration, &error))?;
+                let rule = record.readable_approval().map_err(|problem| problem.of(&migration.dataset))?;
                 rules.insert(migration.policy.clone(), rule);
                 rule
             }
         };
         state.allows_approval(migration, hash, rule, stamp.actor)?;
+        let policy = migration.policy.clone();
+        let is_proposed = migration.is_proposed;
+        let has_new_rules =
+            migration.plan.as_ref().and_then(|plan| plan.rules.as_ref()).is_none_or(|rules| rules.are_new);
         let given = state.access.approvals.entry(*id).or_default();
         given.retain(|approval| approval.plan == *hash);
         given.push(Given { plan: *hash, actor: stamp.actor.to_owned(), at_millis: stamp.at_millis });
-        let (given, wanted) = (given.len(), usize::from(rule.count));
+        let approvals = given.clone();
+        let given = approvals.len();
+        let wanted = usize::from(rule.count);
+        if is_proposed {
+            versions::count_approval(state, stamp, &policy, &approvals);
+        } else if given >= wanted && has_new_rules {
+            versions::plan_approved(state, stamp, &policy, &approvals);
+        }
         if given >= wanted {
             state.access.approvals.remove(id);
         }
@@ -44,23 +57,37 @@ pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
                 migration.approved = Some(Box::new((*hash, stamp.actor.to_owned(), stamp.at_millis)));
                 let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
                 migration.approved_rules = rules.map(|rules| Box::new(rules.key));
+                if is_proposed {
+                    migration.revised_in = None;
+                }
                 progress::begin(migration);
             }
             Some(HistoryEvent::Approved { plan: *hash, given, wanted, reason: reason.to_owned() })
         });
         Ok(())
-    })
+    });
+    // Only now, so that one rule judges all plans of the entry.
+    for (policy, rule) in &rules {
+        versions::enact_if_approved(state, stamp, policy, rule.count);
+    }
+    answer
 }
 
-fn unreadable(migration: &Migration, error: &serde_json::Error) -> Problem {
-    let what = format!("the document of policy {}", migration.policy);
-    Problem::new(Code::Internal, what, error.to_string(), "report this defect").of(&migration.dataset)
-}
-
+/// Rejecting a proposed round rejects its version, which would otherwise reach the table later. So does rejecting the last of
+/// the proposed first copies.
 pub(super) fn rejected(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationId, Hash256)], reason: &str) -> Answer {
-    each(state, items, |state, (id, hash)| {
+    let mut with_rounds = BTreeSet::new();
+    let mut with_first_copies = BTreeSet::new();
+    let answer = each(state, items, |state, (id, hash)| {
         let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
         state.allows_rejection(migration, hash)?;
+        if migration.is_proposed && migration.is_published() {
+            with_rounds.insert(migration.policy.clone());
+            return Ok(());
+        }
+        if migration.is_proposed {
+            with_first_copies.insert(migration.policy.clone());
+        }
         state.access.approvals.remove(id);
         state.change(*id, stamp, |migration| {
             let event = HistoryEvent::Rejected { plan: *hash, reason: reason.to_owned() };
@@ -70,10 +97,16 @@ pub(super) fn rejected(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
             } else {
                 end_unpublished(migration, Phase::Cancelled);
             }
+            migration.revised_in = None;
             Some(event)
         });
         Ok(())
-    })
+    });
+    with_first_copies.retain(|policy| !versions::has_open_proposals(state, policy));
+    for policy in with_rounds.union(&with_first_copies) {
+        versions::reject(state, stamp, policy, reason);
+    }
+    answer
 }
 
 pub(super) fn requested(
@@ -86,11 +119,20 @@ pub(super) fn requested(
     each(state, migrations, |state, id| {
         let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
         state.allows(migration, request)?;
+        // A table that starts again may have been created under an earlier version.
+        let starts_again =
+            request == Request::Retry && !migration.is_published() && stamp.format >= Format::POLICY_VERSIONS;
+        let is_required = state.policies.get(&migration.policy).is_some_and(|record| record.policy.approval_required);
+        let is_revised = versions::may_propose(state, migration);
         if request == Request::Retry && !state.shares_target(migration) {
             let key = Claim::of(&migration.target_connection, &migration.target);
             state.claims.insert(key, *id);
         }
         state.change(*id, stamp, |migration| {
+            if starts_again {
+                migration.approval_required |= is_required;
+                migration.is_proposed |= is_revised;
+            }
             let outcome = match request {
                 Request::Pause => {
                     let problem = Problem::new(

@@ -3,10 +3,10 @@
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-use super::{Stamp, close_batches, next_run, wrong_phase};
+use super::{Stamp, close_batches, next_run, versions, wrong_phase};
 use crate::entry::{Answer, Fence};
 use crate::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
 use crate::migration::history::{HistoryEvent, TaskName};
@@ -25,6 +25,15 @@ impl Migration {
     pub fn can_open_round(&self) -> bool {
         self.step() == Phase::Committed && !self.collects()
     }
+}
+
+/// Whether a round has stopped by itself or waits for an approval, and can be given up.
+pub(super) fn is_stuck(migration: &Migration) -> bool {
+    migration.is_published()
+        && migration.phase != Phase::Committed
+        && migration.round().is_some()
+        && migration.intent.is_none()
+        && migration.problem.as_ref().is_none_or(|problem| problem.code != Code::ByRequest)
 }
 
 pub(super) fn opened(state: &mut State, stamp: Stamp<'_>, fence: Fence, settled: Hash256, lag: &Lag) -> Applied {
@@ -66,8 +75,10 @@ fn open(state: &mut State, stamp: Stamp<'_>, id: MigrationId, settled: Option<Ha
     let is_urgent = stamp.format >= Format::PROGRAMME && cutover.is_some_and(|cutover| cutover.step.holds_writers());
     let priority = if is_urgent { WRITERS_WAIT } else { policy.priority };
     let settings = (priority, policy.attempts, policy.approval_required);
+    let is_proposed = versions::opens_proposed_round(state, id);
     state.change(id, stamp, |migration| {
         (migration.priority, migration.attempts, migration.approval_required) = settings;
+        migration.is_proposed = is_proposed;
         let following = migration.following.get_or_insert_default();
         if following.first.is_none()
             && let (Some(plan), Some(intent)) = (migration.plan.take(), migration.intent.take())
@@ -108,7 +119,13 @@ pub(super) fn closed(
         return Err(wrong_phase(migration, "end of a round"));
     };
     let task = migration.open_task().filter(|_| behind.is_some()).cloned();
+    let is_update = !round.is_task && !migration.is_proposed;
+    // A sync that has caught up goes on to plan the pending version.
+    let proposes = is_update && round.settled.is_none() && behind.is_some() && versions::may_propose(state, migration);
     state.change(fence.migration, stamp, |migration| {
+        if is_update && behind == Some(0) && migration.revised_in.is_some_and(|run| run < migration.run) {
+            migration.revised_in = None;
+        }
         let following = migration.following.get_or_insert_default();
         if let Some(task) = &task {
             // A repair counts only once it is seen to have worked.
@@ -132,7 +149,9 @@ pub(super) fn closed(
         }
         // A rollback does not list the source.
         if let Some(behind) = behind.filter(|_| !matches!(task, Some(Task::Restore(_)))) {
-            following.syncs_answered = round.answers;
+            if !proposes {
+                following.syncs_answered = round.answers;
+            }
             following.lag.behind = behind;
             if behind == 0 {
                 following.lag = Lag { as_of: round.opened_at, ..Lag::default() };
@@ -151,6 +170,9 @@ pub(super) fn closed(
     if let Some(task) = task.filter(|_| recorded.is_some()) {
         state.tell(fence.migration, stamp, HistoryEvent::TaskDone { task: TaskName::from(&task) });
     }
+    if proposes {
+        versions::propose_next_round(state, stamp, fence.migration);
+    }
     open_if_requested(state, stamp, fence.migration);
     Ok(Answer::Applied)
 }
@@ -166,6 +188,7 @@ pub(super) fn discard(migration: &mut Migration) {
 }
 
 fn end(migration: &mut Migration) {
+    migration.is_proposed = false;
     migration.inferred = Vec::new();
     migration.phase = Phase::Committed;
     (migration.from, migration.problem, migration.difference, migration.refusal) = (None, None, None, None);

@@ -68,6 +68,7 @@ actions! {
     /** Adopted files were to be copied. */ Detached = "detached",
     /** Late writes were to be copied. */ LateCopyRequested = "late_copy_requested",
     /** Published tables are no longer followed. */ Unfollowed = "unfollowed",
+    /** Rows of a table were shown. */ RowsRead = "rows_read",
 }
 
 /// One change, and who made it.

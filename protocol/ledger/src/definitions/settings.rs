@@ -98,6 +98,23 @@ impl SharedSettings {
         keys.into_iter().map(compare).filter(|key| key.own != key.other).collect()
     }
 
+    /// Whether two Iceberg connections name one catalog. A service may choose its catalog by the caller's account, so those
+    /// connections must have the same warehouse too.
+    #[must_use]
+    pub fn is_same_catalog(&self, other: &Self) -> bool {
+        let has = |key: &str| self.0.contains_key(key);
+        let keys: &[&str] = if has("catalogFile") || has("postgres.url") {
+            &["catalogFile", "postgres.url", "catalogName"]
+        } else if has("hive.uris") {
+            &["hive.uris"]
+        } else if has("rest.uri") || has("glue") {
+            &["rest.uri", "rest.warehouse", "glue", "region", "catalogId", "endpoint", "warehouse"]
+        } else {
+            return false;
+        };
+        keys.iter().all(|key| self.0.get(*key) == other.0.get(*key))
+    }
+
     fn set(&mut self, key: &str, value: impl Display) {
         let value = value.to_string();
         if value.len() > MAX_VALUE_BYTES {

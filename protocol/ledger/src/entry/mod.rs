@@ -571,4 +571,8 @@ pub enum Entry {
     Declared(NodeId, Box<crate::definitions::Declaration>),
     /// The leader has found other faults of a node's host than were recorded.
     FaultsFound(NodeId, Vec<crate::members::HostFault>),
+    /// A person approves or rejects the pending version of a policy, which must still be this generation.
+    VersionDecided { policy: PolicyName, generation: Generation, approve: bool, reason: String },
+    /// The actor was given rows of a table.
+    RowsRead { policy: Option<PolicyName>, subject: String },
 }

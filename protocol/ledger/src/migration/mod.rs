@@ -350,6 +350,10 @@ pub struct Migration {
     pub inferred: Vec<Hash256>,
     /// The requests and bytes that all its runs have cost.
     pub traffic: Option<Box<Traffic>>,
+    /// Whether the present run is planned under the policy's proposed version. It then writes nothing.
+    pub is_proposed: bool,
+    /// The run in which a version with new rules for this table was approved, until a round has taken those rules.
+    pub revised_in: Option<Run>,
 }
 
 impl Migration {

@@ -1,17 +1,109 @@
-//! The approvals of a migration, and the plan that was approved before its present one.
+//! The approvals of plans and of a policy's versions, and the people who may give them.
 
+use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
+use skein_model::problem::Problem;
+use skein_wire::Format;
 
 use super::State;
-use crate::access::Approval;
-use crate::migration::Migration;
+use crate::access::{Approval, forbidden, tables};
+use crate::fold::Fold;
+use crate::migration::{HistoryItem, Migration};
+use crate::parts::AppliedPolicy;
+use crate::policies::PolicyRecord;
 
 /// Earlier generations of a policy that are searched for an approval: whoever changes a policy more often without approving
 /// anything begins anew.
 const EARLIER_GENERATIONS: usize = 100;
 
 impl State {
+    /// Whether new versions of a policy wait for an approval. A draft has nothing to protect yet.
+    #[must_use]
+    pub fn is_protected(&self, record: &PolicyRecord) -> bool {
+        if self.format() < Format::POLICY_VERSIONS || !record.policy.approval_required {
+            return false;
+        }
+        let is_for_one_person = record.approval().is_ok_and(|rule| rule.count == 1 && !rule.not_by_submitter);
+        !is_for_one_person
+            || record.proposed.is_some()
+            || self.was_approved(record)
+            || self.all_migrations_of(record).flat_map(|one| &one.history).any(HistoryItem::is_rejection)
+    }
+
+    /// Whether some version of a policy has been allowed to run.
+    pub(crate) fn was_approved(&self, record: &PolicyRecord) -> bool {
+        !record.approvals.is_empty()
+            || self.all_migrations_of(record).any(|one| one.approved.is_some() || one.is_settled())
+    }
+
+    /// A policy's migrations of all generations.
+    pub(crate) fn all_migrations_of<'a>(&'a self, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
+        record.migrations.iter().filter_map(|id| self.migrations.get(id))
+    }
+
+    /// Whether `policy` would be a pending version if it were applied now.
+    #[must_use]
+    pub fn would_wait(&self, policy: &AppliedPolicy) -> bool {
+        let Some(record) = self.policies.get(&policy.name) else { return false };
+        self.is_protected(record) && !record.policy.covers(policy) && !defects::is(Defect::VersionUnapproved)
+    }
+
+    /// The version of its policy under which a migration's present run is planned.
+    #[must_use]
+    pub fn version_of(&self, migration: &Migration) -> Option<&AppliedPolicy> {
+        Some(self.policies.get(&migration.policy)?.version_of(migration))
+    }
+
+    /// The generation of that version.
+    #[must_use]
+    pub fn generation_for(&self, migration: &Migration) -> Generation {
+        match self.policies.get(&migration.policy) {
+            Some(record) if !migration.is_proposed => record.generation_in_force().min(migration.stands_for),
+            _ => migration.stands_for,
+        }
+    }
+
+    /// Whether two actors have similar names, or have signed in with the same account.
+    #[must_use]
+    pub fn is_same_person(&self, one: &str, other: &str) -> bool {
+        // Nodes of earlier formats compare whole names, and all nodes must fold alike.
+        one == other
+            || self.format() >= Format::SAME_PERSON && tables::is_same_person(one, other)
+            || self.access.share_account(one, other)
+    }
+
+    /// Whether `actor` has written some of a policy's newest version, or has applied it.
+    #[must_use]
+    pub fn is_author(&self, record: &PolicyRecord, actor: &str) -> bool {
+        self.has_submitted(record, record.pending().map_or(&record.authors, |pending| &pending.authors), actor)
+    }
+
+    pub(crate) fn has_submitted(&self, record: &PolicyRecord, authors: &[String], actor: &str) -> bool {
+        authors.iter().chain([&record.applied_by]).any(|author| self.is_same_person(author, actor))
+    }
+
+    pub(crate) fn has_approved(&self, approvals: &[Approval], actor: &str) -> bool {
+        approvals.iter().any(|given| self.is_same_person(&given.actor, actor))
+    }
+
+    /// Refuses an approval of a policy's pending version by `actor`.
+    ///
+    /// # Errors
+    /// `WRONG_PHASE`, or `FORBIDDEN` where it must be somebody else.
+    pub fn allows_version_approval(&self, record: &PolicyRecord, actor: &str) -> Result<(), Problem> {
+        let pending = record.require_pending()?;
+        let rule = record.readable_approval()?;
+        let why = if rule.not_by_submitter && self.is_author(record, actor) {
+            format!("{actor} is one of its authors, and the policy wants somebody else to approve it")
+        } else if self.has_approved(&pending.approvals, actor) {
+            format!("{actor} has approved it already; it has {} approvals of {}", pending.approvals.len(), rule.count)
+        } else {
+            return Ok(());
+        };
+        Err(forbidden(&record.newest_name(), why, "let another approver look at it"))
+    }
+
     /// The approvals that a plan has so far, where it needs further ones.
     pub fn approvals_of<'a>(&'a self, migration: &Migration, plan: &Hash256) -> impl Iterator<Item = &'a Approval> {
         let plan = *plan;

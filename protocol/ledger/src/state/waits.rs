@@ -95,7 +95,9 @@ pub fn cycle_with(state: &State, policy: &PolicyName, after: &[PolicyName]) -> O
         if name == policy {
             return after.to_vec();
         }
-        state.policies().get(name).map(|record| record.policy.after.clone()).unwrap_or_default()
+        let Some(record) = state.policies().get(name) else { return Vec::new() };
+        let pending = record.pending().into_iter().flat_map(|pending| &pending.policy.after);
+        record.policy.after.iter().chain(pending).cloned().collect()
     };
     // The way down, each with what it names and has not been looked at; without recursion: chains may be long.
     let mut way: Vec<(PolicyName, Vec<PolicyName>)> = vec![(policy.clone(), named(policy))];

@@ -125,7 +125,7 @@ pub(crate) fn finish(
 ) -> Result<Exit> {
     if !output::document(format, &WithSkipped { answer, skipped })? {
         let migrations = |count: u32| output::counted(count.into(), "table");
-        if answer.done > 0 || answer.pending == 0 {
+        if answer.done > 0 || answer.pending == 0 && answer.versions.is_empty() {
             note!("{verb}: done for {}", migrations(answer.done));
         }
         if answer.pending > 0 {
@@ -138,6 +138,12 @@ pub(crate) fn finish(
             note!("{}", shown::empty_until(until));
         }
         output::tell(&refusals(&answer.refused));
+        for version in &answer.versions {
+            note!("{}", output::one_line(&version.summary));
+            if let Some(problem) = &version.refused {
+                output::tell(&output::explained(problem, true));
+            }
+        }
         // A preview holds only the first of those that a filter chose.
         let all_known = chosen.len() >= answer.done as usize;
         match (then, next_step::only_policy(chosen).filter(|_| all_known)) {
@@ -149,7 +155,8 @@ pub(crate) fn finish(
             (_, None) => output::next("see how things stand", &["status"]),
         }
     }
-    Ok(if answer.refused.is_empty() { Exit::Success } else { Exit::Failure })
+    let is_done = answer.refused.is_empty() && answer.versions.iter().all(|version| version.refused.is_none());
+    Ok(if is_done { Exit::Success } else { Exit::Failure })
 }
 
 /// Refusals with each cause once, and the name of every table.

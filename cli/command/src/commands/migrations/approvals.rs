@@ -3,16 +3,25 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use serde::Serialize;
 use skein_ledger::cutover::CutoverDecision;
 use skein_planner::difference::{PlanDifference, PlanPart};
-use skein_protocol::api::{ApprovalRow, CutoverView, DEFAULT_PAGE, Page, PlanDiff};
+use skein_protocol::api::{ApprovalRow, CutoverView, DEFAULT_PAGE, GivenApproval, Page, PendingVersion, PlanDiff};
 
 use crate::args::ApprovalArgs;
-use crate::client::Client;
+use crate::client::{Client, Refused};
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, Table, Tone};
+
+/// The document of `--output json`.
+#[derive(Serialize)]
+struct ApprovalsDocument<'a> {
+    #[serde(flatten)]
+    plans: &'a Page<ApprovalRow>,
+    versions: &'a [PendingVersion],
+}
 
 pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Result<Exit> {
     let mut query = Vec::new();
@@ -23,28 +32,30 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
     // Grouped diffs are short, and the suggested command approves all of the plans.
     let limit = wanted.limit.unwrap_or(if format == Format::Table { u32::MAX } else { DEFAULT_PAGE });
     let page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, limit)?;
-    if output::document(format, &page)? {
+    let mut versions = pending_versions(client, wanted.policy.as_deref(), None)?;
+    versions.retain(|version| wanted.all || version.refused.is_none() || is_approved_with(version, &page.items));
+    if output::document(format, &ApprovalsDocument { plans: &page, versions: &versions })? {
         return Ok(Exit::Success);
     }
     let cutovers = waiting_cutovers(client, wanted)?;
     let whose = if wanted.all { "approval" } else { "your approval" };
-    let plans = output::counted(page.total, "plan");
-    let moves = output::counted(cutovers.len() as u64, "cut-over");
-    let subject = match (page.total, cutovers.len()) {
-        (0, 0) => {
-            output::none(&format!("plans and cut-overs that wait for {whose}"), false);
-            suggest(&[], &[], wanted);
-            return Ok(Exit::Success);
-        }
-        (_, 0) => plans,
-        (0, _) => moves,
-        _ => format!("{plans} and {moves}"),
-    };
-    let verb = if page.total + cutovers.len() as u64 == 1 { "waits" } else { "wait" };
+    let counts = [(versions.len() as u64, "policy change"), (page.total, "plan"), (cutovers.len() as u64, "cut-over")];
+    let total: u64 = counts.iter().map(|(count, _)| count).sum();
+    if total == 0 {
+        output::none(&format!("plans and cut-overs that wait for {whose}"), false);
+        suggest(&[], &[], &[], wanted);
+        return Ok(Exit::Success);
+    }
+    let kinds = counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, noun)| output::counted(count, noun));
+    let subject = Vec::from_iter(kinds).join(" and ");
+    let verb = if total == 1 { "waits" } else { "wait" };
     output::verdict(Tone::Attention, &format!("{subject} {verb} for {whose}."))?;
     output::print(&warnings::of_rows(page.items.iter().map(|waiting| &waiting.row)))?;
     let refused = page.items.iter().filter_map(|it| Some((it.row.dataset.to_string(), it.refused.as_ref()?)));
-    output::print(&output::by_cause("not for you", refused))?;
+    let refused_versions =
+        versions.iter().filter_map(|it| Some((format!("policy {}", it.policy), it.refused.as_ref()?)));
+    output::print(&output::by_cause("not for you", refused.chain(refused_versions)))?;
+    output::print(&versions.iter().map(of_version).collect::<String>())?;
     for plans in page.items.chunk_by(|one, other| one.row.policy == other.row.policy) {
         output::print(&of_policy(plans))?;
     }
@@ -56,8 +67,50 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
     if page.total > 0 {
         output::end_of_page(&page, "plans", false);
     }
-    suggest(&page.items, &cutovers, wanted);
+    suggest(&page.items, &versions, &cutovers, wanted);
     Ok(Exit::Success)
+}
+
+/// The pending versions, of all policies or of those with this name or these labels. A node of an earlier release has none.
+pub(super) fn pending_versions(
+    client: &Client,
+    policy: Option<&str>,
+    label: Option<&str>,
+) -> Result<Vec<PendingVersion>> {
+    let query = [("policy", policy), ("label", label)].into_iter();
+    let query = Vec::from_iter(query.filter_map(|(key, value)| Some((key, value?.to_owned()))));
+    match client.get("/v1/approvals/versions", &query) {
+        Err(error) if error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.status == 404) => Ok(Vec::new()),
+        answer => answer,
+    }
+}
+
+/// Whether an approval of these plans also approves the version.
+pub(super) fn is_approved_with(version: &PendingVersion, plans: &[ApprovalRow]) -> bool {
+    plans.iter().any(|waiting| waiting.row.policy == version.policy && waiting.version.is_some())
+}
+
+/// A pending version with its changes, after an empty line.
+pub(crate) fn of_version(version: &PendingVersion) -> String {
+    let PendingVersion { policy, generation, replaces, wanted, .. } = version;
+    let authors = output::one_line(&version.authors.join(", "));
+    let mut text = output::fitted(&format!(
+        "\nVersion {generation} of policy {policy}, by {authors}, changes version {replaces}:\n"
+    ));
+    text += &output::diff::lines(&version.diff);
+    if !version.tables.is_empty() {
+        let tables = output::some_of(&Vec::from_iter(version.tables.iter().map(ToString::to_string)));
+        text += &output::fitted(&format!("Published tables that get new rules: {tables}\n"));
+    }
+    if *wanted > 1 {
+        let given = if version.given.is_empty() { "nobody".to_owned() } else { names(&version.given) };
+        text += &output::fitted(&format!("It needs {wanted} approvals. Approved so far by {given}.\n"));
+    }
+    text
+}
+
+pub(crate) fn names(approvals: &[GivenApproval]) -> String {
+    Vec::from_iter(approvals.iter().map(|approval| output::one_line(&approval.by))).join(", ")
 }
 
 fn waiting_cutovers(client: &Client, wanted: &ApprovalArgs) -> Result<Vec<CutoverView>> {
@@ -70,11 +123,13 @@ fn waiting_cutovers(client: &Client, wanted: &ApprovalArgs) -> Result<Vec<Cutove
     Ok(all)
 }
 
-fn suggest(plans: &[ApprovalRow], cutovers: &[CutoverView], wanted: &ApprovalArgs) {
+fn suggest(plans: &[ApprovalRow], versions: &[PendingVersion], cutovers: &[CutoverView], wanted: &ApprovalArgs) {
     let cutover = cutovers.iter().find(|cutover| cutover.allowed.contains(&CutoverDecision::Approve));
     if let Some(first) = plans.iter().find(|waiting| waiting.refused.is_none()) {
         let policy = &first.row.policy.0;
         output::next(&format!("approve the plans of {policy}"), &["approve", "--policy", policy]);
+    } else if let Some(PendingVersion { policy, .. }) = versions.iter().find(|version| version.refused.is_none()) {
+        output::next(&format!("approve the change to {policy}"), &["approve", "--policy", &policy.0]);
     } else if let Some(cutover) = cutover
         && let Some(table) = cutover.tables.first()
     {

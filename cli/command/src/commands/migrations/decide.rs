@@ -1,4 +1,4 @@
-//! `approve` and `reject`: always by the hash of the plan that was seen.
+//! `approve` and `reject`: always by the hash of the plan, and the number of the policy's version, that were seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,15 +7,19 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
-use skein_protocol::api::{ActionAnswer, ApprovalRow, DecisionRequest, MigrationRow, Page, PlanDecision};
+use skein_protocol::api::{
+    ActionAnswer, ApprovalRow, DecisionRequest, MigrationRow, Page, PendingVersion, PlanDecision, split_values,
+};
 
 use super::act::{Then, finish};
-use super::selection::Selection;
+use super::approvals;
+use super::selection::{Selection, filter_of, is_published};
 use crate::args::Choice;
 use crate::client::{Client, UPGRADE};
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::confirm;
+use crate::next_step;
 use crate::output;
 use crate::output::Format;
 
@@ -39,11 +43,19 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
     let none = "no plan waits for approval there\nnext: `skein approvals --all` lists those that do";
     let mut selection = Selection::read(client, choice, why_skipped)?;
     let skipped = selection.skipped.clone();
-    if !selection.tables.is_empty() && !output::is_verbose() {
+    // Versions are read after the plans, so that no plan belongs to a later version than the one that is shown.
+    let pending = approvals::pending_versions(client, None, None)?;
+    let mut versions = Vec::new();
+    if options.plan.is_none() && !pending.is_empty() {
+        versions = chosen_versions(client, choice, &pending, &mut selection.tables, options.approve)?;
+    }
+    let is_empty = selection.tables.is_empty() && versions.is_empty();
+    if !is_empty && !output::is_verbose() {
         // Nobody expects a decision about a table that is published and needs none.
         selection.skipped.retain(|table| table.lacks_rows || !table.is_at_rest);
     }
-    let rows = selection.announced(format, none)?.tables;
+    let rows =
+        if selection.tables.is_empty() && !is_empty { Vec::new() } else { selection.announced(format, none)?.tables };
     let verb = if options.approve { "approve" } else { "reject" };
     let mut items = items(&rows)?;
     if let Some(wanted) = options.plan {
@@ -58,33 +70,116 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
     if options.approve {
         require_known_plans(client, &rows)?;
         output::tell(&warnings::of_rows(&rows));
-        if format == Format::Table && options.plan.is_none() && !options.yes {
-            show_diffs(client, &rows)?;
+    }
+    let asks = options.plan.is_none() && !options.yes;
+    let shows_plans = options.approve && asks && format == Format::Table;
+    let may_approve_version =
+        options.approve && pending.iter().any(|version| rows.iter().any(|row| row.policy == version.policy));
+    let waiting = if shows_plans || may_approve_version { waiting_plans(client, &rows)? } else { Vec::new() };
+    for version in &pending {
+        if versions.contains(version) || approvals::is_approved_with(version, &waiting) {
+            output::tell(&format!("{}\n", approvals::of_version(version).trim_start()));
         }
     }
-    let bytes: u64 = rows.iter().map(|row| row.bytes).sum();
-    let question = format!("{verb} {} ({})?", output::counted(items.len() as u64, "plan"), output::bytes(bytes));
-    if options.plan.is_none() && !confirm(&question, options.yes)? {
+    if shows_plans {
+        for plans in waiting.chunk_by(|one, other| one.row.policy == other.row.policy) {
+            output::print(&format!("{}\n", approvals::of_policy(plans).trim_start()))?;
+        }
+    }
+    if asks && !confirm(&question(verb, &rows, &versions), false)? {
         bail!("nothing was done");
     }
+
+    let mut answer = send(client, options.approve, &items, options.reason)?;
+    for version in &versions {
+        let request = DecisionRequest {
+            approve: options.approve,
+            items: Vec::new(),
+            versions: vec![version.decision()],
+            seen: Vec::new(),
+            reason: options.reason.to_owned(),
+        };
+        answer.add(client.post("/v1/decisions", &request)?);
+    }
     let then = if options.approve { Then::Wait } else { Then::List };
-    finish(&send(client, options.approve, &items, options.reason)?, verb, then, &rows, &skipped, format)
+    let exit = finish(&answer, verb, then, &rows, &skipped, format)?;
+    if let ([], [version], Format::Table, Exit::Success) = (rows.as_slice(), versions.as_slice(), format, &exit)
+        && options.approve
+        && version.given.len() + 1 >= usize::from(version.wanted)
+    {
+        next_step::of_policy(client, &version.policy.0);
+    }
+    Ok(exit)
 }
 
-/// Shows what the approver is about to confirm.
-fn show_diffs(client: &Client, rows: &[MigrationRow]) -> Result<()> {
+/// The versions that a command decides by itself: those of whole policies, and those of named published tables that have no
+/// waiting plan. Such tables are removed from `tables`.
+fn chosen_versions(
+    client: &Client,
+    choice: &Choice,
+    pending: &[PendingVersion],
+    tables: &mut Vec<MigrationRow>,
+    approve: bool,
+) -> Result<Vec<PendingVersion>> {
+    let mut policies = BTreeSet::new();
+    if filter_of(choice).is_some() && choice.code.is_none() && choice.text.is_none() {
+        let allows = |values: Option<&str>, name: &str| {
+            values.is_none_or(|values| split_values(values).iter().any(|one| one == name))
+        };
+        for version in approvals::pending_versions(client, None, choice.label.as_deref())? {
+            if !allows(choice.policy.as_deref(), &version.policy.0) || !allows(choice.team.as_deref(), &version.team) {
+                continue;
+            }
+            if !approve || version.planning == 0 {
+                policies.insert(version.policy);
+            } else if !tables.iter().any(|row| row.policy == version.policy) {
+                let PendingVersion { policy, generation, .. } = version;
+                output::note!(
+                    "Version {generation} of policy {policy} is not approved, because its plans are still being made. Run \
+                     `skein wait {policy}` first, or approve it without them by naming a published table that it changes."
+                );
+            }
+        }
+    }
+    tables.retain(|row| {
+        let changes_it = |version: &PendingVersion| {
+            version.policy == row.policy && (version.tables.is_empty() || version.tables.contains(&row.dataset))
+        };
+        let means_version = row.phase != Phase::Approval && is_published(row) && pending.iter().any(changes_it);
+        if means_version {
+            policies.insert(row.policy.clone());
+        }
+        !means_version
+    });
+    Ok(pending.iter().filter(|version| policies.contains(&version.policy)).cloned().collect())
+}
+
+fn question(verb: &str, rows: &[MigrationRow], versions: &[PendingVersion]) -> String {
+    let mut parts = Vec::new();
+    if !versions.is_empty() {
+        parts.push(output::counted(versions.len() as u64, "policy change"));
+    }
+    if !rows.is_empty() {
+        let bytes = output::bytes(rows.iter().map(|row| row.bytes).sum());
+        parts.push(format!("{} ({bytes})", output::counted(rows.len() as u64, "plan")));
+    }
+    format!("{verb} {}?", parts.join(" and "))
+}
+
+/// The waiting plans of these tables, by policy.
+fn waiting_plans(client: &Client, rows: &[MigrationRow]) -> Result<Vec<ApprovalRow>> {
     let chosen: BTreeSet<_> = rows.iter().map(|row| row.id).collect();
     let policies: BTreeSet<_> = rows.iter().map(|row| &row.policy).collect();
+    let mut plans = Vec::new();
     for policy in policies {
         let mut query = vec![("policy", policy.to_string())];
         if let [only] = rows {
             query.push(("text", only.dataset.to_string()));
         }
-        let mut page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, u32::MAX)?;
-        page.items.retain(|waiting| chosen.contains(&waiting.row.id));
-        output::print(&format!("{}\n", super::approvals::of_policy(&page.items).trim_start()))?;
+        let page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, u32::MAX)?;
+        plans.extend(page.items.into_iter().filter(|waiting| chosen.contains(&waiting.row.id)));
     }
-    Ok(())
+    Ok(plans)
 }
 
 /// Fails if this release could not show all of a plan, because then the approver may not have seen all of it.
@@ -127,7 +222,13 @@ fn items(rows: &[MigrationRow]) -> Result<Vec<PlanDecision>> {
 pub(crate) fn send(client: &Client, approve: bool, items: &[PlanDecision], reason: &str) -> Result<ActionAnswer> {
     let mut whole = ActionAnswer::default();
     for part in items.chunks(DECISIONS_PER_REQUEST) {
-        let request = DecisionRequest { approve, items: part.to_vec(), seen: Vec::new(), reason: reason.to_owned() };
+        let request = DecisionRequest {
+            approve,
+            items: part.to_vec(),
+            versions: Vec::new(),
+            seen: Vec::new(),
+            reason: reason.to_owned(),
+        };
         whole.add(client.post("/v1/decisions", &request)?);
     }
     Ok(whole)

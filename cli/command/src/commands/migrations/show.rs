@@ -74,6 +74,10 @@ fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
     } else if waiting.approved_before.is_some() {
         text += "\nAn earlier plan was approved. --diff shows what has changed since.\n";
     }
+    if waiting.version.is_some() {
+        let versions = super::approvals::pending_versions(client, Some(&row.policy.0), None)?;
+        text.extend(versions.iter().map(super::approvals::of_version));
+    }
     let question = row.follow.as_ref().and_then(|follow| follow.question.as_deref());
     text.extend(question.map(|question| output::field("question", 10, question)));
     Ok(text)

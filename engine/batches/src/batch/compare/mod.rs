@@ -35,7 +35,7 @@ pub(super) fn compare(
 }
 
 fn read_source(work: &Work<'_>, planned: &PlannedComparison) -> Result<(BatchEvidence, VerifiedBatch), Failure> {
-    let failed = |error: TransformError| error.into_failure(work.plan(), None);
+    let failed = |error: TransformError| work.shown(error).into_failure(work.plan(), None);
     let names: Vec<&str> = work.plan().target.columns.iter().map(|column| column.name.as_str()).collect();
     let conformer = Conformer::new(&planned.columns, &names).map_err(failed)?;
     let mut sums = SideSums::new(work, planned, &conformer.schema)?;
@@ -78,7 +78,7 @@ fn conformer_of_table(planned: &PlannedComparison) -> Result<Conformer<'_>, Tran
 /// Evaluates the policy's checks over all files of the table.
 fn run_checks(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBatch, Failure> {
     let plan = work.plan();
-    let failed = |error: TransformError| error.into_failure(plan, None);
+    let failed = |error: TransformError| work.shown(error).into_failure(plan, None);
     let conformer = conformer_of_table(planned).map_err(failed)?;
     let request = request_for_table(work, planned);
     let reading = Work { request: &request, throttle: None, ..*work };
@@ -97,7 +97,7 @@ fn run_checks(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
 /// Sums the rows of the batch's files of the table.
 fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBatch, Failure> {
     let plan = work.plan();
-    let failed = |error: TransformError| error.into_failure(plan, None);
+    let failed = |error: TransformError| work.shown(error).into_failure(plan, None);
     let conformer = conformer_of_table(planned).map_err(failed)?;
     let request = request_for_table(work, planned);
     let reading = Work { request: &request, throttle: None, ..*work };

@@ -120,7 +120,7 @@ fn columns(
 ) -> Result<Vec<ColumnEvidence>, ArrowError> {
     let extremes =
         |columns: &Columns, at: usize| columns.extremes.get(at).map_or(Ok((None, None)), |extremes| extremes.texts());
-    let withholds = work.plan().withholds_values();
+    let withholds = work.plan().withholds_values() || !work.quotes_values;
     let reading = |column: &str| {
         let reading = readings.get(column).cloned().unwrap_or_default();
         if work.plan().masking.hides(column) {

@@ -32,6 +32,10 @@ impl GlueTables {
         Ok(names)
     }
 
+    pub(crate) fn check_lake_formation(&self, name: &TableName) -> Result<(), Failure> {
+        self.glue.table(name)?.map_or(Ok(()), |table| self.glue.check_lake_formation(&table))
+    }
+
     /// A list has a hundred tables in each call, so it is cheaper than a call for each of several.
     pub(super) fn without_partitions(&self, names: &[TableName]) -> Result<Description, Failure> {
         if let [name] = names {

@@ -20,15 +20,18 @@ use skein_protocol::api::{
     ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction, Seen, SyncRequest,
 };
 
+use super::versions::{self, StandIn};
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::compatibility::HashingClient;
+use crate::request::compatibility::{HashingClient, PlansOnlyClient};
 use crate::request::extract::{json, reason};
 use crate::request::visibility::sort_out;
 
 /// Most migrations in one action or decision: all are looked at in one step of the ledger.
 pub const MAX_ITEMS: usize = 10_000;
+/// Most versions in one decision. Each is an entry of the ledger.
+const MAX_VERSIONS: usize = 1_000;
 
 pub(crate) async fn act(
     State(api): State<Arc<Api>>,
@@ -99,13 +102,33 @@ pub(crate) async fn decide(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     hashing: Option<Extension<HashingClient>>,
+    earlier: Option<Extension<PlansOnlyClient>>,
     body: Body,
 ) -> Result<Json<ActionAnswer>, ApiError> {
     let mut request: DecisionRequest = json(body).await?;
     if let (Some(_), [item]) = (hashing, request.items.as_mut_slice()) {
         item.plan = meant_plan(&api, &caller, item).await?;
     }
-    decide_on(&api, &caller, request).await.map(Json)
+    let mut stand_ins = BTreeMap::new();
+    if earlier.is_some_and(|client| client.is_command_line) {
+        api.core.ledger.read(|state| {
+            request.items.retain(|item| {
+                let Some(version) = StandIn::meant_by(state, item) else { return true };
+                stand_ins.insert(version.policy.clone(), item.migration);
+                request.versions.push(version);
+                false
+            });
+        });
+    }
+    let mut answer = decide_on(&api, &caller, request).await?;
+    for version in &answer.versions {
+        let Some(&migration) = stand_ins.get(&version.policy) else { continue };
+        match version.refused.clone() {
+            Some(problem) => answer.refused.push(RefusedAction { migration, problem }),
+            None => answer.done += 1,
+        }
+    }
+    Ok(Json(answer))
 }
 
 /// The plan that `approve --plan` of 0.3 or 0.4 means. Those command lines print a hash of their own for most newer plans.
@@ -122,8 +145,37 @@ async fn meant_plan(api: &Api, caller: &Caller, item: &PlanDecision) -> Result<H
     Ok(if is_printed_hash(&planned, item.plan) { present } else { item.plan })
 }
 
-/// Approves or rejects plans that the caller may decide about.
-pub async fn decide_on(api: &Api, caller: &Caller, request: DecisionRequest) -> Result<ActionAnswer, ApiError> {
+/// Approves or rejects the plans and versions that the caller may decide about.
+pub async fn decide_on(api: &Api, caller: &Caller, mut request: DecisionRequest) -> Result<ActionAnswer, ApiError> {
+    if request.versions.is_empty() {
+        return decide_plans(api, caller, request).await;
+    }
+    if request.versions.len() > MAX_VERSIONS {
+        let why = format!("it names {} versions", request.versions.len());
+        return Err(ApiError::invalid("the request", why, format!("name at most {MAX_VERSIONS}")));
+    }
+    let approve = request.approve;
+    let reason = reason(&request.reason)?;
+    source::read_current(&api.core).await?;
+    // Rights are checked first, because the plans' approval can put a version with another team in force.
+    let mut answer = ActionAnswer::default();
+    let mut allowed = Vec::new();
+    for version in std::mem::take(&mut request.versions) {
+        match api.core.ledger.read(|state| versions::check(state, caller, &version)) {
+            Ok(()) => allowed.push(version),
+            Err(problem) => answer.versions.push(versions::refused(version, problem)),
+        }
+    }
+    if !request.items.is_empty() || !request.seen.is_empty() {
+        answer.add(decide_plans(api, caller, request).await?);
+    }
+    for version in allowed {
+        answer.versions.push(versions::decide(api, caller, version, approve, reason.clone()).await?);
+    }
+    Ok(answer)
+}
+
+async fn decide_plans(api: &Api, caller: &Caller, request: DecisionRequest) -> Result<ActionAnswer, ApiError> {
     let named = request.items.into_iter().map(|item| (item.migration, item.plan, None));
     let asked = named.chain(request.seen.into_iter().map(seen)).collect();
     let mut rules = Rules::default();
@@ -187,7 +239,10 @@ impl Rules {
             }
         };
         let what = if approve { "approval of a plan" } else { "rejection of a plan" };
-        let allowed = check_decision(caller, record, rule, what);
+        let mut allowed = check_decision(caller, record, rule, what);
+        if approve {
+            allowed = allowed.and_then(|()| check_new_owner(caller, record, migration, rule));
+        }
         allowed.map(|()| rule).map_err(|problem| problem.of(&migration.dataset))
     }
 }
@@ -195,6 +250,21 @@ impl Rules {
 /// Refuses a caller who may not decide about a policy's plans.
 pub fn check_decision(caller: &Caller, record: &PolicyRecord, rule: Approval, what: &str) -> Result<(), Problem> {
     let team = &record.policy.owner;
+    caller.rights_in(team, Permission::Decide, what)?.check_decision(team, rule.by, what)
+}
+
+/// A plan of a version that gives the policy to another team also needs that team's approval.
+pub(super) fn check_new_owner(
+    caller: &Caller,
+    record: &PolicyRecord,
+    migration: &Migration,
+    rule: Approval,
+) -> Result<(), Problem> {
+    let team = &record.version_of(migration).owner;
+    if *team == record.policy.owner {
+        return Ok(());
+    }
+    let what = "approval of a plan";
     caller.rights_in(team, Permission::Decide, what)?.check_decision(team, rule.by, what)
 }
 
@@ -206,6 +276,7 @@ async fn carry_out(
     asked: &[Asked],
     mut refused: Vec<RefusedAction>,
 ) -> Result<ActionAnswer, ApiError> {
+    refused.iter().for_each(|one| crate::refusals::note(&one.problem));
     let Some((first, ..)) = asked.first() else { return Ok(ActionAnswer { refused, ..ActionAnswer::default() }) };
     let (_, answer) = api.core.ledger.propose(entry, &caller.name).await?;
     let answer = answered(answer, asked.len(), *first);
@@ -223,6 +294,7 @@ pub(crate) fn answered(answer: Answer, asked: usize, first: MigrationId) -> Acti
         Answer::Refused(problem) => vec![RefusedAction { migration: first, problem: problem.shown() }],
         Answer::Applied | Answer::Unchanged | Answer::PolicyApplied { .. } => Vec::new(),
     };
+    refused.iter().for_each(|one| crate::refusals::note(&one.problem));
     let done = u32::try_from(asked.saturating_sub(refused.len())).unwrap_or(u32::MAX);
     ActionAnswer { done, refused, ..ActionAnswer::default() }
 }

@@ -6,12 +6,12 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_ledger::entry::Request;
-use skein_ledger::{Answer, Entry};
+use skein_ledger::{Answer, Entry, Migration};
 use skein_protocol::api::{Anomalies, ExpectRequest};
 
 use super::actions::operate;
 use super::tasks::table;
-use super::{Api, ApiError, Caller};
+use super::{Api, ApiError, Caller, Disclosure};
 use crate::anomalies::{anomalies, held};
 use crate::request::extract::{json, reason};
 
@@ -29,7 +29,13 @@ pub(crate) async fn show(
 /// When there is no such table, or one of its documents cannot be read.
 pub async fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<Anomalies, ApiError> {
     let (migration, _) = table(api, caller, name, "the anomalies")?;
-    Ok(anomalies(&api.core, &migration, None).await?)
+    served(api, caller, &migration).await
+}
+
+async fn served(api: &Api, caller: &Caller, migration: &Migration) -> Result<Anomalies, ApiError> {
+    let found = anomalies(&api.core, migration, None).await?;
+    let disclosure = Disclosure::of_migration(&api.core, migration).await?;
+    Ok(disclosure.serve(&api.core, caller, "the anomalies", found).await?)
 }
 
 pub(crate) async fn post(
@@ -63,7 +69,7 @@ pub async fn expect(api: &Api, caller: &Caller, name: &str, request: ExpectReque
     if let (_, Answer::Refused(problem)) = core.ledger.propose(entry, &caller.name).await? {
         return Err(problem.into());
     }
-    let now = anomalies(core, &migration, None).await?;
+    let now = served(api, caller, &migration).await?;
     if held(&migration).is_some() && request.expected && !now.findings().any(|row| row.holds) {
         let reason = "its anomalies are expected".to_owned();
         let resume = |migrations| Entry::Requested { migrations, request: Request::Resume, reason };

@@ -18,15 +18,19 @@ use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
 use skein_planner::difference::PlanDifference;
 use skein_policy::Approval;
-use skein_protocol::api::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page};
+use skein_protocol::api::{
+    ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page, PendingVersion, PlanDiff,
+};
 
-use super::actions::check_decision;
+use super::actions::{check_decision, check_new_owner};
+use super::versions::{self, StandIn};
 use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::migrations;
 use crate::handlers::plans::diffs;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
+use crate::request::compatibility::PlansOnlyClient;
 use crate::request::extract::Params;
 use crate::request::paging;
 use crate::rows::migration_row;
@@ -72,13 +76,14 @@ pub fn waiting<'a>(
     Ok(all.into_values().filter(|waiting| !waiting.plans.is_empty()).collect())
 }
 
-/// How many plans wait for the caller; no more than `most` are counted.
+/// How many plans, and versions without a waiting plan, wait for the caller; no more than `most` are counted.
 pub fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
     if !caller.rights.has(Permission::Decide) {
         return 0;
     }
     let mut rules: BTreeMap<&PolicyName, Option<(&PolicyRecord, Approval)>> = BTreeMap::new();
-    let mut count = 0;
+    let alone = state.policies().values().filter(|record| PendingVersion::waits_alone(state, record));
+    let mut count = alone.filter(|record| versions::may_approve(state, caller, record).is_ok()).count();
     for migration in state.in_phase(Phase::Approval) {
         let known = rules.entry(&migration.policy).or_insert_with(|| {
             let record = state.policies().get(&migration.policy)?;
@@ -91,14 +96,17 @@ pub fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
             break;
         }
     }
-    count
+    count.min(most)
 }
 
-/// Whether the caller may approve one of these plans of a policy.
+/// Whether the caller may approve one of these plans of a policy or, without any, its pending version.
 pub(super) fn may_approve_any(state: &LedgerState, caller: &Caller, policy: &PolicyName, ids: &[MigrationId]) -> bool {
     let Some((record, Ok(rule))) = state.policies().get(policy).map(|record| (record, rule(record))) else {
         return false;
     };
+    if ids.is_empty() {
+        return versions::may_approve(state, caller, record).is_ok();
+    }
     check_decision(caller, record, rule, APPROVAL).is_ok()
         && ids
             .iter()
@@ -115,6 +123,7 @@ fn refusal(
 ) -> Option<Problem> {
     let plan = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
     let allowed = check_decision(caller, record, rule, APPROVAL);
+    let allowed = allowed.and_then(|()| check_new_owner(caller, record, migration, rule));
     let allowed = allowed.and_then(|()| state.allows_approval(migration, &plan, rule, &caller.name));
     allowed.err().map(|problem| problem.of(&migration.dataset))
 }
@@ -122,6 +131,7 @@ fn refusal(
 pub(crate) async fn list(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
+    earlier: Option<Extension<PlansOnlyClient>>,
     Params(filter): Params<ApprovalFilter>,
 ) -> Result<Json<Page<ApprovalRow>>, ApiError> {
     let limit = paging::limit(filter.limit)?;
@@ -142,7 +152,33 @@ pub(crate) async fn list(
     for waiting in &mut page.items {
         diffs::annotate(&api, waiting).await;
     }
+    if let Some(Extension(client)) = earlier {
+        api.core.ledger.read(|state| {
+            add_version_changes(state, &mut page.items);
+            if client.is_command_line {
+                let versions = versions::waiting(state, &caller, &filter)?.into_iter();
+                let rows = Vec::from_iter(versions.filter_map(|version| StandIn::approval_row(state, version)));
+                page.total += rows.len() as u64;
+                if page.next.is_none() {
+                    page.items.extend(rows);
+                }
+            }
+            Ok::<_, ApiError>(())
+        })?;
+    }
     Ok(Json(page))
+}
+
+/// Puts the changes of pending versions where the clients of earlier releases show them to the approver.
+fn add_version_changes(state: &LedgerState, rows: &mut [ApprovalRow]) {
+    for plans in rows.chunk_by_mut(|one, other| one.row.policy == other.row.policy) {
+        let Some(record) = state.policies().get(&plans[0].row.policy) else { continue };
+        let Some(pending) = record.pending() else { continue };
+        let diff = PlanDiff::of_versions(&record.policy.document, &pending.policy.document);
+        for waiting in plans.iter_mut().filter(|waiting| waiting.version.is_some()) {
+            waiting.since_approval.get_or_insert_default().lines.extend_from_slice(&diff.lines);
+        }
+    }
 }
 
 fn place(plain: &str) -> Option<(PolicyName, TableName)> {
@@ -165,13 +201,14 @@ pub fn row(
         team: waiting.record.policy.owner.clone(),
         submitted_by: waiting.record.applied_by.clone(),
         wanted: waiting.rule.count,
-        given: given.map(|one| GivenApproval { by: one.actor.clone(), at_millis: one.at_millis }).collect(),
+        given: given.map(GivenApproval::from).collect(),
         refused: refused.clone(),
         may_reject: check_decision(caller, waiting.record, waiting.rule, APPROVAL).is_ok(),
         approved_before: state.approved_before(migration),
         notes: plan.map_or(0, |plan| plan.notes),
         diff: None,
         since_approval: None,
+        version: migration.is_proposed.then_some(waiting.record.generation),
     }
 }
 
@@ -188,12 +225,16 @@ pub fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Opti
 pub(crate) async fn show(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
+    earlier: Option<Extension<PlansOnlyClient>>,
     Path(name): Path<String>,
 ) -> Result<Json<Option<ApprovalRow>>, ApiError> {
     let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
     let mut waiting = api.core.ledger.read(|state| one(state, &caller, id))?;
     if let Some(waiting) = &mut waiting {
         diffs::annotate(&api, waiting).await;
+    }
+    if earlier.is_some() {
+        api.core.ledger.read(|state| add_version_changes(state, waiting.as_mut_slice()));
     }
     Ok(Json(waiting))
 }

@@ -166,7 +166,12 @@ pub async fn carry_out(
             Some(action) => act_on(api, caller, ActionRequest { action, migrations: Vec::new(), seen, reason }).await?,
             None => {
                 let approve = action == BulkAction::Approve;
-                decide_on(api, caller, DecisionRequest { approve, items: Vec::new(), seen, reason }).await?
+                decide_on(
+                    api,
+                    caller,
+                    DecisionRequest { approve, items: Vec::new(), versions: Vec::new(), seen, reason },
+                )
+                .await?
             }
         });
     }

@@ -13,6 +13,7 @@ pub mod quarantine;
 pub mod rounds;
 pub mod tasks;
 pub mod usage;
+pub mod versions;
 
 use std::sync::Arc;
 
@@ -31,14 +32,16 @@ use skein_protocol::api::{
     Facets, Filter, MigrationDetail, MigrationRow, Page, PlanFiles, PlanFilesQuery, PlannedDataset, Report,
 };
 use skein_protocol::next_step;
+use skein_protocol::redaction::Redact;
 
 use super::plans::{shown, stored_inline};
 use crate::Api;
+use crate::disclosure::Disclosure;
 use crate::error::ApiError;
 use crate::lists::listing::Wanted;
 use crate::report::report;
 use crate::request::auth::Caller;
-use crate::request::compatibility::{HashingClient, InlineClient};
+use crate::request::compatibility::{HashingClient, InlineClient, PlansOnlyClient};
 use crate::request::extract::Params;
 use crate::request::visibility::sees;
 use crate::rows::{migration_detail, migration_row};
@@ -46,12 +49,17 @@ use crate::rows::{migration_detail, migration_row};
 pub(crate) async fn list(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
+    earlier: Option<Extension<PlansOnlyClient>>,
     Params(filter): Params<Filter>,
 ) -> Result<Json<Page<MigrationRow>>, ApiError> {
+    let has_all_phases = filter.phase.is_none() && filter.state.is_none();
     let mut page = Wanted::new(filter, &caller.rights)?
         .page(&api, |state, migration| api.core.poll_times.refresh(migration_row(state, migration)))?;
     for row in &mut page.items {
         drift::annotate(&api.core, row).await;
+    }
+    if has_all_phases && earlier.is_some_and(|client| client.is_command_line) {
+        api.core.ledger.read(|state| versions::StandIn::mark_in(state, &mut page.items));
     }
     Ok(Json(page))
 }
@@ -108,6 +116,7 @@ pub async fn plan(
     if let Planned::Ready(plan) = &mut planned.planned {
         plan.readings.clear();
     }
+    planned = serve_plan(&api, &caller, &name, planned).await?;
     if let Some(Extension(HashingClient(release))) = hashing {
         note_true_hash(&mut planned, release);
     }
@@ -144,10 +153,24 @@ pub async fn show_report(
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
 ) -> Result<Json<Report>, ApiError> {
-    let found =
-        api.core.ledger.read(|state| find(state, &caller.rights, &name).map(|id| state.migration(id).cloned()))?;
-    let migration = found.ok_or_else(|| none(&name))?;
-    Ok(Json(report(&api.core, &migration).await?))
+    let migration = seen(&api, &caller, &name)?;
+    Ok(Json(report(&api.core, &caller, &migration).await?))
+}
+
+/// Serves a form of the plan of the migration `name`.
+pub async fn serve_plan<T: Redact + Send + 'static>(
+    api: &Api,
+    caller: &Caller,
+    name: &str,
+    plan: T,
+) -> Result<T, ApiError> {
+    let disclosure = Disclosure::of_migration(&api.core, &seen(api, caller, name)?).await?;
+    Ok(disclosure.serve(&api.core, caller, "the plan", plan).await?)
+}
+
+/// The migration that is called `name`, if the caller sees it.
+fn seen(api: &Api, caller: &Caller, name: &str) -> Result<Migration, ApiError> {
+    api.core.ledger.read(|state| state.migration(find(state, &caller.rights, name)?).cloned().ok_or_else(|| none(name)))
 }
 
 /// The blobs of a migration's plan and refusal.

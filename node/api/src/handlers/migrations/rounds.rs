@@ -5,12 +5,11 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_decisions::lifecycle::RoundRecord;
-use skein_ledger::access::Rights;
 use skein_model::hash::Hash256;
 use skein_node_runtime::lifecycle::published::documents;
 use skein_protocol::api::{RoundRow, RoundsQuery};
 
-use super::{Api, ApiError, Caller, Params, find};
+use super::{Api, ApiError, Caller, Disclosure, Params, seen};
 
 pub(crate) async fn list(
     State(api): State<Arc<Api>>,
@@ -18,19 +17,20 @@ pub(crate) async fn list(
     Path(name): Path<String>,
     Params(query): Params<RoundsQuery>,
 ) -> Result<Json<Vec<RoundRow>>, ApiError> {
-    newest(&api, &caller.rights, &name, query.limit.map_or(usize::MAX, |limit| limit as usize)).await.map(Json)
+    newest(&api, &caller, &name, query.limit.map_or(usize::MAX, |limit| limit as usize)).await.map(Json)
 }
 
 /// The newest rounds of a migration, the newest first.
 ///
 /// # Errors
 /// When the caller sees no such migration, or a record cannot be read.
-pub async fn newest(api: &Api, rights: &Rights, name: &str, limit: usize) -> Result<Vec<RoundRow>, ApiError> {
-    let id = api.core.ledger.read(|state| find(state, rights, name))?;
-    let blobs: Vec<Hash256> = api.core.ledger.read(|state| {
-        let following = state.migration(id).and_then(|migration| migration.following.as_ref());
-        following.iter().flat_map(|one| one.records.iter().rev()).take(limit).copied().collect()
-    });
+pub async fn newest(api: &Api, caller: &Caller, name: &str, limit: usize) -> Result<Vec<RoundRow>, ApiError> {
+    let migration = seen(api, caller, name)?;
+    let blobs: Vec<Hash256> =
+        migration.following.iter().flat_map(|one| one.records.iter().rev()).take(limit).copied().collect();
     let records: Vec<RoundRecord> = documents(&api.core, "a round's record", blobs.clone()).await?;
-    Ok(blobs.into_iter().zip(records).map(|(blob, record)| RoundRow::of(id, blob, record)).collect())
+    let rows: Vec<RoundRow> =
+        blobs.into_iter().zip(records).map(|(blob, record)| RoundRow::of(migration.id, blob, record)).collect();
+    let disclosure = Disclosure::of_migration(&api.core, &migration).await?;
+    Ok(disclosure.serve(&api.core, caller, "the rounds", rows).await?)
 }

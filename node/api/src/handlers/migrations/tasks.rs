@@ -27,6 +27,7 @@ use tokio::time::timeout;
 
 use super::actions::operate;
 use super::{Api, ApiError, Caller, find, none};
+use crate::disclosure::Disclosure;
 use crate::request::extract::{Params, json, reason};
 use crate::request::visibility::sees;
 
@@ -160,10 +161,15 @@ pub async fn verification(api: &Api, caller: &Caller, name: &str) -> Result<Opti
         let source = api.core.check_table(&policy.owner, &policy.source_connection, &migration.dataset);
         Some(source.and_then(|()| api.core.check_table(&policy.owner, &migration.target_connection, &migration.target)))
     });
-    if may_operate.is_err() || !matches!(rules, Some(Ok(()))) {
-        report.findings.iter_mut().for_each(|finding| finding.samples.clear());
+    let disclosure = Disclosure::of_migration(&api.core, &migration).await?;
+    if may_operate.is_ok() && matches!(rules, Some(Ok(()))) && api.core.config.row_samples {
+        match disclosure.serve(&api.core, caller, "the verification", report.clone()).await {
+            Ok(served) => return Ok(Some(served)),
+            Err(problem) => tracing::warn!(%problem, "a verification is shown without its sample rows"),
+        }
     }
-    Ok(Some(report))
+    report.findings.iter_mut().for_each(|finding| finding.samples.clear());
+    Ok(Some(disclosure.serve(&api.core, caller, "the verification", report).await?))
 }
 
 pub(crate) async fn roll_back(

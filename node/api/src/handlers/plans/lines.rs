@@ -31,6 +31,7 @@ pub(super) fn answer(
         warnings,
         published,
         unused_masks,
+        pending: planning.pending.clone(),
     };
     // A comparison has no cut-over to be ready for.
     let wants_readiness = query.readiness && planning.policy.spec.strategy != Strategy::Compare;

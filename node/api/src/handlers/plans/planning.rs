@@ -14,7 +14,7 @@ use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_node_runtime::lifecycle::{drift, masks};
 use skein_policy::{Policy, UnusedMask};
-use skein_protocol::api::{BehindTable, PlannedDataset};
+use skein_protocol::api::{BehindTable, PlanDiff, PlannedDataset};
 use skein_protocol::readiness::{ReadinessItem, ReadinessTable};
 
 use super::dataset::{self, PlanForm};
@@ -32,6 +32,8 @@ pub struct Planning {
     generation: Generation,
     /// Whether it is a new version of an applied policy.
     pub(super) revises: bool,
+    /// How it differs from the version in force, if it would wait for an approval.
+    pub pending: Option<PlanDiff>,
     /// All selected datasets, each with its target.
     datasets: Vec<(TableName, TableName)>,
     /// The datasets that need a plan, each with its target, sorted. A merge is listed under its first table.
@@ -54,6 +56,10 @@ impl Planning {
         may_apply(core, caller, &policy)?;
         let applied = select(core, caller, &policy).await?;
         let PolicyEffect { generation, revises, kept } = core.ledger.read(|state| PolicyEffect::of(state, &applied));
+        let pending = core.ledger.read(|state| {
+            let in_force = &state.policies().get(&applied.name)?.policy;
+            state.would_wait(&applied).then(|| PlanDiff::of_versions(&in_force.document, &applied.document))
+        });
 
         let mut open = Vec::new();
         let mut merged = BTreeMap::new();
@@ -71,6 +77,7 @@ impl Planning {
             policy: Arc::new(policy),
             generation,
             revises,
+            pending,
             open,
             merged,
             settled: kept_as(Kept::Settled),

@@ -1,4 +1,4 @@
-//! Decisions about plans: what a form says, and what becomes of it.
+//! Decisions about plans and pending versions: what a form says, and what becomes of it.
 //!
 //! What is approved is what was seen: a form names plans by their hashes, and for all plans of a policy one hash over all of them.
 
@@ -12,18 +12,19 @@ use maud::{Markup, html};
 use skein_ledger::Migration;
 use skein_ledger::access::Permission;
 use skein_model::hash::Hash256;
-use skein_model::ids::PolicyName;
+use skein_model::ids::{Generation, PolicyName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::actions;
 use skein_node_api::handlers::migrations::approvals::{Waiting, waiting};
 use skein_node_api::{Api, MAX_ITEMS};
-use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PlanDecision};
+use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PendingVersion, PlanDecision};
 
 use super::AT;
 use crate::Visitor;
 use crate::pages::bulk::words;
+use crate::pages::policies::versions;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};
@@ -33,6 +34,8 @@ use crate::session::check_form;
 
 /// Refusals that an outcome names.
 const SHOWN_REFUSALS: usize = 20;
+const APPROVES_VERSION: &str = "The version takes effect once it has all its approvals. Published tables then take its rules without another approval.";
+const REJECTS_VERSION: &str = "Its plans are cancelled, and published tables continue under the version in force.";
 
 /// A decision as a form says it.
 struct Decision {
@@ -41,18 +44,30 @@ struct Decision {
     all: Option<Hash256>,
     policy: PolicyName,
     chosen: Vec<PlanDecision>,
+    /// The pending version that the visitor saw, if the decision includes it.
+    version: Option<Generation>,
     reason: String,
 }
 
 impl Decision {
     fn read(fields: &Fields) -> Result<Self, ApiError> {
-        fields.only(&["csrf", "policy", "seen", "chosen", "reason", "verb", BACK, CONFIRMED])?;
+        fields.only(&["csrf", "policy", "seen", "chosen", "version", "reason", "verb", BACK, CONFIRMED])?;
         let (approve, all) = match fields.one("verb") {
             "approve" => (true, false),
             "reject" => (false, false),
             "approve-all" => (true, true),
             "reject-all" => (false, true),
+            "approve-version" => (true, fields.has("seen")),
+            // The ledger ends the version's own plans. Those of the version in force keep waiting.
+            "reject-version" => (false, false),
             other => return Err(invalid(format!("{other:?} is not a decision"))),
+        };
+        let version = match fields.one("verb") {
+            "approve-version" | "reject-version" => {
+                let number = fields.one("version").parse().map_err(|_| invalid("it names no version".to_owned()))?;
+                Some(Generation(number))
+            }
+            _ => None,
         };
         let seen = || {
             fields.one("seen").parse().map_err(|_| invalid("it does not name the plans that were reviewed".to_owned()))
@@ -67,13 +82,30 @@ impl Decision {
             all: if all { Some(seen()?) } else { None },
             policy: PolicyName(fields.one("policy").to_owned()),
             chosen: fields.all("chosen").map(chosen).collect::<Result<_, ApiError>>()?,
+            version,
             reason: fields.one("reason").to_owned(),
         })
+    }
+
+    /// The version that it is about, which must still be the pending one.
+    fn pending_version(&self, api: &Api, visitor: &Visitor) -> Result<Option<PendingVersion>, ApiError> {
+        let Some(seen) = self.version else { return Ok(None) };
+        match versions::pending(api, visitor, &self.policy) {
+            Some(version) if version.generation == seen => Ok(Some(version)),
+            _ => {
+                let what = format!("version {seen} of policy {}", self.policy);
+                let why = "it has been decided or replaced since the page was loaded";
+                Err(Problem::new(Code::PlanChanged, what, why, "open the approvals again").into())
+            }
+        }
     }
 
     /// The plans that it is about.
     fn items(self, api: &Api, visitor: &Visitor) -> Result<Vec<PlanDecision>, ApiError> {
         let Some(seen) = self.all else {
+            if self.version.is_some() {
+                return Ok(Vec::new());
+            }
             return match self.chosen.is_empty() {
                 true => Err(ApiError::invalid("the decision", "no plan is ticked", "go back and tick some")),
                 false => Ok(self.chosen),
@@ -118,36 +150,62 @@ pub(crate) async fn decide(
     let decision = Decision::read(&fields).map_err(oops)?;
     let caller = visitor.authorized(Permission::Decide, "decisions about plans")?.caller;
     let (approve, reason, policy) = (decision.approve, decision.reason.clone(), decision.policy.clone());
+    let version = decision.pending_version(&api, &visitor).map_err(oops)?;
     let items = decision.items(&api, &visitor).map_err(oops)?;
     let asked = items.len();
     let action = if approve { BulkAction::Approve } else { BulkAction::Reject };
     let (words, back) = (words(action), back::address(&fields).unwrap_or(AT));
+    let (does, done) = match &version {
+        Some(_) if approve => (APPROVES_VERSION, Done::VersionApproved),
+        Some(_) => (REJECTS_VERSION, Done::VersionRejected),
+        None => (words.does, Done::Action(action)),
+    };
+    let preview = match &version {
+        Some(version) => versions::describe(version),
+        None => versions::of_plans(&api, &visitor, action, items.iter().map(|item| item.migration)),
+    };
     let question = Question {
         at: AT,
         address: AT,
-        title: match asked {
-            1 => format!("{} 1 plan?", words.button),
-            _ => format!("{} {} plans?", words.button, shown::number(asked as u64)),
-        },
-        does: words.does,
+        title: format!("{} {}?", words.button, subject(version.as_ref(), asked)),
+        does,
         button: words.button,
         ends: words.ends,
         back,
     };
-    if let Some(page) = question.page(&visitor, &fields) {
+    if let Some(page) = question.page_with(&visitor, &fields, preview) {
         return Ok(page.into_response());
     }
     let mut answer = ActionAnswer::default();
-    for part in items.chunks(MAX_ITEMS) {
-        let request = DecisionRequest { approve, items: part.to_vec(), seen: Vec::new(), reason: reason.clone() };
+    // The version goes with the last plans, because it can change the approval rule.
+    let (earlier, last) = items.split_at(asked.saturating_sub(MAX_ITEMS));
+    let mut parts = Vec::from_iter(earlier.chunks(MAX_ITEMS).map(|part| (part, Vec::new())));
+    parts.push((last, Vec::from_iter(version.as_ref().map(PendingVersion::decision))));
+    for (part, versions) in parts {
+        let request =
+            DecisionRequest { approve, items: part.to_vec(), versions, seen: Vec::new(), reason: reason.clone() };
         answer.add(actions::decide_on(&api, &caller, request).await.map_err(oops)?);
     }
-    if let Some(back) = back::after(&fields, Done::Action(action), &answer) {
+    if let Some(back) = back::after(&fields, done, &answer) {
         return Ok(back);
     }
     let next = next_plan(&api, &visitor, policy).map_err(oops)?;
-    Ok(inside(&visitor, AT, if approve { "Approved" } else { "Rejected" }, outcome(&answer, asked, next, back))
-        .into_response())
+    let title = match approve {
+        _ if answer.versions.iter().any(|version| version.refused.is_some()) => "Decision refused",
+        true => "Approved",
+        false => "Rejected",
+    };
+    Ok(inside(&visitor, AT, title, outcome(&answer, asked, next, back)).into_response())
+}
+
+/// For example "version 2 and 3 plans".
+pub(super) fn subject(version: Option<&PendingVersion>, plans: usize) -> String {
+    let counted = shown::counted(plans as u64, "plan");
+    match version {
+        Some(version) if plans == 0 => format!("version {}", version.generation),
+        Some(version) => format!("version {} and {counted}", version.generation),
+        None => counted,
+    }
 }
 
 /// The way to what waits next: of the same policy, or of any.
@@ -171,7 +229,11 @@ pub(super) fn next_plan(api: &Api, visitor: &Visitor, policy: PolicyName) -> Res
 
 fn outcome(answer: &ActionAnswer, asked: usize, next: Markup, back: &str) -> Markup {
     html! {
-        p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
+        @for version in &answer.versions {
+            p role="status" { (version.summary) }
+            @if let Some(problem) = &version.refused { (explained(problem)) }
+        }
+        @if asked > 0 { p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." } }
         @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
         @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
         (next)

@@ -1,4 +1,4 @@
-//! Plans that wait for an approval: what waits for the visitor, what each plan changes, and the decision about one, some or all.
+//! Plans and versions that wait for an approval: what waits for the visitor, what each plan changes, and the decision about one, some or all.
 //!
 //! In: what the API lists. Out: pages. Not here: what a decision's form does (`decide`).
 
@@ -20,13 +20,15 @@ use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::approvals::{self, waiting};
+use skein_node_api::handlers::migrations::versions::{of_policy as pending_version, waiting as waiting_versions};
 use skein_node_api::handlers::plans::diffs;
 use skein_node_api::request::extract::Params;
 use skein_node_runtime::lifecycle::{drift, readiness};
 use skein_policy::{Approval, Approver};
-use skein_protocol::api::{ApprovalFilter, ApprovalRow, PlanDiff};
+use skein_protocol::api::{ApprovalFilter, ApprovalRow, BulkAction, PendingVersion, PlanDiff};
 
 use super::migration::{Subject, changes, sample_beside_plan, whole};
+use super::policies::versions;
 use crate::parts::confirm::ask_for_comment;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::notice::Notice;
@@ -34,7 +36,7 @@ use crate::parts::page::{ErrorPage, encoded, inside, prose, time, warnings};
 use crate::parts::{back, diff};
 use crate::{Page, Visitor, place};
 pub(crate) use decide::decide;
-use decide::{hash_of, items, next_plan};
+use decide::{hash_of, items, next_plan, subject};
 
 /// Where the page stands in the navigation.
 pub(crate) const AT: &str = place::APPROVALS;
@@ -53,6 +55,7 @@ struct Group {
     team: String,
     submitted_by: String,
     rule: Approval,
+    version: Option<PendingVersion>,
     /// The masks that its exceptions drop, also for tables beyond the page.
     lost_masks: Vec<String>,
     /// The plans whose diffs are grouped.
@@ -87,9 +90,10 @@ pub(crate) async fn list(
                     team: waiting.record.policy.owner.clone(),
                     submitted_by: waiting.record.applied_by.clone(),
                     rule: waiting.rule,
+                    version: pending_version(state, &visitor.caller, waiting.record),
                     lost_masks: api
                         .core
-                        .parsed_policy(waiting.record)
+                        .parsed_version(waiting.record.newest())
                         .map(|one| one.spec.mask_warnings())
                         .unwrap_or_default(),
                     count: waiting.plans.len(),
@@ -107,6 +111,8 @@ pub(crate) async fn list(
             .collect::<Vec<Group>>())
     });
     let mut groups = groups.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
+    let pending = api.core.ledger.read(|state| waiting_versions(state, &visitor.caller, &filter));
+    let pending = pending.map_err(|error| ErrorPage::new(&visitor, error))?;
     annotate(&api, &mut groups).await;
     // With one policy on the page, approving all of its plans is the next step.
     let only = match groups.as_slice() {
@@ -121,19 +127,26 @@ pub(crate) async fn list(
         advice = before_copy(&api, &only.rows[..only.listed]).await;
         sample = sample_beside_plan(&api, &visitor, example.row.id).await;
     }
-    let back = only.map_or_else(|| uri.to_string(), |only| format!("/console/policies/{}", encoded(&only.policy.0)));
+    let back = match &filter.policy {
+        Some(policy) => format!("/console/policies/{}", encoded(&policy.0)),
+        None => uri.to_string(),
+    };
     let layout = CardLayout { mine, is_alone: only.is_some(), back, advice, sample };
     let count: usize = groups.iter().map(|group| group.count).sum();
+    let without_plans = pending.iter().filter(|version| groups.iter().all(|group| group.policy != version.policy));
     let content = html! {
         (choice(&filter, decides, mine))
         p role="status" {
-            (shown::number(count as u64)) @if count == 1 { " plan waits" } @else { " plans wait" }
+            @if !pending.is_empty() { (shown::counted(pending.len() as u64, "policy version")) @if count > 0 { " and " } }
+            @if pending.is_empty() || count > 0 { (shown::counted(count as u64, "plan")) }
+            @if pending.len() + count == 1 { " waits" } @else { " wait" }
             @if mine { " for you" } @else if decides { " for others" } @else { " for an approval" } "."
         }
-        @if groups.is_empty() { div.card.empty { p {
+        @if groups.is_empty() && pending.is_empty() { div.card.empty { p {
             @if mine { "Nothing waits for you. A plan comes here when a policy wants an approval and you may give it." }
             @else { "No plan waits here." }
         } } }
+        @for version in without_plans { (version_card(&visitor, version, &layout.back)) }
         @for group in &groups { (card(&visitor, group, &layout)) }
     };
     Ok(inside(&visitor, AT, "Approvals", content))
@@ -239,9 +252,28 @@ fn grouped_diffs(group: &Group) -> Markup {
     }
 }
 
+/// A pending version whose policy has no plan on this page.
+fn version_card(visitor: &Visitor, version: &PendingVersion, back: &str) -> Markup {
+    let policy = &version.policy;
+    html! { section.card.waiting aria-label={ "Policy " (policy) } {
+        h2 { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } }
+        (versions::describe(version))
+        @if let Some(refused) = &version.refused { p.hint { "You cannot approve it: " (refused.why) "." } }
+        @if version.may_reject { form method="post" action=(AT) {
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            input type="hidden" name="policy" value=(policy);
+            (back::field(back))
+            (ask_for_comment())
+            (buttons_for_version(version, 0))
+        } }
+    } }
+}
+
 fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
     let Group { policy, count, .. } = group;
     let mine = layout.mine;
+    let own_version = group.version.as_ref().filter(|version| mine && version.refused.is_none());
+    let is_ticked = *count == 1 && own_version.is_none();
     let rows = &group.rows[..group.listed];
     let all = shown::number(*count as u64);
     let alone = format!("{AT}?mine={mine}&policy={}", encoded(&policy.0));
@@ -249,6 +281,7 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
         section.card.waiting aria-label={ "Policy " (policy) } {
             h2 { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } }
             (warnings(&group.lost_masks))
+            @if let Some(version) = &group.version { (versions::describe(version)) }
             p { (shown::counted(*count as u64, "plan")) ", " (shown::bytes(group.bytes)) "." }
             p.hint { "Submitted by " (group.submitted_by) ". " (who_approves(group.rule, &group.team, Some(&group.submitted_by))) }
             (grouped_diffs(group))
@@ -259,7 +292,8 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
                 input type="hidden" name="policy" value=(policy);
                 input type="hidden" name="seen" value=(group.seen);
                 (back::field(&layout.back))
-                @if mine && *count > 1 { (buttons_for_all(&all, layout.is_alone)) }
+                @if let Some(version) = own_version { (buttons_for_version(version, *count)) }
+                @else if mine && *count > 1 { (buttons_for_all(&all, layout.is_alone)) }
                 (layout.sample)
                 h3 { "Plans" }
                 div.scrolls tabindex="0" role="region" aria-label={ "Plans of " (policy) } { table {
@@ -268,10 +302,10 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
                         th scope="col" { "Table" } th scope="col" { "What is new" } th scope="col" { "Strategy" } th.number scope="col" { "Rows to read" }
                         th.number scope="col" { "Size" } th.number scope="col" { "Notes" } th scope="col" { "Approvals" }
                     } }
-                    tbody { @for row in rows { (line(row, mine, *count == 1)) } }
+                    tbody { @for row in rows { (line(row, mine, is_ticked)) } }
                 } }
                 @if rows.len() < *count { p { a href=(alone) { "More of these " (all) " plans" } } }
-                @if mine { (buttons_for_ticked(*count == 1 || !layout.is_alone)) }
+                @if mine { (buttons_for_ticked(is_ticked || !layout.is_alone)) }
             }
         }
     }
@@ -303,6 +337,16 @@ fn given(waiting: &ApprovalRow) -> Markup {
         (waiting.given.len()) " of " (waiting.wanted)
         @for one in &waiting.given { br; small { (one.by) ", " (time(one.at_millis)) } }
     }
+}
+
+fn buttons_for_version(version: &PendingVersion, plans: usize) -> Markup {
+    html! { div.row.decide.for-all {
+        input type="hidden" name="version" value=(version.generation);
+        @if version.refused.is_none() {
+            button.unless-ticked.primary type="submit" name="verb" value="approve-version" { "Approve " (subject(Some(version), plans)) }
+        }
+        button.danger.unless-ticked type="submit" name="verb" value="reject-version" { "Reject version " (version.generation) }
+    } }
 }
 
 fn buttons_for_all(all: &str, is_next_step: bool) -> Markup {
@@ -360,6 +404,7 @@ pub(crate) async fn review(
             @if difference.is_none() { p { "This is the first plan of the table." } }
             (advice)
             p { "Approvals: " (given(&waiting)) }
+            (versions::of_plans(&api, &visitor, BulkAction::Approve, [row.id]))
             (decision(&visitor, &waiting))
         }
         @if let Some(difference) = &difference { (changes(difference)) }

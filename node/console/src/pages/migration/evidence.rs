@@ -31,7 +31,8 @@ pub(crate) async fn report(
     let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let migration = api.core.ledger.read(|state| state.migration(subject.detail.row.id).cloned());
     let migration = migration.ok_or_else(|| oops(migrations::none(&name)))?;
-    let mut report = report::report(&api.core, &migration).await.map_err(|error| oops(error.into()))?;
+    let mut report =
+        report::report(&api.core, &visitor.caller, &migration).await.map_err(|error| oops(error.into()))?;
     if migration.compares {
         report.comparison = migrations::tasks::verification(&api, &visitor.caller, &name).await.map_err(oops)?;
     }

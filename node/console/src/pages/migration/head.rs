@@ -27,7 +27,7 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
     let detail = &subject.detail;
     let row = &detail.row;
     let here = format!("{}/{}{tab}", super::AT, row.id);
-    let may_approve = subject.waiting.as_ref().is_some_and(|waiting| waiting.refused.is_none());
+    let may_approve = subject.may_approve;
     let next = detail.next.as_ref().map(|step| NextPanel { visitor, step, team: &row.team, here: &here, may_approve });
     let has_fix = subject.next_kind() == Some(NextKind::ReviewFix);
     let problem = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref());
@@ -195,7 +195,7 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
         ("Target", html! { (row.present_name()) }),
         (
             "Policy",
-            html! { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } " generation " (row.generation) },
+            html! { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } " version " (row.generation) },
         ),
         ("Rows", html! { (row.rows_text().unwrap_or_else(|| "none published".to_owned())) }),
         (

@@ -32,6 +32,7 @@ use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail, NextKind};
 use skein_protocol::stage::TableStage;
 
 use crate::live::{About, live};
+use crate::pages::policies::versions;
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::{ErrorPage, badge, code, inside, local_time, readiness};
 use crate::{Page, Visitor};
@@ -61,6 +62,8 @@ pub(crate) struct Subject {
     pub(crate) detail: MigrationDetail,
     /// Its plan, if that waits for an approval.
     pub(crate) waiting: Option<ApprovalRow>,
+    /// Whether the visitor may approve that plan or, without one, the policy's pending version.
+    may_approve: bool,
     /// The number of places in code and of recent readers that use it, if any are reported.
     consumers: Option<u64>,
 }
@@ -74,7 +77,11 @@ impl Subject {
         let places: u64 = scans.iter().map(|one| one.scan.consumers.len() as u64).sum();
         let readers = migrations::usage::of_table(api, &visitor.caller, name)?.recent_readers;
         let consumers = (!scans.is_empty() || readers > 0).then_some(places + readers);
-        Ok(Self { detail, waiting, consumers })
+        let may_approve = match &waiting {
+            Some(plan) => plan.refused.is_none(),
+            None => versions::pending(api, visitor, &detail.row.policy).is_some_and(|one| one.refused.is_none()),
+        };
+        Ok(Self { detail, waiting, may_approve, consumers })
     }
 
     fn next_kind(&self) -> Option<NextKind> {

@@ -40,7 +40,8 @@ pub(crate) async fn plan(
             return Ok(subject.page(&visitor, "/plan", none));
         }
     };
-    let content = match planned.map_err(|error| oops(error.into()))? {
+    let planned = planned.map_err(|error| oops(error.into()))?;
+    let content = match migrations::serve_plan(&api, &visitor.caller, &name, planned).await.map_err(oops)? {
         Planned::Ready(plan) => {
             let (present, before) = approvals::plans(&api, &visitor.caller.rights, &name).map_err(oops)?;
             // Between rounds, the page shows the approved rules themselves.

@@ -10,8 +10,9 @@ use maud::html;
 use serde::Serialize;
 use skein_model::problem::{Code, Problem};
 use skein_node_api::Api;
+use skein_node_api::disclosure::blobs;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::{migrations, overview};
+use skein_node_api::handlers::migrations;
 use skein_node_api::request::auth::Caller;
 
 use super::{AT, Subject};
@@ -66,13 +67,13 @@ pub(crate) async fn document(
     Ok(([(header::CONTENT_TYPE, "application/json")], text).into_response())
 }
 
-/// Evidence as it was recorded, by its hash.
+/// Stored evidence, by its hash.
 pub(crate) async fn blob(
     state: State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     hash: Path<String>,
 ) -> Result<Response, ErrorPage> {
-    overview::blob(state, hash).await.map_err(|error| ErrorPage::new(&visitor, error))
+    blobs::by_hash(&state.core, &visitor.caller, &hash).await.map_err(|error| ErrorPage::new(&visitor, error))
 }
 
 fn pretty(document: &impl Serialize) -> Result<String, ApiError> {

@@ -22,7 +22,7 @@ pub(crate) async fn rounds(
 ) -> Page {
     let oops = |error| ErrorPage::new(&visitor, error);
     let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let rounds = newest(&api, &visitor.caller.rights, &name, usize::MAX).await.map_err(oops)?;
+    let rounds = newest(&api, &visitor.caller, &name, usize::MAX).await.map_err(oops)?;
     let row = &subject.detail.row;
     let may_undo = visitor.may_in(&row.team, Permission::Operate)
         && row.follow.as_ref().is_none_or(|follow| follow.handover.is_none());

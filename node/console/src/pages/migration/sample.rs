@@ -40,7 +40,7 @@ pub(crate) async fn sample(
 
 /// The sample beside a plan, for a visitor who may see rows. A slow source must not keep the approver from the plan.
 pub(crate) async fn sample_beside_plan(api: &Api, visitor: &Visitor, id: MigrationId) -> Markup {
-    if !visitor.may(Permission::Decide) && !visitor.may(Permission::Operate) {
+    if !api.core.config.row_samples || !visitor.may(Permission::Decide) && !visitor.may(Permission::Operate) {
         return html! {};
     }
     let name = id.to_string();

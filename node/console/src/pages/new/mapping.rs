@@ -316,7 +316,7 @@ fn consequences(subject: &Subject, sheet: &Sheet, others: &Markup) -> Markup {
             }
             @if sheet.policy.is_some() {
                 div.notice {
-                    p { "This makes generation " (subject.generation.next()) " of " strong { (policy) } ". The table gets a new plan, which has to be approved." }
+                    p { "This makes version " (subject.generation.next()) " of " strong { (policy) } ". The table gets a new plan, which has to be approved." }
                     (others)
                 }
                 div.row {

@@ -33,6 +33,7 @@ use skein_node_api::request::visibility::sees_policy;
 use skein_policy::Draft;
 use skein_wire::Format;
 
+use crate::pages::policies::versions;
 use crate::parts::form::Fields;
 use crate::parts::notice::{Done, Notice};
 use crate::parts::page::{ErrorPage, encoded, explained, inside};
@@ -136,15 +137,20 @@ fn begun(api: &Api, visitor: &Visitor) -> Draft {
     draft
 }
 
-/// The document of an applied policy, without what is meant anyway.
-pub(super) fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, ApiError> {
+/// The document that an edit starts from: the pending version, or else the one in force.
+fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, ApiError> {
     let rights = &visitor.caller.rights;
     let found = api.core.ledger.read(|state| {
         let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
-        seen.map(|record| record.policy.document.clone())
+        seen.map(|record| record.newest().document.clone())
     });
     let text = found.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
-    let policy = skein_policy::parse(&text).map_err(ApiError::policy)?;
+    without_defaults(name, &text)
+}
+
+/// A stored document as YAML.
+pub(super) fn without_defaults(name: &PolicyName, stored: &str) -> Result<String, ApiError> {
+    let policy = skein_policy::parse(stored).map_err(ApiError::policy)?;
     let draft = Draft::of(&policy).map_err(|error| {
         Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
     })?;
@@ -218,7 +224,11 @@ impl Turn<'_> {
         let why = reason(self.fields.one("reason")).map_err(|error| ErrorPage::new(self.visitor, error))?;
         match policies::apply_for(self.api, &self.visitor.caller, policy, None, why).await {
             Ok(answer) => {
-                let done = if answer.changed { Done::Submitted } else { Done::Unchanged };
+                let done = match answer.pending {
+                    Some(_) => Done::VersionPending,
+                    None if answer.changed => Done::Submitted,
+                    None => Done::Unchanged,
+                };
                 let notice = Notice { count: answer.created, ..done.once() };
                 Ok(notice.at(&format!("/console/policies/{}", encoded(&answer.policy.0))))
             }
@@ -252,7 +262,12 @@ impl Turn<'_> {
             WizardPage::Preview => self.preview(&sheet).await,
             WizardPage::Yaml => yaml(&sheet),
         };
+        let pending = versions::pending(self.api, self.visitor, &PolicyName(sheet.shown("metadata.name")));
         let content = html! {
+            @if let Some(pending) = pending { p.notice {
+                "You are changing version " (pending.generation) " by " (pending.authors.join(", ")) ", which waits for an approval. "
+                "Version " (pending.replaces) " is in force."
+            } }
             @if held_up { div.problem role="alert" {
                 p { strong { "The document has errors." } " Each is shown below its line; correct them, then continue." }
             } }

@@ -25,6 +25,7 @@ use super::sheet::Sheet;
 use crate::Visitor;
 use crate::pages::approvals::who_approves;
 use crate::pages::migration;
+use crate::pages::policies::versions;
 use crate::parts::diff;
 use crate::parts::form::Fields;
 use crate::parts::page::{explained, facts, prose, warnings};
@@ -64,6 +65,9 @@ pub(super) struct Found {
     /// Settings to make before the first copy.
     #[serde(default)]
     advice: BTreeSet<String>,
+    /// The difference from the version in force, if it would wait for an approval.
+    #[serde(skip)]
+    pending: Option<PlanDiff>,
 }
 
 /// Datasets that are refused for the same reason.
@@ -164,6 +168,7 @@ pub(super) async fn advance(
         found.warnings = [policy.spec.warnings(), published_warnings(&planning).await].concat();
         found.warnings.extend(planning.unused_masks().await?.iter().map(skein_policy::UnusedMask::warning));
     }
+    found.pending.clone_from(&planning.pending);
     found.open = u32::try_from(planning.open.len()).unwrap_or(u32::MAX);
     (found.totals.settled, found.totals.unchanged) = (planning.settled, planning.unchanged);
     let left = planning.open.iter().filter(|(dataset, _)| found.last.as_ref().is_none_or(|last| dataset > last));
@@ -285,7 +290,12 @@ pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup) -> 
         section.card { h2 { "What would happen" } div #plans { (progress(found, slots)) } }
         section.card {
             h2 { "Submit" }
-            p { "Each table gets a plan of its own, and the source is never changed. " (who_approves(policy.spec.approval, &policy.metadata.owner, None)) }
+            @if let Some(keys) = &found.pending {
+                p { "These changes will wait for an approval under the rule of the version in force." }
+                (versions::changed_keys(keys))
+            } @else {
+                p { "Each table gets a plan of its own, and the source is never changed. " (who_approves(policy.spec.approval, &policy.metadata.owner, None)) }
+            }
             div.row {
                 div.grows { label for="reason" { "Reason, for the history" } input #reason name="reason" maxlength="1000"; }
                 button.primary type="submit" name="go" value="submit" { "Submit" }

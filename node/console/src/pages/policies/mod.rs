@@ -1,7 +1,8 @@
-//! Policies: the list with how far each is, and one with its generations and its document.
+//! Policies: the list with how far each is, and one with its versions and its document.
 
 mod next;
 pub(crate) mod proposals;
+pub(crate) mod versions;
 
 use std::sync::Arc;
 
@@ -10,18 +11,21 @@ use axum::extract::{Path, State};
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::access::Permission;
-use skein_model::ids::PolicyName;
+use skein_model::ids::{Generation, PolicyName};
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::handlers::policies;
 use skein_node_api::request::extract::Params;
-use skein_protocol::api::{GenerationRow, Page as Rows, PolicyDetail, PolicyFilter, PolicyRow};
+use skein_protocol::api::{
+    GenerationRow, GivenApproval, Page as Rows, PendingVersion, PolicyDetail, PolicyFilter, PolicyRow,
+};
 
 use crate::live::{About, live};
 use crate::parts::confirm::ask_for_comment;
+use crate::parts::next_step::is_about_rejected_version;
 use crate::parts::page::{ErrorPage, badge, encoded, facts, inside, stage_badge, time};
 use crate::parts::{back, chart, highlight};
-use crate::{Page, Visitor};
+use crate::{Page, Visitor, place};
 use next::StageCounts;
 
 /// Where policies stand in the navigation.
@@ -79,7 +83,7 @@ fn table(rows: &Rows<PolicyRow>) -> Markup {
                     th.number scope="col" { "Priority" } th scope="col" { "Applied" }
                 } }
                 tbody { @for row in &rows.items { tr id={ "p-" (row.name) } {
-                    th scope="row" { a href={ (AT) "/" (encoded(&row.name.0)) } { (row.name) } br; small { "generation " (row.generation) } }
+                    th scope="row" { a href={ (AT) "/" (encoded(&row.name.0)) } { (row.name) } br; small { "newest version " (row.generation) } }
                     td data-label="Team" { (row.owner) }
                     td.far data-label="Migrations" { (far(row)) }
                     td data-label="Labels" { @for (key, value) in &row.labels { code { (key) "=" (value) } " " } }
@@ -122,26 +126,38 @@ pub(crate) async fn show(
 ) -> Page {
     let detail = policies::detail(&api.core, &visitor.caller.rights, &PolicyName(name));
     let oops = |error| ErrorPage::new(&visitor, error);
-    let PolicyDetail { row, generations, next: step, .. } = detail.map_err(oops)?;
+    let PolicyDetail { row, generations, next: step, rejection, approved_by, .. } = detail.map_err(oops)?;
+    let pending = versions::pending(&api, &visitor, &row.name);
+    let in_force = api.core.ledger.read(|state| {
+        state.policies().get(&row.name).map(|record| (record.generation_in_force(), record.policy.document.clone()))
+    });
+    let (in_force, stored) = in_force.unwrap_or_default();
+    let newest_state = if rejection.is_some() { "rejected" } else { "pending" };
+    // The next step tells of a rejection, unless something else is more urgent.
+    let rejection = rejection.filter(|_| !step.as_ref().is_some_and(is_about_rejected_version));
     let stages = StageCounts::of(&api, &row.name);
     let next = next::card(&api, &visitor, &row, step.as_ref(), &stages).map_err(|problem| oops(problem.into()))?;
-    let document = super::new::document(&api, &visitor, &row.name).map_err(oops)?;
+    let document = super::new::without_defaults(&row.name, &stored).map_err(oops)?;
     let content = html! {
+        @if let Some(rejection) = &rejection { p.notice { (rejection) } }
         (next)
+        @if let Some(pending) = &pending { (pending_card(pending)) }
         div.columns {
             section.card { (migrations(&row, &stages)) @if stages.before_cutover() > 0 { (finish(&visitor, &row)) } }
             section.card {
                 h2 { "About" }
-                (summary(&row))
+                (summary(&row, in_force, &approved_by))
                 ul.links {
                     li { a href={ "/console/reports?policy=" (encoded(&row.name.0)) } { "Report" } }
                     li { a href={ (AT) "/" (encoded(&row.name.0)) "/bundle" } { "Evidence bundle (.tar.gz)" } }
                 }
             }
         }
-        (history(&generations))
-        h2 { "Document" }
-        @if visitor.may_in(&row.owner, Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } { "Change it" } } }
+        (history(&generations, in_force, newest_state))
+        h2 { "Document" @if in_force != row.generation { " in force (version " (in_force) ")" } }
+        @if visitor.may_in(&row.owner, Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } {
+            @if pending.is_some() { "Change the pending version" } @else { "Change it" }
+        } } }
         pre.script tabindex="0" { code { (highlight::yaml(&document)) } }
     };
     // Outside of the live part, so that an update does not clear a wish that is being typed.
@@ -149,11 +165,22 @@ pub(crate) async fn show(
     Ok(inside(&visitor, AT, &row.name.0, content))
 }
 
-fn summary(row: &PolicyRow) -> Markup {
+fn pending_card(version: &PendingVersion) -> Markup {
+    let review =
+        format!("{}?policy={}&mine={}", place::APPROVALS, encoded(&version.policy.0), version.refused.is_none());
+    html! { section.card aria-labelledby="pending" {
+        h2 #pending { "Pending version" }
+        (versions::describe(version))
+        p { a href=(review) { "Review version " (version.generation) } }
+    } }
+}
+
+fn summary(row: &PolicyRow, in_force: Generation, approvals: &[GivenApproval]) -> Markup {
+    let approvers = Vec::from_iter(approvals.iter().map(|one| one.by.as_str())).join(", ");
     facts(vec![
         ("Team", html! { (row.owner) }),
-        ("Generation", html! { (row.generation) }),
-        ("Applied", html! { (time(row.applied_at)) " by " (row.applied_by) }),
+        ("Version in force", html! { (in_force) @if !approvers.is_empty() { ", approved by " (approvers) } }),
+        ("Last applied", html! { (time(row.applied_at)) " by " (row.applied_by) }),
         ("Priority", html! { (row.priority) }),
         (
             "Labels",
@@ -205,13 +232,18 @@ fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
     } }
 }
 
-fn history(generations: &[GenerationRow]) -> Markup {
+/// The newest version comes first, and has `newest_state` unless it is in force.
+fn history(generations: &[GenerationRow], in_force: Generation, newest_state: &str) -> Markup {
     html! {
-        h2 { "Generations" }
-        div.scrolls tabindex="0" role="region" aria-label="Generations" { table {
-            thead { tr { th scope="col" { "Generation" } th scope="col" { "Applied" } th scope="col" { "By" } th.number scope="col" { "New migrations" } } }
-            tbody { @for row in generations { tr {
-                th scope="row" { (row.generation) }
+        h2 { "Versions" }
+        div.scrolls tabindex="0" role="region" aria-label="Versions" { table {
+            thead { tr { th scope="col" { "Version" } th scope="col" { "Applied" } th scope="col" { "By" } th.number scope="col" { "New migrations" } } }
+            tbody { @for (position, row) in generations.iter().enumerate() { tr {
+                th scope="row" {
+                    (row.generation) " "
+                    @if row.generation == in_force { span.badge.good { "in force" } }
+                    @else if position == 0 { span.badge.asks { (newest_state) } }
+                }
                 td data-label="Applied" { (time(row.applied_at)) }
                 td data-label="By" { (row.applied_by.as_deref().unwrap_or("not known any more")) }
                 td.number data-label="New migrations" { (shown::number(u64::from(row.created))) }

@@ -68,12 +68,16 @@ pub(super) fn card(
     next: Option<&NextStep>,
     stages: &StageCounts,
 ) -> Result<Markup, Problem> {
-    let (rule, decides) = api.core.ledger.read(|state| {
+    let (rule, may_approve) = api.core.ledger.read(|state| {
         let Some(record) = state.policies().get(&row.name) else { return Ok::<_, Problem>(Default::default()) };
         let rule = approvals::rule(record)?;
-        Ok((rule, check_decision(&visitor.caller, record, rule, "approval of a plan").is_ok()))
+        let decides = check_decision(&visitor.caller, record, rule, "approval of a plan").is_ok();
+        let is_barred = match record.pending() {
+            Some(_) => state.allows_version_approval(record, &visitor.caller.name).is_err(),
+            None => rule.not_by_submitter && state.is_author(record, &visitor.caller.name),
+        };
+        Ok((rule, decides && !is_barred))
     })?;
-    let may_approve = decides && !(rule.not_by_submitter && row.applied_by == visitor.caller.name);
     let here = format!("{}/{}", super::AT, encoded(&row.name.0));
     let next = next.map(|step| NextPanel { visitor, step, team: &row.owner, here: &here, may_approve });
     Ok(html! { @if next.is_some() || !stages.all.is_empty() { section.card.next-steps aria-labelledby="next" {

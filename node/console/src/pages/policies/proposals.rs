@@ -212,7 +212,7 @@ fn whole(
             input type="hidden" name="csrf" value=(visitor.csrf);
             input type="hidden" name="generation" value=[generation];
             @if row.effect.is_some() { p.hint {
-                "Accepting makes a new generation of the policy, whose plans need approval as any others."
+                "Accepting makes a new version of the policy, which needs the same approval as any other."
                 @if replanned > 0 { " " strong { (counted_as(replanned.into(), "other table is", "other tables are")) " planned again." } }
             } }
             div.row.decide {

@@ -47,6 +47,9 @@ pub(super) fn line(item: &InboxItem) -> Markup {
         (Some(number), _) => format!("/console/cutovers/{number}"),
         (_, InboxKind::Proposal) => format!("/console/proposals?{}", item.query),
         (_, InboxKind::Approval) if item.is_mine => format!("{}?policy={}", place::APPROVALS, encoded(&item.policy.0)),
+        (_, InboxKind::Approval) if item.example.is_none() => {
+            format!("{}?policy={}&mine=false", place::APPROVALS, encoded(&item.policy.0))
+        }
         (_, InboxKind::Retirement) => format!("/console/policies/{}", encoded(&item.policy.0)),
         _ => format!("/console/migrations?{}", item.query),
     };

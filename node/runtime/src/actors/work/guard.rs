@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use skein_decisions::guard::{self, CommitOrder, DroppedTable, JudgedPartitions, OrderScope, RollbackOrder};
-use skein_decisions::lifecycle::{RoundOutcome, RoundRecord};
+use skein_decisions::lifecycle::{RoundOutcome, RoundRecord, loads};
 use skein_ledger::Entry;
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
 use skein_model::data_plane::{Failure, Survey};
 use skein_model::lifecycle::{PartitionScope, TargetVersion};
 use skein_model::plan::Plan;
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use super::{WorkError, Worker, defect};
 use crate::lifecycle::list_all;
@@ -66,6 +66,33 @@ impl Worker {
         Ok(Some(Entry::Differs { fence: self.context.fence, batch: None, problem, evidence }))
     }
 
+    /// Removes the details of a failed rule or check, which can quote a value, if another policy withholds columns of the source
+    /// or row samples are off.
+    pub(super) async fn hide_protected_values(&self, problem: &mut Problem) {
+        if !matches!(problem.code, Code::CastFailed | Code::CheckFailed | Code::ExpressionFailed)
+            || self.context.plan.is_none()
+        {
+            return;
+        }
+        // Without samples, the engine itself hides the values of failed rules.
+        let may_quote = self.core.config.row_samples || problem.code != Code::CheckFailed;
+        // A source counts as protected while the plans cannot be read.
+        if may_quote
+            && let Ok(plan) = self.load_plan().await
+            && let Ok(protectors) = self.core.protectors_of(plan.sources()).await
+            && protectors.iter().all(|(policy, _)| *policy == plan.policy)
+        {
+            return;
+        }
+        let subject = match problem.kind() {
+            Some(ProblemKind::ColumnFails { column }) => format!("column {column}"),
+            _ => "a rule or a check".to_owned(),
+        };
+        problem.why = format!(
+            "{subject} fails; the details could show a value that another policy or `node.rowSamples` withholds"
+        );
+    }
+
     async fn ask_guard(
         &self,
         plan: &Arc<Plan>,
@@ -74,6 +101,13 @@ impl Worker {
         let core = &self.core;
         let migration = self.migration()?;
         let kind = &self.context.kind;
+        // The name of a new table may have become protected since its plan. A change is checked with the table that it finds.
+        if *kind == RunKind::First
+            && plan.change.is_none()
+            && let Err(problem) = core.ledger.read(|state| loads::check(state, plan, &Default::default()))
+        {
+            return Ok(Err(Objection::Refused(problem)));
+        }
         let mut records = Vec::new();
         let mut recorded = None;
         if matches!(kind, RunKind::Task(Task::Restore(restore)) if !restore.remove) {

@@ -174,14 +174,11 @@ impl Worker {
             return Ok(());
         }
         let allowed = core.ledger.read(|state| {
-            let found = state
-                .migration(context.id)
-                .and_then(|migration| Some((migration, state.policies().get(&migration.policy)?)));
-            let (migration, record) = found.ok_or_else(|| defect("its policy is not there"))?;
-            let (team, policy) = (&record.policy.owner, core.policy_of(migration, state));
-            migration
-                .datasets()
-                .try_for_each(|dataset| core.check_table(team, &record.policy.source_connection, dataset))?;
+            let found =
+                state.migration(context.id).and_then(|migration| Some((migration, state.version_of(migration)?)));
+            let (migration, version) = found.ok_or_else(|| defect("its policy is not there"))?;
+            let (team, policy) = (&version.owner, core.policy_of(migration, state));
+            migration.datasets().try_for_each(|dataset| core.check_table(team, &version.source_connection, dataset))?;
             core.check_table(team, &context.target_connection, &migration.target)?;
             let Some(policy) = policy else { return Ok(()) };
             let mut rejects = policy.spec.rejects.iter().map(|rejects| rejects.name_for(&migration.target));
@@ -291,7 +288,12 @@ impl Worker {
     }
 
     /// Records the outcome of work that is not a batch.
-    async fn finish(&self, work: Work, outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
+    async fn finish(&self, work: Work, mut outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
+        if let Ok(Entry::Differs { problem, .. } | Entry::Compared { problem: Some(problem), .. })
+        | Err(WorkError::Failed(Failure { problem, .. })) = &mut outcome
+        {
+            Box::pin(self.hide_protected_values(problem)).await;
+        }
         if outcome.is_ok()
             && let Err(gone) = self.core.require_lake(&self.context.target_connection).await
         {

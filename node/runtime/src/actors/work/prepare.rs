@@ -56,7 +56,7 @@ impl Worker {
     async fn plan_first(&self, migration: &Migration) -> Result<Entry, WorkError> {
         let known = self.core.ledger.read(|state| {
             let migration = state.migration(migration.id)?;
-            Some((self.core.policy_of(migration, state)?, migration.stands_for))
+            Some((self.core.policy_of(migration, state)?, state.generation_for(migration)))
         });
         let unknown = || Failure::permanent(defect("its policy is not there, or does not read back"));
         let (policy, generation) = known.ok_or_else(unknown)?;
@@ -70,7 +70,7 @@ impl Worker {
             FirstPlan::Made(planned, approval, _) => self.planned(migration, planned, approval).await,
             FirstPlan::Wait(until, why) => {
                 // A version of the policy that was applied during the listing may have a shorter `settle`.
-                let newest = self.core.ledger.read(|state| state.migration(migration.id).map(|one| one.stands_for));
+                let newest = self.core.ledger.read(|state| Some(state.generation_for(state.migration(migration.id)?)));
                 let until = if newest == Some(generation) { until } else { self.core.now() };
                 Ok(Entry::Postponed { fence: self.context.fence, until, why })
             }

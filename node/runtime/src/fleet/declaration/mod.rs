@@ -27,6 +27,19 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 type Items = BTreeMap<Shared, Definition>;
 
+/// A node without peers declares only if two of its connections name one catalog, which the ledger must know to protect approved
+/// tables. Once it has declared, it keeps that declaration current.
+pub(super) fn is_needed(core: &Core) -> bool {
+    core.fleet.peers.fabric().is_some()
+        || core.ledger.read(|state| state.members().len() > 1 || state.definitions().declaration(core.node).is_some())
+        || names_a_catalog_twice(&core.config)
+}
+
+fn names_a_catalog_twice(config: &Config) -> bool {
+    let items = configured(config);
+    items.values().any(|one| items.values().filter(|other| one.settings.is_same_catalog(&other.settings)).count() > 1)
+}
+
 /// Keeps the ledger's copy of the declaration current for as long as the node runs.
 pub(super) async fn keep(core: Arc<Core>) {
     let mut applied = core.ledger.watch();
@@ -128,4 +141,20 @@ fn update(items: &watch::Sender<Items>, item: &Shared, found: Identification) ->
         }
         has_changed
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_connections_to_one_catalog_are_noticed() {
+        for (second, expected) in [("/lake/a.db", true), ("/lake/b.db", false)] {
+            let lake = |file: &str| serde_json::json!({ "kind": "iceberg", "catalogFile": file, "warehouse": "/lake" });
+            let mut config = Config::for_tests();
+            config.connections.insert("one".into(), serde_json::from_value(lake("/lake/a.db")).unwrap());
+            config.connections.insert("two".into(), serde_json::from_value(lake(second)).unwrap());
+            assert_eq!(names_a_catalog_twice(&config), expected, "{second}");
+        }
+    }
 }

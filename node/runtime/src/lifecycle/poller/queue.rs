@@ -80,15 +80,16 @@ impl PollQueue {
             return;
         }
         let every = || core.policy_of(migration, state)?.spec.follow.map(|follow| follow.every.millis());
+        let generation = state.generation_for(migration);
         let memory = self.memories.entry(id).or_insert_with(|| {
             let is_recent = now < migration.changed_at + RECENT_MILLIS;
             let spread = every().unwrap_or(u64::MAX).min(FIRST_POLL_MILLIS);
             let next_at = if is_recent { now } else { next_slot(id, spread, now) };
-            Some(Box::new(Memory { next_at, generation: migration.stands_for, since: now, ..Memory::default() }))
+            Some(Box::new(Memory { next_at, generation, since: now, ..Memory::default() }))
         });
         let Some(memory) = memory else { return };
-        if memory.generation != migration.stands_for {
-            memory.generation = migration.stands_for;
+        if memory.generation != generation {
+            memory.generation = generation;
             memory.next_at = memory.next_at.min(every().map_or(u64::MAX, |every| next_slot(id, every, now)));
             if memory.has_unsettled {
                 memory.next_at = memory.next_at.min(now);

@@ -40,8 +40,10 @@ impl ApiVersion {
     pub const V0_4: Self = Self { major: 0, minor: 4 };
     /// The first release whose clients announce themselves.
     pub const V0_5: Self = Self { major: 0, minor: 5 };
-    /// This build's release.
-    pub const NEWEST: Self = Self::V0_5;
+    /// The first release whose clients know pending versions of policies.
+    pub const V0_6: Self = Self { major: 0, minor: 6 };
+    /// The release that this build is, or will become.
+    pub const NEWEST: Self = Self::V0_6;
 
     /// Reads `0.5` or `0.5.0`.
     #[must_use]

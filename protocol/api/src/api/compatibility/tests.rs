@@ -53,8 +53,9 @@ fn with(mut document: Value, changes: &Value) -> Value {
 }
 
 #[test]
-fn the_newest_version_is_that_of_the_programs() {
-    assert_eq!(ApiVersion::parse(env!("CARGO_PKG_VERSION")), Some(ApiVersion::NEWEST));
+fn the_newest_version_is_that_of_the_programs_or_the_next() {
+    let programs = ApiVersion::parse(env!("CARGO_PKG_VERSION")).unwrap();
+    assert!([programs, ApiVersion { minor: programs.minor + 1, ..programs }].contains(&ApiVersion::NEWEST));
     assert!(ADDITIONS.iter().all(|addition| addition.since <= ApiVersion::NEWEST));
     assert!(ApiVersion::parse("0.10") > ApiVersion::parse("0.9.1"));
     assert_eq!([ApiVersion::parse("5"), ApiVersion::parse("0.x")], [None, None]);

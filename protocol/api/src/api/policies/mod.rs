@@ -1,6 +1,7 @@
 //! Policies: checked, planned, applied, listed.
 
 pub(super) mod diff;
+pub(super) mod versions;
 
 use std::collections::BTreeMap;
 
@@ -64,6 +65,9 @@ pub enum PlanLine {
         /// The masks that match no selected table. Each also has a warning.
         #[serde(default, rename = "unusedMasks", skip_serializing_if = "Vec::is_empty")]
         unused_masks: Vec<skein_policy::UnusedMask>,
+        /// How the document differs from the version in force, if it would wait for an approval.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pending: Option<diff::PlanDiff>,
     },
     /// One dataset.
     Dataset(Box<PlannedDataset>),
@@ -265,6 +269,9 @@ pub struct ApplyAnswer {
     /// The masks that match no selected table. Each also has a warning.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unused_masks: Vec<skein_policy::UnusedMask>,
+    /// How the document differs from the version in force, if it waits for an approval. A warning says so too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending: Option<diff::PlanDiff>,
 }
 
 impl ApplyAnswer {
@@ -281,6 +288,7 @@ impl ApplyAnswer {
             warnings: Vec::new(),
             published: Vec::new(),
             unused_masks: Vec::new(),
+            pending: None,
         }
     }
 }
@@ -316,8 +324,17 @@ pub struct PolicyDetail {
     /// Its generations that made migrations, and the present one; the newest first.
     #[serde(default)]
     pub generations: Vec<GenerationRow>,
-    /// The document as applied, with all defaults.
+    /// The document with all defaults: that of the pending version, or else that of the version in force.
     pub document: serde_json::Value,
+    /// The version that waits for an approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending: Option<versions::PendingVersion>,
+    /// Who rejected the newest version and why, in sentences.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejection: Option<String>,
+    /// The approvals of the version in force. Releases before 0.6 recorded only those of plans.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub approved_by: Vec<super::GivenApproval>,
     /// The most urgent next step of its tables.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<super::NextStep>,

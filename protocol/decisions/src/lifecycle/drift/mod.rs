@@ -144,9 +144,6 @@ impl RulesInForce {
             (false, false) => "no row is copied for that",
         }
         .to_owned();
-        if policy.spec.approval.required {
-            how.push_str(". That round needs an approval");
-        }
         if is_rewritten && migration.held() > 0 || migration.phase == Phase::Paused {
             how.push_str(&format!(
                 ". The table is paused or has held partitions, and may need `skein resume {id}` first"

@@ -16,6 +16,7 @@
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
+use skein_ledger::protection::WritingPolicy;
 use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
 use skein_model::lifecycle::{LocationKey, Ownership, TargetFile};
@@ -60,11 +61,40 @@ fn creator(table: &Ownership) -> Option<MigrationId> {
     table.properties.get("skein.migration")?.parse().ok()
 }
 
-/// Checks that a change which has not been committed yet repeats no load that the ledger is unaware of.
+/// Checks a first plan: it has the approval of each table that it writes, and repeats no load.
 ///
 /// # Errors
-/// `TARGET_COLLISION`, with the earlier load.
+/// `FORBIDDEN`, or `TARGET_COLLISION` with the earlier load.
+pub fn admit(state: &State, policy: &skein_policy::Policy, plan: &Plan) -> Result<(), Problem> {
+    let new_table = Ownership::default();
+    let table = plan.change.as_ref().map_or(&new_table, |change| &change.base.ownership);
+    check_approval(state, WritingPolicy::of(policy), plan, table)?;
+    check_repetition(state, plan, table)
+}
+
+/// The same before a commit, with the table and the policy as they are then.
+///
+/// # Errors
+/// As for [`admit`].
 pub fn check(state: &State, plan: &Plan, table: &Ownership) -> Result<(), Problem> {
+    if !plan.kind().is_round()
+        && let Some(record) = state.policies().get(&plan.policy)
+    {
+        check_approval(state, WritingPolicy::of_record(record)?, plan, table)?;
+    }
+    check_repetition(state, plan, table)
+}
+
+fn check_approval(state: &State, writer: WritingPolicy<'_>, plan: &Plan, table: &Ownership) -> Result<(), Problem> {
+    let marked: Vec<MigrationId> = creator(table).into_iter().chain(guests(table, &[])).collect();
+    let of_source = |problem: Problem| problem.of(&plan.source.dataset);
+    state.check_writer(writer, &plan.target.connection, &plan.target.name, &marked).map_err(of_source)?;
+    let Some(rejects) = &plan.rejects else { return Ok(()) };
+    state.check_writer(writer, &rejects.target.connection, &rejects.target.name, &[]).map_err(of_source)
+}
+
+/// Refuses a change that repeats a load which the ledger is unaware of.
+fn check_repetition(state: &State, plan: &Plan, table: &Ownership) -> Result<(), Problem> {
     let Some(change) = &plan.change else { return Ok(()) };
     let is_first = !plan.kind().is_round();
     if is_first && guests(table, &[]).contains(&plan.migration) {

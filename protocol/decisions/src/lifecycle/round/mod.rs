@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::RulesApproval;
 use skein_model::data_plane::Survey;
+use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::lifecycle::{
@@ -286,7 +287,12 @@ impl RoundPlanner {
             }
         }
         rules::into_round(&mut plan, round);
-        let approval = rules::approval(&plan, change.by_policy, question);
+        let mut approval = rules::approval(&plan, change.by_policy, question);
+        // No plan shows the rules for future columns, and before format 10 nobody has approved their version.
+        let adds_columns = self.policy.spec.follow.is_some_and(|follow| follow.new_columns == NewColumns::Add);
+        if adds_columns && change.by_policy && change.outdated == Outdated::Nothing {
+            approval.key = Hash256::of(&[approval.key.0, Revision::key(&self.policy, &plan.source.dataset).0].concat());
+        }
         RoundPlanning::Ready(plan, approval)
     }
 
@@ -420,16 +426,7 @@ impl RoundPlanner {
             None => change,
             of_source => RulesChange { outdated: Outdated::Everything, of_source, is_rebuilt: false, ..change },
         };
-        let mut compared = rules_change::compare(&self.index.rules, &plan, is_complete);
-        if let Ok(change) = &mut compared
-            && change.is_revised
-            && change.outdated == Outdated::Nothing
-            && is_complete
-            && rules_change::alters_nothing(&self.index.rules, &plan, &self.policy)
-        {
-            change.by_policy = false;
-            change.is_revised = false;
-        }
+        let compared = rules_change::compare(&self.index.rules, &plan, is_complete);
         compared.map(with_relocation).map_err(|why| {
             let next = if self.is_late {
                 "undo that change and ask again, or write the missing rows yourself. To migrate the table again, run \
@@ -459,15 +456,7 @@ impl RoundPlanner {
         let is_large =
             (dropped > 1 || dropped == known) && !follow.max_drop_percent.allows(dropped as u64, known as u64);
         let drop = is_large.then(|| format!("{dropped} of {known} partitions are gone from the source"));
-        let mut all: Vec<String> = change.of_source.clone().filter(|_| !is_allowed).into_iter().chain(drop).collect();
-        // The last approval would cover this plan, although the policy may have lost the mask of a column that is yet to come.
-        let is_unseen = change.is_revised && change.outdated == Outdated::Nothing;
-        if is_unseen && follow.new_columns == NewColumns::Add && self.policy.spec.approval.required {
-            all.push(
-                "the policy has changed, and will also apply to new columns, which are added without an approval"
-                    .to_owned(),
-            );
-        }
+        let all: Vec<String> = change.of_source.clone().filter(|_| !is_allowed).into_iter().chain(drop).collect();
         (!all.is_empty()).then(|| all.join("; "))
     }
 }

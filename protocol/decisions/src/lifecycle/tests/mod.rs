@@ -1,6 +1,5 @@
 mod drift;
 mod lost_documents;
-mod revisions;
 mod source_changes;
 mod stored_index;
 

@@ -49,6 +49,8 @@ pub(super) fn has_room(state: &State, entry: &Entry) -> Result<(), Problem> {
         Entry::PolicyApplied { .. }
             | Entry::Approved { .. }
             | Entry::Rejected { .. }
+            | Entry::VersionDecided { .. }
+            | Entry::RowsRead { .. }
             | Entry::Requested { .. }
             | Entry::TaskRequested { .. }
             | Entry::CutoverRequested { .. }
@@ -73,12 +75,21 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, proposal: &Proposal<Ent
     if matches!(answer, Answer::Refused(_) | Answer::Unchanged) {
         return;
     }
-    let (changes, reason) = changes(state, &proposal.entry, answer);
+    let (mut changes, reason) = changes(state, &proposal.entry, answer);
+    if let Entry::PolicyApplied { policy, .. } = &proposal.entry {
+        changes.extend(for_other_teams(state, policy));
+    }
     if changes.is_empty() {
         return;
     }
     let entry = stamp.format.digest(proposal).expect("a proposal was encoded before it came into the log");
-    for Change { action, subject, policy, migrations } in changes {
+    for Change { action, mut subject, policy, migrations } in changes {
+        if matches!(proposal.entry, Entry::Approved { .. } | Entry::Rejected { .. })
+            && let Some(record) = policy.as_ref().and_then(|name| state.policies.get(name))
+            && super::versions::is_decided_by(record, stamp)
+        {
+            subject += &format!(", with generation {}", record.generation);
+        }
         state.audit.append(Record {
             sequence: 0,
             index: stamp.index,
@@ -99,12 +110,20 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, proposal: &Proposal<Ent
 /// What an entry that took effect changed, and why.
 fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>, &'a str) {
     let (change, reason) = match entry {
-        Entry::PolicyApplied { policy, reason, .. } => (of_policy(&policy.name, answer), reason.as_str()),
+        Entry::PolicyApplied { policy, reason, .. } => (of_policy(state, &policy.name, answer), reason.as_str()),
         Entry::Approved { items, reason } => {
             return (of_migrations(state, Action::PlansApproved, items.iter().map(|item| item.0), answer), reason);
         }
         Entry::Rejected { items, reason } => {
             return (of_migrations(state, Action::PlansRejected, items.iter().map(|item| item.0), answer), reason);
+        }
+        Entry::VersionDecided { policy, generation, approve, reason } => {
+            let action = if *approve { Action::PlansApproved } else { Action::PlansRejected };
+            let subject = format!("policy {policy}, generation {generation}");
+            (Change { policy: Some(policy.clone()), ..Change::of(action, subject) }, reason.as_str())
+        }
+        Entry::RowsRead { policy, subject } => {
+            (Change { policy: policy.clone(), ..Change::of(Action::RowsRead, subject) }, "")
         }
         Entry::Requested { migrations, request, reason } => {
             return (of_migrations(state, asked(*request), migrations.iter().copied(), answer), reason);
@@ -277,7 +296,7 @@ fn asked(request: Request) -> Action {
     }
 }
 
-fn of_policy(name: &PolicyName, answer: &Answer) -> Change {
+fn of_policy(state: &State, name: &PolicyName, answer: &Answer) -> Change {
     let (mut subject, mut migrations) = (format!("policy {name}"), 0);
     if let Answer::PolicyApplied { generation, created, superseded, kept } = answer {
         subject += &format!(", generation {generation}: {} new", created.len());
@@ -288,7 +307,25 @@ fn of_policy(name: &PolicyName, answer: &Answer) -> Change {
         }
         migrations = created.len() + superseded.len() + kept.len();
     }
+    if let Some(record) = state.policies.get(name).filter(|record| record.pending().is_some()) {
+        let keys: Vec<String> = record.pending_changes().into_iter().map(|change| change.path).collect();
+        subject += &format!("; awaits approval of {}", shown::shortened(&keys.join(", "), 400));
+    }
     Change { action: Action::PolicyApplied, subject, policy: Some(name.clone()), migrations }
+}
+
+/// A team sees only the records of its own policies, so it gets one of its own when another team's policy targets its tables.
+fn for_other_teams(state: &State, applied: &crate::entry::AppliedPolicy) -> Vec<Change> {
+    let mut changes = Vec::new();
+    for (policy, tables) in state.foreign_targets(applied) {
+        let named: Vec<String> = tables.iter().take(NAMED).map(ToString::to_string).collect();
+        let mut subject = format!("policy {} of {} targets {}", applied.name, applied.owner, named.join(", "));
+        if tables.len() > NAMED {
+            subject += &format!(" and {} more", tables.len() - NAMED);
+        }
+        changes.push(Change { policy: Some(policy.clone()), ..Change::of(Action::PolicyApplied, subject) });
+    }
+    changes
 }
 
 /// One change for each policy whose migrations were concerned, without those for which it was refused.

@@ -234,7 +234,7 @@ impl HistoryItem {
         self.stated_event.as_deref().cloned().or_else(|| legacy::event(&self.what))
     }
 
-    pub(super) fn is_rejection(&self) -> bool {
+    pub(crate) fn is_rejection(&self) -> bool {
         match self.stated_event.as_deref() {
             Some(event) => matches!(event, HistoryEvent::Rejected { .. }),
             None => legacy::is_rejection(&self.what),

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::expr::{KEYED_HASH, quote_identifier, quote_text};
 use crate::hash::Hash256;
 use crate::lifecycle::split_label;
+use crate::note::{NoteKind, RuleNote};
 use crate::plan::{Origin, Plan, PlanSource};
 use crate::problem::Problem;
 use crate::shown;
@@ -89,7 +90,9 @@ impl Plan {
         let columns = self.target.columns.iter();
         let whole = columns.filter(|one| one.data_type.is_primitive() || matches!(one.origin, Origin::Source { .. }));
         let carried = whole.filter_map(|column| column.origin.source_column()).count();
-        !self.masking.is_empty() || carried < self.source.columns.len()
+        // The mask of a new computed column hides no source column, so only its note tells of it.
+        let has_mask = self.notes.kinds().any(|kind| matches!(kind, NoteKind::Rule(RuleNote::Masked { .. })));
+        has_mask || !self.masking.is_empty() || carried < self.source.columns.len()
     }
 
     /// Leaves only the form of the partition values of a compared table, which may lack the masks. The result is for showing: its

@@ -22,7 +22,8 @@ use crate::core::DocumentError;
 impl Worker {
     pub(super) async fn batch(&self, batch: BatchId) -> Result<End, JobError> {
         let result = match self.run_batch(batch).await {
-            Err(BatchError::Failed(failure)) => {
+            Err(BatchError::Failed(mut failure)) => {
+                Box::pin(self.hide_protected_values(&mut failure.problem)).await;
                 match self.wait_out(BlockedJob::Batch(batch, self.attempt), failure).await {
                     ControlFlow::Break(end) => return end,
                     ControlFlow::Continue(failure) => Err(BatchError::Failed(failure)),

@@ -40,8 +40,12 @@ impl Worker {
         published: &Published,
     ) -> Result<Result<RoundPlanner, Problem>, WorkError> {
         let core = &self.core;
-        let policy = core.ledger.read(|state| core.policy_of(state.migration(migration.id)?, state));
-        let (Some(policy), Some(following), Some(round)) = (policy, migration.following.as_deref(), migration.round())
+        let version = core.ledger.read(|state| {
+            let present = state.migration(migration.id)?;
+            Some((core.policy_of(present, state)?, state.generation_for(present)))
+        });
+        let (Some((policy, generation)), Some(following), Some(round)) =
+            (version, migration.following.as_deref(), migration.round())
         else {
             return Err(Failure::permanent(defect("its policy or its round is not there")).into());
         };
@@ -70,7 +74,7 @@ impl Worker {
         };
         let mut planner = RoundPlanner {
             policy,
-            generation: migration.stands_for,
+            generation,
             number: following.rounds + 1,
             index,
             regrouped: GroupChange::default(),

@@ -35,6 +35,7 @@ impl Worker {
         let others = self.accept_others(published, &mut planner, None).await?;
         let planner = Arc::new(planner);
         if migration.task().is_none()
+            && !migration.is_proposed
             && let Some(entry) = self.plan_compaction(migration, &planner, &others).await?
         {
             return Ok(entry);

@@ -4,6 +4,7 @@
 
 mod columns;
 mod groups;
+mod keys;
 mod notes;
 mod rules;
 #[cfg(test)]

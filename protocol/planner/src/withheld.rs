@@ -1,0 +1,171 @@
+//! Finds the columns of a plan whose values a policy keeps from people. The result is no part of the plan, so it changes no hash.
+
+use std::collections::BTreeSet;
+
+use skein_model::expr::{Expression, Kind};
+use skein_model::ids::TableName;
+use skein_model::inspection::Inspection;
+use skein_model::plan::{Origin, Plan, TargetColumn};
+use skein_policy::rules::exception::is_part_of;
+use skein_policy::{IfMissing, Policy, SchemaRules};
+
+use super::columns::{Columns, same_name};
+use super::revised::as_copied;
+
+/// The columns of a plan whose values must not be shown.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Withheld {
+    /// Source columns that are masked or dropped, in whole or in part, or that a masked column is computed from.
+    pub source: BTreeSet<String>,
+    /// Target columns that would give such values away.
+    pub target: BTreeSet<String>,
+}
+
+impl Withheld {
+    /// Applies the rules that `policy` has for its table `dataset` to a plan, which may be of another version or policy.
+    ///
+    /// Take a policy that computes `contact` as `lower(email)`, hashes it, and drops `email`. It withholds the source column
+    /// `email` of every plan. Its own plan may show `contact`. A plan that lacks the hash may not.
+    #[must_use]
+    pub fn by(policy: &Policy, dataset: &TableName, plan: &Plan) -> Self {
+        let rules = policy.spec.schema_of(dataset);
+        let paths = withheld_paths(&rules);
+        let names = plan.source.columns.iter().map(|column| &column.name);
+        if !paths.is_empty() && has_other_names(policy, dataset, plan) {
+            let target = plan.target.columns.iter().map(|column| column.name.clone()).collect();
+            return Self { source: names.cloned().collect(), target };
+        }
+        let source = names.filter(|name| paths.iter().any(|path| is_part_of(path, name))).cloned().collect();
+        let mut withheld = Self { source, target: BTreeSet::new() };
+        let readers: Vec<&TargetColumn> = plan.target.columns.iter().filter(|one| withheld.is_read_by(one)).collect();
+        if readers.is_empty() {
+            return withheld;
+        }
+        let inspection = Inspection { dataset: dataset.clone(), ..as_copied(plan, plan.masking.keys.clone()) };
+        let allowed = Columns::of(policy, &inspection).target;
+        for column in readers {
+            let is_copy = matches!(column.origin, Origin::Source { .. });
+            if is_copy || !allowed.iter().any(|one| one.origin == column.origin) {
+                withheld.target.insert(column.name.clone());
+            }
+        }
+        withheld
+    }
+
+    /// Whether every value may be shown.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.source.is_empty() && self.target.is_empty()
+    }
+
+    /// Adds the columns of `other`.
+    pub fn unite(&mut self, other: Self) {
+        self.source.extend(other.source);
+        self.target.extend(other.target);
+    }
+
+    /// Whether a target column is made from one of its source columns.
+    #[must_use]
+    pub fn is_read_by(&self, column: &TargetColumn) -> bool {
+        let has = |name: &str| self.source.iter().any(|withheld| same_name(withheld, name));
+        match &column.origin {
+            _ if self.source.is_empty() => false,
+            Origin::Source { column } => has(column),
+            Origin::Computed { sql, .. } => match Expression::of_plan(sql, Kind::Row) {
+                Ok(expression) => expression.columns().iter().any(|input| has(&input.name)),
+                Err(_) => true,
+            },
+            Origin::Constant { .. } | Origin::Table => false,
+        }
+    }
+
+    /// Makes the engine treat its source columns as masked in rows and errors. The plan then has another hash, and must not be stored.
+    pub fn hide_in_trial(&self, plan: &mut Plan) {
+        for name in &self.source {
+            if !plan.masking.hides(name) {
+                plan.masking.hidden.push(name.clone());
+            }
+        }
+    }
+}
+
+/// Whether the plan may read the table's columns under other names than the policy's rules use.
+fn has_other_names(policy: &Policy, dataset: &TableName, plan: &Plan) -> bool {
+    let source = &policy.spec.source;
+    if source.reading_of(dataset).names != plan.source.reading.names {
+        return true;
+    }
+    if source.connection == plan.source.connection && *dataset == plan.source.dataset {
+        return false;
+    }
+    // Another table over the same files has its own column names.
+    let rules = policy.spec.schema_of(dataset);
+    let is_optional = |path: &str| {
+        let mut all = rules.all().into_iter();
+        all.any(|listed| listed.rule.column() == path && listed.rule.if_missing() == IfMissing::Skip)
+    };
+    let columns = plan.source.columns.iter().map(|column| &column.name);
+    let known: Vec<&String> = columns.chain(rules.compute.iter().map(|rule| &rule.name)).collect();
+    withheld_paths(&rules)
+        .into_iter()
+        .any(|path| !is_optional(path) && !known.iter().any(|name| is_part_of(path, name)))
+}
+
+/// The columns and fields that `rules` mask or drop, and the inputs of masked columns.
+#[must_use]
+pub fn withheld_paths(rules: &SchemaRules) -> Vec<&str> {
+    let mut paths: Vec<&str> = rules.drop.iter().map(|rule| rule.column.as_str()).collect();
+    for mask in &rules.mask {
+        paths.push(&mask.column);
+        for computed in rules.compute.iter().filter(|rule| is_part_of(&mask.column, &rule.name)) {
+            paths.extend(computed.sql.columns().into_iter().map(|input| input.name.as_str()));
+        }
+    }
+    paths
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::samples::{policy, ready};
+
+    #[test]
+    fn a_plan_shows_of_a_withheld_column_only_what_the_policy_computes_from_it() {
+        const HASH: &str = "mask: [{ column: c, with: hash }]";
+        const DROP: &str = "drop: [C]";
+        const COMPUTE: &str = "compute: [{ name: land, sql: lower(c) }], drop: [c]";
+        let masked = &format!("{COMPUTE}, mask: [{{ column: land, with: hash }}]");
+        let input_stays = &masked.replace(", drop: [c]", "");
+        let cases: [(&str, &str, &[&str]); 10] = [
+            (HASH, HASH, &[]),
+            (HASH, "", &["c"]),
+            (HASH, "mask: [{ column: c, with: keepLast, last: 9 }]", &["c"]),
+            (HASH, COMPUTE, &["land"]),
+            (DROP, DROP, &[]),
+            (DROP, "rename: [{ from: c, to: land }]", &["land"]),
+            (COMPUTE, COMPUTE, &[]),
+            (masked, masked, &[]),
+            (masked, COMPUTE, &["land"]),
+            (input_stays, input_stays, &["c"]),
+        ];
+        let spec = |rules: &str| format!("  schema: {{ {rules} }}\n");
+        for (protecting, planned, target) in cases {
+            let plan = ready(&spec(planned));
+            let withheld = Withheld::by(&policy(&spec(protecting)), &plan.source.dataset, &plan);
+            assert_eq!(Vec::from_iter(withheld.source), ["c"], "{protecting}");
+            assert_eq!(Vec::from_iter(withheld.target), target, "{planned} under {protecting}");
+        }
+    }
+
+    #[test]
+    fn a_plan_that_reads_columns_under_other_names_shows_none() {
+        let protecting = policy("  schema: { mask: [{ column: email, with: hash }] }\n");
+        let mut plan = ready("");
+        let own = plan.source.dataset.clone();
+        assert!(Withheld::by(&protecting, &own, &plan).is_empty());
+        let all = plan.target.columns.len();
+        assert_eq!(Withheld::by(&protecting, &TableName::new("music", "alias"), &plan).target.len(), all);
+        plan.source.reading.names.insert("email".to_owned(), "c".to_owned());
+        assert_eq!(Withheld::by(&protecting, &own, &plan).target.len(), all);
+    }
+}
