@@ -418,26 +418,48 @@ step('the primary buttons take a stuck table through its fix and a second approv
 
   const { document } = await site.call('GET', '/v1/policies/guests');
   document.spec.schema.add = [{ name: 'origin', type: 'string', default: 'hive' }];
+  const unguarded = { ...document, spec: { ...document.spec, approval: { required: false } } };
+  await site.call('POST', '/v1/policies', unguarded);
+  await paul.pressPrimary('Review the change');
+  await paul.sees('Awaiting approval: version 3');
+  await paul.seesItem('Changes to the policy', /spec.approval.required false/);
+  await notified('paul', /A new version waits for you: guests/);
+  await paul.press('Reject version 3');
+  await paul.confirm('continue under version 2');
+  await paul.sees('Version 3 of policy guests was rejected by paul');
+  await paul.screenshot('version-rejected');
+
   await olga.page.goto('/migrations/new');
   await olga.press(/^Edit as YAML/);
   await olga.type('YAML', JSON.stringify(document));
   await olga.pressPrimary('Show plans');
   await olga.sees('target column origin');
+  await olga.seesItem('Changes to the policy', /spec.schema.add.*origin/);
   await olga.screenshot('revision');
   await olga.pressPrimary('Replace the policy');
+  await olga.sees('It differs from version 2, which is in force');
+  await olga.screenshot('version-pending');
   await olga.press(/guests.people/, 'row');
   await olga.seesPhase('Published');
-  await olga.pressPrimary('Sync now');
-  await olga.confirm('guests.people');
+  await olga.press('Sync now');
 
   await paul.pressPrimary('Review the plan');
   await paul.seesItem('Changes', /^~ born/);
   await paul.seesItem('Since the last approval', /^\+ origin/);
   assert.doesNotMatch(await paul.page.getByRole('list', { name: 'Since the last approval' }).innerText(), /born/);
   await paul.sees('1985-02-17');
+  await paul.seesItem('Changes to the policy', /origin/);
   await paul.screenshot('second-approval');
+  await paul.pressPrimary('Approve');
+  await paul.page.getByRole('dialog').getByRole('list', { name: 'Changes to the policy' }).waitFor();
+  await paul.screenshot('version-dialog');
+  await paul.page.goto('/migrations/approvals/guests');
+  await paul.inspect('version', () => paul.seesItem('Changes to the policy', /origin/));
+  await paul.pressPrimary('Approve version 4 and 1 plan');
+  await paul.confirm('guests.people');
+  await paul.sees('Version 4 is in force, approved by paul.');
+  await paul.press(/guests.people/, 'row');
   for (const [person, button] of [
-    [paul, 'Approve'],
     [olga, 'Cut over'],
     [paul, 'Approve the cut-over'],
     [olga, 'Confirm that the writers are stopped'],

@@ -23,7 +23,7 @@ const MAX_BODY = '4mb';
 const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermission; slow?: boolean }[] = [
   {
     method: 'get',
-    path: /^\/(whoami|status|programme|inbox|approvals|migrations|migrations\/facets)$/,
+    path: /^\/(whoami|status|programme|inbox|approvals|approvals\/versions|migrations|migrations\/facets)$/,
     permission: skeinReadPermission,
   },
   { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },

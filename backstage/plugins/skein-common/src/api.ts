@@ -27,6 +27,10 @@ export type PolicyPreview = {
   policy: string;
   /** A policy of this name exists. */
   replaces: boolean;
+  /** The number of that policy's pending version. */
+  amends?: number;
+  /** The difference from the version in force, if it would wait for an approval. */
+  pending?: PlanDiff | null;
   plans: PlanOutline[];
   /** Every table that can be migrated, by its diff. A node of an earlier release sends no diffs. */
   groups: { diff: PlanDiff; tables: string[] }[];

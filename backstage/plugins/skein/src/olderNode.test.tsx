@@ -6,6 +6,7 @@ import { fireEvent, screen } from '@testing-library/react';
 import { Log } from './migration/Log';
 import { Usage } from './migration/Usage';
 import { Downloads } from './parts/Downloads';
+import { VersionOfPlan } from './plan/Version';
 import { Bottleneck } from './programme/Bottleneck';
 import { removedByRule, rowsOf, verdictOf } from './reports/totals';
 
@@ -25,6 +26,7 @@ it('says what needs an upgrade, and why a download failed', async () => {
         [fetchApiRef, { fetch }],
       ]}
     >
+      <VersionOfPlan policy="p" />
       <Bottleneck />
       <Usage id="m" />
       <Log id="m" />

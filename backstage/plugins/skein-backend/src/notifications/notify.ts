@@ -4,6 +4,7 @@ import {
   counted,
   type GroupRule,
   type MigrationRow,
+  type PolicyDetail,
   type PolicyRow,
   type Role,
   withQuery,
@@ -16,7 +17,9 @@ import type { Store } from './store';
 
 /** A policy that publishes a table every second must not notify every second. */
 const QUIET_MILLIS = 5 * 60_000;
-const EVENT_KINDS = 'planned,refused,batch_failed,work_failed,differs,committed';
+const EVENT_KINDS = 'policy_applied,planned,refused,batch_failed,work_failed,differs,committed';
+/** Takes the place of the phase in the key of a pending version. */
+const VERSION = 'version';
 
 type Topic = { role: Role; severity: 'low' | 'normal' | 'high'; title: (count: number) => string; description: string };
 
@@ -56,12 +59,16 @@ export async function notify(
   const progress = await store.load();
   const { events, next, complete } = await changesSince(fleet, progress.after, EVENT_KINDS);
   const pending = new Set(progress.pending);
-  for (const { policy, migrations } of events) {
+  for (const { kind, policy, migrations } of events) {
+    if (kind === 'policy_applied') {
+      if (policy) pending.add(`${VERSION}/${policy}`);
+      continue;
+    }
     for (const { phase } of migrations) if (policy && phase in TOPICS) pending.add(`${phase}/${policy}`);
   }
   // Where events are missing, everything that waits for a person is told again.
   for (const { name } of complete ? [] : await fleet.readAll<PolicyRow>('/v1/policies')) {
-    for (const phase of ['approval', 'paused', 'quarantined']) pending.add(`${phase}/${name}`);
+    for (const phase of [VERSION, 'approval', 'paused', 'quarantined']) pending.add(`${phase}/${name}`);
   }
 
   const sentAt = Object.fromEntries(Object.entries(progress.sentAt).filter(([, at]) => Date.now() - at < QUIET_MILLIS));
@@ -88,6 +95,30 @@ export async function notify(
   }
 }
 
+async function versionNotification(
+  fleet: Fleet,
+  settings: Settings,
+  rules: GroupRule[],
+  policy: string,
+): Promise<NotificationSendOptions | undefined> {
+  const name = encodeURIComponent(policy);
+  const { pending } = await fleet.read<PolicyDetail>(`/v1/policies/${name}`);
+  if (!pending) return undefined;
+  const entityRef = groupsWithRole(rules, pending.team, 'approver');
+  if (entityRef.length === 0) return undefined;
+  return {
+    recipients: { type: 'entity', entityRef },
+    payload: {
+      title: `A new version waits for you: ${policy}`,
+      description: `Version ${pending.replaces} stays in force until the new one is approved.`,
+      severity: 'normal',
+      link: `${settings.pagePath}/approvals/${name}`,
+      topic: 'approval',
+      scope: `${VERSION}/${policy}`,
+    },
+  };
+}
+
 async function notificationOf(
   fleet: Fleet,
   settings: Settings,
@@ -95,6 +126,7 @@ async function notificationOf(
   key: string,
 ): Promise<NotificationSendOptions | undefined> {
   const [phase, policy] = key.split('/');
+  if (phase === VERSION) return versionNotification(fleet, settings, rules, policy);
   const { role, severity, title, description } = TOPICS[phase];
   const all = await fleet.readAll<MigrationRow>('/v1/migrations', { policy, phase });
   const rows = all.filter(({ problem }) => problem !== 'BY_REQUEST');

@@ -69,7 +69,7 @@ export function addActions(actions: ScaffolderActionsExtensionPoint, people: Peo
       async handler(ctx) {
         const call = await people.caller(await ctx.getInitiatorCredentials(), skeinApplyPermission);
         const document = documentOf(ctx.input.policy);
-        const { policy, created } = await ctx.checkpoint({
+        const { policy, created, pending } = await ctx.checkpoint({
           key: 'apply',
           async fn() {
             const known = await identifyPolicy(call, document);
@@ -82,6 +82,7 @@ export function addActions(actions: ScaffolderActionsExtensionPoint, people: Peo
           },
         });
         ctx.logger.info(`Applied ${policy}, which created ${counted(created, 'migration')}`);
+        if (pending) ctx.logger.warn('The new version takes effect once it is approved');
         ctx.output('policy', policy);
         ctx.output('created', created);
         ctx.output('url', withQuery(pagePath, { policy }));

@@ -6,6 +6,7 @@ import {
   type PlanDiff,
   type PlannedDataset,
   type PlanTotals,
+  type PolicyDetail,
   type PolicyPreview,
   type Problem,
   type ReadinessItem,
@@ -17,7 +18,7 @@ import type { Caller } from './People';
 /** Plans, and refusals, that a preview shows. */
 const SHOWN = 100;
 
-type Selected = Pick<ApplyAnswer, 'warnings' | 'published'>;
+type Selected = Pick<ApplyAnswer, 'warnings' | 'published' | 'pending'>;
 type Line = {
   selected?: Selected;
   dataset?: PlannedDataset;
@@ -25,15 +26,16 @@ type Line = {
   failed?: Problem;
   end?: PlanTotals;
 };
-type Plans = Omit<PolicyPreview, 'policy' | 'replaces'>;
+type PolicyIdentity = Pick<PolicyPreview, 'policy' | 'replaces' | 'amends'>;
+type Plans = Omit<PolicyPreview, keyof PolicyIdentity>;
 
 /** The name of a policy, and whether one of that name exists. An invalid document has an empty name. */
-export async function identifyPolicy(call: Caller, body: string): Promise<Pick<PolicyPreview, 'policy' | 'replaces'>> {
+export async function identifyPolicy(call: Caller, body: string): Promise<PolicyIdentity> {
   const { policy } = await call<{ policy: string | null }>({ path: '/v1/lint', body });
   if (!policy) return { policy: '', replaces: false };
   try {
-    await call({ path: `/v1/policies/${encodeURIComponent(policy)}?current=true` });
-    return { policy, replaces: true };
+    const { pending } = await call<PolicyDetail>({ path: `/v1/policies/${encodeURIComponent(policy)}?current=true` });
+    return { policy, replaces: true, amends: pending?.generation };
   } catch (error) {
     if (error instanceof SkeinError && error.problem.status === 404) return { policy, replaces: false };
     throw error;
@@ -70,6 +72,7 @@ async function readPlans(input: Readable): Promise<Plans> {
     const { selected, dataset, readiness, failed, end }: Line = JSON.parse(text);
     if (selected) {
       shown.warnings = warningsOf(selected);
+      shown.pending = selected.pending;
       shown.published = (selected.published ?? []).slice(0, SHOWN).filter(({ changes }) => changes.length > 0);
     }
     if (readiness) shown.readiness = readiness.items;

@@ -175,8 +175,8 @@ function Proposal({ path }: { path: string }): JSX.Element {
                 {generation && (
                   <Ask isPrimary verb="Accept" path={`${path}/accept`} body={{ generation }} destructive={isRisky(row)}>
                     <Text as="p">
-                      {effectOf(row)[0]}: {row.summary}. This makes a new generation of the policy, whose plans need
-                      approval as any others.
+                      {effectOf(row)[0]}: {row.summary}. This makes a new version of the policy, which needs the same
+                      approval as any other.
                       {replanned > 0 && ` It plans ${counted(replanned, 'other table')} again.`}
                     </Text>
                   </Ask>

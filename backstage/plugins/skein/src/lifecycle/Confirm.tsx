@@ -1,4 +1,4 @@
-import { Button, Dialog, DialogBody, DialogFooter, DialogHeader, TextField } from '@backstage/ui';
+import { Button, Dialog, DialogBody, DialogFooter, DialogHeader, Text, TextField } from '@backstage/ui';
 import type { ActionAnswer } from '@skein/backstage-plugin-common';
 import { type ReactNode, useState } from 'react';
 import { useWrite } from '../api/hooks';
@@ -31,7 +31,7 @@ export function Confirm({
   const [reason, setReason] = useState('');
   async function confirm(): Promise<void> {
     const answer = await write.send(path, { ...body, ...(takesReason && { reason }) });
-    if (!answer || answer.refused?.length) return;
+    if (!answer || answer.refused?.length || answer.versions?.some(({ refused }) => refused)) return;
     onClose();
     onDone?.();
   }
@@ -45,6 +45,15 @@ export function Confirm({
             <TextField label="Reason" secondaryLabel="for the audit log" value={reason} onChange={setReason} />
           )}
           <RequestAlert problem={write.problem} />
+          {write.value?.versions?.map(({ policy, refused, summary }) =>
+            refused ? (
+              <ProblemAlert key={policy} problem={refused} />
+            ) : (
+              <Text as="p" key={policy}>
+                {summary}
+              </Text>
+            ),
+          )}
           {write.value?.refused?.map(({ migration, problem }) => (
             <ProblemAlert key={migration} title={problem.dataset ?? undefined} problem={problem} />
           ))}

@@ -18,6 +18,7 @@ import { Disclosure, Rows } from '../parts/layout';
 import { Await, ProblemAlert, RequestAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { PlanChanges, SinceApproval } from '../plan/Diff';
+import { VersionOfPlan } from '../plan/Version';
 
 /** Whose turn it is, and the buttons for what this person may do now. */
 export function Actions({ detail: { row, allowed, withoutRounds, next } }: { detail: MigrationDetail }): JSX.Element {
@@ -82,6 +83,7 @@ export function Actions({ detail: { row, allowed, withoutRounds, next } }: { det
   return (
     <>
       {approval && <Turn approval={approval} mine={actions.includes('approve')} />}
+      {approval?.version && <VersionOfPlan key={`${approval.version} ${approval.given.length}`} policy={row.policy} />}
       {approval?.sinceApproval && <SinceApproval diff={approval.sinceApproval} />}
       {approval?.approvedBefore && <Changes key={row.plan} id={row.id} withRules={!approval.sinceApproval} />}
       {next && row.phase !== 'approval' && <NextStepBox step={next} team={row.team} currentPage={row.id} />}

@@ -3,6 +3,7 @@ import { type PortalAction, type ActionAnswer, type Preview, counted } from '@sk
 import { useState } from 'react';
 import { useRead, useWrite } from '../api/hooks';
 import { isDecision } from '../api/rights';
+import { usePendingVersions, Version } from '../plan/Version';
 import { bytes, number, sentence } from './format';
 import { Stack } from './layout';
 import { Await, ProblemAlert, RequestAlert } from './problems';
@@ -49,6 +50,9 @@ export function ActionDialog({
   const write = useWrite<ActionAnswer>();
   const [reason, setReason] = useState('');
   const seen = preview.value?.seen ?? [];
+  const needsVersions = isDecision(action) && seen.length > 0;
+  const versions = usePendingVersions(needsVersions);
+  const mayConfirm = !write.value && seen.length > 0 && (!needsVersions || Boolean(versions.value));
   const close = (): void => onClose(Boolean(write.value));
 
   async function confirm(): Promise<void> {
@@ -76,7 +80,25 @@ export function ActionDialog({
           ) : (
             <Await loaded={preview}>{value => <Affected preview={value} effect={effect} />}</Await>
           )}
-          {!write.value && seen.length > 0 && (
+          {!write.value && needsVersions && (
+            <Await loaded={versions}>
+              {all =>
+                all
+                  .filter(({ policy }) => preview.value?.policies[policy])
+                  .map(version => (
+                    <Stack key={version.policy}>
+                      <Version version={version} />
+                      <Text as="p">
+                        {action === 'approve'
+                          ? 'Approving one of its plans also approves this version.'
+                          : 'Rejecting its last plan, or that of a published table, also rejects this version. Published tables then continue under the version in force.'}
+                      </Text>
+                    </Stack>
+                  ))
+              }
+            </Await>
+          )}
+          {mayConfirm && (
             <TextField label="Reason" secondaryLabel="for the audit log" value={reason} onChange={setReason} />
           )}
           <RequestAlert problem={write.problem} />
@@ -86,7 +108,7 @@ export function ActionDialog({
         <Button variant="secondary" onPress={close}>
           Go back
         </Button>
-        {!write.value && seen.length > 0 && (
+        {mayConfirm && (
           <Button destructive={destructive} isPending={write.pending} onPress={confirm}>
             {verb} {number(seen.length)}
           </Button>

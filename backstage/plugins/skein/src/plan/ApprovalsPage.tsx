@@ -1,6 +1,13 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
 import { Alert, Container, Header, Link, Text } from '@backstage/ui';
-import { type ApprovalRow, counted, groupByDiff, type Page, withQuery } from '@skein/backstage-plugin-common';
+import {
+  type ApprovalRow,
+  counted,
+  groupByDiff,
+  type Page,
+  type PendingVersion,
+  withQuery,
+} from '@skein/backstage-plugin-common';
 import { useNavigate, useParams } from 'react-router-dom';
 import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
@@ -10,27 +17,34 @@ import { bytes, number, sentence, withNames } from '../parts/format';
 import { Disclosure, Section, Stack } from '../parts/layout';
 import { Await, Warnings } from '../parts/problems';
 import { SampleRows } from '../parts/SampleRows';
+import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
 import { Diff, groupTitle, SinceApproval, TableNames } from './Diff';
+import { ChangedKeys, usePendingVersions, Version } from './Version';
 
-/** The waiting plans of a policy. The page is not live, so that a person approves exactly the plans that they have read. */
+/** A policy's pending version and waiting plans. The page is not live, so that a person approves what they have read. */
 export function ApprovalsPage(): JSX.Element {
   const { policy = '' } = useParams();
   const list = withQuery(useRouteRef(rootRouteRef)(), { policy });
   const loaded = useRead<Page<ApprovalRow>>(withQuery('/approvals', { policy, limit: 1000 }));
+  const versions = usePendingVersions(Boolean(loaded.value), policy);
   return (
     <>
-      <Header title={`Plans of ${policy}`} tags={[{ label: 'Tables of the policy', href: list }]} />
+      <Header title={`Approvals of ${policy}`} tags={[{ label: 'Tables of the policy', href: list }]} />
       <Container>
         <Stack>
           <Await loaded={loaded}>
             {page => (
               <>
-                {page.items.length === 0 ? (
-                  <Text>No plan waits for an approval.</Text>
-                ) : (
-                  <Decision page={page} list={list} />
-                )}
+                <Await loaded={versions}>
+                  {([version]) =>
+                    page.items.length === 0 && !version ? (
+                      <Text>Nothing waits for an approval.</Text>
+                    ) : (
+                      <Decision page={page} version={version} list={list} />
+                    )
+                  }
+                </Await>
                 {groupByDiff(page.items).map((group, index) => (
                   <Group key={group[0].row.id} approvals={group} showsSample={index === 0} />
                 ))}
@@ -43,37 +57,83 @@ export function ApprovalsPage(): JSX.Element {
   );
 }
 
-function Decision({ page: { items, total }, list }: { page: Page<ApprovalRow>; list: string }): JSX.Element {
+/** For example "version 2 and 3 plans". */
+function subjectOf(version: PendingVersion | undefined, plans: number): string {
+  if (!version) return counted(plans, 'plan');
+  return `version ${version.generation}${plans > 0 ? ` and ${counted(plans, 'plan')}` : ''}`;
+}
+
+function versionsOf({ policy, generation }: PendingVersion): object {
+  return { versions: [{ policy, generation }] };
+}
+
+type DecisionProps = { page: Page<ApprovalRow>; version?: PendingVersion; list: string };
+
+function Decision({ page: { items, total }, version, list }: DecisionProps): JSX.Element {
   const navigate = useNavigate();
-  const [{ team, submittedBy }] = items;
-  const mayApprove = useRights().may('approve', team);
+  const mayDecide = useRights().may('approve', (version ?? items[0]).team);
   const rows = items.filter(({ refused, diff }) => diff && !refused).map(({ row }) => row);
   const refusal = items.find(({ refused }) => refused)?.refused;
+  const approvable = version?.refused ? undefined : version;
   return (
-    <Section title={`${counted(total, 'plan waits', 'plans wait')} for an approval`}>
-      <Text as="p">
-        Submitted by {withNames(submittedBy)}. Open a table to see its notes and SQL, or to reject its plan.
-        {total > items.length && ` This page has the first ${number(items.length)} plans.`}
-      </Text>
+    <Section title={`Awaiting approval: ${subjectOf(version, total)}`}>
+      {version && <Version version={version} />}
+      {version?.refused && (
+        <Text as="p">You cannot approve this version: {sentence(withNames(version.refused.why))}</Text>
+      )}
+      {items.length > 0 && (
+        <Text as="p">
+          Submitted by {withNames(items[0].submittedBy)}. Open a table to see its notes and SQL, or to reject its plan.
+          {total > items.length && ` This page has the first ${number(items.length)} plans.`}
+        </Text>
+      )}
       {refusal && (
         <Text as="p">
           You cannot approve {counted(items.length - rows.length, 'plan')}: {sentence(withNames(refusal.why))}
         </Text>
       )}
-      {mayApprove && rows.length > 0 && (
-        <div>
+      <div className={styles.wrap}>
+        {mayDecide && (approvable || rows.length > 0) && (
           <Ask
             isPrimary
-            verb={`Approve ${counted(rows.length, 'plan')}`}
+            verb={`Approve ${subjectOf(approvable, rows.length)}`}
             path="/decisions"
-            body={{ approve: true, items: rows.map(({ id, plan }) => ({ migration: id, plan })) }}
+            body={{
+              approve: true,
+              items: rows.map(({ id, plan }) => ({ migration: id, plan })),
+              ...(approvable && versionsOf(approvable)),
+            }}
             onDone={() => navigate(list)}
           >
-            <Text as="p">Once a plan has all its approvals, Skein runs it and checks the result.</Text>
-            <TableNames names={rows.map(({ dataset }) => dataset)} />
+            {approvable && (
+              <>
+                <Text as="p">
+                  The version takes effect once it has all its approvals. Published tables then take its rules without
+                  another approval.
+                </Text>
+                <ChangedKeys diff={approvable.diff} />
+              </>
+            )}
+            {rows.length > 0 && (
+              <>
+                <Text as="p">Once a plan has all its approvals, Skein runs it and checks the result.</Text>
+                <TableNames names={rows.map(({ dataset }) => dataset)} />
+              </>
+            )}
           </Ask>
-        </div>
-      )}
+        )}
+        {mayDecide && version?.mayReject && (
+          <Ask
+            destructive
+            verb={`Reject version ${version.generation}`}
+            path="/decisions"
+            body={{ approve: false, ...versionsOf(version) }}
+            onDone={() => navigate(list)}
+          >
+            <Text as="p">Its plans are cancelled, and published tables continue under version {version.replaces}.</Text>
+          </Ask>
+        )}
+      </div>
     </Section>
   );
 }

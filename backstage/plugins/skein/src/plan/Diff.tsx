@@ -13,7 +13,7 @@ const SIGNS: Partial<Record<DiffLine['sign'], typeof WARNING>> = {
   changed: { symbol: '~', tone: styles.running },
 };
 
-function DiffLines({ label, lines }: { label: string; lines: DiffLine[] }): JSX.Element {
+export function DiffLines({ label, lines }: { label: string; lines: DiffLine[] }): JSX.Element {
   return (
     <ul className={styles.diff} aria-label={label}>
       {lines.map(({ sign, name, text }, index) => {

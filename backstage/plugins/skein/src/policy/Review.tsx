@@ -12,6 +12,7 @@ import { SampleRows } from '../parts/SampleRows';
 import styles from '../parts/styles.module.css';
 import { Diff, groupTitle, PlanChanges, TableNames } from '../plan/Diff';
 import { PlanView } from '../plan/PlanView';
+import { ChangedKeys } from '../plan/Version';
 import { rootRouteRef } from '../routes';
 
 /** Only a policy whose plans are on the screen can be submitted. */
@@ -101,7 +102,7 @@ function summaryOf({ totals, plans, groups, refusals, warnings }: PolicyPreview)
 }
 
 function Plans({ preview, document }: { preview: PolicyPreview; document: string }): JSX.Element {
-  const { policy, replaces, groups, published, readiness, refusals } = preview;
+  const { policy, replaces, amends, pending, groups, published, readiness, refusals } = preview;
   return (
     <>
       {refusals.flatMap(({ dataset, problems }) =>
@@ -127,11 +128,23 @@ function Plans({ preview, document }: { preview: PolicyPreview; document: string
         </Disclosure>
       ))}
       {groups.length > 0 && <TimestampAdvice items={readiness} />}
+      {pending && (
+        <>
+          <Text as="p" weight="bold">
+            These changes to the version in force will wait for an approval
+          </Text>
+          <ChangedKeys diff={pending} />
+        </>
+      )}
       {replaces && (
         <Alert
           icon
           status="warning"
-          title={`The policy ${policy} exists`}
+          title={
+            amends
+              ? `This replaces version ${amends} of ${policy}, which waits for an approval`
+              : `The policy ${policy} exists`
+          }
           description="Replacing it cancels its unpublished migrations that change or are not chosen here. To keep it, choose another name."
         />
       )}

@@ -28,7 +28,8 @@ export function InboxPage(): JSX.Element {
   );
 }
 
-function addressOf(root: string, { kind, cutover, query }: InboxItem): string {
+function addressOf(root: string, { kind, cutover, query, policy, example }: InboxItem): string {
+  if (kind === 'approval' && !example) return `${root}/approvals/${encodeURIComponent(policy)}`;
   if (kind === 'proposal') return `${root}/proposals`;
   return kind === 'cutover' && cutover ? `${root}/cutovers/${cutover}` : `${root}?${query}`;
 }
