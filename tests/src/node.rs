@@ -30,6 +30,8 @@ pub struct Options {
     pub further: Option<Value>,
     /// The connection `legacy`, where it is not the folder of the world.
     pub legacy: Option<String>,
+    /// Whether `node.rowSamples` is false.
+    pub hides_rows: bool,
     /// Further sections of the configuration, as YAML.
     pub more: String,
 }
@@ -171,6 +173,9 @@ pub fn configuration(root: &Path, listen: &str, options: &Options) -> String {
     );
     if let Some(seconds) = options.tombstone_seconds {
         text.push_str(&format!("  tombstoneSeconds: {seconds}\n"));
+    }
+    if options.hides_rows {
+        text.push_str("  rowSamples: false\n");
     }
     if let Some(memory) = options.batch_memory_mib {
         text.push_str(&format!("  batchMemory: {memory}MiB\n"));

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Person } from '../console/browser.js';
+import { Person, SCREENS } from '../console/browser.js';
+import { look } from '../pages.js';
 import { until } from '../site/until.js';
 
 export function roundTrip(site) {
@@ -31,6 +32,7 @@ export function roundTrip(site) {
       await olga.page.getByRole('link', { name: 'Evidence' }).click();
       await olga.page.getByRole('heading', { name: 'The whole table' }).waitFor();
       await olga.page.getByRole('link', { name: 'Overview' }).click();
+      if (scripts) await changePolicy(site, olga, paul, dataset);
       await confirmed(olga, 'Roll back', `Roll back ${dataset}?`, 'a column was forgotten');
       await olga.page.getByText('Started to roll back 1 migration.').waitFor();
       await reaches(olga, 'rolled back', scripts);
@@ -58,6 +60,74 @@ async function submit({ page }, dataset) {
   await page.getByRole('button', { name: 'Next: Plan and submit' }).click();
   await page.getByText('The table is planned.').waitFor();
   await page.getByRole('button', { name: 'Submit', exact: true }).click();
+}
+
+/** The approver rejects a version that would end approvals, approves one alone, and approves one with its plan. */
+async function changePolicy(site, olga, paul, dataset) {
+  const tablePage = olga.page.url();
+  const { policy } = (await site.call('GET', `/v1/migrations/${dataset}`)).row;
+  const { document } = await site.call('GET', `/v1/policies/${policy}`);
+  const apply = (changes) => site.call('POST', '/v1/policies', { ...document, spec: { ...document.spec, ...changes } });
+  const sees = ({ page }, text) => page.getByText(text).first().waitFor();
+  const seesChange = ({ page }, hasText) => page.getByRole('listitem').filter({ hasText }).waitFor();
+  // Paul uses another node, which can be behind.
+  const catchUp = () => paul.node.call('GET', `/v1/policies/${policy}?current=true`, { token: site.tokens.paul });
+  const review = async () => {
+    await catchUp();
+    await paul.page.goto(`/console/approvals?policy=${policy}`);
+  };
+
+  await apply({ approval: { required: false } });
+  await review();
+  await seesChange(paul, /spec.approval.required false/);
+  await paul.picture('version-alone');
+
+  await olga.page.goto(`/console/policies/${policy}`);
+  await sees(olga, 'Document in force (version 1)');
+  assert.doesNotMatch(await olga.page.locator('pre.script').innerText(), /required: false/);
+  await olga.picture('version-pending');
+  await olga.page.getByRole('link', { name: 'Change the pending version' }).click();
+  await sees(olga, 'You are changing version 2');
+  await olga.page.getByRole('button', { name: 'Edit the YAML' }).click();
+  const editor = olga.page.getByLabel('The policy in YAML');
+  await editor.fill((await editor.inputValue()).replace(/probation: \w+/, 'probation: 1d'));
+  await olga.page.getByRole('button', { name: 'Next: Plan and submit' }).click();
+  await seesChange(olga, /spec.approval.required false/);
+  await olga.picture('version-editor');
+  await olga.page.getByRole('button', { name: 'Submit', exact: true }).click();
+  await sees(olga, 'The new version takes effect once it is approved.');
+
+  // Paul's page still shows version 2.
+  await catchUp();
+  await paul.page.getByRole('button', { name: 'Approve version 2' }).click();
+  await sees(paul, 'decided or replaced since the page was loaded');
+  assert.match(paul.faults.pop(), /status of 409/);
+  await review();
+  await confirmed(paul, 'Reject', 'Reject version 3?', 'approvals stay');
+  await sees(paul, 'was rejected by paul (approvals stay). Version 1 stays in force.');
+  await paul.picture('version-rejected');
+
+  document.spec.cutover.probation = '2d';
+  await apply({});
+  await review();
+  await confirmed(paul, 'Approve', 'Approve version 4?', 'two days are enough');
+  await sees(paul, '4, approved by paul');
+
+  await apply({ source: { ...document.spec.source, include: [dataset, 'podcasts.chapters'] } });
+  await site.reach(policy, 'approval', 1);
+  await catchUp();
+  await paul.page.goto('/console/migrations/podcasts.chapters');
+  await paul.page.getByRole('button', { name: 'Approve' }).click();
+  await seesChange(paul, /spec.source.include podcasts.chapters/);
+  await review();
+  await seesChange(paul, /spec.source.include podcasts.chapters/);
+  await paul.picture('version-with-plan');
+  assert.deepEqual(await look(paul, undefined, 'story-version'), []);
+  await paul.page.setViewportSize(SCREENS.wide);
+  await confirmed(paul, 'Approve', 'Approve version 5 and 1 plan?', 'chapters too');
+  await sees(paul, '5, approved by paul');
+  await site.reach(policy, 'committed', 2);
+  await olga.page.goto(tablePage);
 }
 
 /** Presses a button, and the same again on the page that asks. */

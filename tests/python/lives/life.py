@@ -53,6 +53,7 @@ class Life:
         self.compactions: list[set[Partition]] = []  # the partitions whose files others have rewritten between two syncs
         self.has_unproved_compaction = False  # whether others have rewritten files since the last sync
         self.other_migrations: set[str] = set()  # their source tables
+        self.approved_rules: frozenset[str] | None = None  # those of a version that was approved without a plan
         self.their_columns: frozenset[str] = frozenset()  # those that an existing table has kept after a rollback
         self.annotation: str | None = None
         self.has_rewritten_their_file = False  # which an upsert cannot undo
@@ -282,8 +283,9 @@ class Life:
         is_policy_changed = has_new_rules or self.policy.tables != before.policy.tables
         accepts_columns = self.policy.follow_every and self.policy.adds_new_columns and after.columns > before.columns
         asks_for_columns = has_new_columns and not accepts_columns
-        must_ask = asks_for_columns or (self.policy.needs_approval and has_new_rules)
-        may_ask = may_ask or must_ask or len(dropped) > 1 or (self.policy.needs_approval and is_policy_changed)
+        needs_approval = self.policy.needs_approval and not (has_new_rules and self.policy.rules == self.approved_rules)
+        must_ask = asks_for_columns or (needs_approval and has_new_rules)
+        may_ask = may_ask or must_ask or len(dropped) > 1 or (needs_approval and is_policy_changed)
         may_ask = may_ask or (has_new_columns and bool(self.policy.if_exists))
         # Under another spec, the files of one `dt` can be several partitions, or the last one of their spec.
         may_ask = may_ask or (self.source.has_had_other_specs and not set(before.files) <= set(after.files))

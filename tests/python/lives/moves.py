@@ -278,9 +278,14 @@ def add_rule(life: Life) -> None:
     release_whole_table(life)
     name = life.random.choice(names)
     life.note(f"new rule: {name}")
-    if life.random.random() < 0.5:
+    is_behind = life.random.random() < 0.5
+    if is_behind:
         change_source(life)
     life.apply(replace(life.policy, rules=life.policy.rules | {name}))
+    if is_behind and life.policy.needs_approval:
+        # Otherwise the sync would first catch up under the old rules, and the model has one round for each sync.
+        life.run("approve", SOURCE, "--yes").expect(0)
+        life.approved_rules = life.policy.rules
     life.sync()
 
 

@@ -97,6 +97,10 @@ fn projected_tables_are_expanded_and_governed_ones_need_the_connections_leave() 
     assert!(strict.cli.show("athena.governed").to_string().contains("bypassLakeFormation"));
     let table = world.tables()["athena.projected"].take();
     assert_eq!(json!([table["rows"], table["properties"]["comment"]]), json!([4, "Songs"]));
+    strict.cli.run(&["show", "athena.projected", "--rows"]).ended_with(0);
+    let governed = json!({ "Name": "projected", "Parameters": { "governed": "true" } });
+    call(aws, "UpdateTable", json!({ "DatabaseName": "athena", "TableInput": governed }));
+    assert!(strict.cli.run(&["show", "athena.projected", "--rows"]).ended_with(1).stderr.contains("Lake Formation"));
     strict.stop();
 
     let allowed = node(&world, aws, json!({ "bypassLakeFormation": true }));

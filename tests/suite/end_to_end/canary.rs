@@ -278,3 +278,11 @@ fn no_secret_comes_out_anywhere() {
     assert!(found.0.keys().any(|name| name.starts_with("node/ledger/")), "{:?}", found.0.keys());
     found.assert_free_of(&secrets);
 }
+
+#[test]
+fn no_route_or_page_shows_a_value_of_a_masked_or_dropped_column() {
+    let node = Program::Node.path();
+    let programs = node.parent().expect("a program is in a folder").display().to_string();
+    let (code, report) = World::empty().readers.run("checks/withheld_values.py", &["--programs", &programs], "");
+    assert_eq!(code, 0, "{report}");
+}

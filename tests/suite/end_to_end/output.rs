@@ -119,6 +119,9 @@ fn a_configuration_whose_folders_are_not_there_is_told_so() {
     let good = configuration(world.root(), "127.0.0.1:0", &Options::default());
     let told = check(&good);
     assert!(told.stdout.contains("is valid") && !told.stderr.contains("does not exist"), "{told:?}");
+    assert!(!told.stderr.contains("`access`"), "{told:?}");
+    std::fs::create_dir_all(world.root().join("node/ledger")).expect("it can be made");
+    assert!(check(&good).stderr.contains("without `access` rules"), "a ledger may have the tokens of teams");
     let warehouse = world.warehouse().display().to_string();
     let told = check(&good.replace(&warehouse, "/no/such/warehouse"));
     assert!(told.stderr.contains("/no/such/warehouse does not exist"), "{told:?}");

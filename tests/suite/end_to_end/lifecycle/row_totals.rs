@@ -189,7 +189,10 @@ fn all_views_agree_with_pyiceberg_after_rounds_a_pause_and_rollbacks() {
 
     // An append records only its own rows. Its next round counts the table, which two migrations now share.
     let target = "target: { connection: lake, name: music.songs, ifExists: append }";
-    cli.apply(&policy("extra", "extra.songs", NO_APPROVAL).replace("target: { connection: lake }", target));
+    let append = |approval| policy("extra", "extra.songs", approval).replace("target: { connection: lake }", target);
+    cli.apply(&append(NO_APPROVAL));
+    cli.expect("extra.songs", "quarantined", "FORBIDDEN");
+    cli.migrate(&append(""));
     assert_eq!(cli.status()["lake"]["note"], "2 tables not counted");
     world.write(&[("extra.db/songs/b", "SELECT 3000::BIGINT AS id")]);
     cli.run(&["sync", "extra.songs", "--wait"]).ended_with(0);

@@ -46,7 +46,7 @@ fn a_preview_marks_changed_cells_for_those_who_may_see_rows() {
     assert!(
         line("* email \" Ann0@Example.ORG\" \"ann0@example.org\"")
             && line("id \"0\" \"0\"")
-            && line("year (dropped) \"2020\""),
+            && line("year (dropped) \"(masked)\""),
         "{shown}"
     );
     assert!(line("row 2 of part-0: filtered"), "{shown}");
@@ -71,7 +71,14 @@ fn a_preview_marks_changed_cells_for_those_who_may_see_rows() {
             "{name}: {}",
             answer.stderr
         );
+        cli.run(&["show", "crm.people", "--rows"]);
     }
+    // Each reader has one record, however often they read.
+    let reads = node.cli.document(&["audit", "list", "--action", "rows_read", "--text", "crm.people"]);
+    let mut readers: Vec<_> =
+        reads["items"].as_array().unwrap().iter().map(|one| one["actor"].as_str().unwrap()).collect();
+    readers.sort_unstable();
+    assert_eq!(readers, ["admin", "approver-team-music", "operator-team-music"]);
 }
 
 #[test]

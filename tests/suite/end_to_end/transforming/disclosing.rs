@@ -1,7 +1,7 @@
 //! A value that should be masked gets out neither in silence nor in a message.
 
 use serde_json::json;
-use skein_tests::{Cli, World, contents, policy, until};
+use skein_tests::{Cli, Options, World, contents, policy, until};
 
 use super::{PEOPLE, applied, into, people, rows};
 
@@ -47,6 +47,11 @@ fn an_exception_that_drops_a_mask_is_the_first_thing_said_and_one_that_extends_k
     node.cli.migrate(&policy("new", "crm.b", &rules.replace("'],", "'], extends: true,")));
     assert!(!json!(rows(&world, "crm.b")).to_string().contains("secret-"));
     assert_eq!(world.tables()["crm.b"]["columns"]["pid"], "long");
+
+    let casting = into("casting", "crm.b", "name: a.b", "schema: { cast: [{ column: ssn, type: int }] }");
+    let preview = said(&node.cli, &["preview", "-", "-o", "json"], &casting);
+    assert_has(&preview, &["column ssn fails"]);
+    assert!(!preview.contains("aaaaaa-999999"), "{preview}");
 }
 
 #[test]
@@ -144,5 +149,23 @@ fn notes_and_lineage_quote_no_value_of_a_row() {
     let id = applied(&node.cli, &into("casting", "crm.people", "name: a.b", rules), "committed", "");
     let all = said(&node.cli, &["show", &id, "--plan", "--verbose"], "") + &said(&node.cli, &["lineage", &id], "");
     assert_has(&all, &["a value like \"aaaaaa-999999\"", "SQLJobFacet"]);
+    assert!(!all.contains("secret-"), "{all}");
+}
+
+#[test]
+fn without_row_samples_no_preview_error_or_report_has_a_value() {
+    let world = people();
+    let node = world.start_with(&Options { hides_rows: true, ..Options::default() });
+    let bounded = into("bounded", "crm.people", "name: a.bounded", "validate: { final: [count, checksum, minmax] }");
+    assert_has(&said(&node.cli, &["preview", "-"], &bounded), &["FORBIDDEN", "node.rowSamples"]);
+    let failing = into("failing", "crm.people", "name: a.failing", "schema: { cast: [{ column: ssn, type: int }] }");
+    let mut all = String::new();
+    for id in
+        [applied(&node.cli, &bounded, "committed", ""), applied(&node.cli, &failing, "quarantined", "CAST_FAILED")]
+    {
+        all += &said(&node.cli, &["report", &id, "-o", "json"], "");
+    }
+    all += &node.log();
+    assert_has(&all, &["aaaaaa-999999", "minExpected"]);
     assert!(!all.contains("secret-"), "{all}");
 }

@@ -6,6 +6,7 @@ mod disclosing;
 mod masking;
 mod merging;
 mod reviewing;
+mod versions;
 
 use serde_json::Value;
 use skein_tests::{Cli, World, policy};

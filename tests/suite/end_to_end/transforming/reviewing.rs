@@ -60,7 +60,7 @@ fn the_author_and_the_approver_see_the_same_diff() {
         *  email                "(masked)"  "[HASH]…"
         *  phone                "(masked)"  "******00"
         *  source_system (new)              "erp"
-           fax (dropped)        "x"
+           fax (dropped)        "(masked)"
 
         A * marks a changed value. --verbose shows long values whole.
     "#]]
@@ -84,7 +84,7 @@ fn the_author_and_the_approver_see_the_same_diff() {
 }
 
 #[test]
-fn a_round_is_compared_with_the_last_approval_and_needs_none_if_it_alters_nothing() {
+fn a_round_is_compared_with_the_last_approval() {
     const TABLE: &str = "sales.events";
     let events =
         "SELECT i AS id, 'ann' || i AS name, TIMESTAMPTZ '2024-01-01 12:00:00+00' AS seen FROM range(100) t(i)";
@@ -110,6 +110,8 @@ fn a_round_is_compared_with_the_last_approval_and_needs_none_if_it_alters_nothin
     let same = typed("exceptions: [{ datasets: [sales.events], schema: { types: { timestamp: timestamptz } } }]");
     cli.run_with(&["plan", "-"], &same).ended_with(0);
     cli.apply(&same);
+    sync(3);
+    cli.approve(TABLE);
     sync(0);
 
     cli.apply(&typed("schema: { drop: [name], mask: [{ column: ssn, with: redact, ifMissing: skip }] }"));

@@ -1,0 +1,88 @@
+//! A change to an approved policy waits for an approver, while the approved version stays in force.
+
+use serde_json::{Value, json};
+use skein_tests::{Cli, World, policy};
+
+use super::rows;
+
+const TABLE: &str = "crm.people";
+const PERSON: &str = "SELECT 1 AS id, 'secret' AS email";
+const MASK: &str = "schema: { mask: [{ column: email, with: redact }] }";
+const APPROVE: [&str; 4] = ["approve", "--policy", "crm", "--yes"];
+
+/// Calls the API as the command line of 0.5 does.
+fn as_released(cli: &Cli, path: &str, body: Option<Value>) -> Value {
+    let token = std::fs::read_to_string(cli.token_file.as_ref().unwrap()).unwrap();
+    let request = ureq::http::Request::builder()
+        .method(if body.is_some() { "POST" } else { "GET" })
+        .uri(format!("{}{path}", cli.server))
+        .header("authorization", format!("Bearer {}", token.trim()))
+        .header("user-agent", "skein/0.5.0")
+        .header("content-type", "application/json");
+    let answer = match body {
+        Some(body) => ureq::run(request.body(body.to_string()).unwrap()),
+        None => ureq::run(request.body(()).unwrap()),
+    };
+    answer.unwrap().body_mut().read_json().unwrap()
+}
+
+#[test]
+fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_removal() {
+    let world = World::with(&[("crm.db/people/day=1/a", PERSON)]);
+    let node = world.start();
+    let author = &node.cli;
+    let token = author.document(&["token", "create", "bea", "--role", "approver"]);
+    std::fs::write(world.root().join("bea"), token["token"].as_str().unwrap()).unwrap();
+    let approver = &Cli { token_file: Some(world.root().join("bea")), ..author.clone() };
+    let apply = |approval: &str, rules: &str| {
+        author.apply(&policy("crm", TABLE, &format!("approval: {{ {approval} }}\n{rules}")))
+    };
+    let outcome = || author.run(&["wait", "crm", "-o", "json"]).json()["outcome"].take();
+    let sync = |code| author.run(&["sync", TABLE, "--wait"]).ended_with(code);
+    let clear_rows = || Vec::from_iter(rows(&world, TABLE).iter().map(|row| row[1] == "secret"));
+    let reported_approver = || author.document(&["report", "--policy", "crm"])["datasets"][0]["approvedBy"].take();
+    apply("notBySubmitter: true", MASK);
+    approver.approve(TABLE);
+
+    apply("required: false", "");
+    assert_eq!(outcome(), "approval");
+    assert_eq!(approver.document(&["inbox"])[0]["next"]["kind"], "approve");
+    assert_eq!(author.document(&["inbox"]), json!([]));
+    let shown = approver.run(&["approvals"]).ended_with(0).stdout;
+    for part in ["Version 2 of policy crm, by admin", "false (was: true)", "- spec.schema.mask", "column: email"] {
+        assert!(shown.contains(part), "{part} is not in:\n{shown}");
+    }
+    author.run(&APPROVE).ended_with(1);
+    world.write(&[("crm.db/people/day=2/a", PERSON)]);
+    sync(3);
+    approver.run(&["reject", "--policy", "crm", "--yes"]).ended_with(0);
+    assert_eq!(outcome(), "ended");
+    assert_eq!(clear_rows(), [false, false], "the approved version has copied the new day");
+
+    // The command line of 0.5 sees a version without a plan as a waiting table, and cannot approve a later one by that row.
+    let waiting_row = || as_released(approver, "/v1/migrations?policy=crm", None)["items"][0].take();
+    let approve_row = |row: Value| {
+        assert_eq!(row["phase"], "approval");
+        let decision = json!({ "approve": true, "items": [{ "migration": row["id"], "plan": row["plan"] }] });
+        as_released(approver, "/v1/decisions", Some(decision))["done"].take()
+    };
+    apply("notBySubmitter: true, maxRemovedPercent: 10", MASK);
+    let outdated = waiting_row();
+    apply("notBySubmitter: true, maxRemovedPercent: 90", MASK);
+    assert_eq!(as_released(approver, "/v1/status", None)["phases"]["approval"], 1);
+    assert_eq!(approve_row(outdated), 0);
+    assert_eq!(approve_row(waiting_row()), 1);
+    assert_eq!(outcome(), "committed");
+
+    apply("required: false", "");
+    approver.run(&APPROVE).ended_with(0);
+    sync(0);
+    assert_eq!(clear_rows(), [true, true]);
+    let notes = author.document(&["report", TABLE])["notes"].to_string();
+    assert!(!notes.contains("is masked"), "{notes}");
+    assert_eq!(reported_approver(), "bea");
+
+    apply("required: false", "schema: { drop: [id] }");
+    sync(0);
+    assert_eq!(reported_approver(), Value::Null);
+}
