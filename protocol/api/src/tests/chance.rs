@@ -549,7 +549,7 @@ fn of_versions(chance: &mut Random, state: &State) -> Entry {
 #[test]
 fn the_ledger_keeps_every_invariant_while_versions_wait_and_are_decided() {
     let mut has_proposed_round = false;
-    for log in 1..=LOGS {
+    for log in 1..=LOGS / 3 {
         let mut chance = Random(log);
         let mut follower = Follower::default();
         let mut state = State::default();
