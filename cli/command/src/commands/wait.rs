@@ -76,6 +76,7 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
         }
         return Ok(exit);
     }
+    attention::tell_old_rules(client, policy);
     attention::tell(client, &status, Some(policy));
     if format == Format::Table {
         next_step::print(status.next.as_ref(), Some(policy));

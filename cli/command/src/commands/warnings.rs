@@ -55,6 +55,19 @@ pub(crate) fn of_rows<'a>(rows: impl IntoIterator<Item = &'a MigrationRow>) -> S
     tables.iter().map(|(warning, names)| line(&format!("{}: {warning}", output::some_of(names)))).collect()
 }
 
+/// The warnings of tables with old rules. A missing mask adds warnings, so those tables come first.
+pub(crate) fn old_rules(mut rows: Vec<MigrationRow>) -> String {
+    rows.sort_by_key(|row| std::cmp::Reverse(row.warnings.len()));
+    let most = if output::is_verbose() { usize::MAX } else { SHOWN_ALIKE };
+    let (shown, others) = rows.split_at(rows.len().min(most));
+    let mut text = of_rows(shown);
+    if !others.is_empty() {
+        let names = output::some_of(&Vec::from_iter(others.iter().map(|row| row.dataset.to_string())));
+        text += &line(&format!("new rules or masks are also missing in {names}; --verbose shows their warnings"));
+    }
+    text
+}
+
 /// The warnings of a migration.
 pub(crate) fn of_row(row: &MigrationRow) -> String {
     row.warnings.iter().map(|warning| line(&format!("{}: {warning}", row.dataset))).collect()

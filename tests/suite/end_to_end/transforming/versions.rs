@@ -12,7 +12,7 @@ const APPROVE: [&str; 4] = ["approve", "--policy", "crm", "--yes"];
 
 /// Calls the API as the command line of 0.5 does.
 fn as_released(cli: &Cli, path: &str, body: Option<Value>) -> Value {
-    let token = std::fs::read_to_string(cli.token_file.as_ref().unwrap()).unwrap();
+    let token = std::fs::read_to_string(cli.token_file.as_ref().expect("a token file")).expect("the token");
     let request = ureq::http::Request::builder()
         .method(if body.is_some() { "POST" } else { "GET" })
         .uri(format!("{}{path}", cli.server))
@@ -20,10 +20,10 @@ fn as_released(cli: &Cli, path: &str, body: Option<Value>) -> Value {
         .header("user-agent", "skein/0.5.0")
         .header("content-type", "application/json");
     let answer = match body {
-        Some(body) => ureq::run(request.body(body.to_string()).unwrap()),
-        None => ureq::run(request.body(()).unwrap()),
+        Some(body) => ureq::run(request.body(body.to_string()).expect("a request")),
+        None => ureq::run(request.body(()).expect("a request")),
     };
-    answer.unwrap().body_mut().read_json().unwrap()
+    answer.expect("an answer").body_mut().read_json().expect("JSON")
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
     let world = World::with(&[("crm.db/people/day=1/a", PERSON)]);
     let node = world.start();
     let author = &node.cli;
-    let token = author.document(&["token", "create", "bea", "--role", "approver"]);
+    let token = author.document(&["token", "create", "bea", "--role", "approver", "--team", "team-music"]);
     std::fs::write(world.root().join("bea"), token["token"].as_str().unwrap()).unwrap();
     let approver = &Cli { token_file: Some(world.root().join("bea")), ..author.clone() };
     let apply = |approval: &str, rules: &str| {
@@ -85,4 +85,11 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
     apply("required: false", "schema: { drop: [id] }");
     sync(0);
     assert_eq!(reported_approver(), Value::Null);
+
+    apply("required: true", "");
+    apply("required: true", MASK);
+    for command in [&APPROVE[..], &["wait", "crm"]] {
+        let said = approver.run(command).ended_with(0).stderr;
+        assert!(said.contains("readers see email in clear"), "{command:?}: {said}");
+    }
 }

@@ -3,7 +3,9 @@
 use anyhow::Result;
 use skein_ledger::Phase;
 use skein_model::problem::Code;
-use skein_protocol::api::{CauseRow, FacetName, Facets, MigrationDetail, MigrationRow, Page, QuarantineRow, Status};
+use skein_protocol::api::{
+    CauseRow, FacetName, Facets, MigrationDetail, MigrationRow, Page, PolicyDetail, QuarantineRow, Status,
+};
 
 use crate::client::Client;
 use crate::commands::warnings;
@@ -21,6 +23,24 @@ pub(crate) fn tell(client: &Client, status: &Status, policy: Option<&str>) {
     if let Err(error) = (Scope { client, policy }).tell(status) {
         note!("warning: the tables that need attention cannot be read: {error:#}");
     }
+}
+
+/// Warns of the published tables that still lack their policy's new rules, such as a mask.
+pub(crate) fn tell_old_rules(client: &Client, policy: &str) {
+    match with_old_rules(client, policy) {
+        Ok(rows) => output::tell(&warnings::old_rules(rows)),
+        Err(error) => note!("warning: it is not known whether every table has the policy's rules: {error:#}"),
+    }
+}
+
+fn with_old_rules(client: &Client, policy: &str) -> Result<Vec<MigrationRow>> {
+    let detail: PolicyDetail = client.get(&format!("/v1/policies/{policy}"), &[])?;
+    if detail.row.generation.0 == 1 {
+        return Ok(Vec::new());
+    }
+    let mut rows = client.migrations(&[("policy", policy.to_owned())], u32::MAX)?.items;
+    rows.retain(|row| row.old_rules.is_some());
+    Ok(rows)
 }
 
 /// All migrations, or those of one policy.

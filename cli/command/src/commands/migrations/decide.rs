@@ -12,8 +12,8 @@ use skein_protocol::api::{
 };
 
 use super::act::{Then, finish};
-use super::approvals;
 use super::selection::{Selection, filter_of, is_published};
+use super::{approvals, attention};
 use crate::args::Choice;
 use crate::client::{Client, UPGRADE};
 use crate::commands::warnings;
@@ -100,6 +100,15 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
             reason: options.reason.to_owned(),
         };
         answer.add(client.post("/v1/decisions", &request)?);
+    }
+    for version in &pending {
+        let is_approved =
+            options.approve && (versions.contains(version) || approvals::is_approved_with(version, &waiting));
+        // The warnings of the tables with plans were shown above.
+        let planned: BTreeSet<_> = rows.iter().map(|row| &row.dataset).collect();
+        if is_approved && version.tables.iter().any(|table| !planned.contains(table)) {
+            attention::tell_old_rules(client, &version.policy.0);
+        }
     }
     let then = if options.approve { Then::Wait } else { Then::List };
     let exit = finish(&answer, verb, then, &rows, &skipped, format)?;
