@@ -381,7 +381,11 @@ pub(super) async fn tried(
     deletes: Vec<(Option<String>, String)>,
 ) -> Result<Planned, FollowError> {
     let Planned::Ready(plan) = planned else { return Ok(planned) };
-    if let Err(problem) = core.ledger.read(|state| loads::admit(state, &policy, &plan)) {
+    let problem = match core.ledger.read(|state| loads::admit(state, &policy, &plan)) {
+        Ok(()) => Box::pin(super::masks::missing_in_load(core, &policy, &plan)).await?,
+        Err(problem) => Some(problem),
+    };
+    if let Some(problem) = problem {
         let refusal = Refusal {
             dataset: plan.source.dataset.clone(),
             target: Some(plan.target.name.clone()),

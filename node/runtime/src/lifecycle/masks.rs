@@ -1,19 +1,28 @@
-//! Inspects a policy's tables until each mask that may be skipped has found its column.
+//! Inspects a policy's tables until each mask that may be skipped has found its column, and checks that a load keeps the masks of
+//! the approved table that it writes.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use skein_ledger::State;
+use skein_ledger::fold::Fold;
 use skein_model::data_plane::{Class, Failure, InspectRequest};
+use skein_model::expr::quote_identifier;
+use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::PartitionScope;
-use skein_model::problem::Problem;
+use skein_model::plan::{Origin, Plan, TargetColumn};
+use skein_model::problem::{Code, Problem};
 use skein_model::source::DescribedBy;
+use skein_policy::rules::exception::is_part_of;
 use skein_policy::{MaskSearch, Policy, UnusedMask};
+use skein_wire::Format;
 use tokio::time::timeout;
 
 use super::inputs::FEW_FILES;
-use crate::core::Core;
+use crate::core::{Core, DocumentError};
 
 const TABLES_AT_ONCE: usize = 8;
 /// Half the time that the API has for an answer. The result counts the tables that were not reached.
@@ -89,4 +98,92 @@ async fn inspect(
         reading,
     };
     core.inspect_for(&policy.metadata.owner, request).await
+}
+
+/// The refusal of a first plan that would load clear values into a column that the team's approved table masks.
+pub async fn missing_in_load(core: &Core, policy: &Policy, plan: &Plan) -> Result<Option<Problem>, DocumentError> {
+    for (other, hash) in core.ledger.read(|state| masking_policies(core, state, policy, plan)) {
+        let approved = super::drift::plan_in_force(core, hash).await?;
+        if let Some(name) = clear_column(&other, &approved, policy, plan) {
+            let why = format!(
+                "policy {} masks it in {}, and this load would write clear values",
+                other.metadata.name, plan.target.name
+            );
+            let next = "add the mask to this policy. If the source's values are masked already, state that with a rule in \
+                        schema.compute whose `sql` is only the column's name";
+            return Ok(Some(
+                Problem::new(Code::RuleInapplicable, format!("column {name}"), why, next).of(&plan.source.dataset),
+            ));
+        }
+    }
+    Ok(None)
+}
+
+/// The team's other policies that have published approved rows with masks in the plan's target, each with its first plan.
+fn masking_policies(core: &Core, state: &State, policy: &Policy, plan: &Plan) -> Vec<(Arc<Policy>, Hash256)> {
+    let mut found = Vec::new();
+    let Some(change) = &plan.change else { return found };
+    if state.format() < Format::POLICY_VERSIONS {
+        return found;
+    }
+    // A new policy is the way to take over a table whose documents are lost.
+    let readable = state.named(&plan.target.name).filter(|one| !state.lacks_essential_documents(one));
+    for migration in readable.filter(|one| one.policy != plan.policy && one.is_published() && state.protects(one)) {
+        if let Some(intent) = migration.first_intent()
+            && intent.table.uuid == change.base.uuid
+            && let Some(other) = state.policies().get(&migration.policy).and_then(|record| core.parsed_policy(record))
+            && other.metadata.owner == policy.metadata.owner
+            && !other.spec.schema_of(&migration.dataset).mask.is_empty()
+        {
+            found.push((other, intent.plan));
+        }
+    }
+    found
+}
+
+fn clear_column<'a>(other: &Policy, approved: &Plan, policy: &Policy, plan: &'a Plan) -> Option<&'a str> {
+    for masked in approved.target.columns.iter().filter(|column| is_masked(other, approved, column)) {
+        let Some(column) = plan.target.columns.iter().find(|column| column.name == masked.name) else { continue };
+        let is_harmless = match &column.origin {
+            Origin::Source { .. } => false,
+            Origin::Computed { sql, replaces } => {
+                let is_stated_as_masked = replaces.as_ref().is_some_and(|name| *sql == quote_identifier(name));
+                is_stated_as_masked || is_masked(policy, plan, column)
+            }
+            Origin::Constant { .. } | Origin::Table => true,
+        };
+        if !is_harmless {
+            return Some(&column.name);
+        }
+    }
+    None
+}
+
+fn is_masked(policy: &Policy, plan: &Plan, column: &TargetColumn) -> bool {
+    let name = column.origin.source_column().unwrap_or(&column.name);
+    policy.spec.schema_of(&plan.source.dataset).mask.iter().any(|mask| is_part_of(&mask.column, name))
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_planner::samples::{policy, ready};
+
+    use super::*;
+
+    #[test]
+    fn a_load_must_mask_the_columns_that_its_table_masks() {
+        const MASK: &str = "mask: [{ column: c, with: hash }]";
+        let spec = |rules: &str| format!("  schema: {{ {rules} }}\n");
+        for (rules, expected) in [
+            (MASK, None),
+            ("drop: [c]", None),
+            ("compute: [{ name: c, sql: c }]", None),
+            ("compute: [{ name: c, sql: lower(c) }]", Some("c")),
+            ("", Some("c")),
+        ] {
+            let load = ready(&spec(rules));
+            let found = clear_column(&policy(&spec(MASK)), &ready(&spec(MASK)), &policy(&spec(rules)), &load);
+            assert_eq!(found, expected, "{rules}");
+        }
+    }
 }
