@@ -142,11 +142,6 @@ impl Disclosure {
     }
 
     async fn record_rows(&self, core: &Core, caller: &Caller) -> Result<(), Problem> {
-        // A node that is cut off has not heard of revoked tokens or new masks.
-        if !source::has_quorum(core) {
-            let why = "this node has no quorum, so it cannot record the read";
-            return Err(Problem::new(Code::LedgerUnavailable, ROWS, why, "ask another node"));
-        }
         match core.ledger.read(|state| self.missing_record(state, &caller.name, core.now())) {
             Some(entry) => source::record(core, entry, &caller.name).await,
             None => source::require_recent(core).await,
@@ -172,6 +167,11 @@ pub(crate) fn check_rows(core: &Core, caller: &Caller, team: &str) -> Result<(),
     may(Permission::Decide).or_else(|_| may(Permission::Operate))?;
     if !core.config.row_samples {
         return Err(forbidden(ROWS, "node.rowSamples turns them off", "test the rules with the policy's `examples`"));
+    }
+    // A node that is cut off has not heard of revoked tokens or new masks.
+    if !source::has_quorum(core) {
+        let why = "this node has no quorum, so it cannot record the read";
+        return Err(Problem::new(Code::LedgerUnavailable, ROWS, why, "ask another node"));
     }
     Ok(())
 }

@@ -109,11 +109,10 @@ pub async fn of_migration(
     name: &str,
     query: &PreviewQuery,
 ) -> Result<RowsPreview, ApiError> {
-    let (policy, hash, newer) = core.ledger.read(|state| {
+    let (policy, team, hash, newer) = core.ledger.read(|state| {
         let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
         let record = state.policies().get(&migration.policy).ok_or_else(|| none(name))?;
         let policy = record.version_of(migration);
-        check_rows(core, caller, &policy.owner)?;
         migration
             .datasets()
             .try_for_each(|dataset| core.check_table(&policy.owner, &policy.source_connection, dataset))?;
@@ -125,8 +124,14 @@ pub async fn of_migration(
             let selecting = core.parsed_version(policy).filter(|policy| policy.spec.source.selects(&subject.dataset));
             newer = selecting.map(|policy| (subject, policy));
         }
-        Ok::<_, ApiError>((migration.policy.clone(), migration.table_plan().map(|plan| plan.hash), newer))
+        Ok::<_, ApiError>((
+            migration.policy.clone(),
+            policy.owner.clone(),
+            migration.table_plan().map(|plan| plan.hash),
+            newer,
+        ))
     })?;
+    check_rows(core, caller, &team)?;
     core.require_applied(&policy).await?;
     match newer {
         Some((subject, policy)) => of_subject(core, caller, subject, policy, query).await,

@@ -174,6 +174,11 @@ fn the_first_poll_stores_a_large_index_in_pages_and_a_round_replaces_few_of_them
             assert_ne!(before, after);
             assert!(before.iter().filter(|section| !after.contains(section)).count() <= 1);
         }
+        let documents = site.look("a", |migration| migration.documents().collect());
+        for hash in site.node.ledger().blobs().with_parts(documents).await.unwrap() {
+            let (status, answer) = site.call(Method::GET, &format!("/v1/blobs/{hash}"), "").await;
+            assert!(status.is_success(), "every document and page is served: {answer}");
+        }
         assert_eq!(status(&site).await["rounds"], 3);
     });
 }

@@ -4,6 +4,7 @@ mod certificates;
 
 use std::time::Duration;
 
+use axum::http::{Method, StatusCode};
 use skein_decisions::lifecycle::Settled;
 use skein_ledger::following::Lag;
 use skein_ledger::{Answer, Entry, Phase, State};
@@ -206,6 +207,24 @@ fn a_batch_that_is_given_up_while_the_fleet_has_no_quorum_uses_up_no_attempt() {
         site.assert_whole("a");
         let started: u64 = company.sites.iter().map(|site| site.node.stats().batches_started).sum();
         assert!(started > 1, "no batch was given up");
+    });
+}
+
+#[test]
+fn a_node_without_a_quorum_serves_reports_but_no_rows() {
+    simulate(async {
+        let company = Company::of(3).await;
+        add_tables(&company.world, &["a"], 1, 1);
+        let site = &company.sites[0];
+        site.apply(&policy("")).await;
+        site.until_committed().await;
+        site.get("/v1/migrations/db.a/report").await;
+        (1..3).for_each(|number| company.fabric.links().cut_both(at(0), at(number)));
+        sleep(Duration::from_secs(60)).await;
+        let (status, answer) = site.call(Method::GET, "/v1/migrations/db.a/preview", "").await;
+        assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{answer}");
+        assert!(answer.contains("cannot record the read"), "{answer}");
+        site.get("/v1/migrations/db.a/report").await;
     });
 }
 

@@ -7,11 +7,13 @@ use skein_ledger::access::{Rights, Role};
 use skein_ledger::audit::{Action, Head, Record, follows};
 use skein_ledger::entry::{Entry, Request};
 use skein_ledger::fold::{Fold, Proposal};
+use skein_ledger::members::Seat;
 use skein_ledger::scenario::{NODE, Scenario, opened};
 use skein_ledger::state::State;
 use skein_model::hash::Hash256;
-use skein_model::ids::{MigrationId, NodeId};
+use skein_model::ids::{MigrationId, NodeId, SessionNo};
 use skein_model::random::Random;
+use skein_wire::Format;
 
 use super::chance::{entry, founding};
 
@@ -140,6 +142,11 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
     let tried: BTreeSet<&str> = entries.iter().map(|(action, _)| action.as_str()).chain(recorded_by_chance()).collect();
     assert_eq!(tried, Action::ALL.iter().map(|action| action.as_str()).collect(), "every action is tried");
     for (action, entry) in entries {
+        if action == Action::RowsRead {
+            // The other entries exist in the oldest format.
+            let seat = Seat { version: Seat::version_of("0", Format::NEWEST), ..Seat::default() };
+            scenario.fact(Entry::SessionOpened { node: NODE, session: SessionNo(2), seat });
+        }
         let records = left(&mut scenario, entry);
         let [record] = records.as_slice() else { panic!("{action:?}: {records:?}") };
         assert_eq!((record.action, record.actor.as_str()), (action, "anna"));
