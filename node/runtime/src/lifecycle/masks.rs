@@ -8,7 +8,7 @@ use futures::future::join_all;
 use skein_ledger::State;
 use skein_ledger::fold::Fold;
 use skein_model::data_plane::{Class, Failure, InspectRequest};
-use skein_model::expr::quote_identifier;
+use skein_model::expr::{quote_identifier, resolver};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
@@ -146,8 +146,9 @@ fn clear_column<'a>(other: &Policy, approved: &Plan, policy: &Policy, plan: &'a 
         let Some(column) = plan.target.columns.iter().find(|column| column.name == masked.name) else { continue };
         let is_harmless = match &column.origin {
             Origin::Source { .. } => false,
-            Origin::Computed { sql, replaces } => {
-                let is_stated_as_masked = replaces.as_ref().is_some_and(|name| *sql == quote_identifier(name));
+            Origin::Computed { replaces, .. } => {
+                let is_stated_as_masked =
+                    replaces.as_ref().is_some_and(|name| is_computed_as_itself(policy, plan, name));
                 is_stated_as_masked || is_masked(policy, plan, column)
             }
             Origin::Constant { .. } | Origin::Table => true,
@@ -157,6 +158,13 @@ fn clear_column<'a>(other: &Policy, approved: &Plan, policy: &Policy, plan: &'a 
         }
     }
     None
+}
+
+/// Reads the policy's rule, because the plan's SQL also depends on the column's type.
+fn is_computed_as_itself(policy: &Policy, plan: &Plan, name: &str) -> bool {
+    let schema = policy.spec.schema_of(&plan.source.dataset);
+    let Some(rule) = schema.compute.iter().find(|rule| rule.name.eq_ignore_ascii_case(name)) else { return false };
+    rule.sql.render(resolver(&[name])).is_ok_and(|sql| sql == quote_identifier(name))
 }
 
 fn is_masked(policy: &Policy, plan: &Plan, column: &TargetColumn) -> bool {
