@@ -181,14 +181,22 @@ impl Course {
         }
     }
 
-    /// A running node suddenly sees an older source with the same identity. The world reports a commit that removes rows.
+    /// One running node, or all but one, suddenly see an older source with the same identity. The world reports a commit that
+    /// removes rows.
     fn mount_stale_source(&mut self, machine: usize) -> Result<(), String> {
         self.until("liveness", Self::are_tables_in_sync)?;
-        self.note(machine, "host with a stale source");
-        self.world.trouble_host(machine, HostTrouble::StaleSource);
+        let mut stale = vec![machine];
+        if self.draw.chance(50) {
+            let current = self.draw_other(machine);
+            stale = (0..self.fleet.machines.len()).filter(|other| *other != current).collect();
+        }
+        for &machine in &stale {
+            self.note(machine, "host with a stale source");
+            self.world.trouble_host(machine, HostTrouble::StaleSource);
+        }
         self.wait_between(8_000, 15_000);
         self.are_tables_in_sync().map_err(|why| format!("a-stale-source-removes-no-row: {why}"))?;
-        self.world.heal_host(machine);
+        stale.into_iter().for_each(|machine| self.world.heal_host(machine));
         Ok(())
     }
 

@@ -9,6 +9,7 @@ mod removals;
 mod restored;
 pub(crate) mod rounds;
 mod spread;
+mod stale_hosts;
 mod tasks;
 mod traffic;
 mod wording;

@@ -107,7 +107,7 @@ impl Company {
         let mut config = Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() };
         change(number, &mut config);
         self.configs.push(config.clone());
-        let plane = Arc::new(ScriptedPlane::new(self.world.clone()));
+        let plane = Arc::new(ScriptedPlane::at(self.world.clone(), number));
         let wall = self
             .sites
             .first()

@@ -16,7 +16,7 @@ use crate::state::State;
 pub enum Confirmation {
     /// One other node is enough. If none qualifies, the owner acts alone.
     IfAvailable,
-    /// The step can lose rows. It needs a majority, and waits while no other member with the connection can be asked.
+    /// The step can lose rows. It needs a majority and no dissent, and waits while no other member with the connection can be asked.
     Required,
 }
 

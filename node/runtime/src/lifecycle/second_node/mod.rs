@@ -3,6 +3,7 @@
 //! The identity of a connection cannot show a snapshot of a disk, a stale mount below its root, or another service on `localhost`.
 
 pub(crate) mod observing;
+mod tally;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -25,6 +26,7 @@ use skein_model::problem::{Code, Problem};
 use skein_protocol::rpc::observe::{Agreement, ObserveCall, Observed, Sighting};
 use tokio::time::sleep;
 
+use self::tally::{Tally, Verdict};
 use super::until;
 use crate::core::Core;
 
@@ -169,14 +171,15 @@ impl SecondNode<'_> {
         let first = core.random() % nodes.len().max(1) as u64;
         nodes.rotate_left(usize::try_from(first).unwrap_or_default());
         nodes.truncate(self.confirmation.most_asked());
-        let needed = confirmations_needed(nodes.len());
+        let mut tally = Tally::new(self.confirmation, nodes.len());
+        let asked_at_once = tally.asked_at_once();
         let deadline = if shortage.is_some() { DEADLINE_OF_SICK_NODE } else { DEADLINE };
 
         let call = &ObserveCall::Table(inquiry.observed.clone());
         let calls = FuturesUnordered::new();
         for (position, &node) in nodes.iter().enumerate() {
             calls.push(async move {
-                if position >= needed {
+                if position >= asked_at_once {
                     sleep(SPARE_NODES_AFTER).await;
                 }
                 (node, observing::ask::<Vec<Fingerprint>>(core, node, call, deadline).await)
@@ -191,39 +194,48 @@ impl SecondNode<'_> {
         let mut answers = pin!(calls.take_until(one_is_unfit));
 
         let label = |node| core.ledger.read(|state| state.node_label(node));
-        let mut confirming = 0;
         let mut differing = Vec::new();
         let mut silence = "no other node is ready to compare it".to_owned();
-        while confirming < needed
+        while !tally.is_complete()
             && let Some((node, answer)) = answers.next().await
         {
             let theirs = match answer {
                 Ok(Err(failure)) if is_of_the_fleet(&failure) || failure.unavailable.is_some() => {
                     silence = format!("{} cannot compare it: {}", label(node), failure.problem.why);
+                    tally.abstain();
                     continue;
                 }
                 Err(error) => {
                     silence = format!("{} cannot compare it: {error}", label(node));
+                    tally.abstain();
                     continue;
                 }
                 Ok(theirs) => theirs,
             };
             if theirs.as_ref().is_ok_and(|theirs| confirms_all(&inquiry.sightings, theirs)) {
-                confirming += 1;
+                tally.confirm();
                 continue;
             }
             let own = self.read_own(inquiry.observed.clone()).await?;
-            match theirs {
+            let dissenter = match theirs {
                 Ok(theirs) => match judge_all(&inquiry.sightings, &theirs, &own, &inquiry.earlier) {
-                    Agreement::Confirmed => confirming += 1,
+                    Agreement::Confirmed => None,
                     Agreement::Outdated => return Ok(Some(SecondView::Outdated)),
-                    Agreement::Differs => differing.push(label(node)),
+                    Agreement::Differs => Some(label(node)),
                 },
-                Err(failure) => differing.push(format!("{} ({})", label(node), failure.problem.why)),
-            }
+                Err(failure) => Some(format!("{} ({})", label(node), failure.problem.why)),
+            };
             inquiry.earlier = own;
+            match dissenter {
+                Some(name) => {
+                    differing.push(name);
+                    tally.dissent(core.ledger.read(|state| state.member(node).is_some_and(|member| member.draining)));
+                }
+                None => tally.confirm(),
+            }
         }
-        if confirming == needed {
+        let verdict = tally.verdict();
+        if verdict == Verdict::Confirmed {
             return Ok(Some(SecondView::Confirmed));
         }
         // The job waits as in an outage. A sick node's dissent pauses no table, because its fault may explain it.
@@ -231,7 +243,7 @@ impl SecondNode<'_> {
             return Err(Failure { unavailable: Some(service), ..Failure::transient(problem) });
         }
         let what = format!("{table} in connection {connection}");
-        if differing.len() <= confirming {
+        if verdict == Verdict::Undecided {
             return Err(Failure::transient(Problem::new(Code::NoSession, what, silence, "nothing: it is retried")));
         }
         differing.sort();
@@ -248,11 +260,6 @@ impl SecondNode<'_> {
             _ => failure,
         })
     }
-}
-
-/// The nodes that form a majority together with the owner, which is never enough by itself.
-fn confirmations_needed(asked: usize) -> usize {
-    asked.div_ceil(2).max(1)
 }
 
 fn confirms_all(sightings: &[Sighting], theirs: &[Fingerprint]) -> bool {
@@ -296,11 +303,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn two_hosts_that_agree_are_a_majority_of_three_but_not_of_four() {
-        assert_eq!([0, 1, 2, 3, 4].map(confirmations_needed), [1, 1, 1, 2, 2]);
-    }
 
     #[test]
     fn only_local_paths_and_loopback_addresses_depend_on_the_host() {

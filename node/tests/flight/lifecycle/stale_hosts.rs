@@ -1,0 +1,63 @@
+//! Hosts whose mount shows an older source.
+
+use std::time::Duration;
+
+use skein_ledger::Phase;
+use skein_testing::scripted::{Change, HostTrouble};
+use tokio::time::sleep;
+
+use crate::support::company::Company;
+use crate::support::site::{policy, simulate, table};
+
+const SEVERAL_POLLS: Duration = Duration::from_secs(120);
+
+/// Three hosts follow a table, which has grown by a partition since the world copied its sources.
+/// Returns the fleet and the numbers of its hosts, of which the first owns the table.
+async fn grown_table() -> (Company, Vec<usize>) {
+    let company = Company::with(3, |number, config| config.name = Some(format!("host{number}"))).await;
+    let site = &company.sites[0];
+    company.world.add_partitioned(&table("a"), &[vec![1], vec![2], vec![3]], 3);
+    company.world.expect(&table("a"), &table("a"), Default::default());
+    site.apply(&policy("  follow: { every: 10s, settle: 1s, maxDropPercent: 100 }")).await;
+    site.until_committed().await;
+    company.world.copy_sources();
+    company.world.change(&table("a"), &Change::AddPartition(vec![4]));
+    sleep(SEVERAL_POLLS).await;
+    site.assert_whole("a");
+    let owner = site.look("a", |migration| migration.owner);
+    let mut hosts = vec![0, 1, 2];
+    hosts.sort_by_key(|&number| company.sites[number].node.id() != owner);
+    (company, hosts)
+}
+
+#[test]
+fn two_equally_stale_hosts_of_three_remove_no_row() {
+    simulate(async {
+        let (company, hosts) = grown_table().await;
+        let site = &company.sites[0];
+        company.world.trouble_host(hosts[0], HostTrouble::StaleSource);
+        company.world.trouble_host(hosts[1], HostTrouble::StaleSource);
+        sleep(SEVERAL_POLLS).await;
+        site.assert_whole("a");
+        assert_eq!(site.phase("a"), Phase::Paused);
+        let why = site.look("a", |migration| migration.problem.as_ref().unwrap().why.clone());
+        assert_eq!(why, format!("host{} sees other data than host{}", hosts[0], hosts[2]));
+    });
+}
+
+#[test]
+fn a_stale_host_holds_up_a_removal_until_it_is_drained() {
+    simulate(async {
+        let (company, hosts) = grown_table().await;
+        let site = &company.sites[0];
+        company.world.trouble_host(hosts[2], HostTrouble::StaleSource);
+        company.world.change(&table("a"), &Change::DropPartition);
+        site.until_phase("a", Phase::Paused).await;
+
+        site.post(&format!("/v1/nodes/{}/drain", company.sites[hosts[2]].node.id()), "{}").await;
+        site.act("resume", "a").await;
+        sleep(SEVERAL_POLLS).await;
+        assert_eq!(site.phase("a"), Phase::Committed);
+        site.assert_whole("a");
+    });
+}
