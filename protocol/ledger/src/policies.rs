@@ -189,6 +189,13 @@ impl PolicyRecord {
         Ok(rule)
     }
 
+    /// Whether `next` would let its plans run without the people who must approve them now.
+    pub(crate) fn loses_approvers_to(&self, next: &AppliedPolicy) -> bool {
+        let approvers = |version: &AppliedPolicy| spec_of(version).ok().map(|spec| spec.approval.by);
+        let admits_any = approvers(&self.policy) != Some(Approver::Any) && approvers(next) != Some(Approver::Owner);
+        !next.approval_required || next.owner != self.policy.owner || admits_any
+    }
+
     pub(crate) fn readable_approval(&self) -> Result<Approval, Problem> {
         self.approval().map_err(|error| {
             let what = format!("the document of policy {}", self.policy.name);

@@ -18,15 +18,16 @@ use crate::policies::PolicyRecord;
 const EARLIER_GENERATIONS: usize = 100;
 
 impl State {
-    /// Whether new versions of a policy wait for an approval. A draft has nothing to protect yet.
-    #[must_use]
-    pub fn is_protected(&self, record: &PolicyRecord) -> bool {
+    /// Whether `next` needs an approval to replace a policy's version in force. A draft has nothing to protect yet, except its
+    /// demand for an approval.
+    fn is_protected_from(&self, record: &PolicyRecord, next: &AppliedPolicy) -> bool {
         if self.format() < Format::POLICY_VERSIONS || !record.policy.approval_required {
             return false;
         }
         let is_for_one_person = record.approval().is_ok_and(|rule| rule.count == 1 && !rule.not_by_submitter);
         !is_for_one_person
             || record.proposed.is_some()
+            || record.loses_approvers_to(next)
             || self.was_approved(record)
             || self.all_migrations_of(record).flat_map(|one| &one.history).any(HistoryItem::is_rejection)
     }
@@ -46,7 +47,7 @@ impl State {
     #[must_use]
     pub fn would_wait(&self, policy: &AppliedPolicy) -> bool {
         let Some(record) = self.policies.get(&policy.name) else { return false };
-        self.is_protected(record) && !record.policy.covers(policy) && !defects::is(Defect::VersionUnapproved)
+        self.is_protected_from(record, policy) && !record.policy.covers(policy) && !defects::is(Defect::VersionUnapproved)
     }
 
     /// The version of its policy under which a migration's present run is planned.

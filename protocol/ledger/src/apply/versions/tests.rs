@@ -375,6 +375,21 @@ fn a_draft_changes_freely_until_an_approver_has_decided() {
 }
 
 #[test]
+fn a_draft_cannot_shed_its_approvers() {
+    for approval in [json!({ "required": false }), json!({ "by": "any" })] {
+        let mut team = Team::new(hosts::fleet());
+        team.apply("olga", json!({ "approval": {} }));
+        team.plan("a", true, None);
+        team.apply("olga", json!({ "approval": approval }));
+        assert_eq!(team.in_force(), 1, "{approval}");
+        team.plan("a", true, None);
+        assert_eq!(team.table("a").phase, Phase::Approval);
+        assert_eq!(team.approve("ann", "a"), Answer::Applied);
+        assert_eq!(team.in_force(), 2);
+    }
+}
+
+#[test]
 fn an_upgrade_makes_nothing_wait_and_protects_what_was_approved() {
     let mut team = Team::new(Scenario::default());
     team.scenario.state.raised_to = Some(Format(9));
