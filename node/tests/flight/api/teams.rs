@@ -259,3 +259,18 @@ fn the_console_warns_administrators_of_connections_without_rules_once_there_are_
         }
     });
 }
+
+#[test]
+fn a_plan_cannot_be_compared_with_another_teams_plan() {
+    simulate(async {
+        let site = shared().await;
+        let red = token(&site, "rosa", &["operator"], Some("red")).await;
+        for (table, status) in [("red", StatusCode::OK), ("bluebird-done", StatusCode::NOT_FOUND)] {
+            let hash = site.look(table, |migration| migration.table_plan().unwrap().hash);
+            let path = format!("/v1/migrations/db.red/difference?from={hash}");
+            let answer = ask(&site, &red, &Question { method: Method::GET, path, body: String::new() }).await;
+            assert_eq!(answer.status, status, "{}", answer.text);
+            assert!(!answer.text.contains(MARK), "{}", answer.text);
+        }
+    });
+}

@@ -10,9 +10,10 @@ use skein_model::plan::trial::MASKED;
 use skein_model::plan::{Plan, Planned};
 use skein_model::shown;
 use skein_model::witness::Testimony;
+use skein_planner::difference::PlanDifference;
 
 use super::{Redact, Redaction};
-use crate::api::{Anomalies, ModelExchange, PlannedDataset, Report, RoundRow, RowsPreview};
+use crate::api::{Anomalies, ModelExchange, PlanFiles, PlannedDataset, Report, RoundRow, RowsPreview};
 
 const MASKED_OTHER: &str = "(masked, and different)";
 /// An approver must not take a value that only the preview hides for one that the plan masks.
@@ -259,6 +260,16 @@ impl Redact for Plan {
             self.masking = masking;
         }
     }
+}
+
+impl Redact for PlanFiles {
+    /// A mask on a column that partitions the source is refused, so the paths have no masked value.
+    fn redact(&mut self, _: &Redaction) {}
+}
+
+impl Redact for PlanDifference {
+    /// It has rules, and the names of the source's partitions.
+    fn redact(&mut self, _: &Redaction) {}
 }
 
 impl Redact for Planned {

@@ -15,7 +15,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::core::Core;
+use skein_node_runtime::core::{Core, DocumentError};
 use skein_planner::difference::PlanDifference;
 use skein_policy::Approval;
 use skein_protocol::api::{
@@ -28,6 +28,7 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::migrations;
 use crate::handlers::plans::diffs;
+use crate::request::visibility::sees_policy;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::compatibility::PlansOnlyClient;
@@ -247,10 +248,11 @@ pub(crate) async fn compare(
 ) -> Result<Json<PlanDifference>, ApiError> {
     let (present, before) = plans(&api, &caller.rights, &name)?;
     let first = || ApiError::not_found(format!("an earlier plan of {name}"), "it is the first: look at the whole plan");
-    match query.from {
-        Some(named) => compared(&api.core, named, present).await.map(Json),
-        None => Ok(Json(diffs::since_approval(&api.core, before.ok_or_else(first)?, present).await?)),
-    }
+    let difference = match query.from {
+        Some(named) => compared(&api.core, &caller.rights, named, present).await?,
+        None => diffs::since_approval(&api.core, before.ok_or_else(first)?, present).await?,
+    };
+    Ok(Json(migrations::serve_plan(&api, &caller, &name, difference).await?))
 }
 
 /// A migration's present plan, and the one of its dataset that was approved last before it.
@@ -263,9 +265,16 @@ pub fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<
     })
 }
 
-/// What changed between two plans.
-async fn compared(core: &Core, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
-    let before: Plan = core.document("the earlier plan", before).await?;
+/// What changed between two plans. A hash is no secret, so the earlier plan must be of a policy that the caller sees.
+async fn compared(core: &Core, rights: &Rights, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
+    let unknown = ApiError::not_found(format!("plan {before}"), "take its hash from the table's history");
+    let before: Plan = match core.document("the earlier plan", before).await {
+        Err(DocumentError::Bad(_)) => return Err(unknown),
+        other => other?,
+    };
+    if !core.ledger.read(|state| state.policies().get(&before.policy).is_some_and(|one| sees_policy(rights, one))) {
+        return Err(unknown);
+    }
     let after: Plan = core.document("the plan", after).await?;
     Ok(diffs::between(core, before, after).await?)
 }

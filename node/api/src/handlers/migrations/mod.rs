@@ -135,7 +135,7 @@ pub(crate) async fn files(
     let all = api.core.document::<Plan>("the plan", plan).await?.source.files;
     let first = query.offset as usize;
     let files = api.core.planned_files(&all, first..all.len().min(first + FILES_PER_ANSWER)).await?;
-    Ok(Json(PlanFiles { plan, total: all.len() as u64, files }))
+    Ok(Json(serve_plan(&api, &caller, &name, PlanFiles { plan, total: all.len() as u64, files }).await?))
 }
 
 pub(crate) async fn script(
@@ -145,6 +145,7 @@ pub(crate) async fn script(
 ) -> Result<Response, ApiError> {
     let (plan, _) = documents(&api, &caller.rights, &name)?;
     let plan = drift::plan_in_force(&api.core, plan.ok_or_else(|| unplanned(&name))?).await?;
+    let plan = serve_plan(&api, &caller, &name, plan).await?;
     Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], plan.script).into_response())
 }
 
