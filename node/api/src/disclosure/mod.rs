@@ -9,15 +9,15 @@ use skein_ledger::audit::Action;
 use skein_ledger::fold::Fold;
 use skein_ledger::{Entry, Migration, State};
 use skein_model::ids::{PolicyName, TableName};
-use skein_model::plan::Plan;
+use skein_model::plan::{Plan, PlanSource};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::lifecycle::drift;
-use skein_node_runtime::lifecycle::withheld::{by_approved_tables, versions};
-use skein_planner::withheld::{Withheld, withheld_paths};
+use skein_node_runtime::lifecycle::withheld::{by_approved_tables, protecting_versions, versions};
+use skein_planner::withheld::{Withheld, admits_more_rows, withheld_paths};
 use skein_policy::Policy;
-use skein_protocol::redaction::{Redact, Redaction};
+use skein_protocol::redaction::{Redact, Redaction, SuspectRows};
 use skein_wire::Format;
 
 use crate::request::auth::Caller;
@@ -54,7 +54,10 @@ impl Disclosure {
     /// For the rows that are read under `plan`. `draft` is the plan's policy, unless the plan is stored.
     pub(crate) async fn of_plan(core: &Core, plan: &Plan, draft: Option<Arc<Policy>>) -> Result<Self, DocumentError> {
         let mut versions = core.ledger.read(|state| versions(core, state, &plan.policy))?;
+        // A stored plan may be of either version.
+        let mut previewed = versions.clone();
         if let Some(draft) = draft {
+            previewed = vec![draft.clone()];
             // Without approvals, the draft's author could simply apply it.
             if versions.first().is_some_and(|in_force| !in_force.spec.approval.required) {
                 versions.clear();
@@ -65,6 +68,13 @@ impl Disclosure {
         let subject = format!("{} in {}", tables.join(", "), plan.source.connection);
         let mut disclosure = Self::new(core, team(&versions, &plan.policy)?, &plan.policy, subject);
         disclosure.add_plan(core, &versions, plan).await?;
+        if !disclosure.withheld().source.is_empty() && plan.sources().iter().any(PlanSource::can_shift_values) {
+            let mut guards = protecting_versions(core, plan).await?;
+            guards.extend(versions);
+            let admits_more = previewed.iter().any(|one| guards.iter().any(|guard| admits_more_rows(one, guard)));
+            let rows = if admits_more { SuspectRows::All } else { SuspectRows::Unwritten };
+            Arc::make_mut(&mut disclosure.redaction).suspect_rows = rows;
+        }
         Ok(disclosure)
     }
 

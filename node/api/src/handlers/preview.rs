@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_model::ids::{Generation, MigrationId};
-use skein_model::plan::trial::{RowFate, Trial};
+use skein_model::plan::trial::Trial;
 use skein_model::plan::{Plan, Planned};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
@@ -170,16 +170,6 @@ pub(crate) async fn rows_of(
     for row in &mut result.rows {
         if let Some(column) = row.failing_column.as_ref().filter(|name| disclosure.withheld().target.contains(*name)) {
             row.reason = Some(format!("column {column} fails; the details would show a masked value"));
-        }
-    }
-    if plan.can_shift_masked_values() {
-        // A written row shows no more than the table will. Any other may be a malformed line.
-        for row in result.rows.iter_mut().filter(|row| row.fate != RowFate::Written) {
-            for (value, column) in row.before.iter_mut().zip(&plan.source.columns) {
-                if !column.partition && !plan.masking.hides(&column.name) {
-                    *value = value.as_deref().map(skein_model::shown::form);
-                }
-            }
         }
     }
     let preview = RowsPreview {

@@ -22,6 +22,15 @@ pub async fn by_approved_tables(core: &Core, plan: &Plan) -> Result<Withheld, Do
     Ok(withheld)
 }
 
+/// The versions of the policies whose approved tables withhold columns of `plan`'s source.
+pub async fn protecting_versions(core: &Core, plan: &Plan) -> Result<Vec<Arc<Policy>>, DocumentError> {
+    let mut all = Vec::new();
+    for (name, _) in core.protectors_of(plan.sources()).await? {
+        all.extend(core.ledger.read(|state| versions(core, state, &name))?);
+    }
+    Ok(all)
+}
+
 /// A policy's version in force, and then its pending one. A policy that was never applied has none.
 pub fn versions(core: &Core, state: &State, name: &PolicyName) -> Result<Vec<Arc<Policy>>, DocumentError> {
     let Some(record) = state.policies().get(name) else { return Ok(Vec::new()) };

@@ -6,13 +6,13 @@ use skein_model::anomaly::{Signal, Statistic};
 use skein_model::data_plane::BatchResult;
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck, TableEvidence};
 use skein_model::note::{NoteKind, TrialNote};
-use skein_model::plan::trial::MASKED;
+use skein_model::plan::trial::{MASKED, RowFate};
 use skein_model::plan::{Plan, Planned};
 use skein_model::shown;
 use skein_model::witness::Testimony;
 use skein_planner::difference::PlanDifference;
 
-use super::{Redact, Redaction};
+use super::{Redact, Redaction, SuspectRows};
 use crate::api::{Anomalies, ModelExchange, PlanFiles, PlannedDataset, Report, RoundRow, RowsPreview};
 
 const MASKED_OTHER: &str = "(masked, and different)";
@@ -35,17 +35,26 @@ fn hide_pair(expected: &mut Option<String>, found: &mut Option<String>) {
 impl Redact for RowsPreview {
     fn redact(&mut self, redaction: &Redaction) {
         for row in &mut self.rows {
+            let is_suspect = match redaction.suspect_rows {
+                SuspectRows::None => false,
+                SuspectRows::Unwritten => row.fate != RowFate::Written,
+                SuspectRows::All => true,
+            };
             for (value, column) in row.before.iter_mut().zip(&self.source_columns) {
                 if redaction.hides_source(&column.name) {
                     hide(value);
                     if row.file.contains(&format!("{}=", column.name)) || column.partition {
                         row.file = shown::without_folder_values(&row.file);
                     }
+                } else if is_suspect && !column.partition {
+                    *value = value.as_deref().map(shown::form);
                 }
             }
             for (cell, column) in row.after.iter_mut().zip(&self.target_columns) {
                 if redaction.hides_target(&column.name) {
                     cell.value = cell.value.as_ref().map(|_| UNMASKED.to_owned());
+                } else if is_suspect {
+                    cell.value = cell.value.as_deref().map(shown::form);
                 }
             }
         }

@@ -18,12 +18,26 @@ pub use stored::StoredDocument;
 pub struct Redaction {
     /// The withheld columns of all of the table's plans.
     pub withheld: Withheld,
+    /// The sample rows that may be malformed lines.
+    pub suspect_rows: SuspectRows,
     /// Whether no column's values are shown.
     hides_all: bool,
     /// Whether the names of the target's partitions may have withheld values.
     hides_partitions: bool,
     /// Whether a comparison has stored rows of the other tool's table as they are, although columns are withheld.
     hides_compared_rows: bool,
+}
+
+/// A malformed line of text can put a withheld value into any column. Such rows show only the forms of their values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum SuspectRows {
+    /// The source is not text, or nothing is withheld.
+    #[default]
+    None,
+    /// A written row shows no more than the table will.
+    Unwritten,
+    /// The previewed rules may write a line that the approved rules keep out.
+    All,
 }
 
 impl Redaction {

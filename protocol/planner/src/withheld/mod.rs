@@ -111,6 +111,20 @@ fn has_other_names(policy: &Policy, dataset: &TableName, plan: &Plan) -> bool {
         .any(|path| !is_optional(path) && !known.iter().any(|name| is_part_of(path, name)))
 }
 
+/// Whether `other` may write a row that `policy` keeps out of its tables.
+#[must_use]
+pub fn admits_more_rows(other: &Policy, policy: &Policy) -> bool {
+    let (theirs, ours) = (&other.spec, &policy.spec);
+    let removes_rows = ours.filter.is_some() || !ours.clean.is_empty() || !ours.validate.rows.is_empty();
+    // The row rules may read columns that the other rules make, and a failed cast sends its row to the rejects.
+    let has_same_rules = theirs.filter == ours.filter
+        && theirs.clean == ours.clean
+        && theirs.validate.rows == ours.validate.rows
+        && theirs.schema == ours.schema
+        && theirs.exceptions == ours.exceptions;
+    (removes_rows || ours.rejects.is_some()) && !has_same_rules
+}
+
 /// The columns and fields that `rules` mask or drop, and the inputs of masked columns.
 #[must_use]
 pub fn withheld_paths(rules: &SchemaRules) -> Vec<&str> {

@@ -130,6 +130,12 @@ fn a_malformed_line_discloses_no_masked_value() {
             all += &said(&node.cli, &command, &document);
         }
     }
+    let checked = format!("{MASK}\nvalidate: {{ rows: [{{ name: short, sql: length(n) < 3 }}] }}\nrejects: {{ maxPercent: 10 }}");
+    node.cli.migrate(&policy("checked", "crm.shifted", &checked));
+    for name in ["checked", "other"] {
+        let unchecked = policy(name, "crm.shifted", MASK);
+        all += &node.cli.run_with(&["preview", "-", "--rows", "100", "-o", "json"], &unchecked).ended_with(0).stdout;
+    }
     applied(&node.cli, &into("dropped", "crm.one", "name: lake.dropped", "schema: { drop: [ssn] }"), "committed", "");
     let proposal =
         until("the agent has answered", || node.cli.document(&["proposals", "--policy", "all"])[0]["number"].as_u64());
