@@ -64,6 +64,7 @@ fn half(hash: &Hash256) -> u128 {
 pub(crate) fn evidence(plan: &Plan, read: &[Row], found: &[Row]) -> BatchEvidence {
     let (source, found) = (sum(read), sum(found));
     BatchEvidence {
+        skipped: Default::default(),
         footer_rows: Some(source.rows),
         source,
         removed: Vec::new(),

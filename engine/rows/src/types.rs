@@ -12,14 +12,7 @@ use arrow::datatypes::{DataType as ArrowType, Field, Fields, Schema, SchemaRef, 
 use skein_model::source::SourceColumn;
 use skein_model::types::{DataType, StructField};
 
-/// Whether two names differ at most in case. A wide table compares each pair of its names, so ASCII ones are not copied.
-pub fn is_same_name(one: &str, other: &str) -> bool {
-    if one.is_ascii() && other.is_ascii() {
-        one.eq_ignore_ascii_case(other)
-    } else {
-        one.to_lowercase() == other.to_lowercase()
-    }
-}
+pub use skein_model::types::is_same_name;
 
 /// The zone of instants, spelt as iceberg-rust spells it.
 pub const UTC: &str = "+00:00";

@@ -193,6 +193,10 @@ impl Findings {
 
 /// Refuses a table whose files have a format that is not supported.
 pub(crate) fn unsupported(name: &str, why: &str, findings: &mut Findings) {
+    if name == "zip" {
+        let next = "Unpack the files into another folder, and copy that. Skein itself unpacks gzip, bzip2 and zstd";
+        return findings.problem(Code::FormatUnsupported, format!("The table's format is {name}"), why, next);
+    }
     findings.problem(
         Code::FormatUnsupported,
         format!("The table's format is {name}"),

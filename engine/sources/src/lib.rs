@@ -37,4 +37,5 @@ pub use inspection::large_text::surveys::survey_inputs;
 pub use location::location_of;
 pub use read::read_input_as;
 pub use read::{DEFAULT_BATCH_ROWS, InputReader, read_input};
+pub use skein_engine_formats::text::BadLine;
 pub use table_roots::{is_vacant_root, vacant_root};

@@ -245,7 +245,7 @@ fn refused(
             Code::FormatUnsupported,
             format!("{relative:?} cannot be read"),
             why,
-            "Copy the table to Parquet in Hive first, or leave it out",
+            "Rewrite the file with a current writer, such as Spark or DuckDB, or leave the table out",
         ),
         (None, DecodeFailure::Conflict(why)) => findings.problem(
             Code::TypeUnsupported,

@@ -104,6 +104,7 @@ pub fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
         stages: Vec::new(),
         checks: PlannedChecks {
             invalid_utf8_percent: None,
+            tolerates_changed_keys: false,
             batch_count: true,
             batch_checksum: true,
             final_count: true,

@@ -45,6 +45,8 @@ pub enum OmissionKind {
     ChangedValues,
     /// Values in files that are replaced by the value of their partition folder.
     OverriddenValues,
+    /// Lines, fields, keys or records of text files that are not read. The detail says which.
+    SkippedText,
     /// Anything else, and every kind of a later release.
     #[serde(other)]
     Other,
@@ -96,7 +98,7 @@ pub struct Omission {
     /// The reason, or a property of the type such as its unit or coordinate system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
-    /// The number of values for `changedValues` and `overriddenValues`, and of files or folders otherwise. 0 if not counted.
+    /// The number of values for `changedValues`, `overriddenValues` and `skippedText`, and of files or folders otherwise. 0 if not counted.
     #[serde(default)]
     pub count: u64,
     /// The paths of up to five of the files or folders.
@@ -146,6 +148,12 @@ impl Omission {
         Self { count, ..Self::of_column(OmissionKind::ChangedValues, column).with_detail(how) }
     }
 
+    /// `count` parts of text files that are not read. `what` is a plural such as "header lines".
+    #[must_use]
+    pub fn skipped_text(column: Option<&str>, what: &str, count: u64) -> Self {
+        Self { count, column: column.map(str::to_owned), ..Self::new(OmissionKind::SkippedText).with_detail(what) }
+    }
+
     /// Something that has no kind of its own. `what` completes "Not migrated:".
     #[must_use]
     pub fn other(what: &str) -> Self {
@@ -161,7 +169,10 @@ impl Omission {
     /// Names one file in which it was found. The file is counted, unless the entry counts values.
     #[must_use]
     pub fn in_file(mut self, path: &str) -> Self {
-        if !matches!(self.kind, OmissionKind::ChangedValues | OmissionKind::OverriddenValues) {
+        if !matches!(
+            self.kind,
+            OmissionKind::ChangedValues | OmissionKind::OverriddenValues | OmissionKind::SkippedText
+        ) {
             self.count += 1;
         }
         self.add_example(path);
@@ -250,6 +261,12 @@ impl Omission {
                 ),
                 None => format!("Column {column:?} has values in the files that differ from their partition folder."),
             },
+            OmissionKind::SkippedText => {
+                let name = if column.is_empty() { String::new() } else { format!(" ({column:?})") };
+                let count = if self.count == 0 { String::new() } else { format!(": {}", shown::number(self.count)) };
+                let first = self.examples.first().map(|path| format!(", the first in {path:?}")).unwrap_or_default();
+                format!("Skipped in reading: {detail}{name}{count}{first}.")
+            }
             OmissionKind::Other if detail == NOT_LISTED => format!("There are {} {detail}.", shown::number(self.count)),
             OmissionKind::Other => {
                 let parts = [column, type_name, detail].into_iter().filter(|part| !part.is_empty());
@@ -298,6 +315,22 @@ impl Omissions {
         self.insert(omission, u64::saturating_add);
     }
 
+    /// Adds the entries of a list about further values. If one of two counts is unknown, so is their sum.
+    pub fn add_all(&mut self, other: &Self) {
+        for omission in &other.0 {
+            self.insert(
+                omission.clone(),
+                |one, other| if one == 0 || other == 0 { 0 } else { one.saturating_add(other) },
+            );
+        }
+    }
+
+    /// The same entries, with unknown counts.
+    #[must_use]
+    pub fn uncounted(&self) -> Self {
+        Self(self.0.iter().map(|omission| Omission { count: 0, ..omission.clone() }).collect())
+    }
+
     /// Adds the entries of a list that may be about the same files or values. The greater count of each subject stays.
     pub fn unite(&mut self, other: &Self) {
         for omission in &other.0 {
@@ -326,7 +359,10 @@ impl Omissions {
             Ok(position) => {
                 let known = &mut self.0[position];
                 omission.examples.iter().for_each(|path| known.add_example(path));
-                known.count = combine(known.count, omission.count).max(known.examples.len() as u64);
+                known.count = combine(known.count, omission.count);
+                if known.kind != OmissionKind::SkippedText {
+                    known.count = known.count.max(known.examples.len() as u64);
+                }
             }
             Err(position) if self.0.len() < MAX_ENTRIES || omission.detail.as_deref() == Some(NOT_LISTED) => {
                 self.0.insert(position, omission);

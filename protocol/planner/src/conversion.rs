@@ -5,7 +5,6 @@
 use skein_model::note::RuleNote;
 use skein_model::plan::Conversion;
 use skein_model::types::{DataType, StructField};
-use skein_policy::rules::projection::same_name;
 use skein_policy::{CharRule, IntegerRule, TimestampRule, TypeRules};
 
 /// The type that a column of `source` gets when no rule casts it.
@@ -59,7 +58,7 @@ pub(super) fn cast(source: &DataType, target: &DataType) -> Result<Conversion, S
         return Err(format!("{source} cannot be cast to {target}: lists, maps and structs keep their type"));
     }
     let may = |why: &str| Ok(Conversion::Cast { why: why.to_owned() });
-    match (integer_bits(source), integer_bits(target)) {
+    match (source.integer_bits(), target.integer_bits()) {
         (Some(from), Some(to)) if from <= to => return Ok(Conversion::Widen),
         (Some(_), Some(_)) => return may("a value outside of the narrower type's range stops the batch"),
         _ => {}
@@ -80,28 +79,28 @@ pub(super) fn cast(source: &DataType, target: &DataType) -> Result<Conversion, S
             }
         }
         (T::Double, T::Float) => may("values are rounded to 32 bits"),
-        (from, T::Float | T::Double) if is_number(from) => {
+        (from, T::Float | T::Double) if from.is_number() => {
             may("values are rounded to what a floating-point number can hold")
         }
-        (T::Float | T::Double, to) if integer_bits(to).is_some() => {
+        (T::Float | T::Double, to) if to.integer_bits().is_some() => {
             may("fractions are cut off; a value out of range, NaN or infinity stops the batch")
         }
         (T::Float | T::Double, T::Decimal { .. }) => {
             may("values are rounded to the scale; a value that does not fit stops the batch")
         }
-        (T::Decimal { .. }, to) if integer_bits(to).is_some() => {
+        (T::Decimal { .. }, to) if to.integer_bits().is_some() => {
             may("fractions are cut off; a value out of range stops the batch")
         }
-        (from, T::Decimal { .. }) if integer_bits(from).is_some() => {
+        (from, T::Decimal { .. }) if from.integer_bits().is_some() => {
             may("a value with too many digits stops the batch")
         }
-        (T::Boolean, to) if integer_bits(to).is_some() => may("true becomes 1 and false 0"),
-        (from, T::Boolean) if integer_bits(from).is_some() => may("0 becomes false and every other number true"),
-        (from, T::String) if is_number(from) || matches!(from, T::Boolean | T::Date | T::Time | T::Timestamp) => {
+        (T::Boolean, to) if to.integer_bits().is_some() => may("true becomes 1 and false 0"),
+        (from, T::Boolean) if from.integer_bits().is_some() => may("0 becomes false and every other number true"),
+        (from, T::String) if from.is_number() || matches!(from, T::Boolean | T::Date | T::Time | T::Timestamp) => {
             may("values become their text")
         }
         (T::String | T::Char { .. } | T::Varchar { .. }, to)
-            if is_number(to) || matches!(to, T::Boolean | T::Date | T::Timestamp | T::TimestampTz) =>
+            if to.is_number() || matches!(to, T::Boolean | T::Date | T::Timestamp | T::TimestampTz) =>
         {
             may(Conversion::PARSES_STRINGS)
         }
@@ -112,67 +111,4 @@ pub(super) fn cast(source: &DataType, target: &DataType) -> Result<Conversion, S
         (T::Timestamp, T::Date) => may("the time of day is cut off"),
         _ => Err(format!("{source} cannot be cast to {target}")),
     }
-}
-
-/// The narrowest type that holds every value of both types, if there is one. Fields of structs are united by name.
-pub(super) fn united(one: &DataType, other: &DataType) -> Option<DataType> {
-    use DataType as T;
-    let is_text = |data_type: &T| matches!(data_type, T::String | T::Char { .. } | T::Varchar { .. });
-    let digits = |data_type: &T| match data_type {
-        T::Decimal { precision, scale } => Some((precision - scale, *scale)),
-        T::TinyInt => Some((3, 0)),
-        T::SmallInt => Some((5, 0)),
-        T::Int => Some((10, 0)),
-        T::BigInt => Some((19, 0)),
-        _ => None,
-    };
-    let mantissa = |data_type: &T| match data_type {
-        T::Float => Some(24),
-        T::Double => Some(53),
-        other => integer_bits(other),
-    };
-    Some(match (one, other) {
-        _ if one == other => one.clone(),
-        _ if is_text(one) && is_text(other) => T::String,
-        (T::Date, T::Timestamp) | (T::Timestamp, T::Date) => T::Timestamp,
-        (T::Array(one), T::Array(other)) => T::Array(Box::new(united(one, other)?)),
-        (T::Map(key, one), T::Map(same, other)) if key == same => T::Map(key.clone(), Box::new(united(one, other)?)),
-        (T::Struct(first), T::Struct(others)) => {
-            let mut fields = first.clone();
-            for field in others {
-                match fields.iter_mut().find(|known| same_name(&known.name, &field.name)) {
-                    Some(known) => known.data_type = united(&known.data_type, &field.data_type)?,
-                    None => fields.push(field.clone()),
-                }
-            }
-            T::Struct(fields)
-        }
-        (T::Float | T::Double, _) | (_, T::Float | T::Double) => match mantissa(one)?.max(mantissa(other)?) {
-            ..=24 => T::Float,
-            25..=53 => T::Double,
-            _ => return None,
-        },
-        (T::Decimal { .. }, _) | (_, T::Decimal { .. }) => {
-            let ((whole, scale), (other_whole, other_scale)) = (digits(one)?, digits(other)?);
-            let scale = scale.max(other_scale);
-            T::Decimal { precision: Some(whole.max(other_whole) + scale).filter(|precision| *precision <= 38)?, scale }
-        }
-        _ if integer_bits(one)? > integer_bits(other)? => one.clone(),
-        _ => other.clone(),
-    })
-}
-
-fn integer_bits(data_type: &DataType) -> Option<u32> {
-    match data_type {
-        DataType::TinyInt => Some(8),
-        DataType::SmallInt => Some(16),
-        DataType::Int => Some(32),
-        DataType::BigInt => Some(64),
-        _ => None,
-    }
-}
-
-fn is_number(data_type: &DataType) -> bool {
-    integer_bits(data_type).is_some()
-        || matches!(data_type, DataType::Float | DataType::Double | DataType::Decimal { .. })
 }

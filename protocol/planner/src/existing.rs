@@ -103,7 +103,7 @@ fn converted(column: &TargetColumn, to: &DataType, inspection: &Inspection) -> O
     if column.data_type == *to {
         return Some(column.conversion.clone());
     }
-    let is_wider = to.is_primitive() && conversion::united(&column.data_type, to).as_ref() == Some(to);
+    let is_wider = to.is_primitive() && column.data_type.united(to).as_ref() == Some(to);
     let is_instant = matches!((&column.data_type, to), (DataType::Timestamp, DataType::TimestampTz));
     match (&column.origin, &column.conversion) {
         _ if !is_wider && !is_instant => None,

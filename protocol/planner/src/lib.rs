@@ -484,6 +484,7 @@ fn checks(policy: &Policy, dataset: &TableName, columns: &Columns) -> (PlannedCh
         removed_rows_percent: validate.tolerances.removed_rows_percent.map(skein_policy::Percent::value),
         filtered_rows_percent: validate.tolerances.filtered_rows_percent.map(skein_policy::Percent::value),
         invalid_utf8_percent: validate.tolerances.invalid_utf8_percent.map(skein_policy::Percent::value),
+        tolerates_changed_keys: validate.tolerances.changed_keys,
         witness: None,
         only_nulls: columns.target.iter().filter(may_be_null).map(|column| column.name.clone()).collect(),
     };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use skein_model::inspection::Inspection;
+use skein_model::note::ColumnNote;
 use skein_model::note::{MergeNote, TypeInTable};
 use skein_model::omission::Omission;
 use skein_model::plan::merge::{partition_positions, united_file, united_path};
@@ -13,7 +14,7 @@ use skein_model::types::DataType;
 use skein_policy::{Policy, SchemaRules};
 
 use super::columns::{find, same_name};
-use super::{conversion, masked_paths};
+use super::masked_paths;
 
 /// The union of `first` and `others`. It has the name and the documentation of `first`.
 #[must_use]
@@ -119,15 +120,20 @@ fn add_column(union: &mut Inspection, first: &SourceColumn, tables: &[Inspection
         .iter()
         .map(|(table, column)| TypeInTable { data_type: column.data_type.clone(), table: (*table).clone() })
         .collect();
-    let wide = kinds
-        .iter()
-        .try_fold(first.data_type.clone(), |wide, (_, column)| conversion::united(&wide, &column.data_type));
+    let united_by = |unite: fn(&DataType, &DataType) -> Option<DataType>| {
+        kinds.iter().try_fold(first.data_type.clone(), |wide, (_, column)| unite(&wide, &column.data_type))
+    };
+    let mut wide = united_by(DataType::united);
     let is_ruled = schema
         .all()
         .iter()
         .any(|one| matches!(one.key, "cast" | "drop" | "compute") && same_name(one.rule.column(), name));
     let have_text =
         kinds.iter().all(|(_, column)| column.data_type.is_primitive() && column.data_type != DataType::Binary);
+    if wide.is_none() && !(is_ruled && have_text) {
+        wide = united_by(DataType::united_if_exact);
+        union.notes.extend(wide.as_ref().map(|_| ColumnNote::CheckedConversion { column: name.clone() }));
+    }
     let data_type = match wide {
         Some(wide) => {
             union.notes.extend((kinds.len() > 1).then(|| MergeNote::Widened {

@@ -42,6 +42,9 @@ impl Policy {
         if format < Format::REMOVAL_LIMITS && spec.approval.max_removed_percent.is_some() {
             return Some("policy key approval.maxRemovedPercent".to_owned());
         }
+        if format < Format::WHOLE_INPUT && spec.validate.tolerances.changed_keys {
+            return Some("policy key validate.tolerances.changedKeys".to_owned());
+        }
         if format < Format::SPARK && spec.spark.is_some() {
             return Some("policy key spark".to_owned());
         }

@@ -12,7 +12,8 @@ use skein_model::expr::{Expression, Kind as ExpressionKind};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{ReadOptions, SourceFormat, SparkReading};
+use skein_model::source::{ReadOptions, RuleInputs, SourceFormat, SparkReading};
+use skein_model::types::is_same_name;
 
 use super::clean::CleanRule;
 use super::criteria::{Approval, Example, Rejects, Run, Validate};
@@ -164,7 +165,35 @@ impl Spec {
         let instants = self.schema_of(dataset).types.timestamp == super::TimestampRule::TimestampTz;
         let dropped = self.schema_of(dataset).drop.iter().map(|rule| rule.column.clone()).collect();
         let spark = if self.spark_for(dataset).is_some() { SparkReading::IfUnreadable } else { SparkReading::Never };
-        ReadOptions { instants, spark, dropped, ..self.source.reading_of(dataset) }
+        ReadOptions { instants, spark, dropped, rules: self.rule_inputs(dataset), ..self.source.reading_of(dataset) }
+    }
+
+    fn rule_inputs(&self, dataset: &TableName) -> RuleInputs {
+        let schema = self.schema_of(dataset);
+        let mut inputs = RuleInputs {
+            rejects_lines: self.rejects.is_some(),
+            casts: schema.cast.iter().map(|rule| (rule.column.clone(), rule.data_type.clone())).collect(),
+            ..RuleInputs::default()
+        };
+        for rule in &self.clean {
+            match rule {
+                CleanRule::DropDuplicates(_) => inputs.compares_all = true,
+                CleanRule::KeepOne(rule) => {
+                    inputs.keys.extend(rule.key.iter().cloned());
+                    inputs.order.extend(rule.order_by.iter().map(|term| term.column.clone()));
+                }
+            }
+        }
+        if let Some(upsert) = &self.target.upsert {
+            // Its columns are named as in the target.
+            let in_source = |name: &String| {
+                let renamed = schema.rename.iter().find(|rule| is_same_name(&rule.to, name));
+                renamed.map_or(name, |rule| &rule.from).clone()
+            };
+            inputs.keys.extend(upsert.key.iter().map(in_source));
+            inputs.order.extend(upsert.order_by.iter().map(|term| in_source(&term.column)));
+        }
+        inputs
     }
 
     /// Whether its tables take their sources' names at the cut-over.

@@ -129,6 +129,7 @@ impl Source {
             dropped: Vec::new(),
             known: None,
             sampled_files: Default::default(),
+            rules: Default::default(),
             scan: Default::default(),
             file_types: rules().find_map(|rule| rule.file_types).unwrap_or_default(),
         }

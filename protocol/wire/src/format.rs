@@ -174,6 +174,8 @@ impl Format {
     pub const POLICY_VERSIONS: Self = Self(10);
     /// The audit log records who was given rows.
     pub const ROW_READS: Self = Self(10);
+    /// Readers know further dialects of CSV and JSON, set bad lines aside, and unite the types of files without loss.
+    pub const WHOLE_INPUT: Self = Self(10);
 }
 
 impl Format {

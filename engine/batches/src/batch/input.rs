@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use arrow::array::RecordBatch;
 use skein_engine_formats::parquet::audit::Audited;
 use skein_engine_rows::dictionaries::TextForm;
-use skein_engine_sources::{InputReader, read_input_as};
+use skein_engine_sources::{BadLine, InputReader, read_input_as};
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, WantedFile};
 use skein_model::data_plane::Failure;
 use skein_model::data_plane::activity::Activity;
 use skein_model::evidence::ColumnReading;
 use skein_model::lifecycle::Partition;
+use skein_model::omission::Omissions;
 use skein_model::plan::{BatchInput, PlanSource};
 use skein_model::source::{SourceFile, SourceFiles, SourceFormat};
 use skein_model::sums::RowCounts;
@@ -31,6 +32,13 @@ pub(crate) struct Place {
     pub(super) row: u64,
     /// The part of `row` that is the offset of an uncounted piece.
     pub(super) uncounted_bytes: u64,
+}
+
+/// The next part of a batch's input.
+pub(super) enum Input {
+    Rows(RecordBatch, Place),
+    /// Lines of the file at this position in the plan that cannot be parsed. Only a plan with a table of rejects has any.
+    BadLines(u32, Vec<BadLine>),
 }
 
 enum OpenInput<'a> {
@@ -75,6 +83,8 @@ pub(crate) struct Sources<'a> {
     pub(super) footer_rows: Option<u64>,
     /// How values were read, by column of the source.
     pub(super) readings: Readings,
+    /// The parts of text files that were not read.
+    pub(super) skipped: Omissions,
     /// The counts of each source partition. Closing a file adds its strings, if the plan limits invalid ones.
     pub(super) counts: BTreeMap<&'a Partition, RowCounts>,
     /// In a batch that adopts, the audits of its files by position.
@@ -114,13 +124,24 @@ impl<'a> Sources<'a> {
             reader: None,
             footer_rows: Some(0),
             readings: Readings::new(),
+            skipped: Omissions::default(),
             counts: BTreeMap::new(),
             audits: BTreeMap::new(),
         }
     }
 
-    /// The next record batch that has rows.
+    /// The next record batch that has rows. Bad lines are no rows, and only the pass that writes the rejects needs them.
     pub(super) fn next(&mut self) -> Result<Option<(RecordBatch, Place)>, Failure> {
+        loop {
+            match self.next_input()? {
+                Some(Input::Rows(batch, place)) => return Ok(Some((batch, place))),
+                Some(Input::BadLines(..)) => {}
+                None => return Ok(None),
+            }
+        }
+    }
+
+    pub(super) fn next_input(&mut self) -> Result<Option<Input>, Failure> {
         let plan = self.work.plan();
         // Rewrites, upserts and comparisons also read the target through a plan's source.
         let is_target = plan.is_rewrite() || plan.source.location == plan.target.location;
@@ -129,7 +150,7 @@ impl<'a> Sources<'a> {
         Counters::time(&self.work.counters.read_micros, || self.read())
     }
 
-    fn read(&mut self) -> Result<Option<(RecordBatch, Place)>, Failure> {
+    fn read(&mut self) -> Result<Option<Input>, Failure> {
         loop {
             self.work.cancel.check()?;
             let Some((reader, place)) = &mut self.reader else {
@@ -137,6 +158,12 @@ impl<'a> Sources<'a> {
                 self.open(input)?;
                 continue;
             };
+            if let OpenInput::File(reader) = reader {
+                let lines = reader.take_bad_lines()?;
+                if !lines.is_empty() {
+                    return Ok(Some(Input::BadLines(place.file, lines)));
+                }
+            }
             match reader.next_batch()? {
                 None => self.close()?,
                 Some(batch) if batch.num_rows() == 0 => {}
@@ -145,10 +172,8 @@ impl<'a> Sources<'a> {
                     place.row += batch.num_rows() as u64;
                     Counters::add(&self.work.counters.rows_read, batch.num_rows() as u64);
                     let is_merged = !self.work.plan().merged.is_empty();
-                    return Ok(Some((
-                        if is_merged { super::union::united(&batch, self.work.plan())? } else { batch },
-                        here,
-                    )));
+                    let batch = if is_merged { super::union::united(&batch, self.work.plan())? } else { batch };
+                    return Ok(Some(Input::Rows(batch, here)));
                 }
             }
         }
@@ -172,6 +197,9 @@ impl<'a> Sources<'a> {
             read_input_as(&self.files, table, &BatchInput { file: own, ..input }, self.work.batch_rows, self.texts)?;
         if self.work.adopts() {
             reader.begin_audit()?;
+        }
+        if plan.rejects.is_some() {
+            reader.set_bad_lines_aside();
         }
         self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);
         let file = plan
@@ -209,6 +237,7 @@ impl<'a> Sources<'a> {
         let readings = match reader {
             OpenInput::File(mut reader) => {
                 self.audits.extend(reader.end_audit()?.map(|audited| (place.file, audited)));
+                self.skipped.add_all(&reader.skipped());
                 reader.unparsable()
             }
             OpenInput::Export(reader) => reader.into_readings(),

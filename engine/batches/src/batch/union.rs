@@ -6,6 +6,7 @@ use arrow::array::{Array, ArrayRef, AsArray, ListArray, MapArray, RecordBatch, S
 use arrow::compute::{CastOptions, cast_with_options};
 use arrow::datatypes::{DataType as ArrowType, Fields};
 use arrow::error::ArrowError;
+use skein_engine_formats::schema::adapter::exact_cast;
 use skein_engine_rows::dictionaries::{self, fitted, fitted_all};
 use skein_engine_rows::types::{is_same_name, source_schema};
 use skein_engine_storage::failure::of_error;
@@ -56,6 +57,7 @@ fn widened(array: &ArrayRef, to: &ArrowType) -> Result<ArrayRef, ArrowError> {
             let entries = widened(&(Arc::new(entries) as ArrayRef), field.data_type())?.as_struct().clone();
             Arc::new(MapArray::try_new(fitted(field, &entries), offsets, entries, nulls, *sorted)?)
         }
+        (from, to) if from.is_numeric() && to.is_floating() => exact_cast(array, to)?,
         _ => cast_with_options(array, to, &CastOptions { safe: false, ..CastOptions::default() })?,
     })
 }

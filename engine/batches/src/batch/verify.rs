@@ -112,6 +112,7 @@ pub(super) fn kept_rows<'a>(
         removed: passed.removed,
         kept: passed.kept,
         rules: passed.checks,
+        skipped: passed.skipped,
         witness: passed.witness.zip(witness).map(|(source, table)| source.join(table)),
         ..BatchEvidence::default()
     };

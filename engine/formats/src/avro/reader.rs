@@ -15,7 +15,7 @@ use skein_engine_storage::files;
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{AvroFormat, IcebergFormat, SourceColumn};
-use skein_model::types::StructField;
+use skein_model::types::{StructField, is_same_name};
 
 use super::blocks::{Block, Blocks, rows};
 use super::header::Header;
@@ -23,6 +23,7 @@ use super::iceberg::StoredRecord;
 use super::sink::Sink;
 use super::steps::{DecodeOp, Rest};
 use super::table::{TableSchema, in_file};
+use super::types::Meaning;
 use crate::kind::SelfDescribing;
 use crate::live_rows::LiveRows;
 use crate::parquet::by_id;
@@ -96,6 +97,21 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
     look().map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
 }
 
+/// Decodes the file's fields that are among the `columns` in the file's own types. Adapters then convert them.
+fn as_stored(own: &Type, columns: &[SourceColumn]) -> Result<(DecodeOp, Vec<StructField>), DecodeFailure> {
+    let mut made = Vec::new();
+    for column in columns {
+        let Some(field) = own.fields().iter().find(|field| is_same_name(&field.name, &column.name)) else { continue };
+        let unsupported = |name| DecodeFailure::Conflict(format!("column {:?} has the type {name}", column.name));
+        made.push(StructField {
+            name: column.name.clone(),
+            data_type: field.of.described(Meaning::File).map_err(unsupported)?,
+        });
+    }
+    let table = TableSchema::of_columns(made.iter().map(|field| (field.name.as_str(), &field.data_type)), false);
+    Ok((table.resolve(own).map_err(DecodeFailure::Conflict)?.step, made))
+}
+
 /// Reads batches of an Avro file.
 pub struct AvroReader {
     blocks: Blocks,
@@ -160,6 +176,12 @@ impl AvroReader {
     ) -> Result<Self, DecodeFailure> {
         let header = Header::read(BufReader::new(watched.from(0)))?;
         let own = Type::parse(&header.schema)?;
+        if format.exact_types {
+            let (step, made) = as_stored(&own, columns)?;
+            let schema = FileSchema::in_writer_zone(arrow_fields(&made));
+            let (adapted, _) = Adapted::find(columns, &schema, &header.calendar, Reading::of_avro(format))?;
+            return Self::of(watched, &header, step, &made, adapted, counted_rows, batch_rows);
+        }
         let described = columns.iter().map(|column| (column.name.as_str(), &column.data_type));
         let table = TableSchema::of_plan(format, described)?;
         let resolved = table.resolve(&own).map_err(DecodeFailure::Conflict)?;

@@ -19,6 +19,8 @@ pub(super) enum Meaning {
     Hive,
     /// The file's own, where nothing describes the table: times in any unit are times, and decimals of a fixed length are decimals.
     File,
+    /// The same, and times of day are times of day.
+    FileWithTimes,
 }
 
 impl Type {
@@ -29,14 +31,16 @@ impl Type {
             Kind::Null => return Err("null".to_owned()),
             Kind::Boolean => DataType::Boolean,
             Kind::Int if logical == "date" => DataType::Date,
+            Kind::Int if meaning == Meaning::FileWithTimes && logical == "time-millis" => DataType::Time,
+            Kind::Long if meaning == Meaning::FileWithTimes && logical == "time-micros" => DataType::Time,
             Kind::Int => DataType::Int,
             Kind::Long if logical == "timestamp-millis" => DataType::Timestamp,
-            Kind::Long if meaning == Meaning::File && self.unit().is_some() => DataType::Timestamp,
+            Kind::Long if meaning != Meaning::Hive && self.unit().is_some() => DataType::Timestamp,
             Kind::Long => DataType::BigInt,
             Kind::Float => DataType::Float,
             Kind::Double => DataType::Double,
             Kind::Bytes if self.decimal().is_some() => self.decimal_type()?,
-            Kind::Fixed { .. } if meaning == Meaning::File && self.decimal().is_some() => self.decimal_type()?,
+            Kind::Fixed { .. } if meaning != Meaning::Hive && self.decimal().is_some() => self.decimal_type()?,
             Kind::Bytes | Kind::Fixed { .. } => DataType::Binary,
             Kind::String => self.text_type(logical)?,
             Kind::Enum { .. } => DataType::String,
@@ -58,6 +62,11 @@ impl Type {
                 }
             },
         })
+    }
+
+    /// The type of a record's field, with `time` for its times of day; `None` if it has no counterpart.
+    pub fn field_with_times(&self, position: usize) -> Option<DataType> {
+        self.fields().get(position)?.of.described(Meaning::FileWithTimes).ok()
     }
 
     /// The logical types in a record's fields, at any depth, that are read as their plain values.
@@ -209,7 +218,9 @@ impl Type {
                 (Kind::String, logical(name).map(|logical| Logical { max_length: Some((*length).into()), ..logical }))
             }
             DataType::Binary => (Kind::Bytes, None),
-            DataType::Time | DataType::Uuid => unreachable!("only Parquet without a description has time and uuid"),
+            DataType::Time | DataType::Uuid => {
+                unreachable!("a column with these types is decoded as its file stores it")
+            }
             DataType::Date => (Kind::Int, logical("date")),
             DataType::Timestamp | DataType::TimestampTz => (Kind::Long, logical("timestamp-millis")),
             DataType::Array(element) => (Kind::Array(Arc::new(Self::nullable(element))), None),

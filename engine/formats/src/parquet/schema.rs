@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, TimeUnit};
 use parquet::arrow::parquet_to_arrow_schema;
-use parquet::basic::{ConvertedType, LogicalType, Type as PhysicalType};
+use parquet::basic::{ConvertedType, LogicalType, Repetition, Type as PhysicalType};
 use parquet::errors::ParquetError;
 use parquet::schema::types::{SchemaDescriptor, Type, TypePtr};
 
@@ -57,6 +57,43 @@ pub(super) fn without_strings(of: &TypePtr) -> Result<TypePtr, ParquetError> {
     }
     let bytes = Type::primitive_type_builder(info.name(), PhysicalType::BYTE_ARRAY).with_repetition(info.repetition());
     bytes.with_id(info.has_id().then(|| info.id())).build().map(Arc::new)
+}
+
+/// The same type with three levels for each list of maps that has the older two, which the decoder refuses. The levels of the
+/// values stay the same. The new groups have Hive's names, so that such a file is never adopted.
+pub(super) fn with_wrapped_maps(of: &TypePtr) -> Result<TypePtr, ParquetError> {
+    if !of.is_group() {
+        return Ok(Arc::clone(of));
+    }
+    let info = of.get_basic_info();
+    let mut fields: Vec<TypePtr> = of.get_fields().iter().map(with_wrapped_maps).collect::<Result<_, _>>()?;
+    if let [map] = fields.as_mut_slice()
+        && info.converted_type() == ConvertedType::LIST
+        && is_repeated_map(map)
+    {
+        let element = Type::group_type_builder("array_element")
+            .with_repetition(Repetition::REQUIRED)
+            .with_converted_type(ConvertedType::MAP)
+            .with_id(map.get_basic_info().has_id().then(|| map.get_basic_info().id()))
+            .with_fields(map.get_fields().to_vec());
+        let bag = Type::group_type_builder("bag").with_repetition(Repetition::REPEATED);
+        *map = Arc::new(bag.with_fields(vec![Arc::new(element.build()?)]).build()?);
+    }
+    Ok(Arc::new(Type::GroupType { basic_info: info.clone(), fields }))
+}
+
+/// Whether some list in `of` has its maps as its repeated group.
+pub(super) fn has_unwrapped_maps(of: &Type) -> bool {
+    let is_list = of.get_basic_info().converted_type() == ConvertedType::LIST;
+    of.is_group() && of.get_fields().iter().any(|field| is_list && is_repeated_map(field) || has_unwrapped_maps(field))
+}
+
+fn is_repeated_map(of: &Type) -> bool {
+    let info = of.get_basic_info();
+    of.is_group()
+        && info.converted_type() == ConvertedType::MAP
+        && info.has_repetition()
+        && info.repetition() == Repetition::REPEATED
 }
 
 fn integer_decimals(descriptor: &SchemaDescriptor) -> Vec<ArrowType> {

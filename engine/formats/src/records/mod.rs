@@ -18,7 +18,7 @@ use skein_model::evidence::ColumnReading;
 use skein_model::source::{BinaryFormat, RecordFormat, SourceColumn, TextFormat};
 
 use super::kind::Container;
-use super::text::{BatchBuilder, LineParser, MAX_BATCH_BYTES, Record, TextError};
+use super::text::{BatchBuilder, LineParser, MAX_BATCH_BYTES, Record, TextAccount, TextError};
 use crate::schema::decoding::DecodeFailure;
 use binary::Fields;
 use header::Header;
@@ -79,6 +79,11 @@ impl RecordReader {
         self.batch.tallies()
     }
 
+    /// The fates of the fields so far, if the rows are text.
+    pub fn account(&mut self) -> &mut TextAccount {
+        &mut self.batch.account
+    }
+
     /// The next batch of at most `most` rows; `None` at the end.
     pub fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>> {
         let (mut rows, mut bytes) = (0, 0);
@@ -102,6 +107,7 @@ impl RecordReader {
                     let why = "it holds a line break, and only rows of one line are supported with OpenCSVSerde";
                     return Err(DecodeFailure::Unsupported(why.to_owned()));
                 }
+                self.batch.account.lines.found += 1;
                 parser.push(self.row, row, &mut self.batch).map_err(without_line)?;
                 Ok(Some(row.len()))
             }
@@ -161,7 +167,7 @@ fn in_binary_column(name: &str, mut failure: DecodeFailure) -> DecodeFailure {
 /// These files have no lines; the caller names the row.
 fn without_line(error: TextError) -> DecodeFailure {
     match error {
-        TextError::Invalid { why, .. } => DecodeFailure::Misfit(why),
+        TextError::Invalid { why, .. } | TextError::Malformed { why, .. } => DecodeFailure::Misfit(why),
         other => other.into(),
     }
 }

@@ -28,6 +28,9 @@ pub enum DecodeFailure {
     /// A value is none of its column's type, and would be a text.
     #[error("{0}")]
     Misfit(String),
+    /// A line of text cannot be parsed.
+    #[error("{0}")]
+    Malformed(String),
 }
 
 /// Runs a decoder; a damaged file that makes it panic is damaged, not our end.

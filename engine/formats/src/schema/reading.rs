@@ -29,6 +29,8 @@ pub struct Reading<'a> {
     pub typing: Typing,
     /// Whether the files are a Delta table's, whose types widen further, and whose instants may be in Spark's old calendar.
     pub is_delta: bool,
+    /// Whether a conversion must keep each value. Otherwise it does what Hive does.
+    pub is_exact: bool,
     /// Who converts values whose type has changed.
     pub rules: Rules,
     /// The types that the files' partition has for columns, where they are not the table's.
@@ -78,6 +80,7 @@ impl<'a> Reading<'a> {
             positional_levels,
             writer_zone,
             keeps_instants: format.keeps_instants,
+            is_exact: format.exact_types,
             rules,
             partition_types,
             surplus,
@@ -87,8 +90,9 @@ impl<'a> Reading<'a> {
 
     /// For ORC.
     pub(crate) fn of_orc(format: &'a OrcFormat) -> Self {
-        let OrcFormat { positional_levels, case_sensitive, writer_time_zone, hive_version } = format;
+        let OrcFormat { positional_levels, case_sensitive, writer_time_zone, hive_version, exact_types } = format;
         Self {
+            is_exact: *exact_types,
             positional_levels: *positional_levels,
             case_sensitive: *case_sensitive,
             writer_zone: writer_time_zone.as_ref(),
@@ -108,6 +112,7 @@ impl<'a> Reading<'a> {
         Self {
             writer_zone: format.writer_time_zone.as_ref(),
             keeps_instants: format.keeps_instants,
+            is_exact: format.exact_types,
             surplus: &[' '],
             ..Self::of_version(format.hive_version)
         }

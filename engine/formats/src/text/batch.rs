@@ -8,6 +8,7 @@ use skein_engine_rows::types::source_schema;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::SourceColumn;
 
+use super::TextAccount;
 use super::columns::TextColumn;
 use crate::schema::stray_bytes::count_in;
 
@@ -19,6 +20,7 @@ pub(crate) struct BatchBuilder {
     /// Rows of this batch whose line had bytes that are no characters.
     faulty_rows: Vec<usize>,
     rows: usize,
+    pub(crate) account: TextAccount,
 }
 
 impl BatchBuilder {
@@ -29,6 +31,7 @@ impl BatchBuilder {
             tallies: vec![ColumnReading::default(); columns.len()],
             faulty_rows: Vec::new(),
             rows: 0,
+            account: TextAccount::default(),
         }
     }
 
@@ -57,11 +60,13 @@ impl BatchBuilder {
         self.rows += 1;
     }
 
-    /// The `rows` that were added since the last batch; `None` if there are none.
+    /// The `rows` that were added since the last batch; `None` at the end. A batch is empty if all its lines were set aside.
     pub(crate) fn finish(&mut self, rows: usize) -> Option<RecordBatch> {
-        if rows == 0 {
-            return None;
-        }
+        (rows > 0 || self.account.has_bad_lines()).then(|| self.take(rows))
+    }
+
+    /// The `rows` that were added since the last batch.
+    pub(super) fn take(&mut self, rows: usize) -> RecordBatch {
         let arrays: Vec<ArrayRef> = self.columns.iter_mut().map(TextColumn::finish).collect();
         self.rows = 0;
         for row in self.faulty_rows.drain(..) {
@@ -69,6 +74,6 @@ impl BatchBuilder {
         }
         let options = RecordBatchOptions::new().with_row_count(Some(rows));
         let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options);
-        Some(batch.expect("each column got one value a row, of the schema's type"))
+        batch.expect("each column got one value a row, of the schema's type")
     }
 }

@@ -521,6 +521,9 @@ fn structure(
             // The property is the table's; Hive asks it for every struct.
             let (count, rest) = (children.len(), format.last_column_takes_rest);
             split(field, separator(format, level), format.escape, count, rest, &mut parts.ranges);
+            let surplus = fields::surplus(field, &parts.ranges, separator(format, level), format.escape);
+            tally.skipped +=
+                surplus.filter(|part| !part.is_empty() && *part != format.null_text.as_bytes()).count() as u64;
         }
         None => parts.ranges.clear(),
     }

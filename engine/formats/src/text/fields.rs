@@ -61,6 +61,25 @@ pub(super) fn split_long(
     joined
 }
 
+/// The fields of `text` after those that were `taken`.
+#[inline]
+pub(super) fn surplus<'a>(
+    text: &'a [u8],
+    taken: &[(usize, usize)],
+    separator: u8,
+    escape: Option<u8>,
+) -> impl Iterator<Item = &'a [u8]> + use<'a> {
+    let mut end = taken.last().map_or(text.len(), |(_, end)| *end);
+    std::iter::from_fn(move || {
+        if end == text.len() {
+            return None;
+        }
+        let start = end + 1;
+        end = next(text, start, separator, escape).unwrap_or(text.len());
+        Some(&text[start..end])
+    })
+}
+
 /// [`split`] where every separator counts. Looks at eight bytes at once: most fields are too short to pay for a call of `memchr`.
 fn split_unescaped(text: &[u8], separator: u8, most: usize, fields: &mut Vec<(usize, usize)>) {
     let (words, rest) = text.as_chunks::<8>();

@@ -16,6 +16,7 @@ use skein_model::shown::form;
 use skein_model::source::{TextFormat, TimestampFormats};
 use skein_model::types::DataType;
 
+use super::account::TakenKeys;
 use super::columns::{Length, TextColumn, Unfit, Values};
 use super::json_numbers::{floating, whole};
 use super::json_tree::{Json, Members, distinct};
@@ -46,14 +47,14 @@ impl Place<'_> {
     }
 }
 
-/// The values in `members` that `place` may have, the last one first.
+/// The values in `members` that `place` may have, each with its position, the last one first.
 fn values_of<'a, 'b>(
     members: Option<&'b Members<'a>>,
     place: Place<'b>,
     version: HiveVersion,
-) -> impl Iterator<Item = &'b Json<'a>> {
-    let members = members.into_iter().flatten().rev();
-    members.filter(move |(key, _)| place.is_named_by(key, version)).map(|(_, value)| value)
+) -> impl Iterator<Item = (usize, &'b Json<'a>)> {
+    let members = members.map_or(&[][..], Vec::as_slice).iter().enumerate().rev();
+    members.filter(move |(_, (key, _))| place.is_named_by(key, version)).map(|(position, (_, value))| (position, value))
 }
 
 /// The type within `data_type` that JSON has no agreed form for, if there is one. Hive 3 and 4 each have their own for bytes.
@@ -82,7 +83,7 @@ impl JsonRules {
     }
 
     /// Adds what `members` have for `place` to `column`, which is a `data_type`. Of several values the last counts, as in Hive; its versions
-    /// 2 and 3 read all of them, and fail at one that does not fit.
+    /// 2 and 3 read all of them, and fail at one that does not fit. Returns the position of the member that counts.
     pub(super) fn push_member(
         &self,
         column: &mut TextColumn,
@@ -90,15 +91,16 @@ impl JsonRules {
         place: Place<'_>,
         data_type: &DataType,
         tally: &mut ColumnReading,
-    ) -> Result<(), Misfit> {
+    ) -> Result<Option<usize>, Misfit> {
         let mut values = values_of(members, place, self.version);
-        self.push(column, values.next(), data_type, tally)?;
+        let (position, value) = values.next().unzip();
+        self.push(column, value, data_type, tally)?;
         if self.version != HiveVersion::V4 {
-            for earlier in values {
+            for (_, earlier) in values {
                 self.check(earlier, data_type)?;
             }
         }
-        Ok(())
+        Ok(position)
     }
 
     /// Reads a value that a later one replaces: Hive fails at it all the same if it does not fit.
@@ -138,17 +140,20 @@ impl JsonRules {
                     self.scalar(&mut children[0], key, key_type, self.of_keys(), tally)?;
                     self.push(&mut children[1], Some(value), value_type, tally)?;
                 }
+                tally.skipped += (members.map_or(0, Vec::len) - entries.len()) as u64;
                 parts.nulls.append(members.is_some());
                 parts.close(Some(entries.len()));
             }
             (Values::Struct(parts, children), DataType::Struct(fields)) => {
                 let members = nested(value, Json::members, data_type)?;
+                let mut taken = TakenKeys::none_of(members.map_or(0, Vec::len));
                 for (position, (child, field)) in children.iter_mut().zip(fields).enumerate() {
                     let place = Place { name: &field.name, position };
-                    child.as_field(tally, |child, tally| {
+                    taken.mark(child.as_field(tally, |child, tally| {
                         self.push_member(child, members, place, &field.data_type, tally)
-                    })?;
+                    })?);
                 }
+                tally.skipped += members.map_or(0, |members| taken.lost(members));
                 parts.nulls.append(members.is_some());
             }
             _ => match value {

@@ -10,12 +10,7 @@ use super::json_tree::{Json, Members};
 /// Members that there is room for at first.
 const FIRST_MEMBERS: usize = 16;
 
-/// The members of the object that `line` begins with, if it is of this kind.
-pub(super) fn members(line: &str) -> Option<Members<'_>> {
-    members_and_rest(line).map(|(members, _)| members)
-}
-
-/// The same, and the text behind the object.
+/// The members of the object that `line` begins with, if it is of this kind, and the text behind the object.
 pub(super) fn members_and_rest(line: &str) -> Option<(Members<'_>, &str)> {
     // Without a branch for each byte, so that it is done with vector instructions.
     if line.bytes().fold(false, |found, byte| found | (byte < b' ') | (byte == b'\\')) {
@@ -126,15 +121,16 @@ mod tests {
     #[test]
     fn what_is_read_here_is_read_alike_by_serde_json() {
         let line = r#"{"a": -0.50,"é":"long enough, é}" ,"":null,"b":true,"c":false,"d":120} x"#;
-        assert_eq!(members(line).map(|members| members.len()), Some(6));
+        assert_eq!(members_and_rest(line).map(|(members, _)| members.len()), Some(6));
         let characters: Vec<char> = line.chars().collect();
         for at in 0..characters.len() {
             for other in ["", " ", "\t", "0", "7", "-", "+", ".", "e", "\"", "\\", ",", ":", "{", "}", "[", "é"] {
                 let (before, rest): (String, _) = (characters[..at].iter().collect(), &characters[at..]);
                 for after in [rest, &rest[1..], &[]] {
                     let changed = format!("{before}{other}{}", after.iter().collect::<String>());
-                    if let Some(found) = members(&changed) {
-                        assert_eq!(Ok(found), parse_any(&changed), "{changed}");
+                    if let Some((found, rest)) = members_and_rest(&changed) {
+                        let parsed = parse_any(&changed).map(|(members, rest)| (members, rest.trim()));
+                        assert_eq!(Ok((found, rest.trim())), parsed, "{changed}");
                     }
                 }
             }

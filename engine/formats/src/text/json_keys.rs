@@ -90,7 +90,7 @@ impl ColumnKeys {
 mod tests {
     use skein_model::types::DataType;
 
-    use super::super::json_tree::parse;
+    use super::super::json_tree::parse_whole;
     use super::*;
 
     #[test]
@@ -108,7 +108,7 @@ mod tests {
             ("{}", Some(vec![None, None, None])),
         ];
         for (line, expected) in lines {
-            let members = parse(line).unwrap();
+            let members = parse_whole(line).unwrap();
             assert_eq!(keys.members_of_columns(&members), expected.as_deref(), "{line}");
         }
     }

@@ -9,6 +9,7 @@ use hashbrown::HashMap;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
+use super::json_extent::{Extent, extent};
 use super::json_flat;
 use super::lines::MAX_VALUES;
 
@@ -53,19 +54,27 @@ pub(super) fn check_size(line: &str) -> Result<(), String> {
     if values > MAX_VALUES { Err(format!("it has more than {MAX_VALUES} values")) } else { Ok(()) }
 }
 
-/// The members of the object that `line` begins with; as in Hive, nothing counts that follows it. An error says what is wrong,
+/// The members of the object that `line` begins with, and the text after it, which Hive ignores. An error says what is wrong,
 /// and where.
-pub(super) fn parse(line: &str) -> Result<Members<'_>, String> {
-    json_flat::members(line).map_or_else(|| parse_any(line), Ok)
+pub(super) fn parse_first(line: &str) -> Result<(Members<'_>, &str), String> {
+    json_flat::members_and_rest(line).map_or_else(|| parse_any(line), Ok)
 }
 
-/// [`parse`] by `serde_json` alone.
-pub(super) fn parse_any(line: &str) -> Result<Members<'_>, String> {
+/// [`parse_first`] by `serde_json` alone.
+pub(super) fn parse_any(line: &str) -> Result<(Members<'_>, &str), String> {
     let has_escapes = line.contains('\\');
-    object(serde_json::Deserializer::from_str(line).deserialize_any(Container { depth: 0, has_escapes }))
+    let mut parser = serde_json::Deserializer::from_str(line);
+    let members = object(parser.deserialize_any(Container { depth: 0, has_escapes }))?;
+    if parser.end().is_ok() {
+        return Ok((members, ""));
+    }
+    match extent(line.as_bytes()) {
+        Extent::Closed(length) => Ok((members, &line[length..])),
+        Extent::Broken(_) | Extent::Open => Err("the end of its first object is unclear".to_owned()),
+    }
 }
 
-/// [`parse`] without Hive's leniency: text behind the object and unpaired surrogates are errors.
+/// [`parse_first`] without Hive's leniency: text behind the object and unpaired surrogates are errors.
 pub(super) fn parse_whole(line: &str) -> Result<Members<'_>, String> {
     if let Some((members, "")) = json_flat::members_and_rest(line) {
         return Ok(members);
@@ -101,6 +110,18 @@ impl<'a> Json<'a> {
     /// What an object holds.
     pub(super) fn members(&self) -> Option<&Members<'a>> {
         if let Self::Object(members) = self { Some(members) } else { None }
+    }
+
+    /// The value as one line of JSON, with its numbers as they are written and with every member, even of a repeated key.
+    pub(super) fn as_written(&self) -> String {
+        match self {
+            Self::Array(items) => format!("[{}]", items.iter().map(Self::as_written).collect::<Vec<_>>().join(",")),
+            Self::Object(members) => {
+                let members = members.iter().map(|(key, value)| format!("{}:{}", quoted(key), value.as_written()));
+                format!("{{{}}}", members.collect::<Vec<_>>().join(","))
+            }
+            scalar => scalar.compact(&str::to_owned),
+        }
     }
 
     /// The value as one line of JSON, numbers as `number` writes them.
@@ -240,6 +261,10 @@ impl Visitor<'_> for JavaString {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn parse(line: &str) -> Result<Members<'_>, String> {
+        parse_first(line).map(|(members, _)| members)
+    }
 
     #[test]
     fn values_keep_their_digits_and_escapes_are_taken_out() {

@@ -1,16 +1,20 @@
 //! Lines of text as Hive's SerDes and Spark read them.
 //!
-//! A value that does not fit its column is null, and a byte that is no character U+FFFD, because Hive shows them so. Both are counted.
+//! A value that does not fit its column is null, and a byte that is no character U+FFFD, because Hive shows them so. Both are counted,
+//! and so is every line, field and key that Hive skips.
 
+mod account;
 mod batch;
 pub(super) mod columns;
 mod fields;
 mod json;
+mod json_extent;
 mod json_flat;
 mod json_keys;
 mod json_numbers;
 mod json_tree;
 pub(super) mod keys;
+mod line_parser;
 mod lines;
 mod opencsv;
 mod packed;
@@ -22,20 +26,18 @@ mod serdes;
 use std::io::{self, ErrorKind, Read};
 
 use arrow::array::RecordBatch;
-use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{
     JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat,
 };
 
-use crate::schema::charsets::Charset;
 use crate::schema::decoding::DecodeFailure;
+pub use account::{BadLine, TextAccount};
 pub(super) use batch::BatchBuilder;
 use columns::Unfit;
 pub use fields::{split, unescape};
-use json::JsonRules;
 pub use json::unclear_type;
-use json_keys::ColumnKeys;
+pub(crate) use line_parser::LineParser;
 pub use lines::Lines;
 pub use opencsv::CsvFields;
 pub use packed::open;
@@ -43,14 +45,13 @@ pub(super) use packed::unpacking;
 pub use pieces::{TextPiece, is_seekable};
 use rows::Rows;
 pub use serdes::LinePattern;
-use serdes::SerdeParser;
 
 /// A batch is closed when it was made of this many bytes of text, whatever its rows: it bounds memory, and
 /// keeps offsets within 32 bits.
 pub(super) const MAX_BATCH_BYTES: usize = 32 << 20;
 
-const BLANK_JSON_LINE: &str =
-    "it is blank, which Hive's JsonSerDe does not read; `\"jsonl\": {}` in place of the SerDe skips such lines";
+/// The memory that a bad line takes beside its text.
+const BAD_LINE_BYTES: usize = 1024;
 
 /// Why a text file cannot be read on.
 #[derive(Debug, thiserror::Error)]
@@ -67,7 +68,15 @@ pub enum TextError {
     /// The settings cannot be used.
     #[error("{0}")]
     Unsupported(String),
-    /// A line is no record, or a value of it does not fit its column.
+    /// A line cannot be parsed, but the lines after it may be readable.
+    #[error("line {line}: {why}")]
+    Malformed {
+        /// From 1.
+        line: u64,
+        /// What is wrong.
+        why: String,
+    },
+    /// A value does not fit its column, or the file cannot be parsed from this line on.
     #[error("line {line}: {why}")]
     Invalid {
         /// From 1.
@@ -87,6 +96,7 @@ impl From<TextError> for DecodeFailure {
             },
             TextError::LineTooLong { .. } => Self::Damaged(format!("{why}; check whether it is a text file")),
             TextError::Unsupported(_) => Self::Unsupported(why),
+            TextError::Malformed { .. } => Self::Malformed(why),
             TextError::Invalid { .. } => Self::Misfit(why),
         }
     }
@@ -161,141 +171,37 @@ impl TextReader {
         self.batch.tallies()
     }
 
+    /// The fates of the lines and fields so far.
+    pub fn account(&mut self) -> &mut TextAccount {
+        &mut self.batch.account
+    }
+
     /// The next batch of at most `most` rows; `None` at the end.
     pub fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
-        let (mut rows, mut bytes) = (0, 0);
-        while rows < most && (rows == 0 || bytes < MAX_BATCH_BYTES) {
-            let Some((number, row)) = self.rows.next_row()? else { break };
-            rows += usize::from(self.parser.push(number, row, &mut self.batch)?);
-            bytes += row.len();
+        let mut rows = 0;
+        let mut bytes = 0;
+        while rows < most && (bytes < MAX_BATCH_BYTES || rows == 0 && !self.batch.account.has_bad_lines()) {
+            let Some((number, row)) = self.rows.next_row(&mut self.batch.account)? else { break };
+            bytes += row.len() + 1;
+            match self.parser.push(number, row, &mut self.batch) {
+                Ok(is_row) => rows += usize::from(is_row),
+                Err(TextError::Malformed { line, why }) => {
+                    self.batch.account.add_bad_line(line, why, &String::from_utf8_lossy(row))?;
+                    self.batch.account.lines.used += 1;
+                    bytes += BAD_LINE_BYTES;
+                }
+                Err(error) => return Err(error),
+            }
         }
+        self.batch.account.lines.found = self.rows.lines_read();
         Ok(self.batch.finish(rows))
-    }
-}
-
-/// Turns rows of text into values, whether they come from a text file or from a SequenceFile.
-pub(crate) struct LineParser {
-    record: Record,
-    /// The properties for fields that are no record of LazySimpleSerDe: no escapes.
-    plain: TextFormat,
-    described: Vec<SourceColumn>,
-    starts: Vec<(usize, usize)>,
-    csv: CsvFields,
-    json: JsonRules,
-    keys: ColumnKeys,
-    charset: Charset,
-    other: Option<SerdeParser>,
-}
-
-impl LineParser {
-    pub(crate) fn new(columns: &[SourceColumn], record: Record) -> Result<Self, TextError> {
-        let (version, timestamps) = match &record {
-            Record::JsonLines(format) => (format.hive_version, format.timestamps.clone()),
-            _ => (HiveVersion::Any, None),
-        };
-        let other =
-            if let Record::Lines(format) = &record { Some(SerdeParser::new(format, columns.len())) } else { None };
-        Ok(Self {
-            described: columns.to_vec(),
-            plain: TextFormat::default(),
-            starts: Vec::new(),
-            csv: CsvFields::default(),
-            json: JsonRules::new(version, timestamps),
-            keys: ColumnKeys::new(columns, version),
-            charset: Charset::of(record.lines().2).map_err(TextError::Unsupported)?,
-            other: other.transpose().map_err(TextError::Unsupported)?,
-            record,
-        })
-    }
-
-    pub(crate) fn record(&self) -> &Record {
-        &self.record
-    }
-
-    /// Adds the fields of `row`, which errors call line `number`, to `batch`; false if the line is no row.
-    pub(crate) fn push(&mut self, number: u64, row: &[u8], batch: &mut BatchBuilder) -> Result<bool, TextError> {
-        // These two decode each string by itself, which is faster, and leaves the bytes of binary columns alone.
-        let is_cut_first =
-            matches!(&self.record, Record::Delimited(TextFormat { delimiter: None, .. }) | Record::OpenCsv(_));
-        let (line, is_faulty) = match self.charset {
-            Charset::Utf8 if is_cut_first => (None, false),
-            _ => {
-                let (line, is_faulty) = self.charset.decode(row);
-                (Some(line), is_faulty)
-            }
-        };
-        let (row, line) = (line.as_deref().map_or(row, str::as_bytes), line.as_deref().unwrap_or_default());
-        let columns = self.described.iter().enumerate();
-        match &self.record {
-            Record::Delimited(format) => {
-                let (most, rest) = (self.described.len(), format.last_column_takes_rest);
-                let joined;
-                let row = if let Some(delimiter) = &format.delimiter {
-                    joined = fields::split_long(line, delimiter, most, format.version(), &mut self.starts);
-                    joined.as_bytes()
-                } else {
-                    split(row, format.separators[0], format.escape, most, rest, &mut self.starts);
-                    row
-                };
-                for (index, described) in columns {
-                    let (name, (column, tally)) = (described.name.as_str(), batch.column(index));
-                    let field = self.starts.get(index).map(|(start, end)| &row[*start..*end]);
-                    column.push(field, 1, format, tally).map_err(|unfit| TextError::of(unfit, number, name))?;
-                }
-            }
-            Record::Lines(_) => {
-                let other = self.other.as_mut().expect("it is made for such a record");
-                if !other.push(line, &self.described, batch).map_err(|why| TextError::Invalid { line: number, why })? {
-                    return Ok(false);
-                }
-            }
-            Record::OpenCsv(format) => {
-                self.csv.cut(row, format);
-                let texts = self.csv.texts();
-                for (index, described) in columns {
-                    let (name, (column, tally)) = (described.name.as_str(), batch.column(index));
-                    if texts(index).is_some_and(|text| column.push_text(text, tally)) {
-                        continue;
-                    }
-                    tally.nulled += u64::from(self.csv.left_open() == Some(index));
-                    column
-                        .push_value(self.csv.get(index), 1, &self.plain, tally)
-                        .map_err(|unfit| TextError::of(unfit, number, name))?;
-                }
-            }
-            Record::JsonLines(format) => {
-                let invalid = |why: String| TextError::Invalid { line: number, why };
-                let members = match line {
-                    "" if format.null_empty_lines => Vec::new(),
-                    "" => return Err(invalid(BLANK_JSON_LINE.to_owned())),
-                    line => json_tree::check_size(line).and_then(|()| json_tree::parse(line)).map_err(invalid)?,
-                };
-                let positions = self.keys.members_of_columns(&members);
-                for (index, described) in columns {
-                    let (name, (column, tally)) = (described.name.as_str(), batch.column(index));
-                    let data_type = &described.data_type;
-                    let pushed = match positions {
-                        Some(positions) => {
-                            self.json.push(column, positions[index].map(|at| &members[at].1), data_type, tally)
-                        }
-                        None => {
-                            let place = json::Place { name, position: index };
-                            self.json.push_member(column, Some(&members), place, data_type, tally)
-                        }
-                    };
-                    pushed.map_err(|why| invalid(format!("column {name:?}: {why}")))?;
-                }
-            }
-        }
-        batch.end_line(is_faulty);
-        Ok(true)
     }
 }
 
 /// Whether a line is JSON.
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) fn json_syntax(line: &str) -> Result<(), String> {
-    json_tree::parse(line).map(|_| ())
+    json_tree::parse_first(line).map(|_| ())
 }
 
 #[cfg(test)]

@@ -24,6 +24,7 @@ pub struct CsvFields {
     spans: Vec<(usize, usize)>,
     /// The last field is missing: its quote is not closed.
     open: bool,
+    dropped_escapes: u64,
 }
 
 impl CsvFields {
@@ -53,6 +54,11 @@ impl CsvFields {
         self.open.then_some(self.spans.len())
     }
 
+    /// The escape characters that escape nothing, as in `C:\temp`. Hive does not show them.
+    pub(super) fn dropped_escapes(&self) -> u64 {
+        self.dropped_escapes
+    }
+
     fn start(&self) -> usize {
         self.spans.last().map_or(0, |(_, end)| *end)
     }
@@ -62,6 +68,7 @@ impl CsvFields {
         self.text.clear();
         self.spans.clear();
         self.open = false;
+        self.dropped_escapes = 0;
         if line.is_empty() || self.cut_ordinary(line, format) {
             return;
         }
@@ -106,6 +113,8 @@ impl CsvFields {
                 if let Some(plain) = next.filter(|next| inside && (*next == format.quote || *next == format.escape)) {
                     self.text.push(plain);
                     (at, characters) = (at + 1, characters + 1);
+                } else {
+                    self.dropped_escapes += 1;
                 }
             } else if byte == format.quote {
                 if inside && next == Some(format.quote) {

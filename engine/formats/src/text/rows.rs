@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::io::Read;
 
 use super::TextError;
+use super::account::{Skipped, TextAccount};
 use super::lines::Lines;
 
 /// Gives a file's rows.
@@ -27,13 +28,12 @@ impl<R: Read> Rows<R> {
         Self { lines, header, footer, held: VecDeque::new(), row: Vec::new() }
     }
 
-    /// The next row; `None` at the end.
+    /// The next row; `None` at the end. The caller accounts for the row's line.
     #[inline]
-    pub(super) fn next_row(&mut self) -> Result<Option<Row<'_>>, TextError> {
+    pub(super) fn next_row(&mut self, account: &mut TextAccount) -> Result<Option<Row<'_>>, TextError> {
         while self.header > 0 {
-            if self.lines.next_line()?.is_none() {
-                return Ok(None);
-            }
+            let Some(line) = self.lines.next_line()? else { return Ok(None) };
+            account.skip_line(Skipped::HeaderLine, line);
             self.header -= 1;
         }
         if self.footer == 0 {
@@ -41,14 +41,19 @@ impl<R: Read> Rows<R> {
             return Ok(self.lines.next_line()?.map(|line| (number, line)));
         }
         while self.held.len() <= self.footer {
-            match self.lines.next_line()? {
-                Some(line) => self.held.push_back(line.to_vec()),
-                None => return Ok(None),
-            }
+            let Some(line) = self.lines.next_line()? else {
+                self.held.drain(..).for_each(|line| account.skip_line(Skipped::FooterLine, &line));
+                return Ok(None);
+            };
+            self.held.push_back(line.to_vec());
         }
         self.row = self.held.pop_front().expect("more lines are held than the footer has");
         let number = self.lines.number() - self.held.len() as u64;
         Ok(Some((number, &self.row)))
+    }
+
+    pub(super) fn lines_read(&self) -> u64 {
+        self.lines.number()
     }
 }
 
@@ -59,7 +64,7 @@ mod tests {
     fn rows(text: &[u8], header: u32, footer: u32) -> Vec<(u64, String)> {
         let mut rows = Rows::new(Lines::new(text), header, footer);
         let mut all = Vec::new();
-        while let Some((number, row)) = rows.next_row().unwrap() {
+        while let Some((number, row)) = rows.next_row(&mut TextAccount::default()).unwrap() {
             all.push((number, String::from_utf8(row.to_vec()).unwrap()));
         }
         all

@@ -7,6 +7,7 @@ use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::datatypes::{Decimal128Type, Int32Type};
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use skein_engine_storage::files::Opened;
+use skein_model::connection::HiveVersion;
 
 use super::*;
 

@@ -4,8 +4,8 @@
 //! Not here: the order of text files' columns (`column_order`).
 
 pub(super) mod parquet_types;
+pub(crate) mod uniting;
 pub(crate) mod unread;
-pub(crate) mod widening;
 mod writers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,8 @@ use std::sync::Arc;
 
 use arrow::datatypes::DataType as ArrowType;
 use skein_engine_formats::kind::SelfDescribing;
-use skein_engine_formats::schema::adapter::{Adapter, RowsContext, found};
+use skein_engine_formats::schema::adapter::{Adapter, RowsContext, found, needs_exact_types};
+use skein_engine_formats::schema::conversion::Converter;
 use skein_engine_formats::schema::file_schema::{FileSchema, plain_name, type_in_file};
 use skein_engine_formats::schema::reading::Reading;
 use skein_engine_formats::tail::Tail;
@@ -22,13 +23,13 @@ use skein_model::note::{ColumnNote, FilesLike};
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceColumn;
-use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH};
+use skein_model::types::{DataType, MAX_TYPE_DEPTH};
 
 use crate::description::DescribedColumn;
 use crate::description::properties::holds;
 use crate::findings::{self, Findings};
+use uniting::StoredColumn;
 use unread::{FIELD_NAMES, UnsupportedField, survives_plan};
-use widening::{Disagreement, united};
 
 /// Types that Hive has and we do not.
 const UNSUPPORTED_TYPES: [&str; 6] =
@@ -40,6 +41,8 @@ pub(crate) enum TypeSet {
     Hive,
     /// Also `timestamptz`, which CSV and JSON lines have outside of Hive.
     PlainText,
+    /// Also `time` and `uuid`, for files that state their types, and that no SerDe describes.
+    Files,
 }
 
 /// Reads the types of described columns. One whose type cannot be read is a problem and left out, unless it is `dropped`.
@@ -65,11 +68,11 @@ pub(crate) fn described_type(column: &DescribedColumn, types: TypeSet) -> Result
     let DescribedColumn { name, type_text } = column;
     let text = type_text.trim().to_ascii_lowercase();
     let why = match type_text.parse::<DataType>() {
-        Ok(data_type) if data_type.has_time_or_uuid() => {
-            "a description has Hive's types; Parquet without one keeps time and uuid"
+        Ok(data_type) if types != TypeSet::Files && data_type.has_time_or_uuid() => {
+            "only Parquet and Avro files that no SerDe describes may have this type"
         }
         Ok(data_type) if types == TypeSet::Hive && holds(&data_type, &|part| *part == DataType::TimestampTz) => {
-            "only the `columns` of `csv` and `jsonl` may have this type; for other tables, describe a timestamp and set \
+            "a table with a SerDe cannot have this type; describe a timestamp and set \
              schema.types.timestamp to timestamptz"
         }
         Ok(data_type) => return Ok(data_type),
@@ -164,7 +167,7 @@ pub(crate) fn check(
     findings: &mut Findings,
 ) -> Vec<Unreadable> {
     let (groups, mut unreadable) = (alike(tails), Vec::new());
-    let mut time_units: BTreeMap<String, BTreeMap<&str, String>> = BTreeMap::new();
+    let mut time_units: BTreeMap<String, (&str, BTreeMap<&str, String>)> = BTreeMap::new();
     let mut differences = Differences::default();
     for group in &groups {
         let first = paths[group.kinds[0]];
@@ -184,9 +187,14 @@ pub(crate) fn check(
             }
         }
         let with_rows = group.kinds.iter().find(|file| tails[**file].rows > 0);
-        for (path, unit) in differences.times.drain(..) {
+        for (path, logical, unit) in differences.times.drain(..) {
             if let Some(file) = with_rows {
-                time_units.entry(path).or_default().entry(unit).or_insert_with(|| paths[*file].to_owned());
+                time_units
+                    .entry(path)
+                    .or_insert((logical, BTreeMap::new()))
+                    .1
+                    .entry(unit)
+                    .or_insert_with(|| paths[*file].to_owned());
             }
         }
         for (position, field) in group.schema().fields.iter().enumerate() {
@@ -201,10 +209,21 @@ pub(crate) fn check(
     writers::note(format, &groups, &read, reading, findings);
     omit_declared(&findings.unread(), tails, findings);
     parquet_types::omit_durations(&[], tails, findings);
-    for (path, units) in &time_units {
-        parquet_types::check_time_units(path, units, findings);
+    for (path, (logical, units)) in &time_units {
+        parquet_types::check_time_units(path, logical, units, findings);
     }
     unreadable
+}
+
+/// Whether some file has a type for one of the `columns` that only an exact conversion reads without loss.
+pub(crate) fn need_exact_types(columns: &[(String, DataType)], tails: &[Tail]) -> bool {
+    alike(tails).iter().any(|group| {
+        columns.iter().any(|(name, to)| {
+            let fields = group.schema().positions(name).into_iter().map(|position| &group.schema().fields[position]);
+            let mut stored = fields.filter_map(|field| type_in_file(field.data_type()).ok());
+            stored.any(|stored| needs_exact_types(&stored, to))
+        })
+    })
 }
 
 /// Lists the columns and types that files with rows declare and the target lacks, except those within `unread` columns.
@@ -242,7 +261,7 @@ fn check_column(
     adapter.note(name, &place).into_iter().for_each(|note| findings.note(note));
     differences.inside(name, field.data_type(), data_type, reading, &(first, group.files));
     for (path, from, to) in differences.other_scales.drain(..) {
-        if group.schema().integer_decimals.contains(&from) {
+        if !reading.is_exact && group.schema().integer_decimals.contains(&from) {
             findings.add(moved_point(&path, &from, &to, first));
         }
     }
@@ -302,8 +321,13 @@ pub(crate) fn unreadable(
     let mut unread = dropped.to_vec();
     unread.retain(|name| {
         let types: Result<Vec<DataType>, String> = groups.iter().filter_map(|group| type_in(group, name)).collect();
-        let has_type = types.is_ok_and(|types| {
-            types.is_empty() || united(&types.iter().collect::<Vec<_>>(), format).is_ok_and(|wide| survives_plan(&wide))
+        // A dropped column is not worth a conversion that can fail.
+        let has_type = types.is_ok_and(|types| match types.split_first() {
+            Some((first, others)) => {
+                let wide = others.iter().try_fold(first.clone(), |wide, other| wide.united(other));
+                wide.is_some_and(|wide| survives_plan(&wide))
+            }
+            None => true,
         });
         !has_type
             || known.iter().any(|other| is_same_name(name, other))
@@ -315,17 +339,17 @@ pub(crate) fn unreadable(
     unread
 }
 
-/// Columns of files, where nothing describes them. The `unread` ones come from the folders, or are dropped.
-pub(crate) fn from_tails(
+/// The columns of files that nothing describes, each with its types. The `unread` ones come from the folders, or are dropped.
+pub(crate) fn stored(
     format: SelfDescribing,
     unread: &[String],
     tails: &[Tail],
     paths: &[&str],
     reading: Reading<'_>,
     findings: &mut Findings,
-) -> Vec<(String, DataType)> {
+) -> Vec<StoredColumn> {
     let groups = alike(tails);
-    let mut columns: Vec<StoredColumn<'_>> = Vec::new();
+    let mut columns: Vec<StoredColumn> = Vec::new();
     for group in &groups {
         let first = paths[group.kinds[0]];
         for (position, field) in group.schema().fields.iter().enumerate() {
@@ -346,7 +370,7 @@ pub(crate) fn from_tails(
                     let why = format!("{FIELD_NAMES}, nested at most {MAX_TYPE_DEPTH} deep");
                     findings.add(UnsupportedField::new(field.name(), what, why).problem);
                 }
-                Ok(data_type) => join(&mut columns, field.name(), data_type, first),
+                Ok(data_type) => uniting::add(&mut columns, field.name(), data_type, &group.kinds, first),
                 Err(name) => findings.problem(
                     Code::TypeUnsupported,
                     format!("Column {:?} of {first:?} has the type {name}", field.name()),
@@ -356,8 +380,20 @@ pub(crate) fn from_tails(
             }
         }
     }
-    let columns: Vec<(String, DataType)> =
-        columns.iter().map(|column| (column.name.clone(), column.data_type(format, tails, findings))).collect();
+    columns
+}
+
+/// Notes how the files differ from the `columns` that were taken from them.
+pub(crate) fn note_stored(
+    format: SelfDescribing,
+    columns: &[(String, DataType)],
+    unread: &[String],
+    tails: &[Tail],
+    paths: &[&str],
+    reading: Reading<'_>,
+    findings: &mut Findings,
+) {
+    let groups = alike(tails);
     let mut differences = Differences::default();
     for group in &groups {
         for (name, _) in columns.iter().filter(|(name, _)| group.schema().positions(name).is_empty()) {
@@ -368,68 +404,7 @@ pub(crate) fn from_tails(
     parquet_types::check_durations(unread, tails, paths, findings);
     parquet_types::omit_durations(unread, tails, findings);
     omit_declared(unread, tails, findings);
-    writers::note(format, &groups, &columns, reading, findings);
-    columns
-}
-
-/// A column of files that nothing describes.
-struct StoredColumn<'a> {
-    name: String,
-    /// Its different types, each with the first file that has it.
-    types: Vec<(DataType, &'a str)>,
-}
-
-fn join<'a>(columns: &mut Vec<StoredColumn<'a>>, name: &str, data_type: DataType, file: &'a str) {
-    match columns.iter_mut().find(|column| is_same_name(&column.name, name)) {
-        None => columns.push(StoredColumn { name: name.to_owned(), types: vec![(data_type, file)] }),
-        Some(column) if column.types.iter().any(|(known, _)| *known == data_type) => {}
-        Some(column) => column.types.push((data_type, file)),
-    }
-}
-
-impl StoredColumn<'_> {
-    /// The type that holds the values of all files. If there is none, that is a problem, and the first file's is returned.
-    fn data_type(&self, format: SelfDescribing, tails: &[Tail], findings: &mut Findings) -> DataType {
-        let types: Vec<&DataType> = self.types.iter().map(|(data_type, _)| data_type).collect();
-        match united(&types, format) {
-            Ok(wide) => {
-                if types.len() > 1 {
-                    findings.note(ColumnNote::WidenedDecimals { column: self.name.clone() });
-                }
-                wide
-            }
-            Err(disagreement) => {
-                findings.add(self.conflict(disagreement, format, tails));
-                types[0].clone()
-            }
-        }
-    }
-
-    fn conflict(&self, disagreement: Disagreement, format: SelfDescribing, tails: &[Tail]) -> Problem {
-        let Self { name, types } = self;
-        let mut pairs = types.iter().flat_map(|one| types.iter().map(move |other| (one, other)));
-        let pair = pairs.find(|(one, other)| united(&[&one.0, &other.0], format) == Err(disagreement));
-        let ((known, first), (other, second)) = pair.unwrap_or((&types[0], &types[1]));
-        let mut declared = tails.iter().flat_map(|tail| &tail.omissions).filter(|omission| is_within(omission, name));
-        let (why, next) = match (declared.find_map(|omission| omission.type_name.as_deref()), disagreement) {
-            (Some(logical), _) => (
-                format!(
-                    "it has the logical type {logical}, of which Skein migrates only the stored form, and the files store it differently"
-                ),
-                "Rewrite the files with a plain type for the column, such as a JSON string, or drop it with schema.drop",
-            ),
-            (None, Disagreement::Digits(digits)) => (
-                format!("a decimal that holds both needs {digits} digits, and Iceberg allows {MAX_DECIMAL_PRECISION}"),
-                "Export the column with one type, or describe the table with a type that holds its values",
-            ),
-            (None, Disagreement::Kinds) => (
-                "the table has no description that says which type is right".to_owned(),
-                "Describe the table with the type that holds both, or rewrite the files",
-            ),
-        };
-        let what = format!("Column {name:?} is {known} in {first:?} and {other} in {second:?}");
-        Problem::new(Code::SchemaConflict, what, why, next)
-    }
+    writers::note(format, &groups, columns, reading, findings);
 }
 
 /// The reason for a column that only the files of a described table have. Nodes of format 8 search notes for its first words.
@@ -458,8 +433,8 @@ struct Differences {
     extra: BTreeMap<String, Seen>,
     /// Decimals of the column that was looked at last, with their types in the file and in the table.
     other_scales: Vec<(String, ArrowType, DataType)>,
-    /// The paths and units of `TIME` values that are described as `bigint`, in the files that were compared last.
-    times: Vec<(String, &'static str)>,
+    /// The paths, logical types and units of times that are described as `bigint`, in the files that were compared last.
+    times: Vec<(String, &'static str, &'static str)>,
 }
 
 impl Differences {
@@ -495,7 +470,10 @@ impl Differences {
                 }
             }
             (ArrowType::Time32(unit) | ArrowType::Time64(unit), DataType::BigInt) => {
-                self.times.push((path.to_owned(), parquet_types::unit_name(*unit)));
+                self.times.push((path.to_owned(), "TIME", parquet_types::unit_name(*unit)));
+            }
+            (ArrowType::Timestamp(unit, _), DataType::BigInt) if reading.rules.converter == Converter::Parquet => {
+                self.times.push((path.to_owned(), "TIMESTAMP", parquet_types::unit_name(*unit)));
             }
             (ArrowType::Decimal128(_, stored), _)
                 if *stored != if let DataType::Decimal { scale, .. } = to { scale.cast_signed() } else { 0 } =>

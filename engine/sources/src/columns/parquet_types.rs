@@ -9,7 +9,7 @@ use skein_engine_formats::schema::partitions::is_valid;
 use skein_engine_formats::schema::reading::Typing;
 use skein_engine_formats::tail::Tail;
 use skein_engine_rows::types::{arrow_type, is_same_name};
-use skein_model::note::{ColumnNote, FILE_TYPES};
+use skein_model::note::{ColumnNote, FILE_TYPES, NameList};
 use skein_model::omission::Omission;
 use skein_model::problem::Code;
 use skein_model::source::{SourceColumn, SourceFiles};
@@ -17,6 +17,9 @@ use skein_model::types::{DataType, StructField};
 
 use super::{Alike, alike};
 use crate::findings::Findings;
+
+/// Most columns that a note names.
+const MAX_NOTED: usize = 20;
 
 /// The type of the column at `position` in the files of `group`; an error names a type that Iceberg lacks.
 pub(super) fn of_column(
@@ -158,6 +161,25 @@ pub(super) fn of_field(field: &Field, typing: Typing) -> Result<DataType, String
     })
 }
 
+/// Names the binary columns of files that mark none of their columns as a string.
+pub(crate) fn note_unmarked_strings(columns: &[(String, DataType)], tails: &[Tail], findings: &mut Findings) {
+    let mut names = BTreeSet::new();
+    for group in alike(tails) {
+        let fields = &group.schema().fields;
+        let has = |field: &FieldRef, wanted: &ArrowType| leaves(field).iter().any(|leaf| leaf.data_type() == wanted);
+        if !fields.iter().any(|field| has(field, &ArrowType::Utf8)) {
+            names.extend(
+                fields.iter().filter(|field| has(field, &ArrowType::Binary)).map(|field| field.name().to_lowercase()),
+            );
+        }
+    }
+    let unmarked: Vec<String> =
+        columns.iter().map(|(name, _)| name).filter(|name| names.contains(&name.to_lowercase())).cloned().collect();
+    if !unmarked.is_empty() {
+        findings.note(ColumnNote::UnmarkedStrings { columns: NameList::first(MAX_NOTED, &unmarked) });
+    }
+}
+
 /// Partition columns are strings, unless the files' types are wanted, the files agree on one, and every folder's value fits it.
 pub(crate) fn of_partitions(
     keys: &[String],
@@ -221,10 +243,10 @@ pub(super) fn unit_name(unit: TimeUnit) -> &'static str {
 }
 
 /// Lists the unit of a `TIME` column that is described as `bigint`. `units` has the first file of each unit, and all must agree.
-pub(super) fn check_time_units(path: &str, units: &BTreeMap<&str, String>, findings: &mut Findings) {
+pub(super) fn check_time_units(path: &str, logical: &str, units: &BTreeMap<&str, String>, findings: &mut Findings) {
     for unit in units.keys() {
         findings.notation(path, &format!("times in {unit}"));
-        findings.omit(Omission::logical_type(path, "TIME").with_detail(&format!("counted in {unit}")));
+        findings.omit(Omission::logical_type(path, logical).with_detail(&format!("counted in {unit}")));
     }
     if units.len() > 1 {
         let units: Vec<String> = units.iter().map(|(unit, file)| format!("{unit} ({file:?})")).collect();

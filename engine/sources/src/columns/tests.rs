@@ -11,6 +11,21 @@ use skein_model::note::NoteKind;
 
 use super::*;
 
+/// The columns of files without a description. Each keeps the type of its first file.
+fn from_tails(
+    format: SelfDescribing,
+    unread: &[String],
+    tails: &[Tail],
+    paths: &[&str],
+    reading: Reading<'_>,
+    findings: &mut Findings,
+) -> Vec<(String, DataType)> {
+    let stored = stored(format, unread, tails, paths, reading, findings).into_iter();
+    let columns: Vec<_> = stored.map(|column| (column.name, column.types[0].data_type.clone())).collect();
+    note_stored(format, &columns, unread, tails, paths, reading, findings);
+    columns
+}
+
 fn footer(fields: &str) -> Tail {
     let message = parse_message_type(&format!("message m {{ {fields} }}")).unwrap();
     let descriptor = SchemaDescriptor::new(Arc::new(message));

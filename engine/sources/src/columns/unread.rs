@@ -12,13 +12,12 @@ use skein_model::types::DataType;
 use crate::description::TableDescription;
 use crate::findings::{Findings, is_within};
 
-/// A plan stores each type as text, in which the names of fields have no quotes.
-pub(crate) const FIELD_NAMES: &str =
-    "Skein needs structs whose fields have names without any of : , < > and without blanks at their ends";
+/// A plan stores each type as text.
+pub(crate) const FIELD_NAMES: &str = "Skein needs structs whose fields have names";
 
 /// Whether the text of a struct with such a field cannot be parsed.
 pub(crate) fn breaks_type_text(field: &str) -> bool {
-    field.trim().is_empty() || field.contains([':', ',', '<', '>'])
+    field.is_empty()
 }
 
 /// Whether a plan gives this very type back. Otherwise a field that is found by name would be read as null.

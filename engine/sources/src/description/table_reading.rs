@@ -41,6 +41,7 @@ pub(crate) fn of_orc(table: &TableDescription, version: HiveVersion, ordered: bo
         writer_time_zone: zone,
         // Spark has none of the calendars and conversions of Hive's single versions.
         hive_version: Some(if is_sparks(properties) { HiveVersion::Any } else { version }),
+        exact_types: false,
     }
 }
 

@@ -1,15 +1,12 @@
 //! Starts the columns of a table without a description from those that are published, or that a compared table has.
 
-use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::schema::partitions::is_valid;
-use skein_engine_formats::tail::Tail;
 use skein_engine_rows::types::is_same_name;
 use skein_model::note::ColumnNote;
 use skein_model::source::{InspectionPurpose, KnownColumns, SourceColumn, SourceFiles};
 use skein_model::types::DataType;
 
 use super::text_table::Columns;
-use crate::columns::{parquet_types, widening};
 use crate::findings::Findings;
 
 /// The known columns that the files may hold. `unread` are the names of the partition keys and of other columns that are
@@ -26,14 +23,11 @@ pub(super) fn note_absent(names: &[&str], findings: &mut Findings) {
     }
 }
 
-/// Completes the columns that were `found` in footers. Footers state types, so a known type only fills in where they state
-/// none: in a column that no file has, or that holds only nulls. A published decimal also stays as wide as it is.
+/// Puts the columns that were `found` in footers into the known order, and adds the known columns that no file has.
 pub(super) fn complete(
-    format: SelfDescribing,
     mut found: Columns,
     known: &KnownColumns,
     unread: &[String],
-    tails: &[Tail],
     findings: &mut Findings,
 ) -> Columns {
     let stored = stored(known, unread);
@@ -46,15 +40,7 @@ pub(super) fn complete(
     let mut absent = Vec::new();
     for column in stored {
         match position(&found, &column.name) {
-            Some(position) => {
-                let (_, own) = found.remove(position);
-                let own = parquet_types::with_known_nulls(own, column, tails);
-                let data_type = match widening::united(&[&own, &column.data_type], format) {
-                    Ok(wide) if known.purpose != InspectionPurpose::Comparison => wide,
-                    _ => own,
-                };
-                columns.push((column.name.clone(), data_type));
-            }
+            Some(position) => columns.push((column.name.clone(), found.remove(position).1)),
             None if known.purpose == InspectionPurpose::Comparison => {}
             None => {
                 absent.push(column.name.as_str());

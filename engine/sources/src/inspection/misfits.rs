@@ -118,10 +118,13 @@ impl Inspector<'_> {
     ) -> Result<(), DecodeFailure> {
         let opened = self.roots.places().open(path)?;
         let mut decoder = guarded(|| decoder(format, opened, file, columns, None, STEP_ROWS, TextForm::Plain))?;
+        if let Some(account) = decoder.account().filter(|_| self.reading.rules.rejects_lines) {
+            account.set_bad_lines_aside();
+        }
         let (mut rows, mut bytes) = (0, 0);
         while rows < MAX_ROWS && bytes < MAX_BYTES {
             let Some(batch) = guarded(|| decoder.next_batch(STEP_ROWS))? else { break };
-            rows += batch.num_rows();
+            rows += batch.num_rows() + decoder.take_bad_lines()?.len();
             bytes += batch.get_array_memory_size();
         }
         readings.iter_mut().zip(decoder.unparsable()).for_each(|(all, one)| all.merge(&one));

@@ -11,9 +11,12 @@ pub(crate) mod large_text;
 mod misfits;
 mod other_formats;
 mod plain_names;
+mod plain_quoting;
+mod plain_rules;
 mod plain_table;
 mod record_table;
 mod recorded;
+mod stored_types;
 mod table;
 mod text_table;
 pub(crate) mod transactional;
@@ -28,6 +31,7 @@ use skein_engine_formats::text::plain::PlainSettings;
 use skein_model::connection::{FolderKind, HiveVersion};
 use skein_model::ids::TableName;
 use skein_model::note::{ColumnNote, ListingNote, SourceNote};
+use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{AvroFormat, DescribedBy, OrcFormat, ParquetFormat, ReadOptions, SourceColumn, SourceFormat};
 use skein_model::time::zone::Zone;
@@ -46,6 +50,7 @@ use super::listing::{self, Listing, Partitions, described_partitions};
 use super::location::{Located, Roots, unrelated};
 use super::seen::Seen;
 use super::seen_files::{Tails, first_magic};
+use stored_types::{ChosenTypes, StoredTypes};
 use text_table::Lines;
 
 /// One look at one table.
@@ -132,8 +137,12 @@ impl Inspector<'_> {
             Err(problem) => return findings.add(problem),
         };
         let dropped = &self.reading.dropped;
-        let types = if table.plain.is_some() { TypeSet::PlainText } else { TypeSet::Hive };
-        let file_columns = match &avro {
+        let types = match (&table.plain, self.is_hives(table)) {
+            (Some(_), _) => TypeSet::PlainText,
+            (None, true) => TypeSet::Hive,
+            (None, false) => TypeSet::Files,
+        };
+        let mut file_columns = match &avro {
             Some((_, schema)) => avro_table::columns(schema, dropped, findings),
             None => columns::typed(&table.columns.columns, types, dropped, findings),
         };
@@ -173,6 +182,9 @@ impl Inspector<'_> {
         if table.buckets > 0 {
             findings.note(SourceNote::Bucketed { buckets: table.buckets });
         }
+        if !self.is_hives(table) {
+            note_file_names(&listing, findings);
+        }
         if let Some(settings) = &table.plain {
             if let Some(columns) = self.plain(settings, file_columns, &listing, seen, findings) {
                 seen.columns = with_partitions(columns, partition_columns);
@@ -195,6 +207,13 @@ impl Inspector<'_> {
                 Some(Magic::Packed(_) | Magic::Unknown) => Format::Text,
             },
         };
+        if types == TypeSet::Files && format == Format::Text {
+            // Only now is it known that the files state no types.
+            file_columns = columns::typed(&table.columns.columns, TypeSet::Hive, dropped, findings);
+            if findings.prevented() {
+                return;
+            }
+        }
         let keys: Vec<String> = partition_columns.iter().map(|(name, _)| name.clone()).collect();
         let file_columns = match format {
             Format::SelfDescribing(SelfDescribing::Avro) => {
@@ -215,6 +234,11 @@ impl Inspector<'_> {
         if let Some(state) = acid.filter(|_| !findings.prevented()) {
             self.at_snapshot(state, &listing, seen, findings);
         }
+    }
+
+    /// Whether a metastore or a SerDe describes the table, so that Hive's conversions apply to it.
+    fn is_hives(&self, table: &TableDescription) -> bool {
+        self.described_by != DescribedBy::Description || declared_format::described(table).is_some()
     }
 
     /// Looks at files of any format but Avro. Returns the columns as their reader shows them.
@@ -291,11 +315,12 @@ impl Inspector<'_> {
         let otherwise = format == SelfDescribing::Orc
             && tails.known.iter().any(|tail| !tail.schema.is_nameless() && tail.schema.is_ordered_otherwise(&columns));
         let ordered = otherwise && table_reading::orders_orc(&table.properties, version);
-        let planned = match format {
+        let mut planned = match format {
             SelfDescribing::Orc => SourceFormat::Orc(table_reading::of_orc(table, version, ordered, zone)),
             _ => {
                 // The description has the partition's own columns if there are any, and `columns` are the table's.
-                let own = columns::typed(&table.columns.columns, TypeSet::Hive, &self.reading.dropped, findings);
+                let types = if self.is_hives(table) { TypeSet::Hive } else { TypeSet::Files };
+                let own = columns::typed(&table.columns.columns, types, &self.reading.dropped, findings);
                 SourceFormat::Parquet(ParquetFormat {
                     partition_types: own.into_iter().filter(|own| !columns.contains(own)).collect(),
                     keeps_instants: self.keeps_instants(&columns, &tails),
@@ -328,7 +353,10 @@ impl Inspector<'_> {
         }
         let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
         tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
+        let is_exact = !self.is_hives(table) && columns::need_exact_types(&columns, &tails.known);
+        let reading = Reading { is_exact, ..reading };
         let unreadable = columns::check(format, &columns, keys, &tails.known, &tails.paths(), reading, findings);
+        planned.set_exact_types(is_exact);
         seen.files = listing.files.planned();
         seen.absent_columns = tails.absent(names.iter().copied());
         // Without a problem, each file has its tail.
@@ -358,6 +386,23 @@ impl Inspector<'_> {
             columns.into_iter().map(|(name, data_type)| (name, avro_table::shown(&data_type))).collect();
         let mut format = table_reading::of_avro(table, self.source.hive_version(), self.writer_zone(&columns));
         format.keeps_instants = self.keeps_instants(&columns, &tails);
+        let has_own_types = columns.iter().any(|(_, data_type)| data_type.has_time_or_uuid());
+        if own.is_none()
+            && !self.is_hives(table)
+            && (has_own_types || columns::need_exact_types(&columns, &tails.known))
+        {
+            let planned = SourceFormat::Avro(AvroFormat { exact_types: true, case_sensitive: false, ..format });
+            let reading = Reading { keeps_instants: self.reading.instants, ..Reading::of(&planned) };
+            stored_types::forget_kept_times(&columns, &mut tails);
+            let unreadable =
+                columns::check(SelfDescribing::Avro, &columns, keys, &tails.known, &tails.paths(), reading, findings);
+            for column in unreadable.into_iter().filter(|_| tails.is_complete()) {
+                self.expect_only_nulls(&column, &planned, &columns, listing, &tails.files_of(&column.kinds), findings);
+            }
+            seen.format = Some(planned);
+            seen.files = listing.files.planned();
+            return Some(columns);
+        }
         let schema = match own {
             Some((text, schema)) => {
                 format = AvroFormat { schema: Some(text), case_sensitive: false, ..format };
@@ -459,6 +504,7 @@ impl Inspector<'_> {
                 findings.first_note(note);
             }
         }
+        note_file_names(&listing, findings);
         let format = match first_magic(self.roots.places(), &listing, findings) {
             Some(Magic::SelfDescribing(format)) => format,
             Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
@@ -495,7 +541,6 @@ impl Inspector<'_> {
             keeps_instants: self.reading.instants,
             ..Reading::default()
         };
-        let paths = tails.paths();
         let mut unread = listing.keys.clone();
         let known_unread = self.reading.known.as_ref().map_or(&[][..], |known| &known.unread[..]);
         unread.extend(columns::unreadable(
@@ -506,12 +551,29 @@ impl Inspector<'_> {
             reading,
             findings,
         ));
-        let mut columns = columns::from_tails(format, &unread, &tails.known, &paths, reading, findings);
+        let mut stored = columns::stored(format, &unread, &tails.known, &tails.paths(), reading, findings);
+        if format == SelfDescribing::Avro && self.reading.file_types {
+            let published = self.reading.known.as_ref().map_or(&[][..], |known| &known.columns[..]);
+            stored_types::keep_avro_times(&mut stored, &tails, published);
+        }
+        let files = StoredTypes { inspector: self, format, listing: &listing, tails: &tails, by_position };
+        let ChosenTypes { mut columns, are_converted } = files.choose(stored, findings);
+        stored_types::forget_kept_times(&columns, &mut tails);
+        columns::note_stored(format, &columns, &unread, &tails.known, &tails.paths(), reading, findings);
+        if format == SelfDescribing::Parquet {
+            let uncast: Vec<_> =
+                columns.iter().filter(|(name, _)| self.reading.rules.cast_of(name).is_none()).cloned().collect();
+            columns::parquet_types::note_unmarked_strings(&uncast, &tails.known, findings);
+        }
+        if tails.known.iter().all(|tail| tail.schema.fields.is_empty()) && !findings.prevented() {
+            let next = "Leave the table out, or describe its columns";
+            return findings.problem(Code::NoSchema, "The table has no columns", "its files have none", next);
+        }
         // Renamed columns are read by position, so the files decide which columns there are.
         if by_position {
             columns::unread::keep_places(&mut columns, &tails.known[0].schema, findings);
         } else if let Some(known) = self.reading.known.as_deref() {
-            columns = known_columns::complete(format, columns, known, &unread, &tails.known, findings);
+            columns = known_columns::complete(columns, known, &unread, findings);
         }
         let writer_time_zone = self.writer_zone(&columns);
         let keeps_instants = self.keeps_instants(&columns, &tails);
@@ -527,6 +589,7 @@ impl Inspector<'_> {
                 SourceFormat::Avro(AvroFormat { writer_time_zone, keeps_instants, ..Default::default() })
             }
         });
+        seen.format.iter_mut().for_each(|format| format.set_exact_types(are_converted));
         seen.files = listing.files.planned();
         self.compare_with_folders(
             &listing,
@@ -543,6 +606,14 @@ impl Inspector<'_> {
         seen.misread =
             columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, tails.by_file());
         seen.columns = with_partitions(columns, keys);
+    }
+}
+
+/// Tells of dates that may be only in the names of the files.
+fn note_file_names(listing: &Listing, findings: &mut Findings) {
+    if let Some([one, other]) = unrelated::with_other_dates(listing.files.iter().map(|found| found.relative)) {
+        findings.omit(Omission::other("the dates in the names of files").in_file(&one).in_file(&other));
+        findings.first_note(ListingNote::DatesInFileNames { one, other });
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::tails::read_each;
+use skein_engine_formats::text::TextError;
 use skein_engine_formats::text::plain::{
     self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError, TextFile,
 };
@@ -12,8 +13,8 @@ use skein_model::note::{ListingNote, NameList, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
-    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFiles, SourceFormat,
-    even_borders,
+    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, RuleInputs, SourceColumn, SourceFile, SourceFiles,
+    SourceFormat, even_borders,
 };
 use skein_model::types::{DataType, StructField};
 
@@ -21,6 +22,8 @@ use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unle
 use super::plain_names::{
     ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, NO_HEADER, SPLIT, check_described,
 };
+use super::plain_quoting::Escapes;
+use super::plain_rules::type_for_rules;
 use super::text_table::Columns;
 use super::{Inspector, Seen, known_columns};
 use crate::findings::Findings;
@@ -45,6 +48,10 @@ struct TableSurvey {
     /// Remarks, each with the first file that it is true of.
     remarks: BTreeMap<String, String>,
     has_evident_header: bool,
+    /// Notes on the features of files that nodes of release 0.5 cannot read, each for its first file.
+    renamed: Option<TextNote>,
+    beyond_lines: Option<TextNote>,
+    bad_lines: Option<TextNote>,
     /// For each file, the partition keys that it has as columns too.
     stored_keys: Vec<Vec<SourceColumn>>,
 }
@@ -61,12 +68,13 @@ impl Inspector<'_> {
     ) -> Option<Columns> {
         let encoding = self.reading.encoding.clone().or_else(|| settings.encoding.clone());
         let header = settings.header.or(self.source.csv_header());
-        let settings = PlainSettings { encoding, header, ..settings.clone() };
+        let settings = PlainSettings { encoding, header, rules: self.reading.rules.clone(), ..settings.clone() };
         // An assessment counts the files of a refused table, too.
         seen.files = listing.files.planned();
         let surveying = SurveySettings {
             plain: settings.clone(),
             is_json: settings.is_json,
+            rules: settings.rules.clone(),
             partition_keys: listing.keys.clone(),
             piece_bytes: self.reading.scan.as_ref().map_or(u64::MAX, |scan| scan.piece_bytes),
         };
@@ -77,6 +85,17 @@ impl Inspector<'_> {
         let survey = survey.map_err(|problem| findings.add(problem)).ok()?;
         for (format, files) in &survey.formats {
             findings.note(format_note(format, files.len()));
+            if let Some(dialect) = format.csv.as_ref().filter(|dialect| !dialect.quoting.is_standard()) {
+                let quote = dialect.quoting.quote.map(char::from);
+                findings.note(TextNote::Quoting {
+                    files: files.len(),
+                    quote,
+                    escape: dialect.quoting.escape.map(char::from),
+                });
+            }
+        }
+        for note in [&survey.renamed, &survey.beyond_lines, &survey.bad_lines].into_iter().flatten() {
+            findings.note(note.clone());
         }
         let known = self.reading.known.as_deref();
         let columns = if described.is_empty() {
@@ -94,10 +113,13 @@ impl Inspector<'_> {
                 findings
                     .first_note(TextNote::HeaderAssumed { columns: NameList::first(MAX_NOTED, survey.fields.names()) });
             }
-            inferred(&survey, known, &listing.keys, findings)
+            inferred(&survey, known, &listing.keys, &settings.rules, findings)
         } else {
             if settings.header != Some(false) && !survey.fields.names().is_empty() {
                 note_missing(&described, &survey.fields, findings);
+            }
+            if survey.is_csv() && settings.decimal_comma.is_none() {
+                check_marks(&described, &survey.fields, header != Some(false), findings);
             }
             described
         };
@@ -127,7 +149,7 @@ impl Inspector<'_> {
 
     fn most_rows(&self, settings: &PlainSettings, described: &Columns) -> u64 {
         // Any row of JSON can have a key that the description lacks.
-        let is_described = !described.is_empty() && settings.encoding.is_some() && settings.is_json == Some(false);
+        let is_described = !described.is_empty() && settings.is_complete_csv();
         if is_described || self.reading.sampled_files.is_some() { SAMPLED_ROWS } else { u64::MAX }
     }
 
@@ -194,6 +216,8 @@ impl Inspector<'_> {
         let places = self.roots.places();
         let mut table = TableSurvey::default();
         let mut first_rows = FirstRows::default();
+        let had_escapes = self.reading.known.as_ref().is_some_and(|known| known.has_escapes);
+        let mut escapes = Escapes::new(settings.plain.escape.is_some(), had_escapes);
         let contents = self.reading.scan.as_ref().map_or(&[][..], |scan| &scan.surveys);
         let mut known = KnownSurveys::new(settings, planned, contents);
         for files in listing.files.chunks(FILES_AT_ONCE) {
@@ -201,14 +225,14 @@ impl Inspector<'_> {
             let mut read = self.read_unknown(&files, &known, settings, most_rows, findings).into_iter();
             for (found, known) in files.iter().zip(known) {
                 let file = source_file(found);
-                let (survey, values) = if let KnownSurvey::Outline(survey, values) = known {
+                let (mut survey, values) = if let KnownSurvey::Outline(survey, values) = known {
                     (survey, values)
                 } else {
                     let survey = read
                         .next()
                         .expect("each file without an outline was read")
                         .map_err(|failure| decode_failure(failure, places, &found.path, &file, self.dataset).problem)?
-                        .map_err(|error| refusal(found, &error))?;
+                        .map_err(|error| refusal(&found.relative, &error))?;
                     (survey, SeenFields::default())
                 };
                 if settings.is_json.is_none() && settings.plain.header.is_none() {
@@ -231,12 +255,14 @@ impl Inspector<'_> {
                 if survey.shares_lines {
                     findings.note(ListingNote::ReadAsExport);
                 }
+                escapes.add(&file.path, &mut survey);
                 table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
                 table.add(SourceFile { rows: (survey.rows < most_rows).then_some(survey.rows), ..file }, survey);
                 table.fields.merge(values);
             }
         }
         first_rows.check()?;
+        escapes.settle(&mut table.formats).map_err(|path| refusal(&path, &SurveyError::Escapes))?;
         Ok(table)
     }
 }
@@ -270,6 +296,7 @@ impl TableSurvey {
                 .remarks
                 .push("has other columns than those before it; a column is null where a file lacks it".to_owned());
         }
+        self.note_features(&file.path, &survey.renamed, survey.is_beyond_lines, survey.bad_lines);
         for remark in survey.remarks {
             self.remarks.entry(remark).or_insert_with(|| file.path.clone());
         }
@@ -281,6 +308,21 @@ impl TableSurvey {
         }
         self.files.push(file);
     }
+
+    fn note_features(&mut self, path: &str, renamed: &[String], is_beyond_lines: bool, bad_lines: u64) {
+        let file = || path.to_owned();
+        if !renamed.is_empty() && self.renamed.is_none() {
+            self.renamed = Some(TextNote::RepeatedNames { file: file(), columns: NameList::first(MAX_NOTED, renamed) });
+        }
+        if is_beyond_lines && self.beyond_lines.is_none() {
+            self.beyond_lines = Some(TextNote::JsonBeyondLines { file: file() });
+        }
+        match &mut self.bad_lines {
+            Some(TextNote::BadLines { lines, .. }) => *lines += bad_lines,
+            _ if bad_lines > 0 => self.bad_lines = Some(TextNote::BadLines { lines: bad_lines, file: file() }),
+            _ => {}
+        }
+    }
 }
 
 fn format_without_rows(settings: &PlainSettings) -> Result<SourceFormat, Problem> {
@@ -289,19 +331,60 @@ fn format_without_rows(settings: &PlainSettings) -> Result<SourceFormat, Problem
     })
 }
 
-fn refusal(found: &Found, error: &SurveyError) -> Problem {
-    let (code, what) = match error {
-        SurveyError::FirstRow(_) => (Code::NoSchema, "The first row may be a header or data"),
-        SurveyError::Nameless(_) => (Code::NoSchema, "Nothing describes the table's columns"),
-        SurveyError::Text(_) => (Code::FormatUnsupported, "A file cannot be read as CSV or JSON lines"),
-    };
-    let next = match error {
-        SurveyError::FirstRow(_) => format!(
-            "If that row names the columns, as years may, add --header true. {NO_HEADER}. {SPLIT}. Otherwise {DESCRIBE}"
+fn refusal(path: &str, error: &SurveyError) -> Problem {
+    const TWO_READINGS: &str = "A file can be read in two ways";
+    const UNREADABLE: &str = "A file cannot be read as CSV or JSON lines";
+    let (code, what, next) = match error {
+        SurveyError::FirstRow(_) => (
+            Code::NoSchema,
+            "The first row may be a header or data",
+            format!(
+                "If that row names the columns, as years may, add --header true. {NO_HEADER}. {SPLIT}. Otherwise {DESCRIBE}"
+            ),
         ),
-        _ => format!("Correct the file, or {DESCRIBE}"),
+        SurveyError::Nameless(_) => {
+            (Code::NoSchema, "Nothing describes the table's columns", format!("Correct the file, or {DESCRIBE}"))
+        }
+        SurveyError::Quotes { .. } => (
+            Code::NoSchema,
+            TWO_READINGS,
+            format!(r#"Set "quote": "" if its writer never quotes, and "quote": "\"" otherwise. To do so, {DESCRIBE}"#),
+        ),
+        SurveyError::Escapes => (
+            Code::NoSchema,
+            TWO_READINGS,
+            format!(
+                r#"Set "escape": "\\" if they are escape characters, and "escape": "" otherwise. To do so, {DESCRIBE}"#
+            ),
+        ),
+        SurveyError::Text(TextError::Malformed { .. }) => (
+            Code::FormatUnsupported,
+            UNREADABLE,
+            format!(
+                "Set such lines aside with `rejects` in the policy (--policy). If a setting such as `separator`, `quote` or `escape` was detected wrongly, {DESCRIBE}"
+            ),
+        ),
+        SurveyError::Text(_) => (Code::FormatUnsupported, UNREADABLE, format!("Correct the file, or {DESCRIBE}")),
     };
-    Problem::new(code, what, format!("{:?}: {error}", found.relative), next)
+    Problem::new(code, what, format!("{path:?}: {error}"), next)
+}
+
+/// Refuses described numbers whose files disagree on the decimal mark, so that `1.234` may mean 1234.
+fn check_marks(described: &Columns, fields: &SeenFields, has_header: bool, findings: &mut Findings) {
+    for (position, (name, data_type)) in described.iter().enumerate() {
+        let field = if has_header { Some(name) } else { fields.names().get(position) };
+        let has_fractions = matches!(data_type, DataType::Float | DataType::Double | DataType::Decimal { .. });
+        let Some(field) = field.filter(|_| has_fractions) else { continue };
+        fields.marks(field).into_iter().for_each(|mark| findings.notation(name, mark));
+        if fields.has_conflicting_marks(field) {
+            findings.problem(
+                Code::SchemaConflict,
+                format!("Column {name:?} has numbers with a point and numbers with a comma"),
+                "the mark before three last digits, as in 1.234, may begin a fraction or group thousands",
+                "Describe the column as a string, and convert it with schema.compute",
+            );
+        }
+    }
 }
 
 fn stored_keys(fields: &SeenFields, keys: &[String]) -> Vec<SourceColumn> {
@@ -342,7 +425,13 @@ fn known_fields(known: &KnownColumns, survey: &TableSurvey, keys: &[String]) -> 
     stored.into_iter().map(field).collect()
 }
 
-fn inferred(survey: &TableSurvey, known: Option<&KnownColumns>, keys: &[String], findings: &mut Findings) -> Columns {
+fn inferred(
+    survey: &TableSurvey,
+    known: Option<&KnownColumns>,
+    keys: &[String],
+    rules: &RuleInputs,
+    findings: &mut Findings,
+) -> Columns {
     let mut doubts = Vec::new();
     let start = known.map(|known| known_fields(known, survey, keys)).unwrap_or_default();
     let mut columns: Columns = match known.filter(|_| !start.is_empty()) {
@@ -353,6 +442,16 @@ fn inferred(survey: &TableSurvey, known: Option<&KnownColumns>, keys: &[String],
         }
     };
     columns.retain(|(name, _)| !keys.iter().any(|key| key.eq_ignore_ascii_case(name)));
+    let was_published = known.is_some_and(|known| known.purpose != InspectionPurpose::Comparison);
+    // A verification reads the files as they were copied.
+    let is_verified = known.is_some_and(|known| known.purpose == InspectionPurpose::Verification);
+    for (name, data_type) in columns.iter_mut().filter(|_| !is_verified) {
+        let is_published = was_published && start.iter().any(|field| field.name == *name);
+        match type_for_rules(name, data_type, is_published, &survey.fields, rules, &mut doubts) {
+            Ok(corrected) => *data_type = corrected,
+            Err(problem) => findings.add(problem),
+        }
+    }
     if survey.is_csv() {
         for (name, _) in columns.iter().filter(|(_, data_type)| *data_type != DataType::String) {
             survey.fields.marks(name).into_iter().for_each(|mark| findings.notation(name, mark));

@@ -84,6 +84,25 @@ pub(crate) fn doubt(files: &[&Path]) -> Option<ListingNote> {
     Some(ListingNote::UnlikeFileNames { one: one.to_owned(), other: other.to_owned() })
 }
 
+/// Two files of one folder whose names have different dates. The `paths` are sorted.
+pub(crate) fn with_other_dates(paths: impl Iterator<Item = String>) -> Option<[String; 2]> {
+    let mut found = None;
+    let mut earlier: Option<(String, String)> = None;
+    for path in paths {
+        let (folder, name) = path.rsplit_once('/').unwrap_or(("", &path));
+        // Parts that are counted from 1 reach 2024 too, so each name must have a date.
+        let date = names::date(name)?;
+        if let Some((other, other_date)) = earlier.take().filter(|_| found.is_none())
+            && other_date != date
+            && other.rsplit_once('/').map_or("", |(folder, _)| folder) == folder
+        {
+            found = Some([other, path.clone()]);
+        }
+        earlier = Some((path, date));
+    }
+    found
+}
+
 fn columns(places: &Places, path: &Path) -> Option<Vec<String>> {
     let magic = magic_of(places, path).ok()?;
     if let Magic::SelfDescribing(format) = magic {

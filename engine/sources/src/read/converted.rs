@@ -6,6 +6,7 @@ use skein_engine_formats::schema::adapted::{plain, values};
 use skein_engine_formats::schema::adapter::Adapter;
 use skein_engine_formats::schema::conversion::{Converter, PartitionSerde, Rules};
 use skein_engine_formats::schema::decoding::DecodeFailure;
+use skein_engine_formats::text::{BadLine, TextAccount};
 use skein_engine_rows::dictionaries;
 use skein_engine_rows::types::source_schema;
 use skein_model::evidence::ColumnReading;
@@ -75,6 +76,14 @@ impl Decode for ConvertedPartition {
 
     fn rows(&self) -> Option<u64> {
         self.rows.rows()
+    }
+
+    fn account(&mut self) -> Option<&mut TextAccount> {
+        self.rows.account()
+    }
+
+    fn take_bad_lines(&mut self) -> Result<Vec<BadLine>, DecodeFailure> {
+        self.rows.take_bad_lines()
     }
 
     fn unparsable(&self) -> Vec<ColumnReading> {

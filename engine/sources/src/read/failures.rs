@@ -139,6 +139,9 @@ pub(crate) fn decode_failure(
         DecodeFailure::Misfit(why) => {
             (Code::ValueInvalid, why, "Correct the line in the source, or describe the column as a string")
         }
+        DecodeFailure::Malformed(why) => {
+            (Code::ValueInvalid, why, "Set such lines aside with `rejects` in the policy, or correct the line")
+        }
         DecodeFailure::Value(why) => {
             (Code::ValueInvalid, why, "Correct the value in the source, or give the column a type that holds it")
         }

@@ -28,7 +28,7 @@ use skein_engine_formats::schema::decoding::{DecodeFailure, guarded};
 use skein_engine_formats::schema::file_schema::with_unread_hidden;
 use skein_engine_formats::schema::partitions::constant;
 use skein_engine_formats::text::plain::{self, PlainReader};
-use skein_engine_formats::text::{self, Record, TextError, TextReader};
+use skein_engine_formats::text::{self, BadLine, Record, TextAccount, TextError, TextReader};
 use skein_engine_rows::dictionaries::{self, TextForm};
 use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::internal;
@@ -38,6 +38,7 @@ use skein_engine_storage::progress::ReadProgress;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::ColumnReading;
 use skein_model::ids::TableName;
+use skein_model::omission::Omissions;
 use skein_model::plan::{BatchInput, Plan, PlanSource};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{IcebergFormat, SourceColumn, SourceFile, SourceFormat};
@@ -77,9 +78,17 @@ pub(super) trait Decode: Send {
     /// How the values were read so far, column by column.
     fn unparsable(&self) -> Vec<ColumnReading>;
 
+    /// The fates of the lines and fields so far. A format that states its rows and columns has none.
+    fn account(&mut self) -> Option<&mut TextAccount>;
+
     /// Leaves out the rows at these positions of the file. No batch may have been read.
     fn drop_rows(&mut self, _deleted: RoaringTreemap) -> Result<(), Failure> {
         Err(internal("dropping deleted rows", "the file is not Parquet, ORC or Avro"))
+    }
+
+    /// The lines that were set aside since the last call, with their numbers in the whole file.
+    fn take_bad_lines(&mut self) -> Result<Vec<BadLine>, DecodeFailure> {
+        Ok(self.account().map(TextAccount::take_bad_lines).unwrap_or_default())
     }
 
     /// The decoder itself, if it is that of Parquet.
@@ -110,6 +119,10 @@ macro_rules! decode {
             fn unparsable(&self) -> Vec<ColumnReading> {
                 <$reader>::unparsable(self)
             }
+
+            fn account(&mut self) -> Option<&mut TextAccount> {
+                None
+            }
         }
     };
 }
@@ -135,6 +148,10 @@ impl Decode for TextReader {
     fn unparsable(&self) -> Vec<ColumnReading> {
         Self::unparsable(self)
     }
+
+    fn account(&mut self) -> Option<&mut TextAccount> {
+        Some(Self::account(self))
+    }
 }
 
 impl Decode for PlainReader {
@@ -149,6 +166,10 @@ impl Decode for PlainReader {
     fn unparsable(&self) -> Vec<ColumnReading> {
         self.tallies()
     }
+
+    fn account(&mut self) -> Option<&mut TextAccount> {
+        Some(Self::account(self))
+    }
 }
 
 impl Decode for RecordReader {
@@ -162,6 +183,10 @@ impl Decode for RecordReader {
 
     fn unparsable(&self) -> Vec<ColumnReading> {
         Self::unparsable(self)
+    }
+
+    fn account(&mut self) -> Option<&mut TextAccount> {
+        Some(Self::account(self))
     }
 }
 
@@ -370,6 +395,23 @@ impl InputReader {
         names.zip(self.decoder.unparsable()).collect()
     }
 
+    /// From now on, lines of text that cannot be parsed are no error. The caller must [take](Self::take_bad_lines) them.
+    pub fn set_bad_lines_aside(&mut self) {
+        if let Some(account) = self.decoder.account() {
+            account.set_bad_lines_aside();
+        }
+    }
+
+    /// The lines that were set aside since the last call.
+    pub fn take_bad_lines(&mut self) -> Result<Vec<BadLine>, Failure> {
+        self.decoder.take_bad_lines().map_err(|why| self.failure(why))
+    }
+
+    /// The parts of a text file that were not read so far.
+    pub fn skipped(&mut self) -> Omissions {
+        self.decoder.account().map(|account| account.omissions(&self.file.path)).unwrap_or_default()
+    }
+
     /// Begins to check whether the file can be adopted. No batch may have been read.
     pub fn begin_audit(&mut self) -> Result<(), Failure> {
         guarded(|| self.decoder.as_parquet().map_or(Ok(()), ParquetReader::begin_audit))
@@ -393,6 +435,9 @@ impl InputReader {
             if let Some(stated) = self.decoder.rows().filter(|stated| *stated != self.rows_read) {
                 let why = format!("its metadata states {stated} rows, and {} were read", self.rows_read);
                 return Err(self.failure(DecodeFailure::Damaged(why)));
+            }
+            if let Some(why) = self.decoder.account().and_then(|account| account.imbalance()) {
+                return Err(internal(&format!("accounting for {:?}", self.file.path), why));
             }
             return Ok(None);
         };

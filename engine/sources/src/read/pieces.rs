@@ -3,7 +3,7 @@
 use arrow::array::RecordBatch;
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::text::plain::PlainReader;
-use skein_engine_formats::text::{TextPiece, TextReader};
+use skein_engine_formats::text::{BadLine, TextAccount, TextPiece, TextReader};
 use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::SourceFile;
@@ -20,6 +20,8 @@ pub(super) struct PieceDecoder {
     rows: PieceRows,
     /// The rows that the inspection has counted.
     counted: Option<u64>,
+    /// Counted when the first bad line needs its number.
+    lines_before: Option<u64>,
 }
 
 impl PieceDecoder {
@@ -36,7 +38,7 @@ impl PieceDecoder {
         }
         let piece = TextPiece::new(opened, file.piece_range(first, count))?;
         let counted = file.row_groups.get(numbers).map(|rows| rows.iter().sum());
-        Ok(Box::new(Self { rows: reader(&piece)?, piece, counted }))
+        Ok(Box::new(Self { rows: reader(&piece)?, piece, counted, lines_before: None }))
     }
 }
 
@@ -58,5 +60,24 @@ impl Decode for PieceDecoder {
             PieceRows::Hive(reader) => reader.unparsable(),
             PieceRows::Plain(reader) => reader.tallies(),
         }
+    }
+
+    fn account(&mut self) -> Option<&mut TextAccount> {
+        Some(match &mut self.rows {
+            PieceRows::Hive(reader) => reader.account(),
+            PieceRows::Plain(reader) => reader.account(),
+        })
+    }
+
+    fn take_bad_lines(&mut self) -> Result<Vec<BadLine>, DecodeFailure> {
+        let mut lines = self.account().map(TextAccount::take_bad_lines).unwrap_or_default();
+        for line in &mut lines {
+            let before = match self.lines_before {
+                Some(known) => known,
+                None => *self.lines_before.insert(self.piece.lines_before()?),
+            };
+            line.number += before;
+        }
+        Ok(lines)
     }
 }

@@ -14,7 +14,7 @@ use skein_model::omission::{Omission, OmissionKind};
 use skein_model::plan::BatchInput;
 use skein_model::problem::Code;
 use skein_model::random::Random;
-use skein_model::source::{DescribedBy, ReadOptions, plain_description};
+use skein_model::source::{DescribedBy, ReadOptions, description_entry};
 
 use super::{PARQUET, TEXT, Warehouse, codes, columns};
 use crate::read::tests::{disk, plan_of};
@@ -39,7 +39,7 @@ pub(crate) fn rows(found: &Inspection) -> Vec<String> {
     rows
 }
 
-fn write(warehouse: &Warehouse, path: &str, columns: Vec<(&str, ArrayRef)>) {
+pub(super) fn write(warehouse: &Warehouse, path: &str, columns: Vec<(&str, ArrayRef)>) {
     let batch = RecordBatch::try_from_iter(columns).unwrap();
     let mut writer = ArrowWriter::try_new(File::create(warehouse.path(path)).unwrap(), batch.schema(), None).unwrap();
     writer.write(&batch).unwrap();
@@ -64,7 +64,7 @@ fn decimals_of_different_widths_keep_their_values() {
     assert_eq!(rows(&found), ["-9.999", "999999999999.900", "2147483647.000"]);
     write(&warehouse, "t/d", vec![("n", decimal(1, 38, 0))]);
     let problem = warehouse.inspect("t").problems.remove(0);
-    assert!(problem.what.ends_with("\"d\"") && problem.why.contains("41 digits"), "{problem:?}");
+    assert!(problem.what.ends_with("\"d\"") && problem.next.contains("schema.cast"), "{problem:?}");
 }
 
 /// The rows of a table that is refused unless its column `v` is dropped.
@@ -186,9 +186,7 @@ fn csv(row: &Map<String, Value>, random: &mut Random) -> String {
 
 #[test]
 fn a_saved_description_gives_the_same_table_and_is_saved_again_unchanged() {
-    let saved = |found: &Inspection| {
-        plain_description(found.format.as_ref().unwrap(), &found.other_formats, &found.columns).unwrap()
-    };
+    let saved = |found: &Inspection| description_entry(&found.as_source().unwrap()).unwrap();
     for seed in 0..200 {
         let mut random = Random(seed);
         let mut warehouse = Warehouse::new(None);

@@ -94,6 +94,9 @@ impl Core {
         let rules = self.config.rules_of(&request.connection);
         let dataset = original_name(&request.dataset);
         request.reading.instants &= self.has_programme();
+        if self.ledger.read(skein_ledger::fold::Fold::format) < skein_wire::Format::WHOLE_INPUT {
+            request.reading.rules = Default::default();
+        }
         self.check_table(team, &request.connection, &dataset)
             .and_then(|()| skein_planner::check_target_name(&dataset, &request.target))
             .and_then(|()| self.check_table(team, &request.target_connection, &request.target))
@@ -102,6 +105,7 @@ impl Core {
         reading.known = None;
         reading.scan = None;
         reading.sampled_files = None;
+        reading.rules = Default::default();
         let mut inspection = self.act(|plane| plane.inspect(request)).await?;
         let unread = |name: &str| NoteKind::Omission(Omission::of_column(OmissionKind::UnreadColumn, name));
         reading.dropped.retain(|name| inspection.notes.has(&unread(name)));

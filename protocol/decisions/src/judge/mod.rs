@@ -90,6 +90,7 @@ pub fn table(location: &str, batches: &[BatchEvidence], reading: TableReading) -
         merge_removed(&mut evidence.removed, &batch.removed);
         merge_columns(&mut evidence.columns, &batch.columns);
         merge_sources(&mut evidence.sources, &batch.sources);
+        evidence.skipped.add_all(&batch.skipped);
         if let Some(spark) = &batch.spark {
             evidence.spark.get_or_insert_default().merge(spark);
         }

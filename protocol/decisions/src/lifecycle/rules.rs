@@ -94,6 +94,7 @@ pub(super) fn approval(plan: &Plan, are_new: bool, question: Option<String>) -> 
         if let SourceFormat::Iceberg(format) = &mut table.format {
             format.reused_fields.clear();
         }
+        table.format.set_exact_types(false);
     }
     rules.readings.clear();
     rules.target.properties.clear();

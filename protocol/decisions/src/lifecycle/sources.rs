@@ -60,7 +60,9 @@ impl SourceTables {
     /// The tables of a plan.
     #[must_use]
     pub fn of_plan(plan: &Plan) -> Self {
-        let tables = plan.sources().iter().map(|table| SourceTable::of(table, &plan.source.columns)).collect();
+        let mut tables: Vec<_> =
+            plan.sources().iter().map(|table| SourceTable::of(table, &plan.source.columns)).collect();
+        tables.iter_mut().for_each(|table| table.reading.rules.rejects_lines = plan.rejects.is_some());
         Self {
             connection: plan.source.connection.clone(),
             tables,

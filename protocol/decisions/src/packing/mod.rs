@@ -112,6 +112,7 @@ fn add_evidence(all: &mut BatchEvidence, batch: &BatchEvidence, scope: Option<&S
     judge::merge_removed(&mut all.removed, &batch.removed);
     judge::merge_sources(&mut all.sources, &batch.sources);
     all.rules.extend_from_slice(&batch.rules);
+    all.skipped.add_all(&batch.skipped);
     if let Some(spark) = &batch.spark {
         all.spark.get_or_insert_default().merge(spark);
     }

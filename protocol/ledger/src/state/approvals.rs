@@ -47,7 +47,9 @@ impl State {
     #[must_use]
     pub fn would_wait(&self, policy: &AppliedPolicy) -> bool {
         let Some(record) = self.policies.get(&policy.name) else { return false };
-        self.is_protected_from(record, policy) && !record.policy.covers(policy) && !defects::is(Defect::VersionUnapproved)
+        self.is_protected_from(record, policy)
+            && !record.policy.covers(policy)
+            && !defects::is(Defect::VersionUnapproved)
     }
 
     /// The version of its policy under which a migration's present run is planned.

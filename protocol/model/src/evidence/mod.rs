@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
 use crate::ids::BatchId;
+use crate::omission::Omissions;
 use crate::problem::Tolerance;
 use testimonies::facts::Facts;
 use testimonies::testimony::Testimony;
@@ -124,6 +125,9 @@ pub struct BatchEvidence {
     pub first_difference: Option<Difference>,
     /// Whether row sums were computed at all (false: counts only).
     pub summed: bool,
+    /// The parts of text files that are not read.
+    #[serde(default, skip_serializing_if = "Omissions::is_empty")]
+    pub skipped: Omissions,
     /// The figures that the witness must confirm, if the plan has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Facts>,
@@ -263,6 +267,9 @@ pub struct TableEvidence {
     pub partition_read: Option<RuleCheck>,
     /// The rules' own checks and the policy's SQL checks over the whole table.
     pub checks: Vec<RuleCheck>,
+    /// The parts of text files that are not read.
+    #[serde(default, skip_serializing_if = "Omissions::is_empty")]
+    pub skipped: Omissions,
     /// The witness's own figures, if the policy asks for one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Testimony>,

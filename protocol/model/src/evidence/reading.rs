@@ -33,6 +33,9 @@ pub struct ColumnReading {
     /// Dates and timestamps that were converted from the Julian calendar, so that the target stores another number for them.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub rebased: u64,
+    /// Fields and keys within the column's values that its type has no place for.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub skipped: u64,
     /// The same counts for each field of the column's structs, where values may not fit.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub fields: BTreeMap<String, ColumnReading>,
@@ -91,6 +94,7 @@ impl ColumnReading {
         self.shortened += other.shortened;
         self.replaced += other.replaced;
         self.rebased += other.rebased;
+        self.skipped += other.skipped;
         for (name, field) in &other.fields {
             self.fields.entry(name.clone()).or_default().merge(field);
         }
@@ -117,8 +121,14 @@ impl ColumnReading {
         let shortened = format!("shortened: {}", number(self.shortened));
         let replaced = format!("with invalid bytes shown as U+FFFD: {}", number(self.replaced));
         let rebased = format!("converted from the Julian calendar: {}", number(self.rebased));
-        let all =
-            [(self.nulled, nulled), (self.shortened, shortened), (self.replaced, replaced), (self.rebased, rebased)];
+        let skipped = format!("nested fields or keys skipped: {}", number(self.skipped));
+        let all = [
+            (self.nulled, nulled),
+            (self.shortened, shortened),
+            (self.replaced, replaced),
+            (self.rebased, rebased),
+            (self.skipped, skipped),
+        ];
         let found: Vec<String> = all.into_iter().filter(|(count, _)| *count > 0).map(|(_, words)| words).collect();
         (!found.is_empty()).then(|| found.join("; "))
     }
@@ -133,7 +143,12 @@ impl ColumnReading {
             (self.rebased, "converted from the Julian calendar"),
         ];
         let found = changes.into_iter().filter(|(count, _)| *count > 0);
-        found.map(|(count, how)| Omission::changed_values(column, how, count)).collect()
+        let mut all: Vec<Omission> = found.map(|(count, how)| Omission::changed_values(column, how, count)).collect();
+        if self.skipped > 0 {
+            let what = "nested fields or keys that a column's type has no place for";
+            all.push(Omission::skipped_text(Some(column), what, self.skipped));
+        }
+        all
     }
 
     /// The path and counts of the first field, at any depth, that has values in the files of which none fits.

@@ -185,6 +185,7 @@ impl Inspection {
             other_formats: self.other_formats.clone(),
             reading: ReadOptions {
                 instants: false,
+                rules: Default::default(),
                 spark: SparkReading::of(self.format.as_ref()?),
                 ..self.inputs.reading.clone()
             },
@@ -220,6 +221,10 @@ impl KnownColumns {
     pub fn published(table: &PlanSource, reading: &ReadOptions, purpose: InspectionPurpose) -> Option<Self> {
         let may_be_inferred =
             table.described_by == DescribedBy::Footers || matches!(table.format, SourceFormat::Plain(_));
+        let has_escapes = |format: &SourceFormat| match format {
+            SourceFormat::Plain(plain) => plain.csv.as_ref().is_some_and(|csv| csv.quoting.escape.is_some()),
+            _ => false,
+        };
         let before = &table.reading;
         let is_read_alike = before.names == reading.names
             && before.encoding == reading.encoding
@@ -227,6 +232,7 @@ impl KnownColumns {
         (may_be_inferred && is_read_alike).then(|| Self {
             columns: table.columns.clone(),
             unread: before.dropped.clone(),
+            has_escapes: table.other_formats.iter().map(|other| &other.format).chain([&table.format]).any(has_escapes),
             purpose,
         })
     }

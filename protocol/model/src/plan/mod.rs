@@ -375,6 +375,9 @@ pub struct PlannedChecks {
     /// Most values of a column with bytes that are no characters, percent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invalid_utf8_percent: Option<f64>,
+    /// Whether rules may remove rows by values that reading has changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub tolerates_changed_keys: bool,
     /// The legacy engine that must compute the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Witnessed>,

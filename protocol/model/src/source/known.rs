@@ -14,6 +14,9 @@ pub struct KnownColumns {
     /// The dropped columns that were not read. They stay so, even if the inspected files alone would give them a type.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<String>,
+    /// Whether its CSV files were read with an escape character.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_escapes: bool,
     /// Why the table is inspected.
     pub purpose: InspectionPurpose,
 }

@@ -31,8 +31,8 @@ pub use known::{InspectionPurpose, KnownColumns};
 pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
 pub use opaque::{OpaqueFormat, SparkReading};
 pub use pieces::{BatchSurvey, TextScan, even_borders};
-pub use plain::{CsvDialect, PlainFormat, plain_description};
-pub use reading::{Notations, ReadOptions, RecordedReading};
+pub use plain::{CsvDialect, PlainFormat, Quoting, description_entry};
+pub use reading::{Notations, ReadOptions, RecordedReading, RuleInputs};
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
 
@@ -127,6 +127,27 @@ impl SourceFormat {
         }
     }
 
+    /// Whether its files' types are converted without loss. That is set only once some file needs it.
+    #[must_use]
+    pub fn has_exact_types(&self) -> bool {
+        match self {
+            Self::Parquet(format) => format.exact_types,
+            Self::Orc(format) => format.exact_types,
+            Self::Avro(format) => format.exact_types,
+            _ => false,
+        }
+    }
+
+    /// Sets whether its files' types are converted without loss, if it has that choice.
+    pub fn set_exact_types(&mut self, is_exact: bool) {
+        match self {
+            Self::Parquet(format) => format.exact_types = is_exact,
+            Self::Orc(format) => format.exact_types = is_exact,
+            Self::Avro(format) => format.exact_types = is_exact,
+            _ => {}
+        }
+    }
+
     /// The form for a plan: [`Self::Extended`] if it has a setting that earlier releases would ignore.
     #[must_use]
     pub fn guarded(self) -> Self {
@@ -167,6 +188,9 @@ pub struct ParquetFormat {
     /// The types that the files' partition has for columns, where they are not the table's.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub partition_types: BTreeMap<String, DataType>,
+    /// Whether columns whose type differs from their file's are converted without loss or not at all. Otherwise they are converted as Hive does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub exact_types: bool,
 }
 
 /// How the columns and times of ORC files are read.
@@ -185,6 +209,9 @@ pub struct OrcFormat {
     /// By whose rules a column is converted whose type has changed since its file was written. Without one, values stay as stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
+    /// Whether columns whose type differs from their file's are converted without loss or not at all. Otherwise they are converted as Hive does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub exact_types: bool,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over a reference")]
@@ -223,6 +250,9 @@ pub struct AvroFormat {
     /// By whose rules days before 1582 are read. Without one, by the writer's calendar.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
+    /// Whether columns whose type differs from their file's are converted without loss or not at all. Otherwise they are converted as Hive does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub exact_types: bool,
 }
 
 /// Settings for reading the files of an Iceberg table, from its metadata.

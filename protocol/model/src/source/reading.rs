@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::hash::Hash256;
 use crate::ids::TableName;
 use crate::note::{Notes, SourceNote};
+use crate::types::{DataType, is_same_name};
 
 /// How one table's files are read. The default reads them as Hive does.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -44,6 +45,52 @@ pub struct ReadOptions {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub sampled_files: Option<usize>,
+    /// The policy's demands on an inspection. Only its request has them, and no plan.
+    #[serde(default, skip_serializing_if = "RuleInputs::is_empty")]
+    #[schemars(skip)]
+    pub rules: RuleInputs,
+}
+
+/// The ways in which a policy's rules use a table's values. Inferred types must not hide from a rule what the files hold.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct RuleInputs {
+    /// Whether lines that cannot be parsed go to a table of rejects.
+    pub rejects_lines: bool,
+    /// The columns that are cast, with their new types.
+    pub casts: Vec<(String, DataType)>,
+    /// Whether exact duplicates are removed, which compares every column.
+    pub compares_all: bool,
+    /// The columns by which rows count as duplicates.
+    pub keys: Vec<String>,
+    /// The columns that decide which duplicate is kept.
+    pub order: Vec<String>,
+}
+
+impl RuleInputs {
+    /// Whether the policy has no such rule.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The type to which a column is cast.
+    #[must_use]
+    pub fn cast_of(&self, column: &str) -> Option<&DataType> {
+        self.casts.iter().find(|(name, _)| is_same_name(name, column)).map(|(_, data_type)| data_type)
+    }
+
+    /// Whether equal values in a column can make a row a duplicate.
+    #[must_use]
+    pub fn compares(&self, column: &str) -> bool {
+        self.compares_all || self.keys.iter().any(|name| is_same_name(name, column))
+    }
+
+    /// Whether a column decides which duplicate is kept.
+    #[must_use]
+    pub fn orders_by(&self, column: &str) -> bool {
+        self.order.iter().any(|name| is_same_name(name, column))
+    }
 }
 
 impl ReadOptions {

@@ -94,6 +94,6 @@ pub(super) fn common(source: &DataType, table: &DataType) -> Option<DataType> {
         // These have one spelling.
         (T::String | T::Varchar { .. }, T::Int | T::BigInt | T::Date | T::Boolean)
         | (T::TinyInt | T::SmallInt | T::Int | T::BigInt | T::Date | T::Boolean, T::String) => T::String,
-        _ => conversion::united(source, table)?,
+        _ => source.united(table)?,
     })
 }

@@ -259,6 +259,7 @@ fn options(plan: &Plan) -> Parts {
         ("ifExists", plan.change_mode().map(|mode| mode.as_str().to_owned())),
         ("rejects", rejects.map(|rejects| format!("at most {} % to {}", rejects.max_percent, rejects.target.name))),
         ("witness", plan.checks.witness.as_ref().map(|witness| witness.connection.to_string())),
+        ("duplicates by changed values", plan.checks.tolerates_changed_keys.then(|| "tolerated".to_owned())),
         ("values with invalid bytes", plan.checks.invalid_utf8_percent.map(|most| format!("at most {most} %"))),
     ];
     let mut parts: Parts = all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();

@@ -2,7 +2,7 @@
 //! gets a line here. Grants and scores that only warn have none: they decide nothing about a table.
 
 use skein_model::data_plane::is_placed;
-use skein_model::note::{ListingNote, NoteKind, TimestampNote};
+use skein_model::note::{ColumnNote, ListingNote, NoteKind, TextNote, TimestampNote};
 use skein_model::omission::OmissionKind;
 use skein_model::plan::{Origin, Plan, PlanKind, PlanSource, StrategyKind};
 use skein_model::source::{OrcFormat, ParquetFormat, RecordFormat, SourceFormat, TextEncoding};
@@ -33,6 +33,7 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
         (!source.other_formats.is_empty(), Format::HIVE_READERS, "partitions with formats of their own"),
         (source.described_by.acid().is_some(), Format::HIVE_READERS, "a transactional table"),
         (checks.invalid_utf8_percent.is_some(), Format::AGED_TABLES, "invalidUtf8Percent"),
+        (checks.tolerates_changed_keys, Format::WHOLE_INPUT, "changedKeys"),
         (!source.reading.is_empty(), Format::EXTENDED_READERS, "source.read"),
         (plan.follow.is_some(), Format::ROUNDS, "following"),
         (computes || !plan.masking.is_empty(), Format::TRANSFORMS, "computed or masked columns"),
@@ -67,6 +68,7 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
         ),
         (plan.sources().iter().any(PlanSource::keeps_instants), Format::PROGRAMME, "timestamps that stay instants"),
         (is_placed(&plan.target.location), Format::CHECKED_PLANS, "a table that its catalog places"),
+        (types.clone().any(DataType::has_quoted_names), Format::WHOLE_INPUT, "the names of its fields"),
         (types.any(DataType::has_time_or_uuid), Format::PROGRAMME, "the types time and uuid"),
         (source.reading.file_types, Format::PROGRAMME, "source.read.fileTypes"),
         (!source.reading.dropped.is_empty(), Format::PROGRAMME, "dropping a column that cannot be read"),
@@ -127,11 +129,31 @@ fn has_new_use_of_time_or_uuid(plan: &Plan) -> bool {
 pub(super) fn least_fleet_format(plan: &Plan) -> (Format, &'static str) {
     let least = least_format(plan);
     let is_export = |kind: &NoteKind| matches!(kind.unmerged(), NoteKind::Listing(ListingNote::ReadAsExport));
-    if least.0 < Format::EXPORTS && plan.notes.kinds().any(is_export) {
+    if needs_whole_input(plan) {
+        (Format::WHOLE_INPUT.max(least.0), "the way in which its files are read")
+    } else if least.0 < Format::EXPORTS && plan.notes.kinds().any(is_export) {
         (Format::EXPORTS, "reading an export")
     } else {
         least
     }
+}
+
+/// Whether a node of format 9 would misread or refuse the plan's files.
+fn needs_whole_input(plan: &Plan) -> bool {
+    let is_new = |kind: &NoteKind| match kind.unmerged() {
+        NoteKind::Text(note) => matches!(
+            note,
+            TextNote::Quoting { .. }
+                | TextNote::RepeatedNames { .. }
+                | TextNote::JsonBeyondLines { .. }
+                | TextNote::BadLines { .. }
+        ),
+        NoteKind::Columns(note) => matches!(note, ColumnNote::CheckedConversion { .. }),
+        _ => false,
+    };
+    let pads = |format: &SourceFormat| matches!(format, SourceFormat::Plain(plain) if plain.csv.as_ref().is_some_and(|csv| csv.pads_short_rows));
+    plan.notes.kinds().any(is_new)
+        || plan.sources().iter().any(|table| table.format.has_exact_types() || pads(&table.format))
 }
 
 /// Options that are newer than these come [wrapped](SourceFormat::guarded) as `Extended`.
@@ -151,8 +173,10 @@ fn reader_format(format: &SourceFormat) -> Format {
         F::Plain(_) => return Format::PLAIN_TEXT,
         F::Delta(_) => return Format::DELTA_TABLES,
         F::SequenceFile(_) | F::RcFile(_) => false,
-        F::Parquet(parquet) => *parquet == ParquetFormat::default(),
-        F::Orc(orc) => *orc == OrcFormat::default(),
+        F::Parquet(parquet) => {
+            *parquet == ParquetFormat { exact_types: parquet.exact_types, ..ParquetFormat::default() }
+        }
+        F::Orc(orc) => *orc == OrcFormat { exact_types: orc.exact_types, ..OrcFormat::default() },
         F::Avro(avro) => {
             avro.schema.is_none()
                 && !avro.case_sensitive

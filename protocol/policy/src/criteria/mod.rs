@@ -164,6 +164,9 @@ pub struct Tolerances {
     /// The share of a column's values that may contain invalid bytes, which become U+FFFD; no limit by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invalid_utf8_percent: Option<Percent>,
+    /// Whether `clean` and an upsert may compare values that reading has changed, such as timestamps that lost their nanoseconds.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub changed_keys: bool,
 }
 
 choice! {
@@ -348,6 +351,7 @@ impl Decode for Tolerances {
             filtered_rows_percent: fields.optional("filteredRowsPercent"),
             only_nulls: fields.set("onlyNulls").unwrap_or_default(),
             invalid_utf8_percent: fields.optional("invalidUtf8Percent"),
+            changed_keys: fields.optional("changedKeys").unwrap_or_default(),
         })
     }
 

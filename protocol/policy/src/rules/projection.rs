@@ -8,12 +8,7 @@ use skein_model::problem::Problem;
 use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 
-/// Whether Hive takes two names for the same.
-pub fn same_name(one: &str, two: &str) -> bool {
-    // Most names are ASCII, and every pair of a wide table is compared.
-    let ascii = one.is_ascii() && two.is_ascii();
-    if ascii { one.eq_ignore_ascii_case(two) } else { one.to_lowercase() == two.to_lowercase() }
-}
+pub use skein_model::types::is_same_name as same_name;
 
 /// The position of the longest of `names` that `path` begins with, and the rest of the path. A name may contain dots.
 fn first_step<'p, 'n>(path: &'p str, names: impl Iterator<Item = &'n str> + Clone) -> Option<(usize, Option<&'p str>)> {

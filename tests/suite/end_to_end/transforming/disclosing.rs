@@ -130,7 +130,8 @@ fn a_malformed_line_discloses_no_masked_value() {
             all += &said(&node.cli, &command, &document);
         }
     }
-    let checked = format!("{MASK}\nvalidate: {{ rows: [{{ name: short, sql: length(n) < 3 }}] }}\nrejects: {{ maxPercent: 10 }}");
+    let checked =
+        format!("{MASK}\nvalidate: {{ rows: [{{ name: short, sql: length(n) < 3 }}] }}\nrejects: {{ maxPercent: 10 }}");
     node.cli.migrate(&policy("checked", "crm.shifted", &checked));
     for name in ["checked", "other"] {
         let unchecked = policy(name, "crm.shifted", MASK);

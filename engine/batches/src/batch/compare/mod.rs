@@ -41,7 +41,8 @@ fn read_source(work: &Work<'_>, planned: &PlannedComparison) -> Result<(BatchEvi
     let mut sums = SideSums::new(work, planned, &conformer.schema)?;
     let (evidence, readings) =
         kept_rows(work, |kept| sums.add(kept.file, &conformer.apply(kept.target).map_err(failed)?))?;
-    let omissions = readings.iter().flat_map(|(column, reading)| reading.omissions(column)).collect();
+    let mut omissions = evidence.skipped.clone();
+    omissions.extend(readings.iter().flat_map(|(column, reading)| reading.omissions(column)));
     Ok((evidence, VerifiedBatch { checks: changed_values("source", &readings), omissions, ..sums.finish(true) }))
 }
 

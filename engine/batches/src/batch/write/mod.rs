@@ -3,6 +3,7 @@
 //! `rows` makes one pass over the source's rows and decides which are kept. `sink` writes these into files, while `expected` sums
 //! them. `proof` then decodes the files again, and puts both sums into the batch's evidence.
 
+mod changed_keys;
 pub(super) mod expected;
 pub(super) mod layout;
 pub(super) mod profile;

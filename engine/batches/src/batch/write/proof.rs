@@ -105,6 +105,7 @@ pub(crate) fn evidence(
             .map_err(|error| internal("comparing columns", error.to_string()))?,
         spark: passed.spark,
         sources: passed.sources,
+        skipped: passed.skipped,
         rules: passed.checks,
         first_difference,
         summed: is_summed(work),

@@ -74,8 +74,12 @@ impl<'a> RejectsWriter<'a> {
         ];
         if let Some(ArrowType::Struct(fields)) = self.schema.fields().get(columns.len()).map(|field| field.data_type())
         {
+            let Some(source) = &rejected.source else {
+                columns.push(Arc::new(StructArray::new_null(fields.clone(), rejected.rows.len())));
+                return RecordBatch::try_new(self.schema.clone(), columns);
+            };
             let value = |field: &Arc<Field>| {
-                let values = rejected.source.column(rejected.source.schema_ref().index_of(field.name())?);
+                let values = source.column(source.schema_ref().index_of(field.name())?);
                 let values = cast(values, field.data_type())?;
                 let is_of_line = plan.source.columns.iter().any(|one| !one.partition && one.name == *field.name());
                 Ok::<_, ArrowError>(if is_of_line && plan.can_shift_masked_values() { forms(&values) } else { values })

@@ -12,18 +12,22 @@ use arrow::error::ArrowError;
 use skein_engine_rows::checksum::{RowComparer, RowHasher, SparkHasher};
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_rows::transform::{BrokenRows, Transform, unbroken};
+use skein_engine_sources::BadLine;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::{Removed, RuleCheck, SourceEvidence, SparkSum};
 use skein_model::lifecycle::{Partition, overlap_key};
+use skein_model::omission::Omissions;
 use skein_model::plan::Rule;
+use skein_model::shown;
 use skein_model::sums::{REJECTS, RowCounts, RowSum};
 use skein_model::types::DataType;
 
+use super::changed_keys::ChangedKeys;
 use super::removal::{Removal, RemovedRow};
 use super::witness::WitnessRows;
 use crate::batch::failures::{placed, refused};
-use crate::batch::input::{Place, Readings, Sources};
+use crate::batch::input::{Input, Place, Readings, Sources};
 use crate::batch::work::{Counters, Work};
 
 /// Rows that are kept, from one record batch.
@@ -38,11 +42,11 @@ pub(crate) struct Kept<'a> {
     pub(crate) file: u32,
 }
 
-/// Rows of one record batch that break a rule.
+/// Rows of one record batch that break a rule, or lines that cannot be parsed.
 pub(crate) struct Rejected {
-    /// The source's columns.
-    pub(crate) source: RecordBatch,
-    /// Each row's number in its file, from 1, and the reason.
+    /// The source's columns. Lines have none.
+    pub(crate) source: Option<RecordBatch>,
+    /// Each row's or line's number in its file, from 1, and the reason.
     pub(crate) rows: Vec<(u64, String)>,
     /// The position of their source file in the plan.
     pub(crate) file: u32,
@@ -64,6 +68,7 @@ pub(crate) struct RowPass<'a> {
     rejected: RowSum,
     sources: Vec<SourceEvidence>,
     filter_check: FilterCheck,
+    changed_keys: ChangedKeys<'a>,
     partition: Option<u32>,
     hashes: Vec<u128>,
 }
@@ -78,6 +83,7 @@ pub(crate) struct RowPassTotals<'a> {
     pub(crate) witness: Option<WitnessRows<'a>>,
     pub(crate) checks: Vec<RuleCheck>,
     pub(crate) readings: Readings,
+    pub(crate) skipped: Omissions,
     pub(crate) audits: std::collections::BTreeMap<u32, skein_engine_formats::parquet::audit::Audited>,
     pub(crate) sources: Vec<SourceEvidence>,
     pub(crate) counts: Vec<(Partition, RowCounts)>,
@@ -121,6 +127,7 @@ impl<'a> RowPass<'a> {
             rejected: RowSum::default(),
             sources: Vec::new(),
             filter_check: FilterCheck::default(),
+            changed_keys: ChangedKeys::of(plan),
             partition: None,
             hashes: Vec::new(),
         })
@@ -140,25 +147,47 @@ impl<'a> RowPass<'a> {
         // The filter's expression is typed for plain texts.
         let texts = if self.transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
         let mut sources = Sources::new(self.work, texts)?;
-        while let Some((batch, place)) = sources.next()? {
-            self.begin(place, batch.num_rows(), texts)?;
+        while let Some(input) = sources.next_input()? {
             let (source, kept, rejected) = (self.source, self.kept, self.rejected);
             let removed = self.removed.clone();
-            self.pass(&batch, place, &mut take, &mut reject)?;
+            let file = match input {
+                Input::Rows(batch, place) => {
+                    self.begin(place, batch.num_rows(), texts)?;
+                    self.pass(&batch, place, &mut take, &mut reject)?;
+                    place.file
+                }
+                Input::BadLines(file, lines) => {
+                    reject(&self.rejected_lines(file, lines))?;
+                    file
+                }
+            };
             let plan = self.work.plan();
-            let counts = sources.counts_of(place.file);
+            let counts = sources.counts_of(file);
             counts.read += self.source.rows - source.rows;
             counts.rejected += self.rejected.rows - rejected.rows;
             for ((rule, now), before) in plan.rules.iter().zip(&self.removed).zip(removed) {
                 counts.add_removed(&rule.id, now.rows - before.rows);
             }
-            if let Some((table, _)) = plan.merged.first().and_then(|_| plan.table_of(place.file)) {
+            if let Some((table, _)) = plan.merged.first().and_then(|_| plan.table_of(file)) {
                 let share = SourceEvidence::of(&mut self.sources, &table.dataset);
                 share.read.merge(&self.source.without(source));
                 share.kept.merge(&self.kept.without(kept));
             }
         }
         self.passed(sources)
+    }
+
+    /// Counts each bad line as a row that is read and rejected. It has no values, so it adds nothing to the checksums.
+    fn rejected_lines(&mut self, file: u32, lines: Vec<BadLine>) -> Rejected {
+        self.source.rows += lines.len() as u64;
+        self.rejected.rows += lines.len() as u64;
+        let withholds = self.work.plan().withholds_values();
+        let reason = |BadLine { number, why, text }| {
+            let shown =
+                if withholds { format!("Its form: {}", shown::form(&text)) } else { format!("Its text: {text}") };
+            (number, format!("line {number} cannot be parsed: {why}. {shown}"))
+        };
+        Rejected { source: None, rows: lines.into_iter().map(reason).collect(), file }
     }
 
     /// Prepares the search for duplicates for `rows` rows at `place`: a partition may begin, or be too large for its memory.
@@ -205,7 +234,7 @@ impl<'a> RowPass<'a> {
             witness.add_of_file(self.work, batch, place.file)?;
         }
         let mut keep = self.filter(batch, place)?;
-        self.remove(place, rows, &mut keep)?;
+        self.remove(batch, place, &mut keep)?;
         let compacted;
         let kept = match &keep {
             None => batch,
@@ -260,7 +289,7 @@ impl<'a> RowPass<'a> {
         let reasons =
             broken.iter().map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.message(self.work.plan())));
         let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
-        reject(&Rejected { source, rows: reasons.collect(), file: place.file })?;
+        reject(&Rejected { source: Some(source), rows: reasons.collect(), file: place.file })?;
         broken.keys().for_each(|row| self.rejected.add(self.hashes.get(*row).copied().unwrap_or(0)));
         if !self.hashes.is_empty() {
             retain(&mut self.hashes, mask.values());
@@ -292,11 +321,13 @@ impl<'a> RowPass<'a> {
     }
 
     /// Takes rows that repeat others, or were found to be duplicates, out of `keep`.
-    fn remove(&mut self, place: Place, rows: usize, keep: &mut Option<BooleanBuffer>) -> Result<(), Failure> {
+    fn remove(&mut self, batch: &RecordBatch, place: Place, keep: &mut Option<BooleanBuffer>) -> Result<(), Failure> {
+        let rows = batch.num_rows();
         let gone = self.removal.find(self.work, place, rows, &self.hashes, keep.as_ref())?;
         if gone.is_empty() {
             return Ok(());
         }
+        self.changed_keys.add_removed(batch, &gone);
         for RemovedRow { row, rule } in &gone {
             let removed = self
                 .removed
@@ -340,6 +371,7 @@ impl<'a> RowPass<'a> {
             duplicates.end_partition()?;
             checks.extend(duplicates.checks());
         }
+        checks.extend(self.changed_keys.failed_check(&sources.readings));
         let removed = rules.iter().zip(self.removed).map(|(rule, rows)| Removed { rule: rule.id.clone(), rows });
         let rejected =
             self.work.plan().rejects.as_ref().map(|_| Removed { rule: REJECTS.to_owned(), rows: self.rejected });
@@ -353,6 +385,7 @@ impl<'a> RowPass<'a> {
             witness: self.witness,
             checks,
             readings: sources.readings,
+            skipped: sources.skipped,
             audits: sources.audits,
             counts: sources.counts.into_iter().map(|(partition, counts)| (partition.clone(), counts)).collect(),
         })

@@ -32,6 +32,7 @@ use super::map_keys::without_repeats;
 use super::reading::Reading;
 use super::scalars::DAY_MICROS;
 use super::stray_bytes::strings;
+pub use exact::{exact_cast, needs_exact_types};
 use lengths::{Blanks, lengths};
 
 /// How values of a file become values of the described type.
@@ -45,6 +46,10 @@ pub enum Adapter {
     Digits(u8, i8),
     /// A changed type.
     Convert(Conversion),
+    /// Another type of number, which must hold each value exactly.
+    ExactCast(ArrowType),
+    /// A conversion that must not change a value.
+    Lossless(Conversion),
     /// Bytes as the strings that they encode.
     Decode,
     /// A type that Hive cannot read as the described one, and why. It fails only at a value, so nulls are read.
@@ -145,7 +150,11 @@ impl Adapter {
             None => Self::direct(from, to, context),
         };
         planned.or_else(|why| {
-            if rules.converter == Converter::Parquet { Ok(Self::OnlyNulls(arrow_type(to), why)) } else { Err(why) }
+            if rules.converter == Converter::Parquet || context.reading.is_exact {
+                Ok(Self::OnlyNulls(arrow_type(to), why))
+            } else {
+                Err(why)
+            }
         })
     }
 
@@ -190,6 +199,11 @@ impl Adapter {
         let (target, rules) = (arrow_type(to), context.reading.rules);
         if context.reading.is_delta
             && let Some(adapter) = of_delta(from, to, context)?
+        {
+            return Ok(adapter);
+        }
+        if context.reading.is_exact
+            && let Some(adapter) = exact::adapter(from, to, context)
         {
             return Ok(adapter);
         }
@@ -267,7 +281,13 @@ impl Adapter {
             (ArrowType::Float32, DataType::Double) if rules.converter == Converter::None => Self::Cast(target),
             _ => {
                 let Some(stored) = type_in_file(from).ok().filter(|stored| stored != to) else { return conflict() };
-                let conversion = Self::Convert(Conversion::of(&stored, to, rules)?);
+                let conversion = match Conversion::of(&stored, to, rules) {
+                    Ok(conversion) if context.reading.is_exact => Self::Lossless(conversion),
+                    Err(_) if context.reading.is_exact && to.is_text() && stored.is_primitive() => {
+                        Self::Cast(target.clone())
+                    }
+                    conversion => Self::Convert(conversion?),
+                };
                 // ORC's library prints and converts old days by its own calendar, whichever Hive 3 uses.
                 let calendar = if (rules.converter, rules.version) == (Converter::Orc, HiveVersion::V3)
                     && target == ArrowType::Utf8
@@ -304,6 +324,9 @@ impl Adapter {
 
     /// The note of a plan on the changed types in `column`, if there are any; `place` says where they are.
     pub fn note(&self, column: &str, place: &FilesLike) -> Option<ColumnNote> {
+        if self.leaves().iter().any(|leaf| matches!(leaf, Self::ExactCast(_) | Self::Lossless(_))) {
+            return Some(ColumnNote::CheckedConversion { column: column.to_owned() });
+        }
         let described =
             |leaf: &Self| if let Self::Convert(conversion) = leaf { Some(conversion.described()) } else { None };
         let changes: Vec<String> = self.leaves().into_iter().filter_map(described).collect();
@@ -340,6 +363,8 @@ impl Adapter {
                 Arc::new(decimals.clone().with_precision_and_scale(*precision, *scale)?)
             }
             Self::Convert(conversion) => conversion.apply(array, lost)?,
+            Self::ExactCast(target) => exact_cast(array, target)?,
+            Self::Lossless(conversion) => exact::lossless(conversion, array)?,
             Self::Decode => match cast_with_options(array, &ArrowType::Utf8, &STRICT) {
                 Ok(text) => text,
                 Err(_) => strings(array.as_binary::<i32>().iter(), &mut lost.replaced),
@@ -576,6 +601,7 @@ fn wall_clock(micros: i64, zone: &Zone, classes: Classes) -> i64 {
     micros.saturating_add(zone.ahead(micros.div_euclid(MICROS), classes) * MICROS)
 }
 
+mod exact;
 mod lengths;
 #[cfg(test)]
 mod tests;

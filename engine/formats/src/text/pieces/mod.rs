@@ -65,7 +65,9 @@ impl TextPiece {
 
     /// Turns the line number of an error within the piece into that of the file. This reads all lines before the piece.
     pub fn locate(&self, mut error: TextError) -> TextError {
-        if let TextError::Invalid { line, .. } | TextError::LineTooLong { line } = &mut error {
+        if let TextError::Invalid { line, .. } | TextError::Malformed { line, .. } | TextError::LineTooLong { line } =
+            &mut error
+        {
             match self.lines_before() {
                 Ok(lines) => *line += lines,
                 Err(earlier) => return earlier,
@@ -74,7 +76,8 @@ impl TextPiece {
         error
     }
 
-    fn lines_before(&self) -> Result<u64, TextError> {
+    /// The number of the file's lines before the piece, which are all read for this.
+    pub fn lines_before(&self) -> Result<u64, TextError> {
         let mut lines = Lines::new(self.file.from(0).take(self.bytes.start));
         while lines.next_line()?.is_some() {}
         Ok(lines.number())

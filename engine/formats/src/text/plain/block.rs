@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use multiversion::multiversion;
+use skein_model::source::CsvDialect;
 
 use crate::text::lines::MAX_LINE_BYTES;
 
@@ -10,6 +11,8 @@ use crate::text::lines::MAX_LINE_BYTES;
 const BLOCK_BYTES: usize = 16 << 10;
 /// Marks are searched in so many chunks of 64 bytes at once.
 const CHUNKS_AHEAD: usize = 8;
+/// Stands for the quote of a dialect that has none. No UTF-8 text has this byte.
+const NO_QUOTE: u8 = 0xff;
 
 /// Consecutive rows of one width.
 #[derive(Default)]
@@ -20,6 +23,10 @@ pub(super) struct CsvBlock {
     pub(super) fields: Vec<CsvField>,
     /// The number of each row's first line.
     pub(super) lines: Vec<u64>,
+    /// Whether some value has a quote that was written twice.
+    pub(super) has_doubled_quotes: bool,
+    /// Whether some value has a line break.
+    pub(super) has_line_breaks: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -61,23 +68,29 @@ impl CsvBlock {
         self.text.clear();
         self.fields.clear();
         self.lines.clear();
+        self.has_doubled_quotes = false;
+        self.has_line_breaks = false;
     }
 
-    /// Takes the rows that `text` begins with, up to one that is blank, malformed, not of `width` fields, or perhaps incomplete.
-    /// `None` if that is the first.
+    /// Takes the rows that `text` begins with, up to one that is blank, malformed, not of `width` fields, perhaps incomplete, or
+    /// has an escape character. `None` if that is the first.
     pub(super) fn scan(
         &mut self,
         text: &str,
         first_line: u64,
-        separator: u8,
+        dialect: &CsvDialect,
         width: usize,
         limits: BlockLimits,
     ) -> Option<Scanned> {
         self.text.clear();
         self.lines.clear();
-        let bytes = &text.as_bytes()[..text.len().min(MAX_LINE_BYTES)];
+        let mut bytes = &text.as_bytes()[..text.len().min(MAX_LINE_BYTES)];
+        if let Some(escape) = dialect.quoting.escape {
+            bytes = &bytes[..bytes.len().min(2 * BLOCK_BYTES)];
+            bytes = &bytes[..memchr::memchr(escape, bytes).unwrap_or(bytes.len())];
+        }
         let mut searched = [0; CHUNKS_AHEAD];
-        let mut scanner = RowScanner::new(bytes, separator, &mut searched);
+        let mut scanner = RowScanner::new(bytes, dialect, &mut searched);
         let mut scanned = Scanned { length: 0, lines: 0 };
         let mut filled = 0;
         while self.lines.len() < limits.rows && scanner.start < limits.bytes.min(BLOCK_BYTES) {
@@ -91,19 +104,19 @@ impl CsvBlock {
         }
         self.fields.truncate(filled);
         self.text.push_str(&text[..scanned.length]);
-        if scanner.has_doubled_quotes {
-            self.undouble_quotes(text);
-        }
+        self.has_line_breaks = scanned.lines > self.lines.len() as u64;
+        self.has_doubled_quotes = scanner.has_doubled_quotes && self.undouble_quotes(text, scanner.quote);
         (filled > 0).then_some(scanned)
     }
 
-    /// Moves each value with doubled quotes to the end of the text, with one quote of each pair.
-    fn undouble_quotes(&mut self, source: &str) {
+    /// Moves each value with doubled quotes to the end of the text, with one quote of each pair. Returns whether there was one.
+    fn undouble_quotes(&mut self, source: &str, quote: u8) -> bool {
+        let length = self.text.len();
         for field in self.fields.iter_mut().filter(|field| field.is_quoted) {
             let value = &source[field.range()];
             let start = self.text.len();
             let mut copied = 0;
-            for quote in memchr::memchr_iter(b'"', value.as_bytes()).step_by(2) {
+            for quote in memchr::memchr_iter(quote, value.as_bytes()).step_by(2) {
                 self.text.push_str(&value[copied..quote]);
                 copied = quote + 1;
             }
@@ -112,6 +125,7 @@ impl CsvBlock {
                 *field = CsvField::new(start..self.text.len(), true);
             }
         }
+        self.text.len() > length
     }
 }
 
@@ -119,6 +133,8 @@ impl CsvBlock {
 struct RowScanner<'a> {
     bytes: &'a [u8],
     separator: u8,
+    quote: u8,
+    may_double_quotes: bool,
     /// A bit for each mark that is still ahead among the 64 bytes from `chunk` on.
     marks: u64,
     chunk: usize,
@@ -132,9 +148,21 @@ struct RowScanner<'a> {
 }
 
 impl<'a> RowScanner<'a> {
-    fn new(bytes: &'a [u8], separator: u8, searched: &'a mut [u64; CHUNKS_AHEAD]) -> Self {
-        find_marks(bytes, separator, searched);
-        Self { bytes, separator, marks: searched[0], chunk: 0, searched, start: 0, lines: 0, has_doubled_quotes: false }
+    fn new(bytes: &'a [u8], dialect: &CsvDialect, searched: &'a mut [u64; CHUNKS_AHEAD]) -> Self {
+        let quote = dialect.quoting.quote.unwrap_or(NO_QUOTE);
+        find_marks(bytes, dialect.separator, quote, searched);
+        Self {
+            bytes,
+            separator: dialect.separator,
+            quote,
+            may_double_quotes: dialect.quoting.escape.is_none(),
+            marks: searched[0],
+            chunk: 0,
+            searched,
+            start: 0,
+            lines: 0,
+            has_doubled_quotes: false,
+        }
     }
 
     #[inline(always)]
@@ -143,7 +171,7 @@ impl<'a> RowScanner<'a> {
             self.chunk += 64;
             let index = self.chunk / 64 % CHUNKS_AHEAD;
             if index == 0 {
-                find_marks(self.bytes.get(self.chunk..)?, self.separator, self.searched);
+                find_marks(self.bytes.get(self.chunk..)?, self.separator, self.quote, self.searched);
             }
             self.marks = self.searched[index];
         }
@@ -180,7 +208,7 @@ impl<'a> RowScanner<'a> {
     fn field(&mut self, field: &mut CsvField) -> Option<u8> {
         loop {
             let (at, mark) = self.next_mark()?;
-            if mark != b'"' {
+            if mark != self.quote {
                 *field = CsvField::new(self.start..at, false);
                 self.start = at + 1;
                 return Some(mark);
@@ -195,7 +223,7 @@ impl<'a> RowScanner<'a> {
     fn quoted_field(&mut self, field: &mut CsvField) -> Option<u8> {
         loop {
             let (at, mark) = self.next_mark()?;
-            if mark != b'"' {
+            if mark != self.quote {
                 self.lines += u64::from(mark == b'\r' || (mark == b'\n' && self.bytes[at - 1] != b'\r'));
                 continue;
             }
@@ -203,10 +231,13 @@ impl<'a> RowScanner<'a> {
             if next != at + 1 {
                 return None;
             }
-            if mark != b'"' {
+            if mark != self.quote {
                 *field = CsvField::new(self.start + 1..at, true);
                 self.start = next + 1;
                 return Some(mark);
+            }
+            if !self.may_double_quotes {
+                return None;
             }
             self.has_doubled_quotes = true;
         }
@@ -219,12 +250,12 @@ pub(super) fn is_blank(line: &[u8]) -> bool {
 
 /// Sets a bit for each mark at the start of `bytes`. The comparisons have no branches, so that they are vectorised.
 #[multiversion(targets("x86_64+avx2+bmi2"))]
-fn find_marks(bytes: &[u8], separator: u8, marks: &mut [u64; CHUNKS_AHEAD]) {
+fn find_marks(bytes: &[u8], separator: u8, quote: u8, marks: &mut [u64; CHUNKS_AHEAD]) {
     /// Multiplying by this gathers the lowest bit of each byte in the highest byte.
     const GATHER: u64 = 0x0102_0408_1020_4080;
     let mut flags = [0; 64 * CHUNKS_AHEAD];
     for (flag, &byte) in flags.iter_mut().zip(bytes) {
-        *flag = u8::from((byte == separator) | (byte == b'"') | (byte == b'\n') | (byte == b'\r'));
+        *flag = u8::from((byte == separator) | (byte == quote) | (byte == b'\n') | (byte == b'\r'));
     }
     let mut bits = [[0; 8]; CHUNKS_AHEAD];
     for (byte, word) in bits.as_flattened_mut().iter_mut().zip(flags.as_chunks::<8>().0) {

@@ -1,23 +1,23 @@
-//! Cuts text into the rows and fields of RFC 4180.
+//! Cuts text into the rows and fields of CSV.
 
-use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
+use hashbrown::HashSet;
 use skein_model::source::CsvDialect;
 
 use super::block::{BlockLimits, CsvBlock, CsvField, is_blank};
 use super::decoded::{DecodedText, line_breaks};
+use super::fields::{ParsedRow, parse_row};
 use super::invalid;
-use crate::text::TextError;
 use crate::text::lines::MAX_FIELDS;
+use crate::text::{TextAccount, TextError};
 
 pub(super) struct CsvRows {
     dialect: CsvDialect,
-    parser: Reader,
-    /// The parser's output.
-    unquoted: Vec<u8>,
     /// The current rows.
     block: CsvBlock,
     /// The number of fields that every row must have; 0 until it is known.
     width: usize,
+    /// Whether a longer row raises the width. That is how padded rows without a header show their columns.
+    may_widen: bool,
 }
 
 /// A type of its own, because the `next` of an adapter is not inlined into the loops over a column.
@@ -42,43 +42,65 @@ impl<'a> Iterator for ColumnValues<'a> {
     }
 }
 
-/// The header's names. A column without one, such as the index of pandas, is named by its position.
+/// The header's names. A column without one, such as the index of pandas, is named by its position. A repeated name gets a
+/// suffix: `id,ID,id_2` gives `id`, `ID_3` and `id_2`.
 pub(super) fn column_names(header: &[String]) -> Vec<String> {
     let name = |(name, number): (&String, usize)| match name.trim() {
         "" => format!("column_{number}"),
         name => name.to_owned(),
     };
-    header.iter().zip(1..).map(name).collect()
+    let mut names: Vec<String> = header.iter().zip(1..).map(name).collect();
+    let written: HashSet<String> = names.iter().map(|name| name.to_lowercase()).collect();
+    let mut last_suffixes = hashbrown::HashMap::new();
+    for name in &mut names {
+        let lower = name.to_lowercase();
+        let suffix = last_suffixes.entry(lower.clone()).or_insert(0_usize);
+        *suffix += 1;
+        if *suffix > 1 {
+            while written.contains(&format!("{lower}_{suffix}")) {
+                *suffix += 1;
+            }
+            *name = format!("{name}_{suffix}");
+        }
+    }
+    names
 }
 
 impl CsvRows {
     pub(super) fn new(dialect: &CsvDialect) -> Self {
-        Self {
-            dialect: dialect.clone(),
-            parser: ReaderBuilder::new().delimiter(dialect.separator).build(),
-            unquoted: Vec::new(),
-            block: CsvBlock::default(),
-            width: 0,
-        }
+        let may_widen = dialect.pads_short_rows && !dialect.header;
+        Self { dialect: dialect.clone(), block: CsvBlock::default(), width: 0, may_widen }
     }
 
     pub(super) fn expect_fields(&mut self, width: usize) {
         self.width = width;
+        self.may_widen = false;
+    }
+
+    pub(super) fn width(&self) -> usize {
+        self.width
+    }
+
+    pub(super) fn dialect(&self) -> &CsvDialect {
+        &self.dialect
+    }
+
+    pub(super) fn block(&self) -> &CsvBlock {
+        &self.block
     }
 
     pub(super) fn decimal_mark(&self) -> u8 {
         if self.dialect.decimal_comma { b',' } else { b'.' }
     }
 
-    /// Reads the first row; no fields if there is none.
-    pub(super) fn header(&mut self, text: &mut DecodedText) -> Result<Vec<String>, TextError> {
-        Ok(self.next_row(text)?.unwrap_or_default())
-    }
-
-    /// Reads the fields of one row; `None` at the end.
-    pub(super) fn next_row(&mut self, text: &mut DecodedText) -> Result<Option<Vec<String>>, TextError> {
-        let count = self.next_block(text, BlockLimits { rows: 1, bytes: usize::MAX })?;
-        Ok((count > 0).then(|| self.texts(0).map(str::to_owned).collect()))
+    /// Reads the fields of one row; `None` at the end. The `account` must not set bad lines aside.
+    pub(super) fn next_row(
+        &mut self,
+        text: &mut DecodedText,
+        account: &mut TextAccount,
+    ) -> Result<Option<Vec<String>>, TextError> {
+        let count = self.next_block(text, BlockLimits { rows: 1, bytes: usize::MAX }, account)?;
+        Ok(count.map(|_| self.texts(0).map(str::to_owned).collect()))
     }
 
     /// The number of the first line of each row of the block.
@@ -111,124 +133,115 @@ impl CsvRows {
             && (0..self.width).any(has_mark)
     }
 
-    /// Moves to the next rows, and returns their number. At the end that is 0, and the last block stays.
-    /// A faulty row is reported only after all rows before it were returned.
-    pub(super) fn next_block(&mut self, text: &mut DecodedText, limits: BlockLimits) -> Result<usize, TextError> {
+    /// Moves to the next rows, and returns their number, which is 0 after a line that was set aside. At the end, the result is
+    /// `None` and the last block stays. A faulty row is reported only after all rows before it were returned.
+    pub(super) fn next_block(
+        &mut self,
+        text: &mut DecodedText,
+        limits: BlockLimits,
+        account: &mut TextAccount,
+    ) -> Result<Option<usize>, TextError> {
         while let Some(length) = text.line_length()? {
             // With a single column, writers put a blank line for null.
             if self.width != 1 && is_blank(&text.unread().as_bytes()[..length]) {
                 text.take(length, 1);
+                account.lines.empty += 1;
                 continue;
             }
-            if let Some(scanned) =
-                self.block.scan(text.unread(), text.line(), self.dialect.separator, self.width, limits)
-            {
+            if let Some(scanned) = self.block.scan(text.unread(), text.line(), &self.dialect, self.width, limits) {
                 text.take(scanned.length, scanned.lines);
+                account.lines.used += scanned.lines;
             } else {
-                self.take_parsed(text)?;
+                self.take_parsed(text, account)?;
             }
-            return Ok(self.block.lines.len());
+            return Ok(Some(self.block.lines.len()));
         }
-        Ok(0)
+        Ok(None)
     }
 
-    fn wrong_width(&self) -> String {
-        format!(
-            "the number of its fields is {}, and that of the columns {} (separator {:?}). A value with the separator needs quotes, \
-             lines above the header need `skip_lines`, and a footer must be removed",
-            self.block.fields.len(),
-            self.width,
-            char::from(self.dialect.separator)
-        )
-    }
-
-    /// Makes a block of one row with the parser, which is slow, but reads beyond the window and names faults.
-    fn take_parsed(&mut self, text: &mut DecodedText) -> Result<(), TextError> {
-        loop {
-            let (length, malformed) = self.parse(text.unread());
+    /// Makes a block of one row with the parser, or an empty one if the row is set aside.
+    fn take_parsed(&mut self, text: &mut DecodedText, account: &mut TextAccount) -> Result<(), TextError> {
+        let ParsedRow { length, is_malformed } = loop {
+            let parsed = parse_row(text.unread(), &self.dialect, &mut self.block);
             if self.block.fields.len() > MAX_FIELDS {
                 return Err(invalid(text.line(), format!("it has more than {MAX_FIELDS} fields")));
             }
-            if length + 1 >= text.unread().len() && text.extend()? {
-                continue;
+            if parsed.length + 1 < text.unread().len() || !text.extend()? {
+                break parsed;
             }
-            text.check_length(length)?;
-            if malformed {
-                let why = format!(
-                    "field {} has a quote that is not closed, or text behind the closing one. A quote within quotes is written twice, \
-                     not with a backslash",
-                    self.block.fields.len() + 1
-                );
-                return Err(invalid(text.line(), why));
-            }
-            if self.width == 0 {
-                self.width = self.block.fields.len();
-            }
-            if self.block.fields.len() != self.width {
-                return Err(invalid(text.line(), self.wrong_width()));
-            }
-            self.block.lines.push(text.line());
-            text.take(length, 1 + line_breaks(&text.unread().as_bytes()[..length]));
-            return Ok(());
+        };
+        text.check_length(length)?;
+        let found = self.block.fields.len();
+        if is_malformed {
+            // The row's end is unknown, so the next line may begin a row.
+            let why = format!("field {} has a quote that is not closed, or text behind the closing one", found + 1);
+            return self.set_aside(text, 1, &why, account);
         }
+        if self.width == 0 || self.may_widen {
+            self.width = self.width.max(found);
+        }
+        let lines = 1 + line_breaks(&text.unread().as_bytes()[..length]);
+        if found > self.width || found < self.width && !self.dialect.pads_short_rows {
+            return self.set_aside(text, lines, &self.wrong_width(), account);
+        }
+        self.block.fields.resize(self.width, CsvField::default());
+        self.block.lines.push(text.line());
+        self.block.has_line_breaks = lines > 1;
+        text.take(length, lines);
+        account.lines.used += lines;
+        Ok(())
     }
 
-    /// Parses the row that `text` begins with. Returns how far it got, and whether it stopped at a malformed field.
-    fn parse(&mut self, text: &str) -> (usize, bool) {
-        self.block.clear();
-        let separator = self.dialect.separator;
-        let mut at = 0;
-        loop {
-            let rest = &text[at..];
-            let start = self.block.text.len();
-            let is_quoted = rest.starts_with('"');
-            if is_quoted {
-                self.unquoted.resize(self.unquoted.len().max(rest.len()), 0);
-                self.parser.reset();
-                let (result, read, written) = self.parser.read_field(rest.as_bytes(), &mut self.unquoted);
-                let length = read - usize::from(matches!(result, ReadFieldResult::Field { .. }));
-                let value = std::str::from_utf8(&self.unquoted[..written]).expect("only ASCII quotes were removed");
-                at += length;
-                // The parser repairs bad quotes in silence. Quoting a good value again gives what was read.
-                let quotes = value.bytes().filter(|byte| *byte == b'"').count();
-                if length != written + quotes + 2 || !rest[..length].ends_with('"') {
-                    return (at, true);
-                }
-                self.block.text.push_str(value);
-            } else {
-                let is_end = |byte| byte == separator || byte == b'\n' || byte == b'\r';
-                let length = rest.bytes().position(is_end).unwrap_or(rest.len());
-                self.block.text.push_str(&rest[..length]);
-                at += length;
-            }
-            self.block.fields.push(CsvField::new(start..self.block.text.len(), is_quoted));
-            if text.as_bytes().get(at) != Some(&separator) || self.block.fields.len() > MAX_FIELDS {
-                return (at, false);
-            }
-            at += 1;
+    /// Each line of a bad row counts by itself. A stray quote may have joined many rows, which a limit on rejects must see.
+    fn set_aside(
+        &mut self,
+        text: &mut DecodedText,
+        lines: u64,
+        why: &str,
+        account: &mut TextAccount,
+    ) -> Result<(), TextError> {
+        for _ in 0..lines {
+            let Some(length) = text.line_length()? else { break };
+            account.add_bad_line(text.line(), why.to_owned(), &text.unread()[..length])?;
+            text.take(length, 1);
+            account.lines.used += 1;
         }
+        self.block.clear();
+        Ok(())
+    }
+
+    fn wrong_width(&self) -> String {
+        let found = self.block.fields.len();
+        let hint = if found < self.width {
+            "`pad_short_rows` reads missing fields as null"
+        } else {
+            "A value with the separator needs quotes, and lines above the header need `skip_lines`"
+        };
+        let separator = char::from(self.dialect.separator);
+        format!(
+            "the number of its fields is {found}, and that of the columns {} (separator {separator:?}). {hint}",
+            self.width
+        )
     }
 }
 
 #[cfg(test)]
 mod tests {
     use skein_model::random::Random;
-    use skein_model::source::PlainFormat;
+    use skein_model::source::Quoting;
 
     use super::super::{PlainSettings, detect};
     use super::*;
 
     /// Each row with its line, and then the error, if there is one.
-    fn transcript(file: &str, separator: u8, limits: BlockLimits) -> Vec<String> {
-        let format = PlainFormat { encoding: "UTF-8".to_owned(), skip_lines: 0, csv: None };
-        let mut text = DecodedText::new(Box::new(std::io::Cursor::new(file.to_owned())), &format).unwrap();
-        let mut rows =
-            CsvRows::new(&CsvDialect { separator, null_text: "NA".to_owned(), header: false, decimal_comma: false });
+    fn transcript(file: &str, dialect: &CsvDialect, limits: BlockLimits) -> Vec<String> {
+        let mut text = DecodedText::of(file);
+        let mut rows = CsvRows::new(dialect);
         let mut all = Vec::new();
         loop {
-            match rows.next_block(&mut text, limits) {
-                Ok(0) => return all,
-                Ok(count) => assert!(count <= limits.rows),
+            match rows.next_block(&mut text, limits, &mut TextAccount::default()) {
+                Ok(None) => return all,
+                Ok(Some(count)) => assert!(count <= limits.rows),
                 Err(error) => return [all, vec![error.to_string()]].concat(),
             }
             for (row, line) in rows.lines().iter().enumerate() {
@@ -236,6 +249,12 @@ mod tests {
                 all.push(format!("{line}: {values:?}"));
             }
         }
+    }
+
+    #[test]
+    fn a_repeated_name_gets_a_suffix_that_no_other_column_has() {
+        let header = ["id", "ID", "id_2", "", "column_4", "id"].map(str::to_owned);
+        assert_eq!(column_names(&header), ["id", "ID_3", "id_2", "column_4", "column_4_2", "id_4"]);
     }
 
     #[test]
@@ -248,7 +267,7 @@ mod tests {
             let mut file = String::new();
             for index in 1..=width * random.place(20) {
                 if random.below(3) == 0 {
-                    let parts = ["é", "NA", separator, "\"\"", "\r", "\n", &long];
+                    let parts = ["é", "NA", separator, "\"\"", "\r", "\n", "\\", &long];
                     let value: String = (0..random.below(4)).map(|_| random.pick(&parts)).collect();
                     file += &format!("\"{value}\"");
                 } else {
@@ -262,7 +281,22 @@ mod tests {
             if random.below(2) == 0 {
                 file.pop();
             }
-            let read = |limits| transcript(&file, separator.as_bytes()[0], limits);
+            let escaping = Quoting { quote: None, escape: Some(b'\\') };
+            let dialect = CsvDialect {
+                null_text: "NA".to_owned(),
+                quoting: random.pick(&[
+                    Quoting::STANDARD,
+                    Quoting::STANDARD,
+                    Quoting::BACKSLASH,
+                    Quoting::NONE,
+                    escaping,
+                ]),
+                pads_short_rows: random.below(4) == 0,
+                ..CsvDialect::separated_by(separator.as_bytes()[0])
+            };
+            // Rows that widen the table would be padded differently in different blocks.
+            let dialect = CsvDialect { header: dialect.pads_short_rows, ..dialect };
+            let read = |limits| transcript(&file, &dialect, limits);
             // No row is scanned within 0 bytes.
             let parsed = read(BlockLimits { rows: 1, bytes: 0 });
             assert_eq!(read(BlockLimits { rows: 1 + random.place(20), bytes: random.place(900) }), parsed, "{file:?}");
@@ -273,7 +307,7 @@ mod tests {
     fn well_formed_rows_do_not_need_the_parser() {
         let mut block = CsvBlock::default();
         let text = "1,\"a,\"\"b\"\"\"\r\n\"\r\",\"\n\"\n,5\" disk\r4,cut";
-        block.scan(text, 1, b',', 2, BlockLimits { rows: 9, bytes: 99 }).unwrap();
+        block.scan(text, 1, &CsvDialect::separated_by(b','), 2, BlockLimits { rows: 9, bytes: 99 }).unwrap();
         assert_eq!(block.lines, [1, 2, 5]);
     }
 
@@ -281,9 +315,9 @@ mod tests {
     fn a_line_of_separators_is_refused_before_all_its_fields_are_kept() {
         let format = detect(b"a,b\n1,2\n", &PlainSettings::default()).unwrap();
         let line = std::io::Cursor::new(",".repeat(5 * MAX_FIELDS));
-        let mut text = DecodedText::new(Box::new(line), &format).unwrap();
+        let mut text = DecodedText::continued(Box::new(line), &format).unwrap();
         let mut rows = CsvRows::new(&format.csv.unwrap());
-        let error = rows.next_row(&mut text).unwrap_err().to_string();
+        let error = rows.next_row(&mut text, &mut TextAccount::default()).unwrap_err().to_string();
         assert_eq!(error, "line 1: it has more than 100000 fields");
         assert_eq!(rows.block.fields.len(), MAX_FIELDS + 1);
     }
@@ -296,8 +330,11 @@ mod tests {
 
         let format = detect(b"a,b\n1,2\n", &PlainSettings::default()).unwrap();
         let line = std::io::repeat(b'x').take(MAX_LINE_BYTES as u64 + 1).chain(&b"\nnext\n"[..]);
-        let mut text = DecodedText::new(Box::new(line), &format).unwrap();
-        let error = CsvRows::new(&format.csv.unwrap()).next_row(&mut text).unwrap_err().to_string();
+        let mut text = DecodedText::continued(Box::new(line), &format).unwrap();
+        let error = CsvRows::new(&format.csv.unwrap())
+            .next_row(&mut text, &mut TextAccount::default())
+            .unwrap_err()
+            .to_string();
         assert!(error.contains("the row is longer than"), "{error}");
     }
 }

@@ -6,8 +6,9 @@ use encoding_rs::{Decoder, DecoderResult, Encoding};
 use skein_model::source::PlainFormat;
 
 use super::invalid;
-use crate::text::TextError;
+use crate::text::account::Skipped;
 use crate::text::lines::MAX_LINE_BYTES;
+use crate::text::{TextAccount, TextError};
 
 const READ_BYTES: usize = 1 << 17;
 
@@ -22,6 +23,8 @@ pub(super) struct DecodedText {
     dropped: usize,
     line: u64,
     is_ended: bool,
+    /// Whether the line that was taken last had no line break.
+    ends_within_line: bool,
 }
 
 pub(super) fn encoding(name: &str) -> Result<&'static Encoding, TextError> {
@@ -51,28 +54,51 @@ fn fill(stream: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
 }
 
 impl DecodedText {
-    pub(super) fn new(stream: Box<dyn Read + Send>, format: &PlainFormat) -> Result<Self, TextError> {
-        let mut text = Self {
-            stream,
-            decoder: encoding(&format.encoding)?.new_decoder(),
-            bytes: Vec::new(),
-            window: String::new(),
-            start: 0,
-            dropped: 0,
-            line: 1,
-            is_ended: false,
-        };
+    /// Text from the start of a file, after the lines that `format` skips.
+    pub(super) fn new(
+        stream: Box<dyn Read + Send>,
+        format: &PlainFormat,
+        account: &mut TextAccount,
+    ) -> Result<Self, TextError> {
+        let mut text = Self::with_decoder(stream, encoding(&format.encoding)?.new_decoder());
         for _ in 0..format.skip_lines {
             let Some(length) = text.line_length()? else { break };
-            text.take(length, 1);
+            match text.take(length, 1).as_bytes() {
+                [b's', b'e', b'p', b'=', _] => account.lines.used += 1,
+                line => account.skip_line(Skipped::HeaderLine, line),
+            }
         }
         Ok(text)
     }
 
     /// Text from the middle of a file, where no line is skipped and a byte order mark is data.
     pub(super) fn continued(stream: Box<dyn Read + Send>, format: &PlainFormat) -> Result<Self, TextError> {
-        let decoder = encoding(&format.encoding)?.new_decoder_without_bom_handling();
-        Ok(Self { decoder, ..Self::new(stream, &PlainFormat { skip_lines: 0, ..format.clone() })? })
+        Ok(Self::with_decoder(stream, encoding(&format.encoding)?.new_decoder_without_bom_handling()))
+    }
+
+    /// Text that is decoded already.
+    pub(super) fn of(text: &str) -> Self {
+        let decoder = encoding_rs::UTF_8.new_decoder_without_bom_handling();
+        Self { window: text.to_owned(), is_ended: true, ..Self::with_decoder(Box::new(io::empty()), decoder) }
+    }
+
+    fn with_decoder(stream: Box<dyn Read + Send>, decoder: Decoder) -> Self {
+        Self {
+            stream,
+            decoder,
+            bytes: Vec::new(),
+            window: String::new(),
+            start: 0,
+            dropped: 0,
+            line: 1,
+            is_ended: false,
+            ends_within_line: false,
+        }
+    }
+
+    /// Whether the text that was taken ends without a line break, as a file does that was cut off.
+    pub(super) fn ends_within_line(&self) -> bool {
+        self.ends_within_line
     }
 
     /// The number of the next line, from 1.
@@ -114,7 +140,7 @@ impl DecodedText {
     #[inline]
     pub(super) fn check_length(&self, length: usize) -> Result<(), TextError> {
         if length > MAX_LINE_BYTES {
-            let why = format!("the row is longer than {MAX_LINE_BYTES} bytes, or a quote is not closed");
+            let why = format!("the row is longer than {MAX_LINE_BYTES} bytes, or a quote or bracket is not closed");
             return Err(invalid(self.line, why));
         }
         Ok(())
@@ -126,13 +152,38 @@ impl DecodedText {
         let (taken, rest) = self.window[self.start..].split_at(length);
         self.start += length + if matches!(rest.as_bytes(), [b'\r', b'\n', ..]) { 2 } else { rest.len().min(1) };
         self.line += lines;
+        self.ends_within_line = rest.is_empty();
         taken
     }
 
-    /// Takes `length` bytes of a line that goes on behind them.
-    pub(super) fn take_within_line(&mut self, length: usize) -> &str {
+    /// Takes `length` bytes, and no line break behind them. Returns the number of line breaks among them.
+    pub(super) fn advance(&mut self, length: usize) -> u64 {
+        let lines = line_breaks(&self.unread().as_bytes()[..length]);
         self.start += length;
-        &self.window[self.start - length..self.start]
+        self.line += lines;
+        lines
+    }
+
+    /// Takes white space, and returns the byte after it; `None` at the end.
+    #[inline]
+    pub(super) fn skip_blanks(&mut self, account: &mut TextAccount) -> Result<Option<u8>, TextError> {
+        loop {
+            let unread = self.unread().as_bytes();
+            let blanks = unread.len() - unread.trim_ascii_start().len();
+            if let Some(&next) = unread.get(blanks) {
+                if blanks > 0 {
+                    account.lines.empty += self.advance(blanks);
+                }
+                return Ok(Some(next));
+            }
+            // A CR at the window's end may be half of a line break.
+            let held = usize::from(unread.ends_with(b"\r"));
+            account.lines.empty += self.advance(blanks - held);
+            if !self.extend()? {
+                account.lines.empty += self.advance(held);
+                return Ok(None);
+            }
+        }
     }
 
     /// Reads on; false at the end. The window doubles up to the limit, so that searching it again takes linear time.

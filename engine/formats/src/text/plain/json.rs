@@ -5,52 +5,9 @@ use skein_model::evidence::ColumnReading;
 use skein_model::shown::form;
 use skein_model::types::DataType;
 
-use super::decoded::DecodedText;
-use super::{invalid, values};
-use crate::text::TextError;
+use super::values;
 use crate::text::columns::{TextColumn, Values};
-use crate::text::json_tree::{self, Json, Members};
-
-/// The offset of the first line break, or of an earlier `{` that begins a second object. Within one valid object, `{` follows `}`
-/// only in a string, so quotes are counted only where that pair occurs.
-fn object_end(text: &[u8]) -> Option<usize> {
-    let mut counted = 0;
-    let mut is_in_string = false;
-    memchr::memchr3_iter(b'\n', b'\r', b'{', text).find(|&at| {
-        if text[at] != b'{' {
-            return true;
-        }
-        if text[..at].trim_ascii_end().last() != Some(&b'}') {
-            return false;
-        }
-        while counted < at {
-            is_in_string ^= text[counted] == b'"';
-            counted += if text[counted] == b'\\' { 2 } else { 1 };
-        }
-        !is_in_string
-    })
-}
-
-/// The next object, with the number of its line. Objects may share a line, but none spans lines, so a file can be split at any
-/// line break.
-pub(super) fn next_object(text: &mut DecodedText) -> Result<Option<(u64, Members<'_>)>, TextError> {
-    let length = loop {
-        let Some(length) = text.row_length(object_end)? else { return Ok(None) };
-        if !text.unread()[..length].trim_ascii_start().is_empty() {
-            break length;
-        }
-        text.take(length, 1);
-    };
-    let line = text.line();
-    let is_followed = text.unread().as_bytes().get(length) == Some(&b'{');
-    let json = if is_followed { text.take_within_line(length) } else { text.take(length, 1) };
-    json_tree::check_size(json).map_err(|why| invalid(line, why))?;
-    let members = json_tree::parse_whole(json).map_err(|why| {
-        let hint = "NaN and comments are not JSON; `jq -c .` rewrites indented objects, and `jq -c '.[]'` an array";
-        invalid(line, format!("{why}. Each row must be one JSON object within one line: {hint}"))
-    })?;
-    Ok(Some((line, members)))
-}
+use crate::text::json_tree::{Json, Members};
 
 pub(super) fn repeated_key(key: &str) -> String {
     format!("an object has a key such as {key:?} twice, or in both upper and lower case")
@@ -101,6 +58,11 @@ impl KeyPositions {
             }
         }
         Ok(())
+    }
+
+    /// The number of the current object's members that belong to a field.
+    pub(super) fn found(&self) -> usize {
+        self.found.iter().flatten().count()
     }
 
     /// Adds the current object's value of the field at `index` to `column`.
@@ -164,7 +126,7 @@ impl KeyPositions {
                 parts.close(Some(members.len()));
                 parts.nulls.append_non_null();
             }
-            _ => values::push(column, &value.compact(&str::to_owned), data_type, b'.', tally)?,
+            _ => values::push(column, &value.as_written(), data_type, b'.', tally)?,
         }
         Ok(())
     }

@@ -1,12 +1,16 @@
-//! CSV by RFC 4180 and JSON lines, read as their writers meant them. Unlike Hive's SerDes, these readers change no value: one that
+//! CSV and JSON, read as their writers meant them. Unlike Hive's SerDes, these readers change no value: one that
 //! does not fit its column is an error.
 
 mod block;
 mod csv;
 mod decoded;
 mod detection;
+mod fields;
 mod inference;
 mod json;
+mod json_records;
+mod quoting;
+mod readings;
 mod split;
 mod survey;
 mod values;
@@ -18,7 +22,8 @@ use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{PlainFormat, SourceColumn};
 
-use super::{BatchBuilder, MAX_BATCH_BYTES, TextError, TextPiece};
+use super::json_tree::Members;
+use super::{BAD_LINE_BYTES, BatchBuilder, MAX_BATCH_BYTES, TextAccount, TextError, TextPiece};
 use crate::magic::{UTF_16, first_bytes, packing};
 use block::BlockLimits;
 use csv::CsvRows;
@@ -26,8 +31,10 @@ use decoded::DecodedText;
 pub use detection::{PlainSettings, detect};
 pub use inference::{KnownTypes, SeenFields};
 use json::KeyPositions;
+use json_records::JsonRecords;
+pub use readings::survey;
 pub use split::TextFile;
-pub use survey::{FileSurvey, SurveyError, survey};
+pub use survey::{FileSurvey, SurveyError};
 
 /// The uncompressed bytes of the file called `name`.
 pub fn open(file: &Opened, name: &str) -> std::io::Result<Box<dyn Read + Send>> {
@@ -43,12 +50,13 @@ pub struct PlainReader {
     syntax: RowSyntax,
     columns: Vec<SourceColumn>,
     batch: BatchBuilder,
+    account: TextAccount,
 }
 
 enum RowSyntax {
     /// With the position of each column's field, if the file has it.
     Csv(Box<CsvRows>, Vec<Option<usize>>),
-    Json(KeyPositions),
+    Json(JsonRecords, KeyPositions),
 }
 
 impl PlainReader {
@@ -58,12 +66,13 @@ impl PlainReader {
         columns: &[SourceColumn],
         format: &PlainFormat,
     ) -> Result<Self, TextError> {
-        let mut text = DecodedText::new(stream, format)?;
+        let mut account = TextAccount::default();
+        let mut text = DecodedText::new(stream, format, &mut account)?;
         let syntax = match &format.csv {
             Some(dialect) => {
                 let mut rows = CsvRows::new(dialect);
                 let positions = if dialect.header {
-                    let names = csv::column_names(&rows.header(&mut text)?);
+                    let names = csv::column_names(&rows.next_row(&mut text, &mut account)?.unwrap_or_default());
                     let names: Vec<String> = names.iter().map(|name| name.to_lowercase()).collect();
                     let wanted = columns.iter().map(|column| column.name.to_lowercase());
                     wanted.map(|wanted| names.iter().position(|name| *name == wanted)).collect()
@@ -73,18 +82,22 @@ impl PlainReader {
                 };
                 RowSyntax::Csv(Box::new(rows), positions)
             }
-            None => RowSyntax::Json(KeyPositions::new(columns.iter().map(|column| (&column.name, &column.data_type)))),
+            None => {
+                let keys = KeyPositions::new(columns.iter().map(|column| (&column.name, &column.data_type)));
+                RowSyntax::Json(JsonRecords::default(), keys)
+            }
         };
-        Ok(Self { text, syntax, columns: columns.to_vec(), batch: BatchBuilder::new(columns) })
+        Ok(Self { text, syntax, columns: columns.to_vec(), batch: BatchBuilder::new(columns), account })
     }
 
-    /// A reader of some rows of a file. A piece that ends within quotes is an error.
+    /// A reader of some rows of a file. A piece that ends within a row is an error.
     pub fn of_piece(piece: &TextPiece, columns: &[SourceColumn], format: &PlainFormat) -> Result<Self, TextError> {
         if piece.is_first {
             return Self::new(piece.stream(), columns, format);
         }
         let after_header = Self::new(Box::new(piece.file.from(0)), columns, format)?;
-        Ok(Self { text: DecodedText::continued(piece.stream(), format)?, ..after_header })
+        let text = DecodedText::continued(piece.stream(), format)?;
+        Ok(Self { text, account: TextAccount::default(), ..after_header })
     }
 
     /// For each column, the counts of the values so far that were not read as written.
@@ -92,35 +105,46 @@ impl PlainReader {
         self.batch.tallies()
     }
 
+    /// The fates of the lines and fields so far.
+    pub fn account(&mut self) -> &mut TextAccount {
+        &mut self.account
+    }
+
     /// The next batch of at most `most` rows; `None` at the end.
     pub fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
-        let end = self.text.offset() + MAX_BATCH_BYTES;
+        let mut end = self.text.offset() + MAX_BATCH_BYTES;
         let mut rows = 0;
         while rows < most && self.text.offset() < end {
             match self.push_rows(BlockLimits { rows: most - rows, bytes: end - self.text.offset() })? {
-                0 => break,
-                count => rows += count,
+                None => break,
+                Some(0) => end = end.saturating_sub(BAD_LINE_BYTES),
+                Some(count) => rows += count,
             }
         }
-        Ok(self.batch.finish(rows))
+        self.account.lines.found = self.text.line() - 1;
+        Ok((rows > 0 || self.account.has_bad_lines()).then(|| self.batch.take(rows)))
     }
 
-    /// Adds some rows and returns their number; 0 at the end.
-    fn push_rows(&mut self, limits: BlockLimits) -> Result<usize, TextError> {
+    /// Adds some rows and returns their number, which is 0 after a bad line; `None` at the end.
+    ///
+    /// A field or key without a column counts as listed: the inspection has seen every name, and has listed those that the table lacks.
+    fn push_rows(&mut self, limits: BlockLimits) -> Result<Option<usize>, TextError> {
         let misfit = |line, column: &SourceColumn, why| invalid(line, format!("column {:?}: {why}", column.name));
+        let Self { text, columns, batch, account, .. } = self;
         match &mut self.syntax {
             RowSyntax::Csv(rows, positions) => {
-                let count = rows.next_block(&mut self.text, limits)?;
-                if count == 0 {
-                    return Ok(0);
-                }
+                let count = match rows.next_block(text, limits, account)? {
+                    Some(count @ 1..) => count,
+                    other => return Ok(other),
+                };
                 let mut faults = Vec::new();
-                for (index, described) in self.columns.iter().enumerate() {
-                    let (column, tally) = self.batch.column(index);
+                for (index, described) in columns.iter().enumerate() {
+                    let (column, tally) = batch.column(index);
                     let Some(position) = positions[index] else {
                         (0..count).for_each(|_| column.push_null());
                         continue;
                     };
+                    account.fields.used += count as u64;
                     let texts = rows.column(position);
                     if let Err(fault) =
                         values::push_all(column, texts, &described.data_type, rows.decimal_mark(), tally)
@@ -128,20 +152,32 @@ impl PlainReader {
                         faults.push((fault, described));
                     }
                 }
+                account.fields.found += rows.block().fields.len() as u64;
+                account.fields.listed +=
+                    (count * rows.width().saturating_sub(positions.iter().flatten().count())) as u64;
                 match faults.into_iter().min_by_key(|(fault, _)| fault.row) {
                     Some((fault, described)) => Err(misfit(rows.lines()[fault.row], described, fault.why)),
-                    None => Ok(count),
+                    None => Ok(Some(count)),
                 }
             }
-            RowSyntax::Json(keys) => {
-                let Some((line, members)) = json::next_object(&mut self.text)? else { return Ok(0) };
-                keys.find(&members).map_err(|why| invalid(line, why))?;
-                for (index, described) in self.columns.iter().enumerate() {
-                    let (column, tally) = self.batch.column(index);
-                    keys.push_field(index, &members, column, &described.data_type, tally)
-                        .map_err(|why| misfit(line, described, why))?;
-                }
-                Ok(1)
+            RowSyntax::Json(records, keys) => {
+                let mut fields = account.fields;
+                let mut take = |line: u64, members: &Members<'_>| {
+                    keys.find(members).map_err(|why| invalid(line, why))?;
+                    for (index, described) in columns.iter().enumerate() {
+                        let (column, tally) = batch.column(index);
+                        keys.push_field(index, members, column, &described.data_type, tally)
+                            .map_err(|why| misfit(line, described, why))?;
+                    }
+                    let used = keys.found();
+                    fields.found += members.len() as u64;
+                    fields.used += used as u64;
+                    fields.listed += (members.len() - used) as u64;
+                    Ok(())
+                };
+                let rows = records.next(text, account, &mut take)?;
+                account.fields = fields;
+                Ok(rows)
             }
         }
     }

@@ -12,7 +12,7 @@ use skein_engine_storage::files::Opened;
 use skein_model::source::{PlainFormat, even_borders};
 
 use super::decoded::encoding;
-use super::survey::{LEGACY_ENCODING, detect_named, is_legacy_encoded, read_head};
+use super::survey::{BadLines, LEGACY_ENCODING, detect_named, is_legacy_encoded, read_head};
 use super::{FileSurvey, PlainSettings, SurveyError, open, survey};
 use crate::text::pieces::line_start;
 use crate::text::{TextError, TextPiece, is_seekable};
@@ -47,8 +47,8 @@ impl TextFile<'_> {
     pub fn conclude(&self, pieces: Option<FileSurvey>) -> Result<FileSurvey, SurveyError> {
         // A file of one row has remarks of its own.
         match pieces.filter(|found| found.rows > 1) {
-            Some(found) => Ok(found),
-            None => self.survey_unsplit(u64::MAX),
+            Some(found) if found.rivals(self.settings)?.is_empty() => Ok(found),
+            _ => self.survey_unsplit(u64::MAX),
         }
     }
 
@@ -68,7 +68,10 @@ impl TextFile<'_> {
         }
         let mut all = self.without_rows()?;
         let format = all.format.clone();
-        if !encoding(&format.encoding)?.is_ascii_compatible() {
+        // A piece that ends with an escaped line break would look complete.
+        let escapes_line_breaks =
+            format.csv.as_ref().is_some_and(|csv| csv.quoting.quote.is_none() && csv.quoting.escape.is_some());
+        if escapes_line_breaks || !encoding(&format.encoding)?.is_ascii_compatible() {
             return Ok(None);
         }
         let borders = even_borders(self.file.length(), self.piece_bytes);
@@ -111,9 +114,9 @@ impl TextFile<'_> {
         let piece = TextPiece::new(self.file.clone(), bytes.clone()).map_err(TextError::Io)?;
         let mut found = FileSurvey::new(format.clone());
         if piece.is_first {
-            found.read(piece.stream(), None, self.settings, u64::MAX)?;
+            found.read(piece.stream(), None, self.settings, BadLines::Fail, u64::MAX)?;
         } else {
-            found.read(Box::new(self.file.from(0)), Some(piece.stream()), self.settings, u64::MAX)?;
+            found.read(Box::new(self.file.from(0)), Some(piece.stream()), self.settings, BadLines::Fail, u64::MAX)?;
         }
         found.pieces.push((bytes.end, found.rows));
         let may_cut_header = piece.is_first && found.rows == 0;
@@ -125,7 +128,9 @@ impl TextFile<'_> {
     /// The start of a line at or after `offset` that is probably not within quotes.
     fn likely_row_start(&self, offset: u64, format: &PlainFormat) -> io::Result<u64> {
         let start = line_start(self.file, offset)?;
-        let Some(dialect) = &format.csv else { return Ok(start) };
+        let Some(dialect) = format.csv.as_ref().filter(|dialect| dialect.quoting.quote == Some(b'"')) else {
+            return Ok(start);
+        };
         let text = read_head(&mut self.file.from(start))?;
         let is_rest = start + text.len() as u64 == self.file.length();
         let row_end = |is_quoted| first_row_end(&text, dialect.separator, is_quoted, is_rest);

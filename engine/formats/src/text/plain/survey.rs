@@ -1,18 +1,20 @@
 //! Reads a file before it is planned, for its format, its columns and the kinds of their values.
 
-use std::io::{self, Cursor, Read};
+use std::io::{self, Read};
 
-use encoding_rs::{UTF_8, WINDOWS_1252};
 use serde::{Deserialize, Serialize};
-use skein_model::source::{CsvDialect, PlainFormat};
+use skein_model::source::{CsvDialect, PlainFormat, Quoting};
 
 use super::block::BlockLimits;
 use super::csv::{CsvRows, column_names};
 use super::decoded::DecodedText;
 use super::detection::{PlainSettings, detect};
 use super::inference::{MAX_COLUMNS, RepeatedKey, SeenFields, SeenValues};
+use super::json_records::JsonRecords;
+use super::quoting::{LeadingQuotes, QuoteSigns};
 use super::{invalid, json};
-use crate::text::TextError;
+use crate::text::json_tree::Members;
+use crate::text::{TextAccount, TextError};
 
 const HEAD_BYTES: u64 = 64 << 10;
 pub(super) const LEGACY_ENCODING: &str = "is not UTF-8, and is taken as windows-1252: check its accented letters, and if they are wrong, set `encoding` and copy it again with --anew";
@@ -27,9 +29,31 @@ pub enum SurveyError {
     /// Its first row may be a header, data or a title.
     #[error("{0}")]
     FirstRow(String),
+    /// It is valid with and without quoting.
+    #[error(
+        "it has {quoted_rows} rows if its quotes enclose values with line breaks, and {lines} rows if they are ordinary characters"
+    )]
+    Quotes {
+        /// The rows with quoting.
+        quoted_rows: u64,
+        /// The rows without.
+        lines: u64,
+    },
+    /// It is valid with and without an escape character.
+    #[error(
+        "the backslashes within its quotes may be escape characters, as Spark writes them, or a part of the values"
+    )]
+    Escapes,
     /// The file could not be read or parsed.
     #[error(transparent)]
     Text(#[from] TextError),
+}
+
+/// The fate of a line that cannot be parsed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum BadLines {
+    Fail,
+    Count,
 }
 
 /// The result of reading one file to its end, before its columns have types.
@@ -39,7 +63,7 @@ pub struct FileSurvey {
     pub format: PlainFormat,
     /// The values of each field, summarised for the inference of types.
     pub fields: SeenFields,
-    /// The number of data rows, without a header.
+    /// The number of data rows and bad lines, without a header.
     pub rows: u64,
     /// Assumptions, as the ends of sentences about the file.
     pub remarks: Vec<String>,
@@ -48,37 +72,21 @@ pub struct FileSurvey {
     /// Whether some JSON objects share a line.
     #[serde(default)]
     pub shares_lines: bool,
-}
-
-/// Reads up to `most_rows` of the file called `name`.
-pub fn survey(
-    open: &dyn Fn() -> io::Result<Box<dyn Read + Send>>,
-    name: &str,
-    settings: &PlainSettings,
-    most_rows: u64,
-) -> Result<FileSurvey, SurveyError> {
-    let mut stream = open().map_err(TextError::Io)?;
-    let head = read_head(&mut stream).map_err(TextError::Io)?;
-    let format = detect_named(&head, name, settings)?;
-    let has_only_collections = format.csv.is_none() && begins_with_collections(&head);
-    let may_be_legacy = settings.encoding.is_none() && format.encoding == UTF_8.name();
-    let mut found = FileSurvey::new(format.clone());
-    let outcome = found.read(Box::new(Cursor::new(head).chain(stream)), None, settings, most_rows);
-    if matches!(outcome, Err(SurveyError::Text(TextError::Invalid { .. })))
-        && may_be_legacy
-        && open().and_then(is_legacy_encoded).map_err(TextError::Io)?
-    {
-        let settings = PlainSettings { encoding: Some(WINDOWS_1252.name().to_owned()), ..settings.clone() };
-        let mut found = survey(open, name, &settings, most_rows)?;
-        found.remarks.push(LEGACY_ENCODING.to_owned());
-        return Ok(found);
-    }
-    outcome?;
-    found.remark_if(
-        found.rows == 1 && format.csv.is_none() && has_only_collections,
-        "is one object of objects or arrays, and is read as ONE row: if it is a whole table, as pandas' to_json writes by default, write it with orient=\"records\", lines=True",
-    );
-    Ok(found)
+    /// Whether some JSON objects span lines, or are the elements of an array.
+    #[serde(default)]
+    pub is_beyond_lines: bool,
+    /// The lines that cannot be parsed. Only a policy with `rejects` allows any.
+    #[serde(default)]
+    pub bad_lines: u64,
+    /// The names that a repeated name of the header has become.
+    #[serde(default)]
+    pub renamed: Vec<String>,
+    /// Facts about its quoted values.
+    #[serde(default)]
+    pub signs: QuoteSigns,
+    /// Whether it was read without quoting, although its writer seems to quote.
+    #[serde(skip)]
+    pub seems_quoted: bool,
 }
 
 pub(super) fn read_head(stream: &mut impl Read) -> io::Result<Vec<u8>> {
@@ -90,17 +98,6 @@ pub(super) fn read_head(stream: &mut impl Read) -> io::Result<Vec<u8>> {
 pub(super) fn detect_named(head: &[u8], name: &str, settings: &PlainSettings) -> Result<PlainFormat, SurveyError> {
     let is_json = settings.is_json.or(has_ending(name, &["json", "jsonl", "ndjson"]).then_some(true));
     detect(head, &PlainSettings { is_json, ..settings.clone() })
-}
-
-/// Whether the first line is an object of objects and arrays. `head` may end within it, and then its first member decides.
-fn begins_with_collections(head: &[u8]) -> bool {
-    match serde_json::from_slice::<serde_json::Map<String, serde_json::Value>>(head) {
-        Ok(members) => members.values().all(|value| value.is_object() || value.is_array()),
-        Err(_) => {
-            let text = String::from_utf8_lossy(head);
-            text.split_once("\":").is_some_and(|(_, value)| value.trim_start().starts_with(['{', '[']))
-        }
-    }
 }
 
 /// Whether the file's name has one of `endings`, also before that of a codec.
@@ -149,6 +146,11 @@ impl FileSurvey {
             remarks: Vec::new(),
             pieces: Vec::new(),
             shares_lines: false,
+            is_beyond_lines: false,
+            bad_lines: 0,
+            renamed: Vec::new(),
+            signs: QuoteSigns::default(),
+            seems_quoted: false,
         }
     }
 
@@ -158,14 +160,38 @@ impl FileSurvey {
         start: Box<dyn Read + Send>,
         later: Option<Box<dyn Read + Send>>,
         settings: &PlainSettings,
+        bad_lines: BadLines,
         most_rows: u64,
     ) -> Result<(), SurveyError> {
-        let mut text = DecodedText::new(start, &self.format)?;
+        let mut text = DecodedText::new(start, &self.format, &mut TextAccount::default())?;
         let mut later = later.map(|stream| DecodedText::continued(stream, &self.format)).transpose()?;
-        match self.format.csv.clone() {
-            Some(dialect) => self.read_csv(&mut text, later.as_mut(), &dialect, settings, most_rows),
-            None => Ok(self.read_json(&mut later.unwrap_or(text), most_rows)?),
+        let mut account = TextAccount::default();
+        if bad_lines == BadLines::Count {
+            account.set_bad_lines_aside();
         }
+        let Some(dialect) = self.format.csv.clone() else {
+            return Ok(self.read_json(&mut later.unwrap_or(text), &mut account, most_rows)?);
+        };
+        let (mut rows, header) = self.read_header(&mut text, &dialect, settings)?;
+        // A file is split only if its first piece has a row.
+        let rows_for_totals = if later.is_some() { 1 } else { 2 };
+        let text = later.as_mut().unwrap_or(&mut text);
+        self.read_csv(text, &mut rows, &header, settings, &mut account, most_rows)?;
+        let is_total =
+            |label: &str| matches!(label.to_lowercase().as_str(), "total" | "totals" | "grand total" | "sum");
+        let last_row = rows.lines().len().checked_sub(1).filter(|_| self.rows >= rows_for_totals);
+        let first_field = last_row.and_then(|row| rows.texts(row).find(|field| !field.is_empty()));
+        self.remark_if(first_field.is_some_and(is_total), ENDS_WITH_TOTALS);
+        Ok(())
+    }
+
+    /// The ways of quoting that the `settings` allow, and that may give the file other rows than it was read with.
+    pub(super) fn rivals(&self, settings: &PlainSettings) -> Result<Vec<Quoting>, TextError> {
+        let Some(dialect) = &self.format.csv else { return Ok(Vec::new()) };
+        let allowed = settings.quotings()?;
+        let mut rivals = self.signs.rivals(dialect.quoting);
+        rivals.retain(|rival| allowed.contains(rival));
+        Ok(rivals)
     }
 
     /// Adds the `next` pieces of the same file. `None` if one pass over both would have failed.
@@ -178,33 +204,64 @@ impl FileSurvey {
             self.remarks.retain(|remark| remark != ENDS_WITH_TOTALS);
         }
         for remark in &next.remarks {
-            self.remark_if(true, remark);
+            self.remark(remark);
         }
         self.fields.merge(next.fields);
         self.rows += next.rows;
         self.shares_lines |= next.shares_lines;
+        self.is_beyond_lines |= next.is_beyond_lines;
+        self.signs.merge(next.signs);
+        if self.renamed.is_empty() {
+            self.renamed = next.renamed;
+        }
         self.pieces.extend(next.pieces);
         (self.fields.names().len() <= MAX_COLUMNS).then_some(self)
     }
 
-    fn remark_if(&mut self, is_so: bool, remark: &str) {
-        if is_so && !self.remarks.iter().any(|known| known == remark) {
+    pub(super) fn remark(&mut self, remark: &str) {
+        if !self.remarks.iter().any(|known| known == remark) {
             self.remarks.push(remark.to_owned());
         }
     }
 
-    fn read_json(&mut self, text: &mut DecodedText, most_rows: u64) -> Result<(), TextError> {
+    fn remark_if(&mut self, is_so: bool, remark: &str) {
+        if is_so {
+            self.remark(remark);
+        }
+    }
+
+    fn count_bad_lines(&mut self, account: &mut TextAccount) {
+        let lines = account.take_bad_lines().len() as u64;
+        self.bad_lines += lines;
+        self.rows += lines;
+    }
+
+    fn read_json(
+        &mut self,
+        text: &mut DecodedText,
+        account: &mut TextAccount,
+        most_rows: u64,
+    ) -> Result<(), TextError> {
+        let mut records = JsonRecords::default();
         let mut last_line = 0;
         while self.rows < most_rows {
-            let Some((line, members)) = json::next_object(text)? else { break };
-            self.shares_lines |= line == last_line;
-            last_line = line;
-            self.fields.add_object(&members).map_err(|RepeatedKey(key)| invalid(line, json::repeated_key(&key)))?;
-            if self.fields.names().len() > MAX_COLUMNS {
-                return Err(invalid(line, format!("the objects have more than {MAX_COLUMNS} different keys")));
+            let mut take = |line: u64, members: &Members<'_>| {
+                self.shares_lines |= line == last_line;
+                last_line = line;
+                self.fields.add_object(members).map_err(|RepeatedKey(key)| invalid(line, json::repeated_key(&key)))?;
+                if self.fields.names().len() > MAX_COLUMNS {
+                    return Err(invalid(line, format!("the objects have more than {MAX_COLUMNS} different keys")));
+                }
+                Ok(())
+            };
+            match records.next(text, account, &mut take)? {
+                None => break,
+                Some(0) => self.count_bad_lines(account),
+                Some(rows) => self.rows += rows as u64,
             }
-            self.rows += 1;
         }
+        self.is_beyond_lines = records.is_beyond_lines;
+        self.shares_lines &= !self.is_beyond_lines;
         self.remark_if(
             self.shares_lines,
             "has several objects in one line. Each is a row, although Hive and Spark show only the first",
@@ -216,53 +273,65 @@ impl FileSurvey {
         if header.len() > MAX_COLUMNS {
             return Err(invalid(line, format!("it has more than {MAX_COLUMNS} fields")));
         }
-        for (index, name) in column_names(header).iter().enumerate() {
-            let first = self.fields.position(name);
-            if first != index {
-                return Err(invalid(
-                    line,
-                    format!("columns {} and {} of the header have the same name", first + 1, index + 1),
-                ));
+        for (name, written) in column_names(header).into_iter().zip(header) {
+            self.fields.position(&name);
+            if !written.trim().is_empty() && name != written.trim() {
+                self.renamed.push(name);
             }
         }
         Ok(())
     }
 
-    fn read_csv(
+    /// Returns the reader of the rows, and the fields of the header.
+    fn read_header(
         &mut self,
         text: &mut DecodedText,
-        later: Option<&mut DecodedText>,
         dialect: &CsvDialect,
         settings: &PlainSettings,
-        most_rows: u64,
-    ) -> Result<(), SurveyError> {
+    ) -> Result<(CsvRows, Vec<String>), SurveyError> {
         let mut rows = CsvRows::new(dialect);
-        let mark = rows.decimal_mark();
-        let may_group = dialect.separator == b';' && settings.decimal_comma.is_none();
-        let header = if dialect.header { rows.header(text)? } else { Vec::new() };
+        let header = if dialect.header { rows.next_row(text, &mut TextAccount::default())? } else { None };
+        let Some(header) = header else { return Ok((rows, Vec::new())) };
         if settings.header.is_none() {
-            check_header(&header, mark)?;
+            check_header(&header, rows.decimal_mark())?;
         }
+        self.signs.add_header(&rows);
         self.name_columns(&header, text.line() - 1)?;
         self.remark_if(
             header.iter().any(|name| name.trim().is_empty()),
             "has columns without a name, which are called column_N; if its header has two rows, set `skip_lines`",
         );
-        // A file is split only if its first piece has a row.
-        let rows_for_totals = if later.is_some() { 1 } else { 2 };
-        let text = later.unwrap_or(text);
+        Ok((rows, header))
+    }
+
+    fn read_csv(
+        &mut self,
+        text: &mut DecodedText,
+        rows: &mut CsvRows,
+        header: &[String],
+        settings: &PlainSettings,
+        account: &mut TextAccount,
+        most_rows: u64,
+    ) -> Result<(), SurveyError> {
+        let mark = rows.decimal_mark();
+        let separator = rows.dialect().separator;
+        let may_group = separator == b';' && settings.decimal_comma.is_none();
+        let is_unquoted_by_guess = rows.dialect().quoting.quote.is_none() && settings.quote.is_none();
+        let mut leading_quotes = is_unquoted_by_guess.then(LeadingQuotes::default);
         let mut has_empty_strings = false;
         let mut has_empty_rows = false;
         let mut has_padding = false;
         let mut has_null_marks = false;
         while self.rows < most_rows {
             let rows_left = usize::try_from(most_rows - self.rows).unwrap_or(usize::MAX);
-            let count = rows.next_block(text, BlockLimits { rows: rows_left, bytes: usize::MAX })?;
+            let limits = BlockLimits { rows: rows_left, bytes: usize::MAX };
+            let Some(count) = rows.next_block(text, limits, account)? else { break };
             if count == 0 {
-                break;
+                self.count_bad_lines(account);
+                continue;
             }
-            if self.fields.values.is_empty() {
-                self.name_columns(&vec![String::new(); rows.texts(0).len()], rows.lines()[0])?;
+            if self.fields.values.len() < rows.width() {
+                self.name_columns(&vec![String::new(); rows.width()], rows.lines()[0])?;
             }
             for (row, line) in rows.lines().iter().enumerate() {
                 if settings.header.is_none()
@@ -279,9 +348,16 @@ impl FileSurvey {
                 has_empty_strings |= oddities.has_empty_strings;
                 has_padding |= oddities.has_padding;
             }
+            self.fields.add_spellings(&settings.rules, |position| rows.column(position), mark);
+            self.signs.add_block(rows);
+            if let Some(quotes) = &mut leading_quotes {
+                quotes.add_block(rows);
+            }
             has_null_marks = has_null_marks || rows.has_null_marks();
             self.rows += count as u64;
         }
+        self.seems_quoted =
+            leading_quotes.is_some_and(|quotes| !quotes.are_data(self.signs, separator, text.ends_within_line()));
         self.remark_if(
             has_null_marks,
             r"has fields \N or \\N, which are kept as STRINGS. If they mean null, as in Snowflake's exports, set `null_text` (`skein docs exports`)",
@@ -290,11 +366,6 @@ impl FileSurvey {
             has_empty_strings,
             "has empty fields in quotes, which are empty strings; without quotes they are null",
         );
-        let is_total =
-            |label: &str| matches!(label.to_lowercase().as_str(), "total" | "totals" | "grand total" | "sum");
-        let ends_with_total = self.rows >= rows_for_totals
-            && rows.texts(rows.lines().len() - 1).find(|field| !field.is_empty()).is_some_and(is_total);
-        self.remark_if(ends_with_total, ENDS_WITH_TOTALS);
         self.remark_if(has_empty_rows, "has rows whose fields are all empty, which are kept");
         self.remark_if(has_padding, "has blanks around values, which are kept in strings");
         Ok(())

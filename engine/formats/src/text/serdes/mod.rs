@@ -14,7 +14,9 @@ use skein_model::time::zone::{Classes, Zone};
 
 pub use self::regex::LinePattern;
 use super::BatchBuilder;
+use super::account::Skipped;
 use super::columns::TextColumn;
+use super::line_parser::{LineFault, Parsed};
 use crate::schema::scalars::{Read, Scalar};
 pub(super) use timestamp_formats::timestamp;
 
@@ -37,31 +39,33 @@ impl SerdeParser {
         Ok(Self { format: format.clone(), pattern, before_header })
     }
 
-    /// Adds the row in `line` to `batch`; false if the line is no row. An error says what is wrong with the line.
+    /// Adds the row in `line` to `batch`, if the line is one.
     pub(super) fn push(
         &mut self,
         line: &str,
         columns: &[SourceColumn],
         batch: &mut BatchBuilder,
-    ) -> Result<bool, String> {
-        let (version, zone) = (self.format.hive_version, self.format.writer_time_zone.as_ref());
+    ) -> Result<Parsed, LineFault> {
+        let zone = self.format.writer_time_zone.as_ref();
         match &self.format.reader {
-            LineReader::Regex(_) => {
-                self.pattern.iter_mut().try_for_each(|pattern| pattern.push(line, columns, version, batch))?;
-            }
-            LineReader::OpenX(options) => openx::OpenX { options, zone }.push_row(line, columns, batch)?,
-            LineReader::SparkCsv(_) | LineReader::SparkJson(_) if java_trim(line).is_empty() => return Ok(false),
+            LineReader::Regex(_) => match &mut self.pattern {
+                Some(pattern) => pattern.push(line, columns, self.format.hive_version, batch).map_err(LineFault::Value),
+                None => Ok(Parsed::UNREAD),
+            },
+            LineReader::OpenX(options) => openx::OpenX { options, zone }.push_row(line, columns, batch),
+            LineReader::SparkCsv(_) | LineReader::SparkJson(_) if java_trim(line).is_empty() => Ok(Parsed::Blank),
             LineReader::SparkCsv(options) if options.comment.is_some_and(|mark| line.starts_with(mark)) => {
-                return Ok(false);
+                Ok(Parsed::Skipped(Skipped::CommentLine))
             }
-            LineReader::SparkCsv(_) if std::mem::take(&mut self.before_header) => return Ok(false),
+            LineReader::SparkCsv(_) if std::mem::take(&mut self.before_header) => {
+                Ok(Parsed::Skipped(Skipped::HeaderLine))
+            }
             LineReader::SparkCsv(options) => {
-                let values = spark::SparkValues { times: &options.times, zone };
-                values.push_fields(&spark_csv::fields(line, options)?, columns, batch)?;
+                let fields = spark_csv::fields(line, options).map_err(LineFault::Syntax)?;
+                spark::SparkValues { times: &options.times, zone }.push_fields(&fields, columns, batch)
             }
-            LineReader::SparkJson(times) => spark::SparkValues { times, zone }.push_object(line, columns, batch)?,
+            LineReader::SparkJson(times) => spark::SparkValues { times, zone }.push_object(line, columns, batch),
         }
-        Ok(true)
     }
 }
 
@@ -84,11 +88,12 @@ fn push_read(column: &mut TextColumn, read: Option<Read<Scalar<'_>>>, text: &str
 }
 
 /// Adds a row of nulls for a line that is no record, and counts it in each column. The line is no example of any column's values.
-fn push_unread(line: &str, batch: &mut BatchBuilder) {
+fn push_unread(line: &str, batch: &mut BatchBuilder) -> Parsed {
     for (_, column, tally) in batch.columns() {
         column.push_null();
         tally.nulled += u64::from(!java_trim(line).is_empty());
     }
+    Parsed::UNREAD
 }
 
 /// The wall clock at an instant, both in microseconds since 1970.
@@ -97,8 +102,8 @@ fn wall_clock(instant: i64, zone: Option<&Zone>) -> i64 {
     instant.saturating_add(ahead * 1_000_000)
 }
 
-fn in_column(column: &SourceColumn) -> impl Fn(String) -> String {
-    move |why| format!("column {:?}: {why}", column.name)
+fn in_column(column: &SourceColumn) -> impl Fn(String) -> LineFault {
+    move |why| LineFault::in_column(column, &why)
 }
 
 #[cfg(test)]

@@ -14,8 +14,11 @@ use super::openx_syntax::{parse, printed};
 use super::{in_column, java_trim, push_read, push_unread, wall_clock};
 use crate::schema::scalars::{self, Read, Scalar, integer_range, java_value};
 use crate::text::BatchBuilder;
+use crate::text::account::{Skipped, TakenKeys};
 use crate::text::columns::{TextColumn, Values};
+use crate::text::json_extent::records_in;
 use crate::text::json_tree::{self, Json};
+use crate::text::line_parser::{LineFault, Parsed};
 
 /// The forms of times with a zone that the SerDe reads. It shows them in UTC.
 static ZONED: LazyLock<[TimePattern; 2]> = LazyLock::new(|| {
@@ -37,34 +40,47 @@ impl OpenX<'_> {
         line: &str,
         columns: &[SourceColumn],
         batch: &mut BatchBuilder,
-    ) -> Result<(), String> {
+    ) -> Result<Parsed, LineFault> {
         let line = java_trim(line);
-        json_tree::check_size(line)?;
-        let row = match line.starts_with(['{', '[']).then(|| parse(line, self.options.case_insensitive)) {
-            Some(Ok(row)) => row,
+        json_tree::check_size(line).map_err(LineFault::Syntax)?;
+        let (row, rest) = match line.starts_with(['{', '[']).then(|| parse(line, self.options.case_insensitive)) {
+            Some(Ok(parsed)) => parsed,
             Some(Err(why)) if !self.options.ignore_malformed => {
-                return Err(format!("{why}; OpenX's JsonSerDe fails at it unless ignore.malformed.json is true"));
+                let why = format!("{why}; OpenX's JsonSerDe fails at it unless ignore.malformed.json is true");
+                return Err(LineFault::Syntax(why));
             }
-            _ => {
-                push_unread(line, batch);
-                return Ok(());
-            }
+            _ => return Ok(push_unread(line, batch)),
         };
+        let mut taken = TakenKeys::none_of(row.members().map_or(0, Vec::len));
         for (index, described) in columns.iter().enumerate() {
             let (column, tally) = batch.column(index);
-            let value = self.field(&row, &described.name, index);
+            let value = self.field(&row, &described.name, index, &mut taken);
             self.push(column, value, &described.data_type, tally).map_err(in_column(described))?;
         }
-        Ok(())
+        batch.account.omit(Skipped::FurtherRecord, records_in(rest));
+        if let Some(members) = row.members() {
+            return Ok(Parsed::Row { fields: members.len(), used: batch.account.skip_keys(members, &taken) });
+        }
+        let items = row.items().map_or(&[][..], Vec::as_slice);
+        items.iter().skip(columns.len()).for_each(|item| batch.account.skip_field(*item == Json::Null));
+        Ok(Parsed::Row { fields: items.len(), used: items.len().min(columns.len()) })
     }
 
     /// The field of a struct: by name in an object, by position in an array.
-    fn field<'a, 'b>(&self, record: &'b Json<'a>, name: &str, position: usize) -> Option<&'b Json<'a>> {
+    fn field<'a, 'b>(
+        &self,
+        record: &'b Json<'a>,
+        name: &str,
+        position: usize,
+        taken: &mut TakenKeys,
+    ) -> Option<&'b Json<'a>> {
         let Some(members) = record.members() else { return record.items()?.get(position) };
         let lower = name.to_lowercase();
         let key = self.options.mappings.get(&lower).unwrap_or(&lower);
-        let dotted = || members.iter().find(|(key, _)| self.options.dots_in_keys && key.replace('.', "_") == lower);
-        members.iter().find(|(found, _)| found == key).or_else(dotted).map(|(_, value)| value)
+        let dotted = || members.iter().position(|(key, _)| self.options.dots_in_keys && key.replace('.', "_") == lower);
+        let found = members.iter().position(|(found, _)| found == key).or_else(dotted);
+        taken.mark(found);
+        found.map(|found| &members[found].1)
     }
 
     fn push(
@@ -104,10 +120,14 @@ impl OpenX<'_> {
                 parts.close(Some(members.len()));
             }
             (Values::Struct(parts, children), DataType::Struct(fields), Json::Object(_) | Json::Array(_)) => {
+                let mut taken = TakenKeys::none_of(value.members().map_or(0, Vec::len));
                 for (position, (child, field)) in children.iter_mut().zip(fields).enumerate() {
-                    let value = self.field(value, &field.name, position);
+                    let value = self.field(value, &field.name, position, &mut taken);
                     child.as_field(tally, |child, tally| self.push(child, value, &field.data_type, tally))?;
                 }
+                let surplus = value.items().into_iter().flatten().skip(fields.len());
+                tally.skipped += surplus.filter(|item| **item != Json::Null).count() as u64;
+                tally.skipped += value.members().map_or(0, |members| taken.lost(members));
                 parts.nulls.append(true);
             }
             _ => {

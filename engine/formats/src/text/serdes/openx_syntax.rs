@@ -10,10 +10,11 @@ use hashbrown::HashSet;
 use super::java_trim;
 use crate::text::json_tree::{Json, MAX_DEPTH};
 
-/// The value that `line` begins with; nothing counts that follows it. An error says what is wrong, and quotes no data.
-pub(super) fn parse(line: &str, lower_keys: bool) -> Result<Json<'_>, String> {
+/// The value that `line` begins with, and the text after it, which the SerDe ignores. An error says what is wrong, and quotes no data.
+pub(super) fn parse(line: &str, lower_keys: bool) -> Result<(Json<'_>, &str), String> {
     let mut tokens = OpenXTokens { rest: line, lower_keys };
-    tokens.value(0).map_err(|why| format!("{why} at byte {}", line.len() - tokens.rest.len()))
+    let value = tokens.value(0).map_err(|why| format!("{why} at byte {}", line.len() - tokens.rest.len()))?;
+    Ok((value, tokens.rest))
 }
 
 struct OpenXTokens<'a> {

@@ -9,6 +9,7 @@ use skein_model::types::DataType;
 use super::{push_read, push_unread};
 use crate::schema::scalars::java_value;
 use crate::text::BatchBuilder;
+use crate::text::line_parser::Parsed;
 
 /// Memory that a compiled pattern may take.
 const MOST_BYTES: usize = 16 << 20;
@@ -58,11 +59,10 @@ impl LinePattern {
         columns: &[SourceColumn],
         version: HiveVersion,
         batch: &mut BatchBuilder,
-    ) -> Result<(), String> {
+    ) -> Result<Parsed, String> {
         let is_excluded = self.excluded.iter().any(|start| start.is_match(line));
         if is_excluded || self.whole.captures_read(&mut self.groups, line).is_none() {
-            push_unread(line, batch);
-            return Ok(());
+            return Ok(push_unread(line, batch));
         }
         for (index, described) in columns.iter().enumerate() {
             let (column, tally) = batch.column(index);
@@ -82,7 +82,8 @@ impl LinePattern {
                 None => column.push_null(),
             }
         }
-        Ok(())
+        // The pattern matches the whole line, and its groups are the fields.
+        Ok(Parsed::Row { fields: self.groups.len() - 1, used: columns.len() })
     }
 }
 

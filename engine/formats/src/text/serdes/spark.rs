@@ -16,8 +16,11 @@ use skein_model::types::DataType;
 use super::{in_column, java_trim, push_read, push_unread, wall_clock};
 use crate::schema::scalars::{self, DAY_MICROS, Read, Scalar, java_value};
 use crate::text::BatchBuilder;
+use crate::text::account::{Skipped, TakenKeys};
 use crate::text::columns::{TextColumn, Values};
+use crate::text::json_extent::records_in;
 use crate::text::json_tree::{self, Json, Members};
+use crate::text::line_parser::{LineFault, Parsed};
 
 /// The forms of ISO 8601 that all versions read alike; the first is a date's.
 static ISO: LazyLock<Vec<TimePattern>> = LazyLock::new(|| {
@@ -40,13 +43,13 @@ pub(super) struct SparkValues<'a> {
 }
 
 impl SparkValues<'_> {
-    /// Adds a row of CSV. Missing fields are null, and further ones are dropped.
+    /// Adds a row of CSV. Missing fields are null, and further ones are skipped.
     pub(super) fn push_fields(
         &self,
         fields: &[Option<Cow<'_, str>>],
         columns: &[SourceColumn],
         batch: &mut BatchBuilder,
-    ) -> Result<(), String> {
+    ) -> Result<Parsed, LineFault> {
         for (index, described) in columns.iter().enumerate() {
             let (column, tally) = batch.column(index);
             match fields.get(index).and_then(Option::as_deref) {
@@ -58,7 +61,10 @@ impl SparkValues<'_> {
                 None => column.push_null(),
             }
         }
-        Ok(())
+        for field in fields.iter().skip(columns.len()) {
+            batch.account.skip_field(field.as_deref().is_none_or(str::is_empty));
+        }
+        Ok(Parsed::Row { fields: fields.len(), used: fields.len().min(columns.len()) })
     }
 
     fn of_text(&self, text: &str, data_type: &DataType) -> Result<Value, String> {
@@ -98,29 +104,28 @@ impl SparkValues<'_> {
         line: &str,
         columns: &[SourceColumn],
         batch: &mut BatchBuilder,
-    ) -> Result<(), String> {
-        json_tree::check_size(line)?;
-        let members = match json_tree::parse(line) {
-            Ok(members) => members,
+    ) -> Result<Parsed, LineFault> {
+        json_tree::check_size(line).map_err(LineFault::Syntax)?;
+        let (members, rest) = match json_tree::parse_first(line) {
+            Ok(parsed) => parsed,
             Err(why)
                 if java_trim(line).starts_with('[')
                     || ["'", "NaN", "INF", "Infinity"].iter().any(|word| line.contains(word)) =>
             {
-                return Err(format!(
-                    "{why}; Spark may read it, and only standard JSON with one object a line is supported"
-                ));
+                let why =
+                    format!("{why}; Spark may read it, and only standard JSON with one object a line is supported");
+                return Err(LineFault::Syntax(why));
             }
-            Err(_) => {
-                push_unread(line, batch);
-                return Ok(());
-            }
+            Err(_) => return Ok(push_unread(line, batch)),
         };
+        let mut taken = TakenKeys::none_of(members.len());
         for (index, described) in columns.iter().enumerate() {
             let (column, tally) = batch.column(index);
-            let value = member(&members, &described.name);
+            let value = member(&members, &described.name, &mut taken);
             self.push(column, value, &described.data_type, false, tally).map_err(in_column(described))?;
         }
-        Ok(())
+        batch.account.omit(Skipped::FurtherRecord, records_in(rest));
+        Ok(Parsed::Row { fields: members.len(), used: batch.account.skip_keys(&members, &taken) })
     }
 
     fn push(
@@ -152,9 +157,11 @@ impl SparkValues<'_> {
                 parts.close(Some(members.len()));
             }
             (Values::Struct(parts, children), DataType::Struct(fields), Json::Object(members)) => {
+                let mut taken = TakenKeys::none_of(members.len());
                 for (child, field) in children.iter_mut().zip(fields) {
-                    self.push(child, member(members, &field.name), &field.data_type, true, tally)?;
+                    self.push(child, member(members, &field.name, &mut taken), &field.data_type, true, tally)?;
                 }
+                tally.skipped += taken.lost(members);
                 parts.nulls.append(true);
             }
             _ => {
@@ -200,6 +207,8 @@ impl SparkValues<'_> {
 }
 
 /// The last value of the key; case counts.
-fn member<'a, 'b>(members: &'b Members<'a>, name: &str) -> &'b Json<'a> {
-    members.iter().rev().find(|(key, _)| key == name).map_or(&Json::Null, |(_, value)| value)
+fn member<'a, 'b>(members: &'b Members<'a>, name: &str, taken: &mut TakenKeys) -> &'b Json<'a> {
+    let position = members.iter().rposition(|(key, _)| key == name);
+    taken.mark(position);
+    position.map_or(&Json::Null, |position| &members[position].1)
 }

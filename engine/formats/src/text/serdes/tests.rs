@@ -117,9 +117,9 @@ fn what_openx_prints_it_reads_again_and_no_line_makes_it_panic() {
         let mut random = Random(seed);
         let line: String = (0..random.place(9)).map(|_| *random.pick(&pieces.each_ref())).collect();
         let line = format!("[{line}]");
-        if let Ok(value) = parse(&line, false) {
+        if let Ok((value, _)) = parse(&line, false) {
             let text = printed(&value);
-            assert_eq!(printed(&parse(&text, false).unwrap()), text, "{line}");
+            assert_eq!(printed(&parse(&text, false).unwrap().0), text, "{line}");
             valid += 1;
         }
     }

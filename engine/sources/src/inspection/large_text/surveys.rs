@@ -16,7 +16,7 @@ use skein_engine_storage::places::{Places, place_of};
 use skein_model::data_plane::Failure;
 use skein_model::plan::{BatchInput, PlanSource};
 use skein_model::problem::Code;
-use skein_model::source::{SourceFile, SourceFiles, even_borders};
+use skein_model::source::{RuleInputs, SourceFile, SourceFiles, even_borders};
 use twox_hash::XxHash3_128;
 
 use crate::read::failures::{decode_failure, open, verify};
@@ -25,8 +25,10 @@ use crate::read::failures::{decode_failure, open, verify};
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SurveySettings {
     pub(crate) plain: PlainSettings,
-    /// [`PlainSettings`] does not serialise this.
+    /// [`PlainSettings`] serialises neither of these.
     pub(crate) is_json: Option<bool>,
+    #[serde(default)]
+    pub(crate) rules: RuleInputs,
     pub(crate) partition_keys: Vec<String>,
     pub(crate) piece_bytes: u64,
 }
@@ -93,6 +95,7 @@ pub fn survey_inputs(
     let mut settings: SurveySettings =
         serde_json::from_str(settings).map_err(|error| internal("inferring types", error.to_string()))?;
     settings.plain.is_json = settings.is_json;
+    settings.plain.rules = settings.rules.clone();
     let first = inputs.first().ok_or_else(|| internal("inferring types", "the batch has no file"))?;
     let planned = || inputs.iter().map(|input| source.files.at(input.file as usize));
     let first_file = source.files.at(first.file as usize);

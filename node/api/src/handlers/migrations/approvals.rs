@@ -28,12 +28,12 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::migrations;
 use crate::handlers::plans::diffs;
-use crate::request::visibility::sees_policy;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::compatibility::PlansOnlyClient;
 use crate::request::extract::Params;
 use crate::request::paging;
+use crate::request::visibility::sees_policy;
 use crate::rows::migration_row;
 
 /// What refusals are about.

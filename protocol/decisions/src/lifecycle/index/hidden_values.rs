@@ -67,7 +67,7 @@ impl HiddenValues {
         for column in &self.misfit_columns {
             list.add(Omission::changed_values(
                 column,
-                "read as null, shortened, stored with invalid bytes, or converted from the Julian calendar",
+                "read as null or in part, shortened, stored with invalid bytes, or converted from the Julian calendar",
                 0,
             ));
         }

@@ -26,6 +26,9 @@ pub fn of_table(first: &Plan, evidence: Option<&TableEvidence>, index: Option<&T
             list.extend(column.reading.omissions(&column.column));
         }
     }
+    if let Some(evidence) = evidence {
+        list.add_all(&evidence.skipped);
+    }
     hidden.add_to(&mut list);
     // The description may have gained a column since.
     let columns = &index.map_or(first, |index| &*index.rules).source.columns;
@@ -50,6 +53,12 @@ pub(super) fn add_round(index: &mut TableIndex, record: &RoundRecord) {
         }
     }
     index.omissions.unite(&record.omissions);
+    // A changed partition may have been read before, and its skipped parts would then count twice.
+    if record.partitions.changed.is_empty() && !record.is_rollback {
+        index.omissions.add_all(&record.evidence.skipped);
+    } else {
+        index.omissions.add_all(&record.evidence.skipped.uncounted());
+    }
 }
 
 #[cfg(test)]

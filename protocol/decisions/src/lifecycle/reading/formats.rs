@@ -12,7 +12,10 @@ pub(super) fn differ(before: &PlanSource, after: &PlanSource) -> bool {
     let has_same_columns = before.columns == after.columns;
     // A format names a zone only if the table has timestamps, so a new column can bring one.
     let had_timestamps = before.columns.iter().any(|column| !column.partition && column.data_type.has_timestamps());
-    match (&before.format, &after.format) {
+    // Whether exact conversions are needed depends on the files that were inspected.
+    let mut format = after.format.clone();
+    format.set_exact_types(before.format.has_exact_types());
+    match (&before.format, &format) {
         // A table gets its name mapping when it first imports files. The history of its partition specs does not matter.
         (F::Iceberg(was), F::Iceberg(now)) => {
             has_same_columns && was.fields != now.fields && was.fields.iter().any(|field| !field.names.is_empty())

@@ -85,6 +85,12 @@ pub(super) fn replaces_notation(approved: &Plan, inspection: &Inspection) -> boo
 
 /// Completes the readings of a plan with those of the published files that were not inspected.
 pub(super) fn add_published(plan: &mut Plan, approved: &Plan) {
+    for table in plan.merged.iter_mut().chain([&mut plan.source]) {
+        let is_same = |was: &&PlanSource| was.dataset == table.dataset && was.described_by == table.described_by;
+        if approved.sources().iter().find(is_same).is_some_and(|was| was.format.has_exact_types()) {
+            table.format.set_exact_types(true);
+        }
+    }
     for now in &mut plan.readings {
         let Some(was) = find(&approved.readings, &now.table) else { continue };
         now.formats.extend(&was.formats);

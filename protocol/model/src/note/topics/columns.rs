@@ -1,6 +1,6 @@
 //! Notes on columns whose files differ from the table, or whose values do not fit their type.
 
-use crate::note::phrases::{FILE_TYPES, percent};
+use crate::note::phrases::{FILE_TYPES, NameList, percent};
 use crate::shown;
 use crate::types::DataType;
 
@@ -47,6 +47,17 @@ sentences! {
         WidenedDecimals { column: String } => (
             "Column {column:?} has decimals of different widths in its files. It gets one type that holds them all, and \
              no value changes.",
+        ),
+        UnitedTypes { column: String, types: Vec<DataType>, to: DataType } => (
+            "Column {column:?} has the types {} in its files. It becomes {to}, and no value changes.",
+            types.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and "),
+        ),
+        CheckedConversion { column: String } => (
+            "Column {column:?} is converted to another type. A value that this type does not hold exactly stops the table.",
+        ),
+        UnmarkedStrings { columns: NameList } => (
+            "These columns are binary, because the files' writer does not mark strings, as Impala does not: {columns}. If \
+             they hold text, cast them to string with schema.cast.",
         ),
         Unsigned64 { column: String } => (
             "Column {column:?} has unsigned 64-bit integers: decimal(20,0) holds them all.",

@@ -60,6 +60,10 @@ sentences! {
              earlier UNLOAD left them, they repeat rows: move them away and plan again.",
             shown::counted(*files as u64, "data file"),
         ),
+        DatesInFileNames { one: String, other: String } => (
+            "The file names have dates, as in {one:?} and {other:?}, which the table does NOT keep. If no column has them, \
+             copy the folder to a new target with --layout database, and `strategy: merge` and `target.originColumn` in the policy.",
+        ),
         UnlikeFileNames { one: String, other: String } => (
             "Files with unlike names, such as {one:?} and {other:?}, are merged into ONE table. If each is a table, \
              copy their folder to a new target with --layout database (a connection's `layout`).",

@@ -61,6 +61,21 @@ sentences! {
             if *has_header { "a header" } else { "no header" },
             optional(*has_decimal_commas, ", decimal commas"),
         ),
+        Quoting { files: usize, quote: Option<char>, escape: Option<char> } => (
+            "{} read {}{}. The `csv` settings `quote` and `escape` change that.",
+            files_are(*files),
+            quote.map_or("without quoting, so quotes are a part of the values".to_owned(), |quote| format!("with {quote} around values")),
+            escape.map(|escape| format!(", and with {escape} as the escape character")).unwrap_or_default(),
+        ),
+        RepeatedNames { file: String, columns: NameList } => (
+            "The header of {file:?} repeats names, so these columns have a suffix: {columns}. schema.rename gives them other names.",
+        ),
+        JsonBeyondLines { file: String } => (
+            "At least one file ({file}) has an array of objects, or objects that span lines. Each object is a row.",
+        ),
+        BadLines { lines: u64, file: String } => (
+            "Lines that cannot be parsed go to the table of rejects: {lines}, the first in {file:?}.",
+        ),
         ComparedAsFloat { column: String } => (
             "Column {column:?} is a float in the table, so its values are rounded to 32 bits before they are \
              compared.",
@@ -92,6 +107,9 @@ sentences! {
         ),
         SeveralTypes => ("its values have several types"),
         AmbiguousMark => ("the mark before its last three digits may begin a fraction or group thousands"),
+        SeveralSpellings => (
+            "a rule looks for duplicates in it, and one number may have two spellings there, such as 2.1 and 2.10",
+        ),
         TooManyDigits => ("neither a double nor a decimal holds all the digits of its numbers"),
     }
 }

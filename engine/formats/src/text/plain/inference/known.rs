@@ -111,7 +111,7 @@ fn exact_type(seen: &SeenValues) -> Option<DataType> {
 }
 
 impl SeenFields {
-    fn values_of(&self, name: &str) -> Option<&SeenValues> {
+    pub(super) fn values_of(&self, name: &str) -> Option<&SeenValues> {
         self.by_lower_name.get(&name.to_lowercase()).map(|position| &self.values[*position])
     }
 

@@ -2,6 +2,7 @@
 
 mod columns;
 mod known;
+mod spellings;
 mod stored;
 
 use hashbrown::HashMap;
@@ -60,6 +61,9 @@ pub(super) struct SeenValues {
     /// The marks in values such as 1.234, in a file whose writer may group thousands.
     #[serde(skip_serializing_if = "stored::is_default")]
     doubtful_marks: u8,
+    /// Collected only where a rule compares the values.
+    #[serde(skip_serializing_if = "stored::is_default")]
+    spellings: spellings::Spellings,
     /// The form of the first string. Notes never show values.
     #[serde(skip_serializing_if = "Option::is_none")]
     string_form: Option<String>,
@@ -224,6 +228,7 @@ impl SeenValues {
         self.decimal_marks |= other.decimal_marks;
         // A file has one decimal mark, so its own fractions settle its doubts.
         self.doubtful_marks |= other.doubtful_marks & !other.decimal_marks;
+        self.spellings.merge(other.spellings);
         self.string_form = self.string_form.take().or(other.string_form);
         if let Some(items) = other.items {
             self.items.get_or_insert_default().merge(*items);
@@ -362,6 +367,18 @@ impl SeenFields {
             (seen.doubtful_marks & COMMA, "doubtful comma"),
         ];
         marks.into_iter().filter(|(bit, _)| *bit != 0).map(|(_, mark)| mark).collect()
+    }
+
+    /// Whether a column has a value such as 1.234 that may mean 1234, and other values whose decimal mark contradicts it.
+    pub fn has_conflicting_marks(&self, name: &str) -> bool {
+        self.values_of(name).is_some_and(|seen| {
+            seen.may_group_thousands() && (seen.decimal_marks | seen.doubtful_marks) == POINT | COMMA
+        })
+    }
+
+    /// Whether some column has arrays of objects.
+    pub(super) fn has_list_of_objects(&self) -> bool {
+        self.values.iter().any(|seen| seen.items.as_ref().is_some_and(|items| items.kinds & OBJECT != 0))
     }
 
     fn are_identifiers(&self) -> bool {

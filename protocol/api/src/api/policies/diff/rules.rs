@@ -75,6 +75,9 @@ fn weaker_checks(plan: &Plan) -> Vec<DiffLine> {
     lines.extend(
         checks.only_nulls.iter().map(|column| warning("onlyNulls", format!("all values of {column} may become null"))),
     );
+    if checks.tolerates_changed_keys {
+        lines.push(warning("changedKeys", "rows may be removed by values that reading has changed".to_owned()));
+    }
     if let Some(most) = checks.invalid_utf8_percent {
         lines
             .push(warning("invalidUtf8Percent", format!("up to {most} % of a column's values may have invalid bytes")));

@@ -3,6 +3,8 @@
 //! In: type texts (`decimal(18,4)`, `map<string,array<int>>`). Out: [`DataType`], its text, its Iceberg form.
 //! Not here: Arrow types (the engine's), the mapping of whole schemas (`planner`).
 
+mod united;
+
 use std::fmt;
 use std::str::FromStr;
 
@@ -134,6 +136,19 @@ impl DataType {
         }
     }
 
+    /// Whether its text has a field's name in backticks, which release 0.5 cannot parse.
+    #[must_use]
+    pub fn has_quoted_names(&self) -> bool {
+        match self {
+            Self::Array(element) => element.has_quoted_names(),
+            Self::Map(key, value) => key.has_quoted_names() || value.has_quoted_names(),
+            Self::Struct(fields) => {
+                fields.iter().any(|field| needs_quotes(&field.name) || field.data_type.has_quoted_names())
+            }
+            _ => false,
+        }
+    }
+
     /// True for types without parts.
     #[must_use]
     pub fn is_primitive(&self) -> bool {
@@ -173,6 +188,22 @@ impl DataType {
     }
 }
 
+/// Whether two names differ at most in case. A wide table compares each pair of its names, so ASCII ones are not copied.
+#[must_use]
+pub fn is_same_name(one: &str, other: &str) -> bool {
+    if one.is_ascii() && other.is_ascii() {
+        one.eq_ignore_ascii_case(other)
+    } else {
+        one.to_lowercase() == other.to_lowercase()
+    }
+}
+
+/// Whether a field's name must stand in backticks in the text of a type. Backticks around any other name are a part of it,
+/// as they were before names could be quoted.
+fn needs_quotes(name: &str) -> bool {
+    name.contains([':', ',', '<', '>']) || name.trim() != name
+}
+
 impl fmt::Display for DataType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -199,7 +230,11 @@ impl fmt::Display for DataType {
                 f.write_str("struct<")?;
                 for (index, field) in fields.iter().enumerate() {
                     let comma = if index == 0 { "" } else { "," };
-                    write!(f, "{comma}{}:{}", field.name, field.data_type)?;
+                    if needs_quotes(&field.name) {
+                        write!(f, "{comma}`{}`:{}", field.name.replace('`', "``"), field.data_type)?;
+                    } else {
+                        write!(f, "{comma}{}:{}", field.name, field.data_type)?;
+                    }
                 }
                 f.write_str(">")
             }
@@ -283,7 +318,10 @@ impl Parser<'_> {
         self.expect('<')?;
         let mut fields = Vec::new();
         loop {
-            let name = self.word(|c| !matches!(c, ':' | ',' | '<' | '>')).trim().to_owned();
+            let name = match self.quoted_name() {
+                Some(name) => name,
+                None => self.word(|c| !matches!(c, ':' | ',' | '<' | '>')).trim().to_owned(),
+            };
             if name.is_empty() {
                 return Err("a field's name is expected".to_owned());
             }
@@ -296,6 +334,27 @@ impl Parser<'_> {
         }
         self.expect('>')?;
         Ok(DataType::Struct(fields))
+    }
+
+    /// Takes a name in backticks, within which a backtick is written twice.
+    fn quoted_name(&mut self) -> Option<String> {
+        let mut rest = self.rest.trim_start().strip_prefix('`')?;
+        let mut name = String::new();
+        loop {
+            let (part, after) = rest.split_once('`')?;
+            name.push_str(part);
+            let Some(after) = after.strip_prefix('`') else {
+                rest = after;
+                break;
+            };
+            name.push('`');
+            rest = after;
+        }
+        if !needs_quotes(&name) || !rest.trim_start().starts_with(':') {
+            return None;
+        }
+        self.rest = rest;
+        Some(name)
     }
 
     fn members(&mut self, depth: usize) -> Result<DataType, String> {

@@ -1,0 +1,125 @@
+//! Notices columns in which one number may be written in two ways, such as `2.1` and `2.10`.
+//!
+//! As numbers, such values are equal, so a rule that removes duplicates would remove a row whose text differs. Remembering every
+//! value would take too much memory. But equal numbers have the same magnitude and the same significant digits. If all numbers of
+//! such a class have one shape, equal numbers have equal texts. That holds for `2.10` and `2.50`, and for `2.1`, `2.25` and `7`.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use skein_model::source::RuleInputs;
+use skein_model::types::{DataType, MAX_DECIMAL_PRECISION};
+
+use super::{FLOATING, NUMBERS, SeenFields, SeenValues};
+use crate::text::plain::values::Numeral;
+
+/// Further classes count as mixed. Doubles have fewer than this in practice.
+const MAX_CLASSES: usize = 4_096;
+
+#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Spellings {
+    /// The shape of each class's numbers. Both are packed into integers, which keeps the stored form short.
+    shapes: BTreeMap<i64, u64>,
+    is_mixed: bool,
+}
+
+impl Spellings {
+    fn add(&mut self, numeral: &Numeral<'_>, text: &str) {
+        let digits = || numeral.whole.iter().chain(numeral.fraction);
+        let length = numeral.whole.len() + numeral.fraction.len();
+        let leading_zeros = digits().take_while(|digit| **digit == b'0').count();
+        let significant =
+            (length - leading_zeros).saturating_sub(digits().rev().take_while(|digit| **digit == b'0').count());
+        let exponent: i32 = std::str::from_utf8(numeral.exponent).ok().and_then(|text| text.parse().ok()).unwrap_or(0);
+        let magnitude = numeral.whole.len() as i64 - leading_zeros as i64 + i64::from(exponent);
+        let class = if significant == 0 { 0 } else { magnitude << 16 | significant as i64 & 0xffff };
+        let parts = [
+            numeral.whole.len(),
+            numeral.fraction.len(),
+            leading_zeros,
+            numeral.exponent.len(),
+            usize::from(text.contains('E')) + 2 * usize::from(significant == 0 && numeral.is_negative),
+        ];
+        self.add_shape(class, parts.into_iter().fold(0, |shape, part| shape << 10 | part as u64 & 0x3ff));
+    }
+
+    fn add_shape(&mut self, class: i64, shape: u64) {
+        self.is_mixed = self.is_mixed || *self.shapes.entry(class).or_insert(shape) != shape;
+        self.is_mixed |= self.shapes.len() > MAX_CLASSES;
+    }
+
+    pub(super) fn merge(&mut self, other: Self) {
+        self.is_mixed |= other.is_mixed;
+        other.shapes.into_iter().for_each(|(class, shape)| self.add_shape(class, shape));
+    }
+}
+
+impl SeenFields {
+    /// Adds a block of CSV to the columns of numbers that the `rules` compare.
+    pub(in crate::text::plain) fn add_spellings<'a, Texts: Iterator<Item = Option<&'a str>>>(
+        &mut self,
+        rules: &RuleInputs,
+        column: impl Fn(usize) -> Texts,
+        mark: u8,
+    ) {
+        for (position, (name, seen)) in self.names.iter().zip(&mut self.values).enumerate() {
+            if !seen.has_only(NUMBERS) || seen.spellings.is_mixed || !rules.compares(name) {
+                continue;
+            }
+            for text in column(position).flatten() {
+                if let Some(numeral) = Numeral::parse(text, mark) {
+                    seen.spellings.add(&numeral, text);
+                }
+            }
+        }
+    }
+
+    /// Whether a compared column may have one number in two spellings.
+    pub fn has_mixed_spellings(&self, name: &str) -> bool {
+        self.values_of(name).is_some_and(|seen| seen.spellings.is_mixed)
+    }
+
+    /// A decimal type that holds every digit of a column's numbers.
+    pub fn exact_decimal(&self, name: &str) -> Option<DataType> {
+        let SeenValues { kinds, whole_digits, needed_scale, .. } = self.values_of(name)?;
+        let fits = kinds & FLOATING == 0 && whole_digits + needed_scale <= usize::from(MAX_DECIMAL_PRECISION);
+        let scale = u8::try_from(*needed_scale).ok()?;
+        fits.then_some(DataType::Decimal { precision: MAX_DECIMAL_PRECISION, scale })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_model::random::Random;
+
+    use super::*;
+
+    fn is_mixed<'a>(texts: impl IntoIterator<Item = &'a str>) -> bool {
+        let mut spellings = Spellings::default();
+        for text in texts {
+            spellings.add(&Numeral::parse(text, b'.').unwrap(), text);
+        }
+        spellings.is_mixed
+    }
+
+    #[test]
+    fn the_numbers_of_one_writer_are_not_mixed() {
+        for texts in ["2.10 2.50 7.00 0.00 -12.34", "2.1 2.25 7 0 100 -0.5", "7.0 2.1 1e-05 0.00012 1.5e+16 0.0"] {
+            assert!(!is_mixed(texts.split(' ')), "{texts}");
+        }
+    }
+
+    #[test]
+    fn two_spellings_of_a_number_are_always_noticed() {
+        let pool =
+            "0 -0 0.0 0.00 7 7.0 7.00 70 7e+1 7E+1 7.0e+1 0.7e+2 7e+01 0.07 0.070 7e-2 2.1 2.10 21e-1 -2.1 -2.10";
+        let pool: Vec<&str> = pool.split(' ').collect();
+        for seed in 0..5_000 {
+            let mut random = Random(seed);
+            let texts: Vec<&str> = (0..3).map(|_| random.pick(&pool)).collect();
+            let value = |text: &str| text.parse::<f64>().unwrap();
+            let collides = texts.iter().any(|one| texts.iter().any(|other| one != other && value(one) == value(other)));
+            assert!(!collides || is_mixed(texts.iter().copied()), "{texts:?}");
+        }
+    }
+}

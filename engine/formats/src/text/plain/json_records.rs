@@ -1,0 +1,175 @@
+//! Finds the objects of a JSON file, as a stream. They may stand on lines of their own, share a line, span lines, or be the
+//! elements of an array.
+
+use std::cell::Cell;
+
+use super::decoded::DecodedText;
+use super::invalid;
+use crate::text::json_extent::{Extent, extent};
+use crate::text::json_tree::{self, Members};
+use crate::text::{TextAccount, TextError};
+
+const HINT: &str = "Each row must be one JSON object; NaN and comments are not JSON";
+
+/// The place between two objects.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Between {
+    #[default]
+    TopLevel,
+    ArrayStart,
+    AfterElement,
+    AfterComma,
+}
+
+#[derive(Default)]
+pub(super) struct JsonRecords {
+    place: Between,
+    /// Whether some object is an element of an array, or spans lines.
+    pub(super) is_beyond_lines: bool,
+}
+
+impl JsonRecords {
+    /// Gives the next object to `take`, with the number of its first line. Returns 1 then, 0 after text that was set aside, and
+    /// `None` at the end.
+    pub(super) fn next(
+        &mut self,
+        text: &mut DecodedText,
+        account: &mut TextAccount,
+        take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
+    ) -> Result<Option<usize>, TextError> {
+        loop {
+            let Some(first) = text.skip_blanks(account)? else {
+                let is_closed = self.place == Between::TopLevel;
+                return if is_closed { Ok(None) } else { Err(invalid(text.line(), "the file ends within an array")) };
+            };
+            self.place = match (self.place, first) {
+                (Between::TopLevel, b'{') if take_line(text, account, take)? => return Ok(Some(1)),
+                (Between::TopLevel | Between::ArrayStart | Between::AfterComma, b'{') => {
+                    return self.take_object(text, account, take).map(Some);
+                }
+                (Between::TopLevel, b'[') if has_objects(text.unread()) => Between::ArrayStart,
+                (Between::TopLevel, _) => return set_line_aside(text, account).map(Some),
+                (Between::ArrayStart | Between::AfterElement, b']') => Between::TopLevel,
+                (Between::AfterElement, b',') => Between::AfterComma,
+                _ => return Err(invalid(text.line(), "an array must have only objects, with a comma between two")),
+            };
+            self.is_beyond_lines = true;
+            text.advance(1);
+        }
+    }
+
+    /// Reads an object whose end only its brackets show.
+    fn take_object(
+        &mut self,
+        text: &mut DecodedText,
+        account: &mut TextAccount,
+        take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
+    ) -> Result<usize, TextError> {
+        let found = Cell::new(Extent::Open);
+        text.row_length(|unread| {
+            found.set(extent(unread));
+            match found.get() {
+                // The rest of the line must be seen too, unless another object begins there.
+                Extent::Closed(length) => Some(length + blanks(&unread[length..])),
+                Extent::Broken(at) => Some(at),
+                Extent::Open => None,
+            }
+        })?;
+        let line = text.line();
+        let is_element = self.place != Between::TopLevel;
+        let unread = text.unread();
+        let length = match found.get() {
+            Extent::Closed(length) if is_element || ends_record(&unread.as_bytes()[length..]) => length,
+            _ if !is_element && !is_continued(unread) => return set_line_aside(text, account),
+            _ => return Err(invalid(line, format!("the object that begins here has no proper end. {HINT}"))),
+        };
+        let json = &unread[..length];
+        let rows = match parse(json) {
+            Ok(members) => take(line, &members).map(|()| 1)?,
+            Err(why) => account.add_bad_line(line, format!("{why}. {HINT}"), json).map(|()| 0)?,
+        };
+        let lines = text.advance(length);
+        account.lines.used += lines;
+        self.is_beyond_lines |= lines > 0;
+        if is_element {
+            self.place = Between::AfterElement;
+        }
+        Ok(rows)
+    }
+}
+
+fn parse(json: &str) -> Result<Members<'_>, String> {
+    json_tree::check_size(json)?;
+    json_tree::parse_whole(json)
+}
+
+/// Reads an object that ends with its line, or where the next object begins, as most do. Returns false for any other.
+#[inline]
+fn take_line(
+    text: &mut DecodedText,
+    account: &mut TextAccount,
+    take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
+) -> Result<bool, TextError> {
+    let Some(length) = text.row_length(object_end)? else { return Ok(false) };
+    let Ok(members) = parse(&text.unread()[..length]) else { return Ok(false) };
+    take(text.line(), &members)?;
+    if text.unread().as_bytes().get(length) == Some(&b'{') {
+        text.advance(length);
+    } else {
+        text.take(length, 1);
+        account.lines.used += 1;
+    }
+    Ok(true)
+}
+
+/// The offset of the first line break, or of an earlier `{` that begins a second object. Within one valid object, `{` follows `}`
+/// only in a string, so quotes are counted only where that pair occurs.
+fn object_end(text: &[u8]) -> Option<usize> {
+    let mut counted = 0;
+    let mut is_in_string = false;
+    memchr::memchr3_iter(b'\n', b'\r', b'{', text).find(|&at| {
+        if text[at] != b'{' {
+            return true;
+        }
+        if text[..at].trim_ascii_end().last() != Some(&b'}') {
+            return false;
+        }
+        while counted < at {
+            is_in_string ^= text[counted] == b'"';
+            counted += if text[counted] == b'\\' { 2 } else { 1 };
+        }
+        !is_in_string
+    })
+}
+
+fn blanks(text: &[u8]) -> usize {
+    text.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count()
+}
+
+/// Whether `rest` may follow an object outside of an array. Otherwise that object may be only the start of a damaged line.
+fn ends_record(rest: &[u8]) -> bool {
+    matches!(rest.get(blanks(rest)), None | Some(b'\n' | b'\r' | b'{'))
+}
+
+/// Whether the array that `text` begins with may be one of objects.
+fn has_objects(text: &str) -> bool {
+    matches!(text.as_bytes()[1..].trim_ascii_start().first(), None | Some(b'{' | b']'))
+}
+
+/// Whether the second line of `text` seems to belong to the first. Its nested objects must then not be taken for rows.
+fn is_continued(text: &str) -> bool {
+    let Some((first, rest)) = text.split_once(['\n', '\r']) else { return false };
+    let second = rest.trim_start_matches(['\n', '\r']);
+    second.starts_with([' ', '\t', '"', ',']) || first.trim_end().ends_with('[')
+}
+
+/// Sets the rest of a line aside, and returns its number of rows.
+fn set_line_aside(text: &mut DecodedText, account: &mut TextAccount) -> Result<usize, TextError> {
+    let length = text.line_length()?.unwrap_or_default();
+    let line = &text.unread()[..length];
+    let why = parse(line).err().unwrap_or_else(|| "it is no object".to_owned());
+    account.add_bad_line(text.line(), format!("{why}. {HINT}"), line)?;
+    text.take(length, 1);
+    account.lines.used += 1;
+    Ok(0)
+}

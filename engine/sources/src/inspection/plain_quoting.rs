@@ -1,0 +1,59 @@
+//! Decides whether the backslashes in a table's CSV files are escape characters, where a file alone does not show it.
+//!
+//! `"C:\\temp"` has two backslashes by RFC 4180, and one if Spark wrote it. Another file of the table may settle that: only Spark's
+//! dialect has `\"`, and only RFC 4180 has `""`.
+
+use skein_engine_formats::text::plain::FileSurvey;
+use skein_model::source::PlainFormat;
+
+const BACKSLASH: Option<u8> = Some(b'\\');
+
+/// The evidence of a table's files.
+pub(super) struct Escapes {
+    /// Whether the description sets `escape`.
+    is_set: bool,
+    is_shown: bool,
+    is_ruled_out: bool,
+    /// The first file that can be read in both ways.
+    doubtful: Option<String>,
+}
+
+impl Escapes {
+    /// `were_published` says whether the table's published files had escape characters.
+    pub(super) fn new(is_set: bool, were_published: bool) -> Self {
+        Self { is_set, is_shown: were_published, is_ruled_out: false, doubtful: None }
+    }
+
+    /// Adds a file. A doubtful one gets an escape character for now.
+    pub(super) fn add(&mut self, path: &str, file: &mut FileSurvey) {
+        let Some(dialect) = file.format.csv.as_mut().filter(|_| !self.is_set) else { return };
+        if dialect.quoting.escape.is_some() {
+            self.is_shown = true;
+        } else if file.signs.may_escape_backslashes() {
+            dialect.quoting.escape = BACKSLASH;
+            self.doubtful.get_or_insert_with(|| path.to_owned());
+        } else {
+            self.is_ruled_out |= file.signs.rules_out_escapes();
+        }
+    }
+
+    /// Corrects the `formats` of the doubtful files, each of which comes with its files. An error is the path of a file that stays
+    /// in doubt.
+    pub(super) fn settle(self, formats: &mut Vec<(PlainFormat, Vec<u32>)>) -> Result<(), String> {
+        let Some(path) = self.doubtful else { return Ok(()) };
+        if self.is_shown == self.is_ruled_out {
+            return Err(path);
+        }
+        if self.is_ruled_out {
+            for (mut format, files) in std::mem::take(formats) {
+                format.csv.iter_mut().for_each(|dialect| dialect.quoting.escape = None);
+                match formats.iter_mut().find(|(known, _)| *known == format) {
+                    Some((_, known)) => known.extend(files),
+                    None => formats.push((format, files)),
+                }
+            }
+            formats.iter_mut().for_each(|(_, files)| files.sort_unstable());
+        }
+        Ok(())
+    }
+}

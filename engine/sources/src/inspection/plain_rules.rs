@@ -1,0 +1,44 @@
+//! Corrects the inferred types of CSV and JSON columns, so that a policy's rules see what the files hold.
+
+use skein_engine_formats::text::plain::SeenFields;
+use skein_model::note::{StringReason, TextNote};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::RuleInputs;
+use skein_model::types::DataType;
+
+/// The type in which the rules get the column `name`, for which `inferred` holds every value.
+///
+/// * A cast to a string gets the text: as a double, `2.10` would become `2.1`.
+/// * A cast to a decimal gets the digits: as a double, `1.005` would be rounded down. A published column keeps its type.
+/// * A rule that removes duplicates gets the text if one number may have two spellings.
+pub(super) fn type_for_rules(
+    name: &str,
+    inferred: &DataType,
+    is_published: bool,
+    fields: &SeenFields,
+    rules: &RuleInputs,
+    notes: &mut Vec<TextNote>,
+) -> Result<DataType, Problem> {
+    let has_one_spelling = matches!(inferred, DataType::BigInt | DataType::Date) || !inferred.is_primitive();
+    let is_number = matches!(inferred, DataType::BigInt | DataType::Double | DataType::Decimal { .. });
+    let is_mixed = is_number && fields.has_mixed_spellings(name);
+    let is_cast_to_text = rules.cast_of(name) == Some(&DataType::String) && !has_one_spelling;
+    if is_number && rules.orders_by(name) && (is_mixed || is_cast_to_text) {
+        return Err(Problem::new(
+            Code::RuleInapplicable,
+            format!("Column {name:?} orders duplicates, and another rule needs its text"),
+            "as strings, 10 comes before 9; as numbers, 2.1 and 2.10 are one value",
+            "Describe the column as a string or as a number; `skein docs csv` has examples",
+        ));
+    }
+    if is_cast_to_text {
+        return Ok(DataType::String);
+    }
+    if is_mixed {
+        notes.push(TextNote::StaysString { column: name.to_owned(), why: StringReason::SeveralSpellings });
+        return Ok(DataType::String);
+    }
+    let wants_digits = matches!(rules.cast_of(name), Some(DataType::Decimal { .. })) && *inferred == DataType::Double;
+    let exact = if wants_digits && !is_published { fields.exact_decimal(name) } else { None };
+    Ok(exact.unwrap_or_else(|| inferred.clone()))
+}
