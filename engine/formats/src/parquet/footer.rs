@@ -5,15 +5,17 @@
 use std::io;
 use std::sync::Arc;
 
+use parquet::basic::Compression;
 use parquet::errors::ParquetError;
 use parquet::file::metadata::{
     FileMetaData, ParquetMetaData, ParquetMetaDataOptions, ParquetMetaDataReader, ParquetStatisticsPolicy,
 };
-use parquet::schema::types::SchemaDescPtr;
+use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor};
 use skein_engine_storage::files::Opened;
 
 use super::declared::Declared;
-use super::{joined, long_times, portable};
+use super::schema::{has_unwrapped_maps, with_wrapped_maps};
+use super::{intact, joined, long_times, portable};
 use crate::schema::calendar::{REFORM_DAY, WriterCalendar};
 use crate::schema::decoding::{DecodeFailure, guarded};
 use crate::schema::file_schema::FileSchema;
@@ -26,6 +28,7 @@ impl From<ParquetError> for DecodeFailure {
                 Ok(error) => Self::Io(*error),
                 Err(inner) => Self::Damaged(inner.to_string()),
             },
+            ParquetError::NYI(what) => Self::Unsupported(what),
             other => Self::Damaged(other.to_string()),
         }
     }
@@ -53,6 +56,14 @@ impl Shapes {
 pub fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
     let metadata = guarded(|| load(&file))?;
     joined::refuse(&file, &metadata)?;
+    if metadata
+        .row_groups()
+        .iter()
+        .flat_map(|group| group.columns())
+        .any(|chunk| chunk.compression() == Compression::LZO)
+    {
+        return Err(DecodeFailure::Unsupported("it is compressed with LZO".to_owned()));
+    }
     let groups = metadata.row_groups().iter().map(|group| u64::try_from(group.num_rows()));
     let row_groups: Vec<u64> = groups
         .collect::<Result<_, _>>()
@@ -97,13 +108,24 @@ pub(super) fn load(file: &Opened) -> Result<Arc<ParquetMetaData>, ParquetError> 
         .with_column_stats_policy(ParquetStatisticsPolicy::SkipAll)
         .with_size_stats_policy(ParquetStatisticsPolicy::SkipAll)
         .with_encoding_stats_policy(ParquetStatisticsPolicy::KeepAll);
-    let metadata = ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file)?;
+    let metadata = match ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file) {
+        Err(error) if !matches!(error, ParquetError::External(_)) && intact::has_whole_footer(file) => {
+            return Err(ParquetError::NYI(format!(
+                "its footer is complete, but has something that Skein does not support ({error})"
+            )));
+        }
+        outcome => outcome?,
+    };
     let about = metadata.file_metadata();
     // Some writers leave the file's total at zero. Hive goes by the row groups, and the decoder would read nothing.
     let is_counted = about.num_rows() == rows(&metadata);
     if !is_counted && about.num_rows() != 0 {
         let why = format!("its footer states {} rows, and its row groups have {}", about.num_rows(), rows(&metadata));
         return Err(ParquetError::General(why));
+    }
+    let root = about.schema_descr().root_schema_ptr();
+    if has_unwrapped_maps(&root) {
+        return Ok(Arc::new(with_schema(&metadata, Arc::new(SchemaDescriptor::new(with_wrapped_maps(&root)?)))));
     }
     Ok(Arc::new(if is_counted { metadata } else { with_schema(&metadata, about.schema_descr_ptr()) }))
 }

@@ -9,6 +9,7 @@ mod chunks;
 mod declared;
 mod footer;
 mod int96;
+mod intact;
 mod joined;
 mod long_times;
 mod portable;
