@@ -84,7 +84,7 @@ pub(crate) struct CopyArgs {
     /// Roll back the selected tables that an earlier command published, and copy them from the beginning.
     #[arg(long, conflicts_with = "dry_run")]
     pub(crate) anew: bool,
-    /// Save how CSV and JSON lines are read, as a file to edit and pass with --description; also in a dry run.
+    /// Save how the tables' files are read, as a file to edit and pass with --description; also in a dry run.
     #[arg(long, value_name = "FILE")]
     pub(crate) save_description: Option<PathBuf>,
     /// Show the plans and write nothing.

@@ -1,4 +1,4 @@
-//! `copy --save-description`: writes how CSV and JSON lines were understood, as a table description.
+//! `copy --save-description`: writes how the tables were understood, as a table description.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Map, Value, json};
 use skein_model::connection::is_object;
 use skein_model::plan::Planned;
-use skein_model::source::plain_description;
+use skein_model::source::description_entry;
 
 use super::{plan_afresh, write};
 use crate::output::{self, note};
@@ -17,16 +17,12 @@ pub(super) fn save(file: &Path, connections: &Value, document: &str) -> Result<(
     for one in &planned {
         if let Planned::Ready(plan) = &one.planned {
             for source in plan.sources() {
-                let table = plain_description(&source.format, &source.other_formats, &source.columns);
-                tables.extend(table.map(|table| (source.dataset.to_string(), table)));
+                tables.extend(description_entry(source).map(|table| (source.dataset.to_string(), table)));
             }
         }
     }
     if tables.is_empty() {
-        note!(
-            "{} is not written: no table of CSV or JSON lines could be planned, and other formats name their types",
-            file.display()
-        );
+        note!("{} is not written: no table could be planned whose columns Skein takes from its files", file.display());
         return Ok(());
     }
     let given = match connections["legacy"]["description"].as_str() {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use skein_model::ids::TableName;
-use skein_model::note::{NoteKind, Notes, SourceNote, StringReason, TextNote, TimestampNote, WorkNote};
-use skein_model::omission::{OmissionKind, Omissions};
+use skein_model::note::{NoteKind, Notes, RuleNote, SourceNote, StringReason, TextNote, TimestampNote, WorkNote};
+use skein_model::omission::{Omission, OmissionKind, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::source::{SourceColumn, SourceFormat};
 use skein_protocol::api::Report;
@@ -77,6 +77,16 @@ pub(super) fn sentences(notes: &Notes, omissions: &Omissions) -> Vec<String> {
                 .to_owned(),
         );
     }
+    if notes.kinds().any(may_be_typed) {
+        cures.push(
+            "to convert such a column, add schema.cast (with a `format` for dates) or schema.compute to the policy (`skein docs csv`), and --anew."
+                .to_owned(),
+        );
+    }
+    let is_time = |omission: &Omission| matches!(omission.type_name.as_deref(), Some("time-millis" | "time-micros"));
+    if omissions.entries().iter().any(is_time) {
+        cures.push("Avro's times of day became integers; --file-types --anew keeps them as times.".to_owned());
+    }
     if !output::is_verbose() {
         notes.retain(|kind| !is_routine(kind) && !drops_zone(kind));
     }
@@ -95,6 +105,19 @@ fn may_spell_null(kind: &NoteKind) -> bool {
     )
 }
 
+/// Whether a column stayed a string although its values look like numbers or times.
+fn may_be_typed(kind: &NoteKind) -> bool {
+    /// The letters of a month, a unit or a currency.
+    const MOST_LETTERS: usize = 3;
+    let NoteKind::Text(TextNote::StaysString { why, .. }) = kind.unmerged() else { return false };
+    match why {
+        StringReason::UnclearForm { form } => form.matches(['a', 'A']).count() <= MOST_LETTERS,
+        StringReason::StringsAmongOthers { form } => form.contains('9'),
+        StringReason::NoValues | StringReason::IrregularShapes | StringReason::NumbersAsStrings => false,
+        _ => true,
+    }
+}
+
 /// Notes that a sound table has too. Any other kind, including a future one, is always shown.
 fn is_routine(kind: &NoteKind) -> bool {
     match kind.unmerged() {
@@ -102,8 +125,10 @@ fn is_routine(kind: &NoteKind) -> bool {
             encoding == "UTF-8" && *has_header && !has_decimal_commas
         }
         NoteKind::Text(TextNote::JsonLines { encoding, .. }) => encoding == "UTF-8",
+        NoteKind::Text(TextNote::StaysString { .. }) => !may_be_typed(kind),
         NoteKind::Source(SourceNote::Undescribed)
-        | NoteKind::Text(TextNote::TypesInferred { .. } | TextNote::StaysString { .. } | TextNote::MoreStayStrings { .. })
+        | NoteKind::Rule(RuleNote::Widened { .. })
+        | NoteKind::Text(TextNote::TypesInferred { .. } | TextNote::MoreStayStrings { .. } | TextNote::JsonBeyondLines { .. })
         // Values that do lose nanoseconds are counted as an omission.
         | NoteKind::Timestamps(TimestampNote::CutToMicroseconds { .. } | TimestampNote::InstantsKept { .. })
         | NoteKind::Work(WorkNote::ExpectedFiles { .. } | WorkNote::DeduplicationStages { .. }) => true,
@@ -137,7 +162,8 @@ pub(super) fn omissions_and_notes(reports: &[&Report]) -> String {
 pub(super) fn changed_values(reports: &[&Report]) -> String {
     let columns = reports.iter().flat_map(|report| &report.table).flat_map(|table| &table.columns);
     let readings = columns.map(|column| &column.reading);
-    let misfits: u64 = readings.map(|read| read.nulled + read.shortened + read.replaced + read.rebased).sum();
+    let misfits: u64 =
+        readings.map(|read| read.nulled + read.shortened + read.replaced + read.rebased + read.skipped).sum();
     let entries = reports.iter().flat_map(|report| report.omissions.entries());
     let overridden: u64 =
         entries.filter(|omission| omission.kind == OmissionKind::OverriddenValues).map(|omission| omission.count).sum();

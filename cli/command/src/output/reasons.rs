@@ -1,11 +1,11 @@
-//! Problems for people: those with one cause are told once.
+//! Problems for people: those with one cause are told once, unless the output is verbose.
 
 use std::collections::BTreeMap;
 
 use skein_ledger::cause::Cause;
 use skein_model::problem::Problem;
 
-use super::{field, fitted, number, one_line};
+use super::{field, fitted, is_verbose, number, one_line};
 
 /// Names that a group shows; of more the rest is counted.
 const SHOWN_NAMES: usize = 5;
@@ -27,24 +27,36 @@ fn blocks<'a>(
     problems: impl IntoIterator<Item = (String, &'a Problem)>,
     listed: fn(&[String]) -> String,
 ) -> String {
-    let mut groups: BTreeMap<Cause, (&Problem, Vec<String>)> = BTreeMap::new();
+    let mut groups: BTreeMap<Cause, Vec<(String, &Problem)>> = BTreeMap::new();
     for (name, problem) in problems {
-        groups.entry(Cause::of(problem)).or_insert_with(|| (problem, Vec::new())).1.push(name);
+        groups.entry(Cause::of(problem)).or_default().push((name, problem));
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.sort_by_key(|(_, names)| std::cmp::Reverse(names.len()));
-    let block = |(example, names): &(&Problem, Vec<String>)| {
-        let head = format!("{} {fate} with {}: {}\n", number(names.len() as u64), example.code, listed(names));
-        fitted(&head) + &explained(example, names.len() > 1)
-    };
-    groups.iter().map(block).collect()
+    groups.sort_by_key(|group| std::cmp::Reverse(group.len()));
+    let mut text = String::new();
+    for group in groups {
+        let (names, problems): (Vec<String>, Vec<&Problem>) = group.into_iter().unzip();
+        text +=
+            &fitted(&format!("{} {fate} with {}: {}\n", number(names.len() as u64), problems[0].code, listed(&names)));
+        let (last, others) = if is_verbose() { problems.split_last() } else { problems[..1].split_last() }
+            .expect("a group has a problem");
+        for problem in others {
+            text += &reason(problem, true);
+        }
+        text += &explained(last, names.len() > 1);
+    }
+    text
+}
+
+fn reason(problem: &Problem, names_table: bool) -> String {
+    let whose = problem.dataset.as_deref().filter(|_| names_table).map(|dataset| format!(" ({dataset})"));
+    let why = format!("{}{}: {}", problem.what, whose.unwrap_or_default(), problem.why);
+    field("  why", KEYS, &one_line(&why))
 }
 
 /// Why a problem happened and what helps. The problems of a group differ in names and numbers, so this one is an example.
 pub(crate) fn explained(problem: &Problem, is_example: bool) -> String {
-    let whose = problem.dataset.as_deref().filter(|_| is_example).map(|dataset| format!(" ({dataset})"));
-    let why = format!("{}{}: {}", problem.what, whose.unwrap_or_default(), problem.why);
-    field("  why", KEYS, &one_line(&why)) + &field("  to do", KEYS, &one_line(&problem.next))
+    reason(problem, is_example) + &field("  to do", KEYS, &one_line(&problem.next))
 }
 
 /// The first names, and how many more there are.
