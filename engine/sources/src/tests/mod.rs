@@ -2,11 +2,14 @@
 
 mod aged;
 pub(crate) mod column_types;
+mod dialects;
+mod drift;
 mod exports;
 mod large;
 mod legacy;
 mod metastore;
 mod omissions;
+mod skipped;
 mod undescribed;
 
 use std::fs::{self, File};
@@ -91,6 +94,12 @@ impl Warehouse {
 
     pub(super) fn inspect(&self, table: &str) -> Inspection {
         self.inspect_by(table, HiveVersion::Any)
+    }
+
+    fn inspect_with(&self, table: &str, reading: &skein_model::source::ReadOptions) -> Inspection {
+        let target = TargetState { location: String::new(), occupied_by: None };
+        let scope = skein_model::lifecycle::PartitionScope::All;
+        self.source().inspect_part(&TableName::new("music", table), target, (&scope, reading)).unwrap()
     }
 
     fn inspect_by(&self, table: &str, version: HiveVersion) -> Inspection {

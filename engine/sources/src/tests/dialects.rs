@@ -1,0 +1,208 @@
+//! Random rows in random dialects of CSV and JSON. Skein gives the same rows, sets a line aside, or refuses with the cause.
+
+use arrow::array::{Array, AsArray};
+use serde_json::{Value, json};
+use skein_model::inspection::Inspection;
+use skein_model::plan::BatchInput;
+use skein_model::random::Random;
+use skein_model::source::{ReadOptions, RuleInputs};
+use skein_model::types::DataType;
+
+use super::column_types::rows;
+use super::{Warehouse, columns};
+use crate::read::tests::{disk, plan_of};
+use crate::{BadLine, read_input};
+
+/// How a writer protects a value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Writer {
+    Doubling,
+    QuotingAll,
+    Spark,
+    NeverQuoting,
+}
+
+impl Writer {
+    fn field(self, value: &str, separator: char) -> String {
+        let needs_quotes = value.contains([separator, '"', '\n', '\r']);
+        match self {
+            Self::QuotingAll => format!("\"{}\"", value.replace('"', "\"\"")),
+            Self::Doubling if needs_quotes => Self::QuotingAll.field(value, separator),
+            Self::Spark if needs_quotes => format!("\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\"")),
+            _ => value.to_owned(),
+        }
+    }
+
+    fn settings(self) -> Value {
+        match self {
+            Self::Doubling | Self::QuotingAll => json!({ "quote": "\"", "escape": "" }),
+            Self::Spark => json!({ "quote": "\"", "escape": "\\" }),
+            Self::NeverQuoting => json!({ "quote": "" }),
+        }
+    }
+}
+
+fn value(random: &mut Random, writer: Writer, separator: char) -> String {
+    let separator = separator.to_string();
+    let parts = ["a", "é", "b c", "\"", "\\", "'", &separator, "\n", "\r\n"];
+    let parts = if writer == Writer::NeverQuoting { &parts[..6] } else { &parts[..] };
+    let value: String = (0..=random.below(3)).map(|_| random.pick(parts)).collect();
+    // No reader can tell a value in quotes of its own from a quoted one.
+    let is_enclosed = value.len() > 1 && value.starts_with('"') && value.ends_with('"');
+    if writer == Writer::NeverQuoting && is_enclosed { value + "a" } else { value }
+}
+
+/// The rows of a table of strings, and the lines that were set aside.
+fn read(found: &Inspection) -> (Vec<Vec<String>>, Vec<BadLine>) {
+    assert_eq!(found.problems, []);
+    let plan = plan_of(found.as_source().unwrap());
+    let mut reader = read_input(&disk(), &plan, &BatchInput { file: 0, row_groups: None }, 3).unwrap();
+    reader.set_bad_lines_aside();
+    let mut rows = Vec::new();
+    let mut bad_lines = Vec::new();
+    while let Some(batch) = reader.next() {
+        let batch = batch.unwrap();
+        for row in 0..batch.num_rows() {
+            let strings = batch.columns().iter().map(|column| column.as_string::<i32>());
+            rows.push(
+                strings.map(|column| if column.is_null(row) { "null" } else { column.value(row) }.to_owned()).collect(),
+            );
+        }
+        bad_lines.extend(reader.take_bad_lines().unwrap());
+    }
+    (rows, bad_lines)
+}
+
+fn with_rejects() -> ReadOptions {
+    ReadOptions { rules: RuleInputs { rejects_lines: true, ..RuleInputs::default() }, ..ReadOptions::default() }
+}
+
+#[test]
+fn random_csv_is_read_as_it_was_written_or_gets_a_question_that_a_setting_answers() {
+    let mut questions = 0;
+    for seed in 0..1_500 {
+        let mut random = Random(seed);
+        let writer = random.pick(&[Writer::Doubling, Writer::QuotingAll, Writer::Spark, Writer::NeverQuoting]);
+        let separator = random.pick(&[',', ';', '\t', '|']);
+        let width = 2 + random.place(3);
+        let row = |random: &mut Random, number| {
+            [format!("k{number}")].into_iter().chain((1..width).map(|_| value(random, writer, separator))).collect()
+        };
+        let written: Vec<Vec<String>> = (0..=random.below(6)).map(|number| row(&mut random, number)).collect();
+        let header = (0..width).map(|number| format!("name{number}")).collect();
+        let end = random.pick(&["\n", "\r\n"]);
+        let line = |row: &Vec<String>| {
+            row.iter().map(|value| writer.field(value, separator)).collect::<Vec<_>>().join(&separator.to_string())
+                + end
+        };
+        let file: String = [&header].into_iter().chain(&written).map(line).collect();
+
+        let warehouse = Warehouse::new(None);
+        warehouse.text("t/a.csv", &file);
+        let found = warehouse.inspect("t");
+        if let [problem] = &found.problems[..] {
+            assert_eq!(problem.what, "A file can be read in two ways", "{seed}: {file:?}: {problem}");
+            questions += 1;
+        } else {
+            assert_eq!(read(&found).0, written, "{seed}: {file:?}");
+        }
+        let described = Warehouse::new(Some(&format!(r#""t": {{ "csv": {} }}"#, writer.settings())));
+        described.text("t/a.csv", &file);
+        assert_eq!(read(&described.inspect("t")).0, written, "{seed}: {file:?}");
+    }
+    assert!((1..150).contains(&questions), "{questions}");
+}
+
+#[test]
+fn random_json_is_read_in_every_layout_and_its_bad_lines_are_set_aside() {
+    for seed in 0..400 {
+        let mut random = Random(seed);
+        let text = |random: &mut Random| {
+            (0..=random.below(3)).map(|_| random.pick(&["a", "}", "{", "]", "\"", "\\", "\n", ","])).collect()
+        };
+        let written: Vec<Vec<String>> =
+            (0..=random.below(6)).map(|_| vec![text(&mut random), text(&mut random)]).collect();
+        let objects: Vec<Value> = written.iter().map(|row| json!({ "a": row[0], "b": row[1] })).collect();
+        let mut lines: Vec<String> = objects.iter().map(Value::to_string).collect();
+        let mut bad = Vec::new();
+        let file = match random.below(6) {
+            0 => json!(objects).to_string(),
+            1 => format!("{:#}\r\n", json!(objects)),
+            2 => objects.iter().map(|object| format!("{object:#}\n")).collect(),
+            3 => lines.concat(),
+            4 => lines.iter().map(|line| format!("[{line}]\n\n")).collect(),
+            _ => {
+                let at = random.place(lines.len() + 1);
+                let line =
+                    random.pick(&["{\"a\":\"cut", "{\"a\":", "{\"a\":NaN}", "[1]", "text", "{\"a\":\"x\"},\"b\":1}"]);
+                lines.insert(at, line.to_owned());
+                bad.push((at as u64 + 1, line.to_owned()));
+                lines.join("\n")
+            }
+        };
+        let warehouse = Warehouse::new(None);
+        warehouse.text("t/a.json", &file);
+        assert_eq!(warehouse.inspect("t").problems.len(), bad.len(), "{seed}: {file:?}");
+        let (rows, bad_lines) = read(&warehouse.inspect_with("t", &with_rejects()));
+        assert_eq!(rows, written, "{seed}: {file:?}");
+        assert_eq!(bad_lines.into_iter().map(|line| (line.number, line.text)).collect::<Vec<_>>(), bad, "{seed}");
+    }
+}
+
+#[test]
+fn each_line_of_a_bad_row_is_set_aside() {
+    let warehouse = Warehouse::new(None);
+    warehouse.text("t/a.csv", "k,city\na,\"Oslo\"\nb,Leeds,UK\nc\nd,\"Ly\"on\ne,\"two\nlines\",x\nf,\"Bari\"\n");
+    let found = warehouse.inspect_with("t", &with_rejects());
+    let (rows, bad_lines) = read(&found);
+    assert_eq!(rows, [["a", "Oslo"], ["f", "Bari"]]);
+    assert_eq!(bad_lines.iter().map(|line| line.number).collect::<Vec<_>>(), [3, 4, 5, 6, 7]);
+    assert_eq!(found.files.at(0).rows, Some(7));
+}
+
+#[test]
+fn other_files_settle_whether_backslashes_are_escapes() {
+    for (other, expected) in [(r#""\"""#, Some(r"a\,b")), (r#""""""#, Some(r"a\\,b")), ("plain", None)] {
+        let warehouse = Warehouse::new(None);
+        warehouse.text("t/part-0.csv", "id,text\n1,\"a\\\\,b\"\n");
+        warehouse.text("t/part-1.csv", &format!("id,text\n2,{other}\n"));
+        let found = warehouse.inspect("t");
+        match expected {
+            Some(value) => assert_eq!(rows(&found), [format!("1|{value}"), "2|\"".to_owned()]),
+            None => assert!(found.problems[0].next.contains("\"escape\""), "{:?}", found.problems),
+        }
+    }
+}
+
+#[test]
+fn short_rows_are_padded_on_request_and_repeated_names_get_a_suffix() {
+    let file = "id,n,N\n1,2\n3,4,5\n";
+    let warehouse = Warehouse::new(None);
+    warehouse.text("t/a.csv", file);
+    assert!(warehouse.inspect("t").problems[0].why.contains("pad_short_rows"));
+    let warehouse = Warehouse::new(Some(r#""t": { "csv": { "pad_short_rows": true } }"#));
+    warehouse.text("t/a.csv", file);
+    let found = warehouse.inspect("t");
+    assert_eq!(columns(&found), ["id bigint", "n bigint", "N_2 bigint"]);
+    assert_eq!(rows(&found), ["1|2|null", "3|4|5"]);
+}
+
+#[test]
+fn rules_get_the_text_where_a_number_would_hide_a_difference() {
+    let warehouse = Warehouse::new(None);
+    warehouse.text("t/a.csv", "version,price\n2.1,1.005\n2.10,2.500\n");
+    let cast = |to: &str| vec![("PRICE".to_owned(), to.parse::<DataType>().unwrap())];
+    for (rules, expected) in [
+        (RuleInputs::default(), "double double"),
+        (RuleInputs { casts: cast("string"), ..RuleInputs::default() }, "double string"),
+        (RuleInputs { casts: cast("decimal(4,2)"), ..RuleInputs::default() }, "double decimal(38,3)"),
+        (RuleInputs { compares_all: true, ..RuleInputs::default() }, "string double"),
+        (RuleInputs { keys: vec!["price".to_owned()], ..RuleInputs::default() }, "double double"),
+    ] {
+        let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
+        assert_eq!(
+            found.columns.iter().map(|column| column.data_type.to_string()).collect::<Vec<_>>().join(" "),
+            expected
+        );
+    }
+}
