@@ -10,9 +10,12 @@ use skein_engine_rows::types::source_schema;
 use skein_engine_storage::files::Opened;
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
-use skein_model::source::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextFormat};
+use skein_model::source::{
+    JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, OpenXOptions, RuleInputs, SourceColumn, TextFormat,
+};
 use skein_model::types::DataType;
 
+use super::text::plain::{self, PlainReader, PlainSettings, TextFile};
 use super::text::{self, Record, TextReader};
 use super::{avro, orc};
 
@@ -59,6 +62,7 @@ fn rows(bytes: &[u8], piece: usize, batch_rows: usize, columns: &[SourceColumn],
         assert!((1..=batch_rows).contains(&batch.num_rows()));
         batches.push(batch);
     }
+    assert_eq!(reader.account().imbalance(), None);
     let all = concat_batches(&source_schema(columns), &batches).map_err(|error| error.to_string())?;
     Ok((all, reader.unparsable().to_vec()))
 }
@@ -130,6 +134,72 @@ pub fn json_lines(bytes: &[u8]) {
     }
 }
 
+/// OpenX's JsonSerDe, and Spark's JSON.
+pub fn other_json(bytes: &[u8]) {
+    let (first, rest) = choice(bytes);
+    let types = if first & 1 > 0 { NESTED.as_slice() } else { &["int", "string", "double"] };
+    let options = OpenXOptions { ignore_malformed: first & 2 > 0, null_for_invalid: true, ..OpenXOptions::default() };
+    let reader = if first & 4 > 0 { LineReader::OpenX(options) } else { LineReader::SparkJson(Default::default()) };
+    let format = LinesFormat {
+        reader,
+        skip_header_lines: 0,
+        skip_footer_lines: 0,
+        encoding: Default::default(),
+        hive_version: HiveVersion::Any,
+        writer_time_zone: None,
+    };
+    same_rows(rest, types, || Record::Lines(format.clone()));
+}
+
+/// CSV without a description.
+pub fn plain_csv(bytes: &[u8]) {
+    let (first, rest) = choice(bytes);
+    let text = |bit: u8, text: &str| (first & bit > 0).then(|| text.to_owned());
+    let settings = PlainSettings {
+        is_json: Some(false),
+        header: Some(first & 2 > 0),
+        pad_short_rows: first & 4 > 0,
+        quote: text(8, if first & 16 > 0 { "" } else { "\"" }),
+        escape: text(32, "\\"),
+        ..PlainSettings::default()
+    };
+    read_as_surveyed(rest, settings, first & 1 > 0);
+}
+
+/// JSON without a description.
+pub fn plain_json(bytes: &[u8]) {
+    let (first, rest) = choice(bytes);
+    read_as_surveyed(rest, PlainSettings { is_json: Some(true), ..PlainSettings::default() }, first & 1 > 0);
+}
+
+/// The reader finds the rows and bad lines that the survey has counted, whether or not the survey was made in pieces.
+fn read_as_surveyed(bytes: &[u8], settings: PlainSettings, rejects_lines: bool) {
+    let rules = RuleInputs { rejects_lines, compares_all: true, ..RuleInputs::default() };
+    let settings = PlainSettings { rules, ..settings };
+    let stream = || Box::new(Trickle { stream: Cursor::new(bytes.to_vec()), most: 3 }) as Box<dyn Read + Send>;
+    let Ok(found) = plain::survey(&|| Ok(stream()), "f", &settings, u64::MAX) else { return };
+    let file = file_of(bytes);
+    if text::is_seekable(&file, "f").expect("it can be read") {
+        let split = TextFile { file: &file, name: "f", settings: &settings, piece_bytes: 16 }.survey();
+        assert_eq!(split.map(|split| (split.rows, split.format)).ok(), Some((found.rows, found.format.clone())));
+    }
+    let column = |(name, data_type)| SourceColumn { name, data_type, partition: false };
+    let columns: Vec<SourceColumn> = found.fields.columns(&mut Vec::new()).into_iter().map(column).collect();
+    let mut reader = PlainReader::new(stream(), &columns, &found.format).expect("the survey has read the header");
+    if rejects_lines {
+        reader.account().set_bad_lines_aside();
+    }
+    let mut rows = 0;
+    while let Some(batch) = reader.next_batch(2).expect("the inferred types hold every value") {
+        rows += batch.num_rows() + reader.account().take_bad_lines().len();
+    }
+    assert_eq!(reader.account().imbalance(), None);
+    // Without a header, the blank lines before a single column's first value are rows only for the reader.
+    if columns.len() > 1 {
+        assert_eq!(rows as u64, found.rows);
+    }
+}
+
 /// A file of these bytes that has no name.
 fn file_of(bytes: &[u8]) -> Opened {
     let mut file = tempfile::tempfile().expect("a temporary file can be created");
@@ -183,10 +253,13 @@ mod tests {
     /// The name of a fuzz target and of its corpus, and the function that it calls.
     type Target = (&'static str, fn(&[u8]));
 
-    const TARGETS: [Target; 7] = [
+    const TARGETS: [Target; 10] = [
         ("text", text),
         ("opencsv", opencsv),
         ("json_lines", json_lines),
+        ("other_json", other_json),
+        ("plain_csv", plain_csv),
+        ("plain_json", plain_json),
         ("packed_text", packed_text),
         ("avro_blocks", avro_blocks),
         ("orc_tail", orc_tail),
