@@ -106,6 +106,7 @@ class Policy:
     target: str = "new.t"
     has_earlier_spec: bool = False  # The source's first file is written under another partition spec.
     names_partitioning: bool = False  # even where it is the source's
+    text_format: str | None = None  # "csv" or "json", if the source's folders have text in place of Parquet
 
     @staticmethod
     def draw(random: Random) -> "Policy":
@@ -138,7 +139,7 @@ class Policy:
         )
         is_from_delta = random.random() < 0.18 and not policy.is_from_iceberg
         is_from_iceberg = policy.is_from_iceberg or (random.random() < 0.2 and not is_from_delta)
-        return replace(
+        policy = replace(
             policy,
             rules=frozenset(filter(policy.allows, rules)),
             is_from_iceberg=is_from_iceberg,
@@ -148,6 +149,11 @@ class Policy:
             target="old.t_all" if is_from_iceberg and random.random() < 0.5 else policy.target,
             has_earlier_spec=is_from_iceberg and random.random() < 0.3,
         )
+        if policy.has_commits or strategy == "adopt" or random.random() < 0.6:
+            return policy
+        # In CSV, `amount` is inferred as a number, which the model expects only after a cast, and only if no row has a word there.
+        can_be_csv = "cast" in policy.rules and "rejects" not in policy.rules
+        return replace(policy, text_format="csv" if can_be_csv else "json", has_large_files=False)
 
     @property
     def rejects(self) -> str:
@@ -187,6 +193,7 @@ class Policy:
         flags = {
             "Iceberg source": self.is_from_iceberg,
             "Delta source": self.is_from_delta,
+            f"{self.text_format} source": self.text_format,
             "awkward names": self.names != Names(),
             "target beside the source": self.target.startswith("old."),
             "earlier spec": self.has_earlier_spec,

@@ -1,4 +1,4 @@
-"""The source tables, as folders of Parquet files, in Iceberg or in Delta Lake, and the record of what was written to them."""
+"""The source tables, as folders of Parquet or text files, in Iceberg or in Delta Lake, and the record of what was written to them."""
 
 import itertools
 import os
@@ -16,6 +16,7 @@ from lake import Lake
 from policy import SOURCE_COLUMNS, Json, Policy, Row, Rows
 from pyiceberg.table.update import SetCurrentSchemaUpdate
 from pyiceberg.types import StringType
+from text_files import text_of
 
 SHARED_KEYS = range(1, 7)
 
@@ -215,7 +216,12 @@ class Source:
         path = self.path(file)
         path.parent.mkdir(parents=True, exist_ok=True)
         hidden = path.with_name(f".{path.name}")
-        pq.write_table(self.names.arrow(file.rows, self.names.schema(name for name in columns if name not in self.spec)), hidden)
+        stored = self.names.arrow(file.rows, self.names.schema(name for name in columns if name not in self.spec))
+        if self.policy.text_format:
+            text = text_of(self.policy.text_format, stored.column_names, stored.to_pylist(), Random(f"{dt} {number} {len(rows)}"))
+            hidden.write_bytes(text.encode())
+        else:
+            pq.write_table(stored, hidden)
         if self.policy.has_large_files:
             pad(hidden)
         hidden.rename(path)
