@@ -56,7 +56,8 @@ pub(super) enum Sink {
     Text(StringBuilder, u64),
     Binary(BinaryBuilder),
     Date(Date32Builder),
-    Timestamp(TimestampMicrosecondBuilder),
+    /// The timestamps, and how many lost nanoseconds.
+    Timestamp(TimestampMicrosecondBuilder, u64),
     List(Items, FieldRef, Box<Sink>),
     Map(Items, FieldRef, Box<[Sink; 2]>),
     Struct(NullBufferBuilder, Fields, Vec<Sink>),
@@ -124,7 +125,7 @@ impl Sink {
             }
             (DataType::Date, _) => Self::Date(Date32Builder::new()),
             (DataType::Timestamp | DataType::TimestampTz, arrow) => {
-                Self::Timestamp(TimestampMicrosecondBuilder::new().with_data_type(arrow))
+                Self::Timestamp(TimestampMicrosecondBuilder::new().with_data_type(arrow), 0)
             }
             (DataType::Array(element), ArrowType::List(field)) => {
                 Self::List(Items::new(), field, Box::new(Self::of(element)))
@@ -162,7 +163,10 @@ impl Sink {
             (Self::Double(values), Raw::Integer(value)) => values.append_value(value as f64),
             (Self::Double(values), Raw::Float(value)) => values.append_value(value.into()),
             (Self::Double(values), Raw::Double(value)) => values.append_value(value),
-            (Self::Timestamp(values), Raw::Time(value, unit)) => values.append_value(micros(value, unit)?),
+            (Self::Timestamp(values, cut), Raw::Time(value, unit)) => {
+                *cut += u64::from(matches!(unit, Unit::Nanos) && value % 1_000 != 0);
+                values.append_value(micros(value, unit)?);
+            }
             (Self::Text(values, replaced), Raw::Bytes(bytes)) => {
                 let text = stray_bytes::decoded(bytes);
                 *replaced += u64::from(matches!(text, Cow::Owned(_)));
@@ -202,7 +206,7 @@ impl Sink {
             Self::Text(values, _) => values.append_null(),
             Self::Binary(values) => values.append_null(),
             Self::Date(values) => values.append_null(),
-            Self::Timestamp(values) => values.append_null(),
+            Self::Timestamp(values, _) => values.append_null(),
             Self::List(items, ..) | Self::Map(items, ..) => items.end(false)?,
             Self::Struct(nulls, _, parts) => {
                 nulls.append_null();
@@ -273,7 +277,7 @@ impl Sink {
             Self::Text(values, _) => Arc::new(values.finish()),
             Self::Binary(values) => Arc::new(values.finish()),
             Self::Date(values) => Arc::new(values.finish()),
-            Self::Timestamp(values) => Arc::new(values.finish()),
+            Self::Timestamp(values, _) => Arc::new(values.finish()),
             Self::List(items, field, inner) => {
                 let (offsets, nulls) = items.finish();
                 Arc::new(ListArray::try_new(Arc::clone(field), offsets, inner.finish()?, nulls)?)
@@ -308,6 +312,7 @@ impl Sink {
         match self {
             Self::Decimal { lost, .. } => lost.clone(),
             Self::Text(_, replaced) => ColumnReading { replaced: *replaced, ..ColumnReading::default() },
+            Self::Timestamp(_, cut) => ColumnReading { shortened: *cut, ..ColumnReading::default() },
             Self::List(_, _, inner) => inner.lost(),
             Self::Map(_, _, parts) => sum(parts.as_slice()),
             Self::Struct(_, _, parts) => sum(parts),

@@ -226,13 +226,13 @@ impl OrcReader {
                 if dictionaries::parts(array).is_some() {
                     return Ok(Arc::clone(array));
                 }
-                let mut settled = settled(array, field.data_type(), &self.clock)?;
+                let mut changed = ColumnReading::default();
+                let mut settled = settled(array, field.data_type(), &self.clock, &mut changed.shortened)?;
                 if self.high_bits.is_some() {
-                    let mut count = 0;
-                    settled = stray_strings::decoded(&settled, &mut count)
+                    settled = stray_strings::decoded(&settled, &mut changed.replaced)
                         .map_err(|error| DecodeFailure::Damaged(plain(error)))?;
-                    self.adapted.count_changed(index, &ColumnReading { replaced: count, ..ColumnReading::default() });
                 }
+                self.adapted.count_changed(index, &changed);
                 padding.trim(settled).map_err(|error| DecodeFailure::Damaged(plain(error)))
             })
             .collect::<Result<_, _>>()?;

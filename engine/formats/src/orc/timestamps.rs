@@ -54,8 +54,14 @@ pub(super) fn without_unions(field: &FieldRef) -> FieldRef {
     Arc::new(Field::clone(field).with_data_type(data_type))
 }
 
-/// `array`, which was decoded, as `data_type`; times without a zone are those that `clock` showed.
-pub(super) fn settled(array: &ArrayRef, data_type: &ArrowType, clock: &Clock) -> Result<ArrayRef, DecodeFailure> {
+/// `array`, which was decoded, as `data_type`; times without a zone are those that `clock` showed. `cut` counts the timestamps
+/// that lose nanoseconds.
+pub(super) fn settled(
+    array: &ArrayRef,
+    data_type: &ArrowType,
+    clock: &Clock,
+    cut: &mut u64,
+) -> Result<ArrayRef, DecodeFailure> {
     if array.data_type() == data_type {
         return Ok(Arc::clone(array));
     }
@@ -70,18 +76,19 @@ pub(super) fn settled(array: &ArrayRef, data_type: &ArrowType, clock: &Clock) ->
                 let local = within.map(|micros| if zone.is_none() { clock.local(micros, beyond) } else { micros });
                 local.ok_or_else(|| DecodeFailure::Value("a timestamp is outside of the years 1 to 9999".to_owned()))
             })?;
+            *cut += decimals.iter().flatten().filter(|nanos| nanos % NANOS_A_MICRO != 0).count() as u64;
             Arc::new(micros.with_timezone_opt(zone.clone()))
         }
         ArrowType::List(element) => {
             let list = array.as_list_opt::<i32>().ok_or_else(|| unexpected(array, data_type))?;
-            let values = settled(list.values(), element.data_type(), clock)?;
+            let values = settled(list.values(), element.data_type(), clock, cut)?;
             let made = ListArray::try_new(Arc::clone(element), list.offsets().clone(), values, list.nulls().cloned());
             Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
         }
         ArrowType::Map(entries, sorted) => {
             let map = array.as_map_opt().ok_or_else(|| unexpected(array, data_type))?;
             let inner: ArrayRef = Arc::new(map.entries().clone());
-            let inner = settled(&inner, entries.data_type(), clock)?;
+            let inner = settled(&inner, entries.data_type(), clock, cut)?;
             let made = MapArray::try_new(
                 Arc::clone(entries),
                 map.offsets().clone(),
@@ -93,7 +100,8 @@ pub(super) fn settled(array: &ArrayRef, data_type: &ArrowType, clock: &Clock) ->
         }
         // The decoder's unions are sparse: a member is null in the rows of the others.
         ArrowType::Struct(fields) if array.as_union_opt().is_some() => {
-            let member = |(tag, field): (i8, &FieldRef)| settled(array.as_union().child(tag), field.data_type(), clock);
+            let member =
+                |(tag, field): (i8, &FieldRef)| settled(array.as_union().child(tag), field.data_type(), clock, cut);
             let members = (0..=i8::MAX).zip(fields).map(member).collect::<Result<Vec<_>, _>>()?;
             let made = StructArray::try_new(fields.clone(), members, array.logical_nulls());
             Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
@@ -102,7 +110,7 @@ pub(super) fn settled(array: &ArrayRef, data_type: &ArrowType, clock: &Clock) ->
             let from = array.as_struct_opt().filter(|from| from.num_columns() == fields.len());
             let from = from.ok_or_else(|| unexpected(array, data_type))?;
             let columns =
-                from.columns().iter().zip(fields).map(|(column, field)| settled(column, field.data_type(), clock));
+                from.columns().iter().zip(fields).map(|(column, field)| settled(column, field.data_type(), clock, cut));
             let columns = columns.collect::<Result<Vec<_>, _>>()?;
             let made = StructArray::try_new(fields.clone(), columns, from.nulls().cloned());
             Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
@@ -127,6 +135,7 @@ mod tests {
             &(Arc::new(decimals) as ArrayRef),
             &ArrowType::Timestamp(TimeUnit::Microsecond, None),
             &Clock::default(),
+            &mut 0,
         )?;
         Ok(settled.as_primitive::<TimestampMicrosecondType>().iter().collect())
     }
@@ -143,11 +152,20 @@ mod tests {
     }
 
     #[test]
+    fn timestamps_that_lose_nanoseconds_are_counted() {
+        let nanos = Decimal128Array::from(vec![Some(-1), Some(2_000), None, Some(2_500)]);
+        let nanos: ArrayRef = Arc::new(nanos.with_precision_and_scale(38, NANO_DIGITS).unwrap());
+        let mut cut = 0;
+        settled(&nanos, &ArrowType::Timestamp(TimeUnit::Microsecond, None), &Clock::default(), &mut cut).unwrap();
+        assert_eq!(cut, 2);
+    }
+
+    #[test]
     fn nested_timestamps_are_settled_too() {
         let stamp = ArrowType::Timestamp(TimeUnit::Microsecond, None);
         let nested = ArrowType::new_list(ArrowType::Struct(vec![Field::new("at", stamp, true)].into()), true);
         let made = arrow::array::new_null_array(&decoded(&nested), 3);
         assert_ne!(made.data_type(), &nested);
-        assert_eq!(settled(&made, &nested, &Clock::default()).unwrap().data_type(), &nested);
+        assert_eq!(settled(&made, &nested, &Clock::default(), &mut 0).unwrap().data_type(), &nested);
     }
 }
