@@ -181,7 +181,7 @@ impl<'a> RowPass<'a> {
     fn rejected_lines(&mut self, file: u32, lines: Vec<BadLine>) -> Rejected {
         self.source.rows += lines.len() as u64;
         self.rejected.rows += lines.len() as u64;
-        let withholds = self.work.plan().withholds_values();
+        let withholds = self.work.plan().withholds_lines();
         let reason = |BadLine { number, why, text }| {
             let shown =
                 if withholds { format!("Its form: {}", shown::form(&text)) } else { format!("Its text: {text}") };

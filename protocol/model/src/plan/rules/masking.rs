@@ -95,6 +95,16 @@ impl Plan {
         has_mask || !self.masking.is_empty() || carried < self.source.columns.len()
     }
 
+    /// Whether a line that cannot be parsed may hold a value that the policy hides. A mask or a drop does nothing if no readable
+    /// line has its column, but a bad line can still have that column.
+    #[must_use]
+    pub fn withholds_lines(&self) -> bool {
+        let is_skipped = |kind: &NoteKind| {
+            matches!(kind, NoteKind::Rule(RuleNote::Skipped { .. } | RuleNote::SkippedWithoutFields { .. }))
+        };
+        self.withholds_values() || self.notes.kinds().any(is_skipped)
+    }
+
     /// Leaves only the form of the partition values of a compared table, which may lack the masks. The result is for showing: its
     /// paths name no files.
     pub fn hide_compared_partitions(&mut self) {
@@ -131,8 +141,11 @@ impl PlanSource {
     /// Whether some of its files are lines that are split into columns, so that a wrong separator moves a value to another one.
     #[must_use]
     pub fn can_shift_values(&self) -> bool {
-        use SourceFormat::{Lines, OpenCsv, SequenceFile, Text};
+        use SourceFormat::{Lines, OpenCsv, Plain, SequenceFile, Text};
         let mut formats = self.other_formats.iter().map(|other| &other.format).chain([&self.format]);
-        formats.any(|format| matches!(format.base(), Text(_) | OpenCsv(_) | Lines(_) | SequenceFile(_)))
+        formats.any(|format| match format.base() {
+            Plain(plain) => plain.csv.as_ref().is_some_and(|dialect| dialect.pads_short_rows),
+            other => matches!(other, Text(_) | OpenCsv(_) | Lines(_) | SequenceFile(_)),
+        })
     }
 }
