@@ -44,6 +44,15 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
         .rules
         .iter()
         .flat_map(|planned| if let Rule::KeepOne { order, .. } = &planned.rule { order.as_slice() } else { &[] });
+    for term in orders.clone() {
+        let is_text = find(&inspection.columns, &term.column).is_some_and(|one| one.data_type == DataType::String);
+        let cast = columns.target.iter().find(|one| one.origin.source_column() == Some(&term.column));
+        if let Some(cast) = cast.filter(|cast| is_text && cast.data_type != DataType::String) {
+            rules
+                .notes
+                .push(Warning::OrderedAsStrings { column: term.column.clone(), cast_to: cast.data_type.clone() });
+        }
+    }
     for term in orders.filter(|term| columns.masking.hides(&term.column)) {
         let why = "the column is masked, and the values of an order are written to scratch files";
         rules.problems.push(Problem::new(

@@ -62,7 +62,7 @@ sentences! {
         ),
         DatesInFileNames { one: String, other: String } => (
             "The file names have dates, as in {one:?} and {other:?}, which the table does NOT keep. If no column has them, \
-             copy the folder to a new target with --layout database, and `strategy: merge` and `target.originColumn` in the policy.",
+             copy the folder to a new target with --layout database, and `strategy: merge`, `target.name` and `target.originColumn` in the policy.",
         ),
         UnlikeFileNames { one: String, other: String } => (
             "Files with unlike names, such as {one:?} and {other:?}, are merged into ONE table. If each is a table, \

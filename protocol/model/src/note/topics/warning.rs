@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{ConnectionName, TableName};
 use crate::note::phrases::{optional, quoted};
 use crate::shown;
+use crate::types::DataType;
 
 sentences! {
     /// A risk that does not prevent a migration. As a note, its sentence begins with "warning:".
@@ -18,6 +19,10 @@ sentences! {
         LostMask { mask: LostMask } => ("{mask}"),
         DuplicatesWithoutColumn { column: String } => (
             "dropDuplicates also removes rows that differ only in the dropped column {column}, which cannot be read",
+        ),
+        OrderedAsStrings { column: String, cast_to: DataType } => (
+            "keepOne orders by the strings of column {column}, before their cast to {cast_to}: 10 comes before 9, and \
+             02/01/2024 before 31/12/2023. If that order is wrong, cast in one policy, and use keepOne in a second one",
         ),
         ComputedFromMasked { column: String, masked_column: String } => (
             "column {column} is computed from the original values of the masked column {masked_column}",
