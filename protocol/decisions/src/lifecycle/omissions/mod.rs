@@ -53,8 +53,8 @@ pub(super) fn add_round(index: &mut TableIndex, record: &RoundRecord) {
         }
     }
     index.omissions.unite(&record.omissions);
-    // A changed partition may have been read before, and its skipped parts would then count twice.
-    if record.partitions.changed.is_empty() && !record.is_rollback {
+    // Rows that a round replaces were read before, so their skipped parts would count twice.
+    if record.rows_removed == 0 && !record.is_rollback {
         index.omissions.add_all(&record.evidence.skipped);
     } else {
         index.omissions.add_all(&record.evidence.skipped.uncounted());
