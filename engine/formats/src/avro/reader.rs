@@ -28,7 +28,7 @@ use crate::kind::SelfDescribing;
 use crate::live_rows::LiveRows;
 use crate::parquet::by_id;
 use crate::schema::adapted::{Adapted, plain};
-use crate::schema::avro_schema::{SchemaError, Type};
+use crate::schema::avro_schema::{Kind, SchemaError, Type};
 use crate::schema::decoding::DecodeFailure;
 use crate::schema::file_schema::FileSchema;
 use crate::schema::odd_days::OddDays;
@@ -102,6 +102,9 @@ fn as_stored(own: &Type, columns: &[SourceColumn]) -> Result<(DecodeOp, Vec<Stru
     let mut made = Vec::new();
     for column in columns {
         let Some(field) = own.fields().iter().find(|field| is_same_name(&field.name, &column.name)) else { continue };
+        if field.of.kind == Kind::Null {
+            continue;
+        }
         let unsupported = |name| DecodeFailure::Conflict(format!("column {:?} has the type {name}", column.name));
         made.push(StructField {
             name: column.name.clone(),

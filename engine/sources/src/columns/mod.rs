@@ -362,6 +362,8 @@ pub(crate) fn stored(
             }
             let data_type = match format {
                 SelfDescribing::Parquet => parquet_types::of_column(group, position, &groups, reading.typing, findings),
+                // Such a column has no values, so another file's type replaces this one.
+                SelfDescribing::Avro if field.data_type().is_null() => Ok(DataType::String),
                 _ => type_in_file(field.data_type()),
             };
             match data_type {

@@ -559,6 +559,7 @@ impl Inspector<'_> {
         let files = StoredTypes { inspector: self, format, listing: &listing, tails: &tails, by_position };
         let ChosenTypes { mut columns, are_converted } = files.choose(stored, findings);
         stored_types::forget_kept_times(&columns, &mut tails);
+        stored_types::check_avro_time_units(&tails, &self.reading.dropped, findings);
         columns::note_stored(format, &columns, &unread, &tails.known, &tails.paths(), reading, findings);
         if format == SelfDescribing::Parquet {
             let uncast: Vec<_> =

@@ -2,26 +2,34 @@
 
 use skein_engine_formats::text::plain::SeenFields;
 use skein_model::note::{StringReason, TextNote};
+use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::RuleInputs;
 use skein_model::types::DataType;
+
+use crate::findings::Findings;
 
 /// The type in which the rules get the column `name`, for which `inferred` holds every value.
 ///
 /// * A cast to a string gets the text: as a double, `2.10` would become `2.1`.
 /// * A cast to a decimal gets the digits: as a double, `1.005` would be rounded down. A published column keeps its type.
-/// * A rule that removes duplicates gets the text if one number may have two spellings.
+/// * A rule that removes duplicates gets the text if one number may have two spellings. A published column keeps its
+///   type, and the list of omissions says that its numbers are compared as numbers.
 pub(super) fn type_for_rules(
     name: &str,
     inferred: &DataType,
     is_published: bool,
     fields: &SeenFields,
     rules: &RuleInputs,
-    notes: &mut Vec<TextNote>,
+    findings: &mut Findings,
 ) -> Result<DataType, Problem> {
     let has_one_spelling = matches!(inferred, DataType::BigInt | DataType::Date) || !inferred.is_primitive();
     let is_number = matches!(inferred, DataType::BigInt | DataType::Double | DataType::Decimal { .. });
-    let is_mixed = is_number && fields.has_mixed_spellings(name);
+    let mut is_mixed = is_number && fields.has_mixed_spellings(name);
+    if is_mixed && is_published {
+        omit_spellings(name, fields, findings);
+        is_mixed = false;
+    }
     let is_cast_to_text = rules.cast_of(name) == Some(&DataType::String) && !has_one_spelling;
     if is_number && rules.orders_by(name) && (is_mixed || is_cast_to_text) {
         return Err(Problem::new(
@@ -35,10 +43,18 @@ pub(super) fn type_for_rules(
         return Ok(DataType::String);
     }
     if is_mixed {
-        notes.push(TextNote::StaysString { column: name.to_owned(), why: StringReason::SeveralSpellings });
+        findings.note(TextNote::StaysString { column: name.to_owned(), why: StringReason::SeveralSpellings });
         return Ok(DataType::String);
     }
     let wants_digits = matches!(rules.cast_of(name), Some(DataType::Decimal { .. })) && *inferred == DataType::Double;
     let exact = if wants_digits && !is_published { fields.exact_decimal(name) } else { None };
     Ok(exact.unwrap_or_else(|| inferred.clone()))
+}
+
+/// Lists a column that keeps a type of numbers, if a rule may take two spellings in it for one value.
+pub(super) fn omit_spellings(name: &str, fields: &SeenFields, findings: &mut Findings) {
+    if fields.has_mixed_spellings(name) {
+        let how = "compared as numbers when duplicates are removed, although one number may have two spellings";
+        findings.omit(Omission::changed_values(name, how, 0));
+    }
 }

@@ -23,7 +23,7 @@ use super::plain_names::{
     ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, NO_HEADER, SPLIT, check_described,
 };
 use super::plain_quoting::Escapes;
-use super::plain_rules::type_for_rules;
+use super::plain_rules::{omit_spellings, type_for_rules};
 use super::text_table::Columns;
 use super::{Inspector, Seen, known_columns};
 use crate::findings::Findings;
@@ -121,6 +121,9 @@ impl Inspector<'_> {
             if survey.is_csv() && settings.decimal_comma.is_none() {
                 check_marks(&described, &survey.fields, header != Some(false), findings);
             }
+            for (name, _) in described.iter().filter(|(_, data_type)| data_type.is_number()) {
+                omit_spellings(name, &survey.fields, findings);
+            }
             described
         };
         for (remark, file) in &survey.remarks {
@@ -149,7 +152,8 @@ impl Inspector<'_> {
 
     fn most_rows(&self, settings: &PlainSettings, described: &Columns) -> u64 {
         // Any row of JSON can have a key that the description lacks.
-        let is_described = !described.is_empty() && settings.is_complete_csv();
+        let compares_numbers = described.iter().any(|(name, of)| of.is_number() && settings.rules.compares(name));
+        let is_described = !described.is_empty() && settings.is_complete_csv() && !compares_numbers;
         if is_described || self.reading.sampled_files.is_some() { SAMPLED_ROWS } else { u64::MAX }
     }
 
@@ -447,7 +451,7 @@ fn inferred(
     let is_verified = known.is_some_and(|known| known.purpose == InspectionPurpose::Verification);
     for (name, data_type) in columns.iter_mut().filter(|_| !is_verified) {
         let is_published = was_published && start.iter().any(|field| field.name == *name);
-        match type_for_rules(name, data_type, is_published, &survey.fields, rules, &mut doubts) {
+        match type_for_rules(name, data_type, is_published, &survey.fields, rules, findings) {
             Ok(corrected) => *data_type = corrected,
             Err(problem) => findings.add(problem),
         }

@@ -1,6 +1,6 @@
 //! Chooses the types of a table that only its Parquet, ORC or Avro files describe.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::schema::adapter::needs_exact_types;
@@ -97,8 +97,19 @@ impl StoredTypes<'_> {
         }
         let of_files = &candidates[usize::from(published.is_some())..];
         let is_certain = |wide: &DataType| types().all(|one| !one.is_number() || one.united(wide).is_some());
-        let is_cast = self.inspector.reading.rules.cast_of(&column.name).is_some();
+        let cast = self.inspector.reading.rules.cast_of(&column.name);
+        let is_cast = cast.is_some();
+        let is_ordered = self.inspector.reading.rules.orders_by(&column.name);
         let wide = match united(&candidates).or_else(|| united(of_files)) {
+            // A common type would change the text of some values, as 1 to 1.0.
+            Some(wide)
+                if cast == Some(&DataType::String)
+                    && published != Some(&wide)
+                    && wide.integer_bits().is_none()
+                    && self.is_read_as_text(column) =>
+            {
+                DataType::String
+            }
             // A cast is the cure for integers that no double holds.
             Some(DataType::Double)
                 if is_cast && !is_certain(&DataType::Double) && published != Some(&DataType::Double) =>
@@ -109,6 +120,15 @@ impl StoredTypes<'_> {
             None if self.is_read_as_text(column) => DataType::String,
             None => return Err(self.conflict(column, of_files)),
         };
+        let has_numbers = of_files.iter().any(|one| one.data_type.is_number() && one.valueless.is_empty());
+        if wide == DataType::String && is_ordered && has_numbers {
+            return Err(Problem::new(
+                Code::RuleInapplicable,
+                format!("Column {:?} orders duplicates, and its cast needs the text of its values", column.name),
+                "the files have several types for it, and as strings, 10 comes before 9",
+                "Order by another column, or rewrite the files with one type",
+            ));
+        }
         let name = column.name.clone();
         let stored: Vec<DataType> = column.types.iter().map(|stored| stored.data_type.clone()).collect();
         if stored.len() > 1 && stored.iter().all(|one| one.is_number()) && matches!(wide, DataType::Decimal { .. }) {
@@ -252,5 +272,27 @@ pub(super) fn forget_kept_times(columns: &Columns, tails: &mut Tails) {
                 !(is_time && is_within(omission.column.as_deref().unwrap_or_default(), name))
             });
         }
+    }
+}
+
+/// Refuses Avro's times of day that stay integers, if the files count them in different units.
+pub(super) fn check_avro_time_units(tails: &Tails, dropped: &[String], findings: &mut Findings) {
+    let mut units: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+    for omission in tails.known.iter().filter(|tail| tail.rows > 0).flat_map(|tail| &tail.omissions) {
+        if let (Some(path), Some(unit @ ("time-millis" | "time-micros"))) =
+            (&omission.column, omission.type_name.as_deref())
+            && !dropped.iter().any(|name| is_within(path, name))
+        {
+            findings.notation(path, unit);
+            units.entry(path.to_lowercase()).or_default().insert(unit);
+        }
+    }
+    for path in units.iter().filter(|(_, units)| units.len() > 1).map(|(path, _)| path) {
+        findings.problem(
+            Code::SchemaConflict,
+            format!("Column {path:?} has times in milliseconds in some files, and in microseconds in others"),
+            "as integers, the values would mix the units",
+            "Keep them as times with --file-types (`source.read.fileTypes` in a policy), or drop the column with schema.drop",
+        );
     }
 }

@@ -101,7 +101,7 @@ fn random_csv_is_read_as_it_was_written_or_gets_a_question_that_a_setting_answer
         warehouse.text("t/a.csv", &file);
         let found = warehouse.inspect("t");
         if let [problem] = &found.problems[..] {
-            assert_eq!(problem.what, "A file can be read in two ways", "{seed}: {file:?}: {problem}");
+            assert!(problem.next.contains("quote") || problem.next.contains("escape"), "{seed}: {file:?}: {problem}");
             questions += 1;
         } else {
             assert_eq!(read(&found).0, written, "{seed}: {file:?}");
@@ -195,7 +195,7 @@ fn rules_get_the_text_where_a_number_would_hide_a_difference() {
     for (rules, expected) in [
         (RuleInputs::default(), "double double"),
         (RuleInputs { casts: cast("string"), ..RuleInputs::default() }, "double string"),
-        (RuleInputs { casts: cast("decimal(4,2)"), ..RuleInputs::default() }, "double decimal(38,3)"),
+        (RuleInputs { casts: cast("decimal(4,2)"), ..RuleInputs::default() }, "double decimal(38,18)"),
         (RuleInputs { compares_all: true, ..RuleInputs::default() }, "string double"),
         (RuleInputs { keys: vec!["price".to_owned()], ..RuleInputs::default() }, "double double"),
     ] {
@@ -204,5 +204,39 @@ fn rules_get_the_text_where_a_number_would_hide_a_difference() {
             found.columns.iter().map(|column| column.data_type.to_string()).collect::<Vec<_>>().join(" "),
             expected
         );
+    }
+}
+
+#[test]
+fn a_damaged_file_of_a_writer_that_quotes_is_not_read_without_quoting() {
+    for file in [
+        "\"id\",\"name\"\n1,\"Ann\"\n2,\"Ca",
+        "id,name\n1,Ann\n2,\"Ca",
+        "id,name\n1,\"Ann\"\n2,\"Li\"\n3,\"Bob \"B\" x\"\n",
+        "id,name,city\n1,Ann,Oslo\n2,\"Berg, Anna\"\n",
+        "id\tname\n1\t\"b \"\"q\"\"\"\n2\t\"c\"x\n",
+    ] {
+        let warehouse = Warehouse::new(None);
+        warehouse.text("t/a.csv", file);
+        assert_eq!(warehouse.inspect("t").problems.len(), 1, "{file:?}");
+        assert_eq!(warehouse.inspect_with("t", &with_rejects()).problems, [], "{file:?}");
+    }
+}
+
+#[test]
+fn no_part_of_a_bad_row_passes_for_a_row_or_hides_from_the_count() {
+    for (name, file, bad_lines) in [
+        ("t/a.csv", "k,v\na,\"b\"\nc,\"d\"\n\"x\"y,\"first\nnot,row\nlast\"\n", 3),
+        (
+            "t/a.json",
+            "{\"k\":\"a\",\"v\":\"b\"}\n{\"k\":\"c\",\"v\":\"d\"}\n{\"k\":\"cut{\"k\":1}{\"k\":2}{\"k\":3}\n",
+            3,
+        ),
+    ] {
+        let warehouse = Warehouse::new(None);
+        warehouse.text(name, file);
+        let (rows, found) = read(&warehouse.inspect_with("t", &with_rejects()));
+        assert_eq!(rows, [["a", "b"], ["c", "d"]]);
+        assert_eq!(found.len(), bad_lines);
     }
 }

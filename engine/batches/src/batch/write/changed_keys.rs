@@ -15,8 +15,6 @@ struct Compared<'a> {
     rule: &'a str,
     name: &'a str,
     position: usize,
-    /// Whether the rule chooses between different rows. The row that it keeps may then be the changed one.
-    chooses: bool,
     is_null_in_removed_row: bool,
 }
 
@@ -41,17 +39,10 @@ impl<'a> ChangedKeys<'a> {
                     targets.filter_map(|column| column.origin.source_column()).collect()
                 }
             };
-            let chooses = planned.rule != Rule::DropExactDuplicates;
             for (position, column) in plan.source.columns.iter().enumerate() {
                 if names.contains(&column.name.as_str()) {
                     let name = &column.name;
-                    compared.push(Compared {
-                        rule: &planned.id,
-                        name,
-                        position,
-                        chooses,
-                        is_null_in_removed_row: false,
-                    });
+                    compared.push(Compared { rule: &planned.id, name, position, is_null_in_removed_row: false });
                 }
             }
         }
@@ -73,7 +64,7 @@ impl<'a> ChangedKeys<'a> {
         self.compared.iter().find_map(|column| {
             let reading = readings.get(column.name)?;
             let mut changed = 0;
-            if column.chooses || self.has_removed_rows {
+            if self.has_removed_rows {
                 changed += reading.shortened + reading.replaced + reading.skipped;
             }
             if column.is_null_in_removed_row {

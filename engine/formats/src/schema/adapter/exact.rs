@@ -22,6 +22,8 @@ pub(super) fn adapter(from: &ArrowType, to: &DataType, context: &RowsContext<'_>
         _ if *from == target || widens(from, to) => return None,
         (ArrowType::Float32, DataType::Double) => Adapter::Cast(target),
         _ if from.is_numeric() && to.is_number() => Adapter::ExactCast(target),
+        // Hive drops the zeros at the end.
+        (ArrowType::Decimal128(..), DataType::String) => Adapter::Cast(target),
         (ArrowType::Date32, DataType::Timestamp) => {
             let is_julian = context.is_julian(context.calendar.julian_dates);
             let days = if is_julian { Adapter::JulianDate } else { Adapter::Same };

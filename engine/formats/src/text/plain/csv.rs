@@ -5,10 +5,13 @@ use skein_model::source::CsvDialect;
 
 use super::block::{BlockLimits, CsvBlock, CsvField, is_blank};
 use super::decoded::{DecodedText, line_breaks};
-use super::fields::{ParsedRow, parse_row};
+use super::fields::{ParsedRow, lines_of_malformed_row, parse_row};
 use super::invalid;
 use crate::text::lines::MAX_FIELDS;
 use crate::text::{TextAccount, TextError};
+
+/// The end of a malformed row is searched within so many bytes.
+const MALFORMED_ROW_BYTES: usize = 64 << 10;
 
 pub(super) struct CsvRows {
     dialect: CsvDialect,
@@ -173,9 +176,11 @@ impl CsvRows {
         text.check_length(length)?;
         let found = self.block.fields.len();
         if is_malformed {
-            // The row's end is unknown, so the next line may begin a row.
             let why = format!("field {} has a quote that is not closed, or text behind the closing one", found + 1);
-            return self.set_aside(text, 1, &why, account);
+            while text.unread().len() < MALFORMED_ROW_BYTES && text.extend()? {}
+            let unread = text.unread().as_bytes();
+            let lines = lines_of_malformed_row(&unread[..unread.len().min(MALFORMED_ROW_BYTES)], &self.dialect);
+            return self.set_aside(text, lines, &why, account);
         }
         if self.width == 0 || self.may_widen {
             self.width = self.width.max(found);

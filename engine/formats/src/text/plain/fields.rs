@@ -3,6 +3,7 @@
 use skein_model::source::{CsvDialect, Quoting};
 
 use super::block::{CsvBlock, CsvField};
+use super::decoded::line_breaks;
 use crate::text::lines::MAX_FIELDS;
 
 /// How far the parser has read.
@@ -80,4 +81,34 @@ fn push_unquoted(text: &str, is_end: impl Fn(u8) -> bool, quoting: Quoting, valu
     }
     value.push_str(&text[copied..at]);
     at
+}
+
+/// The number of lines of the malformed row that `text` begins with. Lines within one of its quoted values must not pass for rows.
+///
+/// In `2,"Lyon⏎3,Graz⏎4,"Bari"`, the second quote stands where a field begins, so the first was never closed, and the row has one
+/// line. In `2,"a⏎7,8⏎b"c`, it closes a value, and the row has three.
+pub(super) fn lines_of_malformed_row(text: &[u8], dialect: &CsvDialect) -> u64 {
+    let Some(quote) = dialect.quoting.quote else { return 1 };
+    let escape = dialect.quoting.escape.unwrap_or(quote);
+    let is_end = |byte: u8| byte == dialect.separator || byte == b'\n' || byte == b'\r';
+    let mut opened: Option<usize> = None;
+    let mut at = 0;
+    while let Some(&byte) = text.get(at) {
+        let begins_field = at == 0 || is_end(text[at - 1]);
+        let next = text.get(at + 1).copied();
+        match opened {
+            None if byte == b'\n' || byte == b'\r' => break,
+            None if byte == quote && begins_field => opened = Some(at),
+            Some(start)
+                if byte == quote && begins_field && line_breaks(&text[start..at]) > 0 && !next.is_some_and(is_end) =>
+            {
+                break;
+            }
+            Some(_) if byte == escape && (next == Some(quote) || next == Some(escape)) => at += 1,
+            Some(_) if byte == quote => opened = None,
+            _ => {}
+        }
+        at += 1;
+    }
+    1 + line_breaks(&text[..opened.unwrap_or(at.min(text.len()))])
 }

@@ -168,7 +168,12 @@ fn set_line_aside(text: &mut DecodedText, account: &mut TextAccount) -> Result<u
     let length = text.line_length()?.unwrap_or_default();
     let line = &text.unread()[..length];
     let why = parse(line).err().unwrap_or_else(|| "it is no object".to_owned());
-    account.add_bad_line(text.line(), format!("{why}. {HINT}"), line)?;
+    // A stream without line breaks has many records in its one line, and a limit on rejects must see each.
+    let mut start = 0;
+    for end in line.match_indices("}{").map(|(at, _)| at + 1).chain([line.len()]) {
+        account.add_bad_line(text.line(), format!("{why}. {HINT}"), &line[start..end])?;
+        start = end;
+    }
     text.take(length, 1);
     account.lines.used += 1;
     Ok(0)

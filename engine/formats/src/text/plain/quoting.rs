@@ -12,7 +12,7 @@
 //! So the survey collects [`QuoteSigns`], tries the rival reading that they point to, and asks if that one fits too.
 
 use serde::{Deserialize, Serialize};
-use skein_model::source::Quoting;
+use skein_model::source::{CsvDialect, Quoting};
 
 use super::csv::CsvRows;
 
@@ -128,33 +128,49 @@ fn is_enclosed(field: &str) -> bool {
     inside.is_some_and(|inside| !inside.replace("\"\"", "").contains('"'))
 }
 
-/// The fields that begin with a quote, in a file that is read without quoting.
+/// The double quotes of a file that is read on the guess that they are ordinary characters.
 #[derive(Default)]
-pub(super) struct LeadingQuotes {
+pub(super) struct LiteralQuotes {
     enclosed: u64,
+    /// Fields that begin with a quote, and are not enclosed.
     stray: u64,
+    /// Whether something was seen that only a quoting writer makes: a quoted name, a doubled quote within quotes, or quotes
+    /// around a separator.
+    shows_quoting: bool,
     /// Whether the last row has a quote that is not closed.
     is_last_open: bool,
+    /// Whether the reading's own quote character encloses some field.
+    has_other_quotes: bool,
 }
 
-impl LeadingQuotes {
+impl LiteralQuotes {
+    pub(super) fn after_header(header: &[String]) -> Self {
+        Self { shows_quoting: header.iter().any(|name| is_enclosed(name)), ..Self::default() }
+    }
+
     pub(super) fn add_block(&mut self, rows: &CsvRows) {
+        self.has_other_quotes |= rows.block().fields.iter().any(|field| field.is_quoted);
         for row in 0..rows.lines().len() {
             self.is_last_open = false;
-            for field in rows.texts(row).filter(|field| field.starts_with('"')) {
+            for field in rows.texts(row) {
+                self.shows_quoting |= self.is_last_open && field.ends_with('"');
                 if is_enclosed(field) {
                     self.enclosed += 1;
-                } else {
+                    self.shows_quoting |= field[1..field.len() - 1].contains('"');
+                } else if let Some(rest) = field.strip_prefix('"') {
                     self.stray += 1;
-                    self.is_last_open |= !field[1..].contains('"');
+                    self.is_last_open |= !rest.replace("\"\"", "").contains('"');
                 }
             }
         }
     }
 
-    /// Whether the writer probably never quotes. A file of a writer that does, with a bad line or a missing end, has other signs.
-    pub(super) fn are_data(&self, signs: QuoteSigns, separator: u8, ends_within_line: bool) -> bool {
+    /// Whether the guess is plausible. It is not for a file of a writer that quotes, with a bad line or a missing end.
+    pub(super) fn are_data(&self, dialect: &CsvDialect, ends_within_line: bool) -> bool {
+        // Few writers of tab-separated files quote, so there a whole value in quotes says little.
+        let most_enclosed = if dialect.separator == b'\t' { 10 * self.stray } else { self.stray };
         let is_cut_off = self.is_last_open && ends_within_line;
-        !signs.quoted_header && !is_cut_off && (self.enclosed <= self.stray || separator == b'\t')
+        let is_quoted_otherwise = self.has_other_quotes || dialect.quoting.quote.is_none();
+        is_quoted_otherwise && !self.shows_quoting && !is_cut_off && self.enclosed <= most_enclosed
     }
 }

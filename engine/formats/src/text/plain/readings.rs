@@ -80,7 +80,7 @@ impl Trials<'_> {
         };
         let quotings = self.settings.quotings()?;
         for quoting in quotings.iter().filter(|quoting| **quoting != tried) {
-            if let Some(found) = self.read(*quoting, BadLines::Fail)?.filter(|found| !found.seems_quoted) {
+            if let Some(found) = self.read(*quoting, BadLines::Fail)?.filter(|found| !found.is_implausible) {
                 return Ok(found);
             }
         }

@@ -11,7 +11,7 @@ use super::decoded::DecodedText;
 use super::detection::{PlainSettings, detect};
 use super::inference::{MAX_COLUMNS, RepeatedKey, SeenFields, SeenValues};
 use super::json_records::JsonRecords;
-use super::quoting::{LeadingQuotes, QuoteSigns};
+use super::quoting::{LiteralQuotes, QuoteSigns};
 use super::{invalid, json};
 use crate::text::json_tree::Members;
 use crate::text::{TextAccount, TextError};
@@ -84,9 +84,9 @@ pub struct FileSurvey {
     /// Facts about its quoted values.
     #[serde(default)]
     pub signs: QuoteSigns,
-    /// Whether it was read without quoting, although its writer seems to quote.
+    /// Whether its double quotes were taken for ordinary characters, although its writer seems to quote with them.
     #[serde(skip)]
-    pub seems_quoted: bool,
+    pub is_implausible: bool,
 }
 
 pub(super) fn read_head(stream: &mut impl Read) -> io::Result<Vec<u8>> {
@@ -150,7 +150,7 @@ impl FileSurvey {
             bad_lines: 0,
             renamed: Vec::new(),
             signs: QuoteSigns::default(),
-            seems_quoted: false,
+            is_implausible: false,
         }
     }
 
@@ -316,8 +316,8 @@ impl FileSurvey {
         let mark = rows.decimal_mark();
         let separator = rows.dialect().separator;
         let may_group = separator == b';' && settings.decimal_comma.is_none();
-        let is_unquoted_by_guess = rows.dialect().quoting.quote.is_none() && settings.quote.is_none();
-        let mut leading_quotes = is_unquoted_by_guess.then(LeadingQuotes::default);
+        let is_guessed = rows.dialect().quoting.quote != Some(b'"') && settings.quote.is_none();
+        let mut literal_quotes = is_guessed.then(|| LiteralQuotes::after_header(header));
         let mut has_empty_strings = false;
         let mut has_empty_rows = false;
         let mut has_padding = false;
@@ -350,14 +350,21 @@ impl FileSurvey {
             }
             self.fields.add_spellings(&settings.rules, |position| rows.column(position), mark);
             self.signs.add_block(rows);
-            if let Some(quotes) = &mut leading_quotes {
+            // A writer that quotes with `'` does so in most rows, so one row of each block is enough.
+            let is_in_apostrophes = |text: &str| text.len() > 1 && text.starts_with('\'') && text.ends_with('\'');
+            let has_apostrophes = count > 0 && settings.quote.is_none() && rows.texts(0).any(is_in_apostrophes);
+            self.remark_if(
+                has_apostrophes && rows.dialect().quoting.quote != Some(b'\''),
+                "has values in single quotes, which are KEPT. If they are the file's quotes, set `quote` (`skein docs csv`)",
+            );
+            if let Some(quotes) = &mut literal_quotes {
                 quotes.add_block(rows);
             }
             has_null_marks = has_null_marks || rows.has_null_marks();
             self.rows += count as u64;
         }
-        self.seems_quoted =
-            leading_quotes.is_some_and(|quotes| !quotes.are_data(self.signs, separator, text.ends_within_line()));
+        self.is_implausible =
+            literal_quotes.is_some_and(|quotes| !quotes.are_data(rows.dialect(), text.ends_within_line()));
         self.remark_if(
             has_null_marks,
             r"has fields \N or \\N, which are kept as STRINGS. If they mean null, as in Snowflake's exports, set `null_text` (`skein docs exports`)",

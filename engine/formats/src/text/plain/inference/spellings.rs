@@ -79,12 +79,12 @@ impl SeenFields {
         self.values_of(name).is_some_and(|seen| seen.spellings.is_mixed)
     }
 
-    /// A decimal type that holds every digit of a column's numbers.
+    /// A decimal type that holds every digit of a column's numbers, with room for those of later files.
     pub fn exact_decimal(&self, name: &str) -> Option<DataType> {
+        const SCALE: u8 = 18;
         let SeenValues { kinds, whole_digits, needed_scale, .. } = self.values_of(name)?;
-        let fits = kinds & FLOATING == 0 && whole_digits + needed_scale <= usize::from(MAX_DECIMAL_PRECISION);
-        let scale = u8::try_from(*needed_scale).ok()?;
-        fits.then_some(DataType::Decimal { precision: MAX_DECIMAL_PRECISION, scale })
+        let fits = *whole_digits <= usize::from(MAX_DECIMAL_PRECISION - SCALE) && *needed_scale <= usize::from(SCALE);
+        (fits && kinds & FLOATING == 0).then_some(DataType::Decimal { precision: MAX_DECIMAL_PRECISION, scale: SCALE })
     }
 }
 
