@@ -93,7 +93,7 @@ keys! {
             /// description.
             "encoding" as "Encoding" => encoding: String,
             /// Whether to keep the Parquet files' own types for timestamps with a time zone, UUIDs and partition
-            /// columns. It works only for a table without a description.
+            /// columns, and Avro's times of day. It works only for a table without a description.
             "fileTypes" as "Keep the files' types" => file_types: bool,
             /// New names for columns whose names differ only in case. It works only for a table without a description
             /// whose Parquet files all have the same columns.

@@ -66,7 +66,7 @@ pub(crate) struct CopyArgs {
     pub(crate) target: String,
     #[command(flatten)]
     pub(crate) reading: SourceArgs,
-    /// Keep the types that Parquet files have for zoned timestamps, UUIDs and partition columns; by default timestamp, binary and string.
+    /// Keep the types that Parquet files have for zoned timestamps, UUIDs and partition columns, and Avro files for times of day.
     #[arg(long)]
     pub(crate) file_types: bool,
     /// Rules and checks: a policy, or only keys of its `spec`.
@@ -101,7 +101,7 @@ pub(crate) struct CompareArgs {
     pub(crate) target: String,
     #[command(flatten)]
     pub(crate) reading: SourceArgs,
-    /// Keep the types that the source's Parquet files have for zoned timestamps, UUIDs and partition columns.
+    /// Keep the types that the source's Parquet files have for zoned timestamps, UUIDs and partition columns, and Avro files for times of day.
     #[arg(long)]
     pub(crate) file_types: bool,
     /// The rules that the tables were made with, and checks: a policy, or only keys of its `spec`.
