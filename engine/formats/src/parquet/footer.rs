@@ -111,7 +111,7 @@ pub(super) fn load(file: &Opened) -> Result<Arc<ParquetMetaData>, ParquetError> 
     let metadata = match ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file) {
         Err(error) if !matches!(error, ParquetError::External(_)) && intact::has_whole_footer(file) => {
             return Err(ParquetError::NYI(format!(
-                "its footer is complete, but has something that Skein does not support ({error})"
+                "its footer is complete, but has a value that Skein does not know, from an unusual writer or a changed byte ({error})"
             )));
         }
         outcome => outcome?,

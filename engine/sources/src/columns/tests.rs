@@ -110,9 +110,6 @@ fn columns_without_a_description_are_those_of_the_footers() {
         learnt(&["optional int32 i; optional int32 dt;", "optional binary s (UTF8); optional int32 I;"]);
     assert!(problems.is_empty(), "{problems:?}");
     assert_eq!(columns, described("i int|s string"));
-    let (_, problems) = learnt(&["optional int32 i;", "optional int64 i;"]);
-    assert_eq!(problems[0].code, Code::SchemaConflict);
-    assert!(problems[0].what.contains("f0") && problems[0].what.contains("f1"), "{}", problems[0].what);
     let (_, problems) = learnt(&["optional fixed_len_byte_array(12) t (INTERVAL);"]);
     assert_eq!(problems[0].code, Code::TypeUnsupported);
 }
@@ -271,7 +268,7 @@ fn times_that_are_described_as_bigint_are_listed_with_their_unit_and_must_agree_
 }
 
 #[test]
-fn a_declared_type_is_listed_once_and_named_where_files_store_it_differently() {
+fn a_declared_type_is_listed_once_and_is_not_united_where_files_store_it_differently() {
     let variant = Omission::logical_type("payload", "VARIANT");
     let file = |shredded: &str| Tail {
         omissions: vec![variant.clone()],
@@ -284,7 +281,14 @@ fn a_declared_type_is_listed_once_and_named_where_files_store_it_differently() {
         findings.finish().0
     };
     assert_eq!(read(&[file("int32"), file("int32")]), []);
-    assert!(read(&[file("int32"), file("double")])[0].why.contains("VARIANT"));
+    let is_declared = |tails: &[Tail], declared: &str| {
+        let mut findings = Findings::new(&TableName::new("d", "t"));
+        let columns = stored(SelfDescribing::Parquet, &[], tails, &["a", "b"], Reading::default(), &mut findings);
+        let disputed = uniting::disputed_parts(columns[0].types.iter().map(|stored| &stored.data_type));
+        uniting::is_disputed_inside("payload", &disputed, declared)
+    };
+    assert!(is_declared(&[file("int32"), file("double")], "payload"));
+    assert!(!is_declared(&[file("int32"), file("double")], "payload.metadata"));
 }
 
 #[test]

@@ -70,6 +70,15 @@ pub(crate) fn disputed_parts<'a>(types: impl Iterator<Item = &'a DataType>) -> B
     disputed
 }
 
+/// Whether a `disputed` part of the column `name` lies inside of the field at the dotted `path`.
+pub(crate) fn is_disputed_inside(name: &str, disputed: &BTreeSet<PartPath>, path: &str) -> bool {
+    let prefix = format!("{path}.").to_lowercase();
+    disputed.iter().any(|part| {
+        let fields = part.iter().filter(|step| ![ELEMENT, KEY, VALUE].contains(&step.as_str()));
+        fields.fold(name.to_lowercase(), |path, field| format!("{path}.{field}")).starts_with(&prefix)
+    })
+}
+
 /// Whether `array` may have a value at `path`; `None` if it has no such part.
 pub(crate) fn has_value(array: &dyn Array, path: &[String]) -> Option<bool> {
     let Some((step, rest)) = path.split_first() else { return Some(array.logical_null_count() < array.len()) };

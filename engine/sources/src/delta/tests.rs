@@ -255,7 +255,7 @@ fn an_unsupported_type_is_dropped_at_the_deepest_place_that_a_rule_can_name() {
         (json!("interval day to second"), "x", "int"),
         (record(&[("v", json!("variant"))]), "x", "int"),
         (json!({ "type": "array", "elementType": mixed }), "x", "int"),
-        (record(&[("a:b", json!("long")), ("k", json!("string"))]), "x.a:b", "struct<k:string>"),
+        (record(&[("a:b", json!("variant")), ("k", json!("string"))]), "x.a:b", "struct<k:string>"),
         (mixed.clone(), "x.v", "struct<k:string>"),
     ] {
         let table = TestTable::new("integer");

@@ -16,7 +16,9 @@ use skein_model::types::{DataType, is_same_name};
 use super::Inspector;
 use super::text_table::Columns;
 use crate::columns::parquet_types::with_known_nulls;
-use crate::columns::uniting::{Candidate, PartPath, StoredColumn, StoredType, disputed_parts, has_value, united};
+use crate::columns::uniting::{
+    Candidate, PartPath, StoredColumn, StoredType, disputed_parts, has_value, is_disputed_inside, united,
+};
 use crate::findings::{Findings, is_within};
 use crate::listing::Listing;
 use crate::read::failures::decode_failure;
@@ -96,6 +98,14 @@ impl StoredTypes<'_> {
             candidates.push(Candidate { data_type: &stored.data_type, valueless });
         }
         let of_files = &candidates[usize::from(published.is_some())..];
+        // The parts of a logical type such as VARIANT mean something else in another type.
+        let declared = self.tails.known.iter().flat_map(|tail| &tail.omissions).filter(|one| one.type_name.is_some());
+        if declared
+            .filter_map(|one| one.column.as_deref())
+            .any(|path| is_disputed_inside(&column.name, &disputed, path))
+        {
+            return Err(self.conflict(column, of_files));
+        }
         let is_certain = |wide: &DataType| types().all(|one| !one.is_number() || one.united(wide).is_some());
         let cast = self.inspector.reading.rules.cast_of(&column.name);
         let is_cast = cast.is_some();

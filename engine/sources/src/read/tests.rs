@@ -159,6 +159,8 @@ fn damaged_parquet_is_refused_with_its_code_wherever_it_is_damaged() {
     let folder = tempfile::tempdir().unwrap();
     parquet_file(&folder, "good");
     let good = fs::read(folder.path().join("good")).unwrap();
+    let trailer = good.len() - 8;
+    let footer_start = trailer - u32::from_le_bytes(good[trailer..][..4].try_into().unwrap()) as usize;
     let mut refused = 0;
     for at in (0..good.len()).step_by(3) {
         let mut bytes = good.clone();
@@ -170,7 +172,9 @@ fn damaged_parquet_is_refused_with_its_code_wherever_it_is_damaged() {
         if let Err(failure) = outcome {
             refused += 1;
             let expected = [Code::FileDamaged, Code::SchemaConflict, Code::ValueInvalid];
-            assert!(expected.contains(&failure.code()), "byte {at}: {failure}");
+            // A changed byte of the footer can look like a feature of a newer writer.
+            let is_unknown = at >= footer_start && failure.code() == Code::FormatUnsupported;
+            assert!(expected.contains(&failure.code()) || is_unknown, "byte {at}: {failure}");
         }
     }
     assert!(refused > 20, "only {refused} damages were noticed");
@@ -346,7 +350,8 @@ fn json_lines_are_read_by_keys_and_what_does_not_fit_is_refused_with_its_line() 
         let failure = read_input(&disk(), &plan, &whole(), 10).unwrap().next().unwrap().unwrap_err();
         assert_eq!(failure.problem.code, Code::ValueInvalid, "{wrong}");
         assert!(failure.problem.why.contains("line 2"), "{}", failure.problem.why);
-        assert!(failure.problem.next.contains("as a string"), "{}", failure.problem.next);
+        let cure = if wrong.ends_with('}') { "as a string" } else { "`rejects`" };
+        assert!(failure.problem.next.contains(cure), "{wrong}: {}", failure.problem.next);
     }
 }
 

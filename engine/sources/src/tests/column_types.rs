@@ -119,12 +119,16 @@ fn the_columns_after_a_dropped_one_of_an_unsupported_type_keep_their_values() {
 }
 
 #[test]
-fn a_field_whose_name_a_plan_cannot_hold_is_refused_unless_its_column_is_dropped() {
-    for name in [" a", "ga:sessions", "a,b", "a:int,b"] {
+fn a_field_may_have_any_name_but_none() {
+    for name in [" a", "ga:sessions", "a,b", "a:int,b", ""] {
         let warehouse = Warehouse::new(None);
         let record: ArrayRef = Arc::new(StructArray::try_from(vec![(name, int(1))]).unwrap());
         write(&warehouse, "t/a", vec![("v", record), ("n", int(7))]);
-        assert_eq!(rows_without_v(&warehouse, ReadOptions::default()), ["7"], "{name}");
+        if name.is_empty() {
+            assert_eq!(rows_without_v(&warehouse, ReadOptions::default()), ["7"]);
+        } else {
+            assert_eq!(rows(&warehouse.inspect("t")), [format!("{{{name}: 1}}|7")]);
+        }
     }
 }
 

@@ -3,10 +3,11 @@
 use serde_json::{Value, json};
 use skein_model::plan::BatchInput;
 
-use super::{TEXT, Warehouse};
+use super::Warehouse;
 use crate::read::tests::{disk, plan_of};
 use crate::read_input;
 
+const TEXT: &str = "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe";
 const JSON: &str = "org.apache.hive.hcatalog.data.JsonSerDe";
 const OPENX: &str = "org.openx.data.jsonserde.JsonSerDe";
 const OPEN_CSV: &str = "org.apache.hadoop.hive.serde2.OpenCSVSerde";

@@ -139,6 +139,8 @@ pub(super) struct LiteralQuotes {
     shows_quoting: bool,
     /// Whether the last row has a quote that is not closed.
     is_last_open: bool,
+    /// Whether any row has one.
+    has_open: bool,
     /// Whether the reading's own quote character encloses some field.
     has_other_quotes: bool,
 }
@@ -162,14 +164,17 @@ impl LiteralQuotes {
                     self.is_last_open |= !rest.replace("\"\"", "").contains('"');
                 }
             }
+            self.has_open |= self.is_last_open;
         }
     }
 
     /// Whether the guess is plausible. It is not for a file of a writer that quotes, with a bad line or a missing end.
     pub(super) fn are_data(&self, dialect: &CsvDialect, ends_within_line: bool) -> bool {
         // Few writers of tab-separated files quote, so there a whole value in quotes says little.
-        let most_enclosed = if dialect.separator == b'\t' { 10 * self.stray } else { self.stray };
-        let is_cut_off = self.is_last_open && ends_within_line;
+        let has_tabs = dialect.separator == b'\t';
+        let most_enclosed = if has_tabs { 10 * self.stray } else { self.stray };
+        let is_cut_off =
+            self.is_last_open && ends_within_line || self.has_open && !has_tabs && dialect.quoting.quote.is_none();
         let is_quoted_otherwise = self.has_other_quotes || dialect.quoting.quote.is_none();
         is_quoted_otherwise && !self.shows_quoting && !is_cut_off && self.enclosed <= most_enclosed
     }
