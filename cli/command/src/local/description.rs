@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Map, Value, json};
 use skein_model::connection::is_object;
 use skein_model::plan::Planned;
-use skein_model::source::description_entry;
+use skein_model::plan::description_entry;
 
 use super::{plan_afresh, write};
 use crate::output::{self, note};

@@ -5,6 +5,7 @@
 
 pub mod change;
 pub mod comparison;
+mod description;
 mod dialect;
 mod kind;
 pub mod loaded_from;
@@ -32,6 +33,7 @@ use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
+pub use description::description_entry;
 pub use dialect::Dialect;
 pub use kind::{BatchKind, ComparedSide, PlanKind, VerifiedSide};
 pub use paged::{OnlyBatch, PlanSource};

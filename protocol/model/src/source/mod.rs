@@ -31,7 +31,7 @@ pub use known::{InspectionPurpose, KnownColumns};
 pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
 pub use opaque::{OpaqueFormat, SparkReading};
 pub use pieces::{BatchSurvey, TextScan, even_borders};
-pub use plain::{CsvDialect, PlainFormat, Quoting, description_entry};
+pub use plain::{CsvDialect, PlainFormat, Quoting};
 pub use reading::{Notations, ReadOptions, RecordedReading, RuleInputs};
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
