@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use skein_model::omission::{Omission, Omissions};
 
 use super::TextError;
-use super::json_tree::{Json, Members};
+use super::json::tree::{Json, Members};
 
 /// Keys can be data, so only a few are listed by name.
 const MAX_NAMED_KEYS: usize = 20;

@@ -4,11 +4,12 @@ use skein_model::connection::HiveVersion;
 use skein_model::source::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextFormat};
 
 use super::account::{Skipped, TakenKeys};
+use super::json::extent::records_in;
+use super::json::keys::ColumnKeys;
+use super::json::tree;
 use super::json::{JsonRules, Place};
-use super::json_extent::records_in;
-use super::json_keys::ColumnKeys;
 use super::serdes::SerdeParser;
-use super::{BatchBuilder, CsvFields, Record, TextError, fields, json_tree, split};
+use super::{BatchBuilder, CsvFields, Record, TextError, fields, split};
 use crate::schema::charsets::Charset;
 
 const BLANK_JSON_LINE: &str =
@@ -196,9 +197,7 @@ impl FieldParsers {
         let (members, rest) = match line {
             "" if format.null_empty_lines => (Vec::new(), ""),
             "" => return Err(LineFault::Syntax(BLANK_JSON_LINE.to_owned())),
-            line => {
-                json_tree::check_size(line).and_then(|()| json_tree::parse_first(line)).map_err(LineFault::Syntax)?
-            }
+            line => tree::check_size(line).and_then(|()| tree::parse_first(line)).map_err(LineFault::Syntax)?,
         };
         let positions = self.keys.members_of_columns(&members);
         let mut taken = TakenKeys::none_of(members.len());

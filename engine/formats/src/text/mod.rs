@@ -8,11 +8,6 @@ mod batch;
 pub(super) mod columns;
 mod fields;
 mod json;
-mod json_extent;
-mod json_flat;
-mod json_keys;
-mod json_numbers;
-mod json_tree;
 pub(super) mod keys;
 mod line_parser;
 mod lines;
@@ -201,7 +196,7 @@ impl TextReader {
 /// Whether a line is JSON.
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) fn json_syntax(line: &str) -> Result<(), String> {
-    json_tree::parse_first(line).map(|_| ())
+    json::tree::parse_first(line).map(|_| ())
 }
 
 #[cfg(test)]

@@ -5,14 +5,12 @@
 
 pub(crate) mod avro_table;
 mod column_order;
+mod folder_table;
 mod folder_values;
 mod known_columns;
 pub(crate) mod large_text;
 mod misfits;
 mod other_formats;
-mod plain_names;
-mod plain_quoting;
-mod plain_rules;
 mod plain_table;
 mod record_table;
 mod recorded;
@@ -26,14 +24,13 @@ use skein_engine_formats::avro::TableSchema;
 use skein_engine_formats::kind::{Format, RecordSerde, Records, SelfDescribing};
 use skein_engine_formats::magic::Magic;
 use skein_engine_formats::schema::file_schema::hidden_if_unread;
-use skein_engine_formats::schema::reading::{Reading, Typing};
-use skein_engine_formats::text::plain::PlainSettings;
-use skein_model::connection::{FolderKind, HiveVersion};
+use skein_engine_formats::schema::reading::Reading;
+use skein_model::connection::HiveVersion;
 use skein_model::ids::TableName;
 use skein_model::note::{ColumnNote, ListingNote, SourceNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{AvroFormat, DescribedBy, OrcFormat, ParquetFormat, ReadOptions, SourceColumn, SourceFormat};
+use skein_model::source::{AvroFormat, DescribedBy, ParquetFormat, ReadOptions, SourceColumn, SourceFormat};
 use skein_model::time::zone::Zone;
 use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
@@ -46,11 +43,10 @@ use super::description::own_format::OwnFormat;
 use super::description::{Description, TableDescription, declared_format, metastore, projection, table_reading, views};
 use super::findings::{Findings, unsupported};
 use super::hive::HiveSource;
-use super::listing::{self, Listing, Partitions, described_partitions};
+use super::listing::{self, Listing, described_partitions};
 use super::location::{Located, Roots, unrelated};
 use super::seen::Seen;
 use super::seen_files::{Tails, first_magic};
-use stored_types::{ChosenTypes, StoredTypes};
 use text_table::Lines;
 
 /// One look at one table.
@@ -471,142 +467,6 @@ impl Inspector<'_> {
         }
         findings.note(ListingNote::MissingFolder { location: located.path.display().to_string() });
         true
-    }
-
-    fn at_folder(&self, seen: &mut Seen, findings: &mut Findings) {
-        let located = match self.source.locate(self.dataset, None, &self.roots) {
-            Ok(located) => located,
-            Err(problem) => return findings.add(problem),
-        };
-        seen.location = located.path.display().to_string();
-        let mut listing = listing::list(
-            &located,
-            &self.roots,
-            (&Partitions::FromFolders, self.coverage),
-            &self.source.subfolders(self.dataset, None, self.reading),
-            None,
-            findings,
-        );
-        listing.files.thin_out(self.reading.sampled_files);
-        if listing.keys.is_empty()
-            && self.source.free_layout().is_some_and(|config| config.layout != Some(FolderKind::Table))
-        {
-            let files: Vec<_> = listing.files.places(1).collect();
-            let files: Vec<_> = files.iter().map(|path| path.as_path()).collect();
-            let compares_files = self.source.free_layout().is_some_and(|config| config.layout.is_some());
-            if compares_files
-                && self.source.csv_header() != Some(false)
-                && let Some(problem) = unrelated::refusal(self.roots.places(), &located.path, &files)
-            {
-                return findings.add(problem);
-            }
-            if let Some(note) = unrelated::doubt(&files) {
-                findings.first_note(note);
-            }
-        }
-        note_file_names(&listing, findings);
-        let format = match first_magic(self.roots.places(), &listing, findings) {
-            Some(Magic::SelfDescribing(format)) => format,
-            Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
-            Some(Magic::Packed(_) | Magic::Unknown) => {
-                if let Some(columns) = self.plain(&PlainSettings::default(), Vec::new(), &listing, seen, findings) {
-                    let keys = listing.keys.iter().map(|key| (key.clone(), DataType::String)).collect();
-                    seen.columns = with_partitions(columns, keys);
-                }
-                return;
-            }
-            None if findings.prevented() => return,
-            None => {
-                let why =
-                    "it has no data file to read them from; empty files and names that begin with _ or . are left out";
-                return findings.problem(
-                    Code::NoSchema,
-                    "Nothing describes the table's columns",
-                    why,
-                    "Describe the table, or leave it out",
-                );
-            }
-        };
-        let mut tails = Tails::read(self.roots.places(), format, &mut listing, findings);
-        columns::parquet_types::read_long_times_as_durations(&mut tails.known);
-        let by_position = format == SelfDescribing::Parquet && tails.rename(&self.reading.names, &listing.keys);
-        let typing = match format {
-            SelfDescribing::Parquet if self.reading.file_types => Typing::FileTypes,
-            SelfDescribing::Parquet => Typing::Footers,
-            SelfDescribing::Orc | SelfDescribing::Avro => Typing::Hive,
-        };
-        let reading = Reading {
-            typing,
-            writer_zone: self.source.writer_zone(self.dataset),
-            keeps_instants: self.reading.instants,
-            ..Reading::default()
-        };
-        let mut unread = listing.keys.clone();
-        let known_unread = self.reading.known.as_ref().map_or(&[][..], |known| &known.unread[..]);
-        unread.extend(columns::unreadable(
-            format,
-            &self.reading.dropped,
-            known_unread,
-            &tails.known,
-            reading,
-            findings,
-        ));
-        let mut stored = columns::stored(format, &unread, &tails.known, &tails.paths(), reading, findings);
-        if format == SelfDescribing::Avro && self.reading.file_types {
-            let published = self.reading.known.as_ref().map_or(&[][..], |known| &known.columns[..]);
-            stored_types::keep_avro_times(&mut stored, &tails, published);
-        }
-        let files = StoredTypes { inspector: self, format, listing: &listing, tails: &tails, by_position };
-        let ChosenTypes { mut columns, are_converted } = files.choose(stored, findings);
-        stored_types::forget_kept_times(&columns, &mut tails);
-        stored_types::check_avro_time_units(&tails, &self.reading.dropped, findings);
-        columns::note_stored(format, &columns, &unread, &tails.known, &tails.paths(), reading, findings);
-        if format == SelfDescribing::Parquet {
-            let uncast: Vec<_> =
-                columns.iter().filter(|(name, _)| self.reading.rules.cast_of(name).is_none()).cloned().collect();
-            columns::parquet_types::note_unmarked_strings(&uncast, &tails.known, findings);
-        }
-        if tails.known.iter().all(|tail| tail.schema.fields.is_empty()) && !findings.prevented() {
-            let next = "Leave the table out, or describe its columns";
-            return findings.problem(Code::NoSchema, "The table has no columns", "its files have none", next);
-        }
-        // Renamed columns are read by position, so the files decide which columns there are.
-        if by_position {
-            columns::unread::keep_places(&mut columns, &tails.known[0].schema, findings);
-        } else if let Some(known) = self.reading.known.as_deref() {
-            columns = known_columns::complete(columns, known, &unread, findings);
-        }
-        let writer_time_zone = self.writer_zone(&columns);
-        let keeps_instants = self.keeps_instants(&columns, &tails);
-        seen.format = Some(match format {
-            SelfDescribing::Parquet => SourceFormat::Parquet(ParquetFormat {
-                by_position,
-                writer_time_zone,
-                keeps_instants,
-                ..Default::default()
-            }),
-            SelfDescribing::Orc => SourceFormat::Orc(OrcFormat { writer_time_zone, ..Default::default() }),
-            SelfDescribing::Avro => {
-                SourceFormat::Avro(AvroFormat { writer_time_zone, keeps_instants, ..Default::default() })
-            }
-        });
-        seen.format.iter_mut().for_each(|format| format.set_exact_types(are_converted));
-        seen.files = listing.files.planned();
-        self.compare_with_folders(
-            &listing,
-            seen,
-            |file, key| columns::parquet_types::in_file(tails.of_file(file)?, key),
-            findings,
-        );
-        let mut keys =
-            columns::parquet_types::of_partitions(&listing.keys, &tails.known, &seen.files, typing, findings);
-        if let Some(known) = self.reading.known.as_deref().filter(|_| typing == Typing::FileTypes) {
-            known_columns::keep_partition_types(&mut keys, known, &seen.files);
-        }
-        seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
-        seen.misread =
-            columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, tails.by_file());
-        seen.columns = with_partitions(columns, keys);
     }
 }
 

@@ -5,14 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, AsArray, Date32Array, Decimal128Array, ListArray, MapArray, PrimitiveArray, StructArray,
-    TimestampMicrosecondArray, new_null_array,
+    Array, ArrayRef, AsArray, Date32Array, Decimal128Array, ListArray, MapArray, StructArray, new_null_array,
 };
 use arrow::compute::{CastOptions, cast_with_options, min};
-use arrow::datatypes::{
-    ArrowPrimitiveType, DataType as ArrowType, Fields, Time64MicrosecondType, Time64NanosecondType, TimeUnit,
-    TimestampMicrosecondType, TimestampMillisecondType, TimestampNanosecondType,
-};
+use arrow::datatypes::{DataType as ArrowType, Fields, Time64MicrosecondType, Time64NanosecondType, TimeUnit};
 use arrow::error::ArrowError;
 use skein_engine_rows::dictionaries::{fitted, fitted_all};
 use skein_engine_rows::types::{UTC, arrow_type};
@@ -23,9 +19,7 @@ use skein_model::time::zone::{Classes, Zone};
 use skein_model::types::DataType;
 
 use super::adapted::values;
-use super::calendar::{
-    Calendar, REFORM_DAY, REFORM_MICROS, WriterCalendar, day_from_julian, instant_of, micros_from_julian,
-};
+use super::calendar::{Calendar, REFORM_DAY, WriterCalendar, day_from_julian, instant_of, micros_from_julian};
 use super::conversion::{Conversion, Converter, PartitionSerde, Rules};
 use super::file_schema::type_in_file;
 use super::map_keys::without_repeats;
@@ -34,6 +28,7 @@ use super::scalars::DAY_MICROS;
 use super::stray_bytes::strings;
 pub use exact::{exact_cast, needs_exact_types};
 use lengths::{Blanks, lengths};
+use times::{cut_nanos, micros, rebase, wall_clock};
 
 /// How values of a file become values of the described type.
 #[derive(Debug)]
@@ -547,61 +542,8 @@ fn shown(arrow: &ArrowType) -> String {
     type_in_file(arrow).map_or_else(|name| name, |data_type| data_type.to_string())
 }
 
-fn micros(
-    array: &ArrayRef,
-    unit: TimeUnit,
-    julian: bool,
-    clock: Option<&(Zone, Classes)>,
-    lost: &mut ColumnReading,
-) -> Result<TimestampMicrosecondArray, ArrowError> {
-    let overflow =
-        || ArrowError::ArithmeticOverflow("a time in milliseconds is beyond the range of a timestamp".to_owned());
-    let mut values: TimestampMicrosecondArray = match unit {
-        TimeUnit::Microsecond => array.as_primitive::<TimestampMicrosecondType>().clone(),
-        TimeUnit::Millisecond => array
-            .as_primitive::<TimestampMillisecondType>()
-            .try_unary(|value| value.checked_mul(1_000).ok_or_else(overflow))?,
-        _ => cut_nanos::<TimestampNanosecondType, _>(array, lost),
-    };
-    values = values.with_timezone_opt(None::<Arc<str>>);
-    if let Some((zone, classes)) = clock {
-        values = values.unary(|value| wall_clock(value, zone, *classes));
-    }
-    if julian && min(&values).is_some_and(|least| least < REFORM_MICROS) {
-        values = rebase(&values, micros_from_julian, lost);
-    }
-    Ok(values)
-}
-
-/// Converts days or times of the Julian calendar, and counts the values that move.
-fn rebase<T: ArrowPrimitiveType>(
-    stored: &PrimitiveArray<T>,
-    convert: impl Fn(T::Native) -> T::Native,
-    lost: &mut ColumnReading,
-) -> PrimitiveArray<T> {
-    let converted: PrimitiveArray<T> = stored.unary(convert);
-    lost.rebased +=
-        stored.iter().zip(converted.iter()).filter(|(stored, converted)| stored != converted).count() as u64;
-    converted
-}
-
-/// Cuts nanoseconds to microseconds, towards the past, and counts the values that change.
-fn cut_nanos<Nanos, Micros>(array: &ArrayRef, lost: &mut ColumnReading) -> PrimitiveArray<Micros>
-where
-    Nanos: ArrowPrimitiveType<Native = i64>,
-    Micros: ArrowPrimitiveType<Native = i64>,
-{
-    let nanos = array.as_primitive::<Nanos>();
-    lost.shortened += nanos.iter().flatten().filter(|value| value % 1_000 != 0).count() as u64;
-    nanos.unary(|value| value.div_euclid(1_000))
-}
-
-/// The wall clock in `zone` at an instant.
-fn wall_clock(micros: i64, zone: &Zone, classes: Classes) -> i64 {
-    micros.saturating_add(zone.ahead(micros.div_euclid(MICROS), classes) * MICROS)
-}
-
 mod exact;
 mod lengths;
 #[cfg(test)]
 mod tests;
+mod times;

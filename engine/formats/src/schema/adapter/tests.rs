@@ -1,9 +1,10 @@
 //! Tests of columns that differ from their description.
 
-use arrow::array::{BinaryArray, Decimal128Array, Float32Array, Int32Array, StringArray, TimestampNanosecondArray};
-use arrow::datatypes::{Field, Int32Type};
-
-use arrow::datatypes::Float64Type;
+use arrow::array::{
+    BinaryArray, Decimal128Array, Float32Array, Int32Array, StringArray, TimestampMicrosecondArray,
+    TimestampNanosecondArray,
+};
+use arrow::datatypes::{Field, Float64Type, Int32Type, TimestampMicrosecondType};
 
 use super::*;
 use crate::schema::calendar::{WriterZone, days_from_civil};

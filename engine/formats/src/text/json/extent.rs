@@ -2,7 +2,7 @@
 
 /// How far an object reaches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Extent {
+pub(in crate::text) enum Extent {
     /// Its brackets are closed after so many bytes.
     Closed(usize),
     /// It cannot be valid: at this offset a string has a line break, or another object begins where no value can.
@@ -12,7 +12,7 @@ pub(super) enum Extent {
 }
 
 /// The extent of the object that `text` begins with.
-pub(super) fn extent(text: &[u8]) -> Extent {
+pub(in crate::text) fn extent(text: &[u8]) -> Extent {
     let mut depth = 0_usize;
     let mut last_mark = b':';
     let mut at = 0;
@@ -43,7 +43,7 @@ pub(super) fn extent(text: &[u8]) -> Extent {
 }
 
 /// The number of objects in the rest of a line. Any other text counts as one, except for blanks and an array's punctuation.
-pub(super) fn records_in(mut rest: &str) -> u64 {
+pub(in crate::text) fn records_in(mut rest: &str) -> u64 {
     let mut records = 0;
     loop {
         rest = rest.trim_start_matches(|mark| mark <= ' ' || mark == ',' || mark == ']');

@@ -1,17 +1,17 @@
 //! A quick reading of the lines that most JSON tables consist of: one object of numbers, plain strings, booleans and nulls.
 //!
-//! It refuses nothing and explains nothing: every other line goes to `serde_json` (`json_tree`), which is half as fast.
+//! It refuses nothing and explains nothing: every other line goes to `serde_json` (`tree`), which is half as fast.
 
 use std::borrow::Cow;
 
-use super::fields::near;
-use super::json_tree::{Json, Members};
+use super::tree::{Json, Members};
+use crate::text::fields::near;
 
 /// Members that there is room for at first.
 const FIRST_MEMBERS: usize = 16;
 
 /// The members of the object that `line` begins with, if it is of this kind, and the text behind the object.
-pub(super) fn members_and_rest(line: &str) -> Option<(Members<'_>, &str)> {
+pub(in crate::text) fn members_and_rest(line: &str) -> Option<(Members<'_>, &str)> {
     // Without a branch for each byte, so that it is done with vector instructions.
     if line.bytes().fold(false, |found, byte| found | (byte < b' ') | (byte == b'\\')) {
         return None;
@@ -115,7 +115,7 @@ impl<'a> Rest<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::json_tree::parse_any;
+    use super::super::tree::parse_any;
     use super::*;
 
     #[test]

@@ -4,8 +4,8 @@ use hashbrown::HashMap;
 use skein_model::connection::HiveVersion;
 use skein_model::source::SourceColumn;
 
-use super::json::Place;
-use super::json_tree::Members;
+use super::Place;
+use super::tree::Members;
 
 /// Keys whose columns are remembered, and their bytes at most: some files have data in their keys.
 const MAX_KNOWN: usize = 16 * 1024;
@@ -20,7 +20,7 @@ enum Named {
 }
 
 /// Matches the keys of lines with columns.
-pub(super) struct ColumnKeys {
+pub(in crate::text) struct ColumnKeys {
     version: HiveVersion,
     names: Vec<String>,
     known: HashMap<String, Named>,
@@ -31,13 +31,13 @@ pub(super) struct ColumnKeys {
 }
 
 impl ColumnKeys {
-    pub(super) fn new(columns: &[SourceColumn], version: HiveVersion) -> Self {
+    pub(in crate::text) fn new(columns: &[SourceColumn], version: HiveVersion) -> Self {
         let names = columns.iter().map(|column| column.name.clone()).collect();
         Self { version, names, known: HashMap::new(), before: Vec::new(), members: Vec::new() }
     }
 
     /// For each column, the position of its member if it has one. Nothing if a column has several, or a member several columns.
-    pub(super) fn members_of_columns(&mut self, members: &Members<'_>) -> Option<&[Option<usize>]> {
+    pub(in crate::text) fn members_of_columns(&mut self, members: &Members<'_>) -> Option<&[Option<usize>]> {
         self.members.clear();
         self.members.resize(self.names.len(), None);
         for (position, (key, _)) in members.iter().enumerate() {
@@ -90,7 +90,7 @@ impl ColumnKeys {
 mod tests {
     use skein_model::types::DataType;
 
-    use super::super::json_tree::parse_whole;
+    use super::super::tree::parse_whole;
     use super::*;
 
     #[test]

@@ -6,6 +6,12 @@
 //! Where nobody said which version it was, a value counts that says what the text says; anything else stops the reading with its
 //! line: nothing is guessed.
 
+pub(super) mod extent;
+mod flat;
+pub(super) mod keys;
+mod numbers;
+pub(super) mod tree;
+
 use std::borrow::Cow;
 
 use hashbrown::HashMap;
@@ -18,13 +24,13 @@ use skein_model::types::DataType;
 
 use super::account::TakenKeys;
 use super::columns::{Length, TextColumn, Unfit, Values};
-use super::json_numbers::{floating, whole};
-use super::json_tree::{Json, Members, distinct};
 use super::keys::Key;
 use crate::schema::java_numbers::java_text;
 use crate::schema::scalars::{
     Read, Scalar, is_other_decimal, plain_date, plain_integer, strict_base64, trimmed_decimal,
 };
+use numbers::{floating, whole};
+use tree::{Json, Members, distinct};
 
 /// What is wrong with a value.
 type Misfit = String;

@@ -5,7 +5,7 @@
 use skein_model::connection::HiveVersion;
 use skein_model::types::DataType;
 
-use super::json_tree::Json;
+use super::tree::Json;
 use crate::schema::scalars;
 
 /// Hive 2 and 3 take numbers up to this for a `tinyint`, and show the larger ones as negative.
@@ -13,13 +13,13 @@ const MOST_OF_A_BYTE: i128 = 255;
 
 /// A number, and whether it is what was written.
 #[derive(Debug, PartialEq)]
-pub(super) struct Made<T> {
-    pub(super) value: T,
-    pub(super) kept: bool,
+pub(in crate::text) struct Made<T> {
+    pub(in crate::text) value: T,
+    pub(in crate::text) kept: bool,
 }
 
 /// An integer of `data_type`; none if the version fails at the value, or, where nobody said which it is, if it says something else.
-pub(super) fn whole(value: &Json<'_>, data_type: &DataType, version: HiveVersion) -> Option<Made<i64>> {
+pub(in crate::text) fn whole(value: &Json<'_>, data_type: &DataType, version: HiveVersion) -> Option<Made<i64>> {
     let wide = *data_type == DataType::BigInt;
     let made = match value {
         Json::Number(digits) => Parsed::of(digits)?,
@@ -51,7 +51,7 @@ pub(super) fn whole(value: &Json<'_>, data_type: &DataType, version: HiveVersion
 }
 
 /// A floating-point number; none as with [`whole`].
-pub(super) fn floating(value: &Json<'_>, version: HiveVersion) -> Option<Made<f64>> {
+pub(in crate::text) fn floating(value: &Json<'_>, version: HiveVersion) -> Option<Made<f64>> {
     let newer = matches!(version, HiveVersion::V4 | HiveVersion::Any);
     let number = match value {
         Json::Number(digits) => digits.parse().ok(),

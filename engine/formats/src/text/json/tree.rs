@@ -9,19 +9,19 @@ use hashbrown::HashMap;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::json_extent::{Extent, extent};
-use super::json_flat;
-use super::lines::MAX_VALUES;
+use super::extent::{Extent, extent};
+use super::flat;
+use crate::text::lines::MAX_VALUES;
 
 /// Deepest nesting; a type's text may nest 24 levels.
-pub(super) const MAX_DEPTH: usize = 64;
+pub(in crate::text) const MAX_DEPTH: usize = 64;
 
 /// Members of an object, in their order.
-pub(super) type Members<'a> = Vec<(Cow<'a, str>, Json<'a>)>;
+pub(in crate::text) type Members<'a> = Vec<(Cow<'a, str>, Json<'a>)>;
 
 /// A value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Json<'a> {
+pub(in crate::text) enum Json<'a> {
     Null,
     Bool(bool),
     /// As written.
@@ -34,7 +34,7 @@ pub(super) enum Json<'a> {
 
 /// Refuses a line whose tree would have too many values. It counts the commas and opening brackets outside of strings.
 #[inline]
-pub(super) fn check_size(line: &str) -> Result<(), String> {
+pub(in crate::text) fn check_size(line: &str) -> Result<(), String> {
     if line.len() <= MAX_VALUES {
         return Ok(());
     }
@@ -56,12 +56,12 @@ pub(super) fn check_size(line: &str) -> Result<(), String> {
 
 /// The members of the object that `line` begins with, and the text after it, which Hive ignores. An error says what is wrong,
 /// and where.
-pub(super) fn parse_first(line: &str) -> Result<(Members<'_>, &str), String> {
-    json_flat::members_and_rest(line).map_or_else(|| parse_any(line), Ok)
+pub(in crate::text) fn parse_first(line: &str) -> Result<(Members<'_>, &str), String> {
+    flat::members_and_rest(line).map_or_else(|| parse_any(line), Ok)
 }
 
 /// [`parse_first`] by `serde_json` alone.
-pub(super) fn parse_any(line: &str) -> Result<(Members<'_>, &str), String> {
+pub(in crate::text) fn parse_any(line: &str) -> Result<(Members<'_>, &str), String> {
     let has_escapes = line.contains('\\');
     let mut parser = serde_json::Deserializer::from_str(line);
     let members = object(parser.deserialize_any(Container { depth: 0, has_escapes }))?;
@@ -75,8 +75,8 @@ pub(super) fn parse_any(line: &str) -> Result<(Members<'_>, &str), String> {
 }
 
 /// [`parse_first`] without Hive's leniency: text behind the object and unpaired surrogates are errors.
-pub(super) fn parse_whole(line: &str) -> Result<Members<'_>, String> {
-    if let Some((members, "")) = json_flat::members_and_rest(line) {
+pub(in crate::text) fn parse_whole(line: &str) -> Result<Members<'_>, String> {
+    if let Some((members, "")) = flat::members_and_rest(line) {
         return Ok(members);
     }
     let has_escapes = line.contains('\\');
@@ -103,17 +103,17 @@ fn object(parsed: serde_json::Result<Json<'_>>) -> Result<Members<'_>, String> {
 
 impl<'a> Json<'a> {
     /// What an array holds.
-    pub(super) fn items(&self) -> Option<&Vec<Self>> {
+    pub(in crate::text) fn items(&self) -> Option<&Vec<Self>> {
         if let Self::Array(items) = self { Some(items) } else { None }
     }
 
     /// What an object holds.
-    pub(super) fn members(&self) -> Option<&Members<'a>> {
+    pub(in crate::text) fn members(&self) -> Option<&Members<'a>> {
         if let Self::Object(members) = self { Some(members) } else { None }
     }
 
     /// The value as one line of JSON, with its numbers as they are written and with every member, even of a repeated key.
-    pub(super) fn as_written(&self) -> String {
+    pub(in crate::text) fn as_written(&self) -> String {
         match self {
             Self::Array(items) => format!("[{}]", items.iter().map(Self::as_written).collect::<Vec<_>>().join(",")),
             Self::Object(members) => {
@@ -125,7 +125,7 @@ impl<'a> Json<'a> {
     }
 
     /// The value as one line of JSON, numbers as `number` writes them.
-    pub(super) fn compact(&self, number: &dyn Fn(&str) -> String) -> String {
+    pub(in crate::text) fn compact(&self, number: &dyn Fn(&str) -> String) -> String {
         match self {
             Self::Null => "null".to_owned(),
             Self::Bool(flag) => flag.to_string(),
@@ -145,7 +145,7 @@ impl<'a> Json<'a> {
 }
 
 /// Members with each key once: the last value counts, in the place of the first.
-pub(super) fn distinct<'a, 'b>(members: &'b Members<'a>) -> Vec<(&'b str, &'b Json<'a>)> {
+pub(in crate::text) fn distinct<'a, 'b>(members: &'b Members<'a>) -> Vec<(&'b str, &'b Json<'a>)> {
     let (mut places, mut kept): (HashMap<&str, usize>, Vec<(&str, &Json<'a>)>) = Default::default();
     for (key, value) in members {
         let place = *places.entry(key).or_insert(kept.len());

@@ -7,7 +7,7 @@ use skein_model::types::DataType;
 
 use super::values;
 use crate::text::columns::{TextColumn, Values};
-use crate::text::json_tree::{Json, Members};
+use crate::text::json::tree::{Json, Members};
 
 pub(super) fn repeated_key(key: &str) -> String {
     format!("an object has a key such as {key:?} twice, or in both upper and lower case")

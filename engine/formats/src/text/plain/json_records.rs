@@ -5,8 +5,8 @@ use std::cell::Cell;
 
 use super::decoded::DecodedText;
 use super::invalid;
-use crate::text::json_extent::{Extent, extent};
-use crate::text::json_tree::{self, Members};
+use crate::text::json::extent::{Extent, extent};
+use crate::text::json::tree::{self, Members};
 use crate::text::{TextAccount, TextError};
 
 const HINT: &str = "Each row must be one JSON object; NaN and comments are not JSON";
@@ -99,8 +99,8 @@ impl JsonRecords {
 }
 
 fn parse(json: &str) -> Result<Members<'_>, String> {
-    json_tree::check_size(json)?;
-    json_tree::parse_whole(json)
+    tree::check_size(json)?;
+    tree::parse_whole(json)
 }
 
 /// Reads an object that ends with its line, or where the next object begins, as most do. Returns false for any other.

@@ -22,7 +22,7 @@ use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{PlainFormat, SourceColumn};
 
-use super::json_tree::Members;
+use super::json::tree::Members;
 use super::{BAD_LINE_BYTES, BatchBuilder, MAX_BATCH_BYTES, TextAccount, TextError, TextPiece};
 use crate::magic::{UTF_16, first_bytes, packing};
 use block::BlockLimits;

@@ -13,7 +13,7 @@ use super::inference::{MAX_COLUMNS, RepeatedKey, SeenFields, SeenValues};
 use super::json_records::JsonRecords;
 use super::quoting::{LiteralQuotes, QuoteSigns};
 use super::{invalid, json};
-use crate::text::json_tree::Members;
+use crate::text::json::tree::Members;
 use crate::text::{TextAccount, TextError};
 
 const HEAD_BYTES: u64 = 64 << 10;

@@ -16,8 +16,8 @@ use crate::schema::scalars::{self, Read, Scalar, integer_range, java_value};
 use crate::text::BatchBuilder;
 use crate::text::account::{Skipped, TakenKeys};
 use crate::text::columns::{TextColumn, Values};
-use crate::text::json_extent::records_in;
-use crate::text::json_tree::{self, Json};
+use crate::text::json::extent::records_in;
+use crate::text::json::tree::{self, Json};
 use crate::text::line_parser::{LineFault, Parsed};
 
 /// The forms of times with a zone that the SerDe reads. It shows them in UTC.
@@ -42,7 +42,7 @@ impl OpenX<'_> {
         batch: &mut BatchBuilder,
     ) -> Result<Parsed, LineFault> {
         let line = java_trim(line);
-        json_tree::check_size(line).map_err(LineFault::Syntax)?;
+        tree::check_size(line).map_err(LineFault::Syntax)?;
         let (row, rest) = match line.starts_with(['{', '[']).then(|| parse(line, self.options.case_insensitive)) {
             Some(Ok(parsed)) => parsed,
             Some(Err(why)) if !self.options.ignore_malformed => {

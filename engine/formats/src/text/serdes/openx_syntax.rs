@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use hashbrown::HashSet;
 
 use super::java_trim;
-use crate::text::json_tree::{Json, MAX_DEPTH};
+use crate::text::json::tree::{Json, MAX_DEPTH};
 
 /// The value that `line` begins with, and the text after it, which the SerDe ignores. An error says what is wrong, and quotes no data.
 pub(super) fn parse(line: &str, lower_keys: bool) -> Result<(Json<'_>, &str), String> {

@@ -18,8 +18,8 @@ use crate::schema::scalars::{self, DAY_MICROS, Read, Scalar, java_value};
 use crate::text::BatchBuilder;
 use crate::text::account::{Skipped, TakenKeys};
 use crate::text::columns::{TextColumn, Values};
-use crate::text::json_extent::records_in;
-use crate::text::json_tree::{self, Json, Members};
+use crate::text::json::extent::records_in;
+use crate::text::json::tree::{self, Json, Members};
 use crate::text::line_parser::{LineFault, Parsed};
 
 /// The forms of ISO 8601 that all versions read alike; the first is a date's.
@@ -105,8 +105,8 @@ impl SparkValues<'_> {
         columns: &[SourceColumn],
         batch: &mut BatchBuilder,
     ) -> Result<Parsed, LineFault> {
-        json_tree::check_size(line).map_err(LineFault::Syntax)?;
-        let (members, rest) = match json_tree::parse_first(line) {
+        tree::check_size(line).map_err(LineFault::Syntax)?;
+        let (members, rest) = match tree::parse_first(line) {
             Ok(parsed) => parsed,
             Err(why)
                 if java_trim(line).starts_with('[')

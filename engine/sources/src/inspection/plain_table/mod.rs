@@ -1,5 +1,9 @@
 //! Inspects a table of CSV or JSON lines that is not Hive's: surveys its files, and says how they were understood.
 
+mod names;
+mod quoting;
+mod rules;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -19,17 +23,15 @@ use skein_model::source::{
 use skein_model::types::{DataType, StructField};
 
 use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unless_unreadable};
-use super::plain_names::{
-    ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, NO_HEADER, SPLIT, check_described,
-};
-use super::plain_quoting::Escapes;
-use super::plain_rules::{omit_spellings, type_for_rules};
 use super::text_table::Columns;
 use super::{Inspector, Seen, known_columns};
 use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::read::failures::decode_failure;
 use crate::seen_files::source_file;
+use names::{ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, NO_HEADER, SPLIT, check_described};
+use quoting::Escapes;
+use rules::{omit_spellings, type_for_rules};
 
 /// Rows of each CSV file that are read where the description leaves nothing to infer.
 const SAMPLED_ROWS: u64 = 100;

@@ -12,7 +12,7 @@ use skein_model::shown::form;
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH, StructField};
 
 use super::values::{self, Numeral};
-use crate::text::json_tree::{Json, Members};
+use crate::text::json::tree::{Json, Members};
 pub use known::KnownTypes;
 
 /// An object with more keys has data in them, and is no struct.
