@@ -21,7 +21,7 @@ fn bad_lines_are_set_aside_and_a_rule_does_not_decide_on_values_that_reading_has
 
     let id = applied(&node.cli, &into("orders", "shop.orders", "", "rejects: { maxPercent: 50 }"), "committed", "");
     write_text(&world, "shop.db/orders/day=2/a.csv", "id,city\n4,Molde\n5,Voss\n6\n");
-    node.cli.act("sync", &id);
+    node.cli.run(&["sync", &id, "--wait"]).ended_with(0);
     node.cli.run(&["verify", &id]).ended_with(0);
     let ids: Vec<_> = rows(&world, "shop.orders").iter().map(|row| row[0].clone()).collect();
     assert_eq!(json!(ids), json!([1, 3, 4, 5]));
