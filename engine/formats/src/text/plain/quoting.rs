@@ -173,8 +173,7 @@ impl LiteralQuotes {
         // Few writers of tab-separated files quote, so there a whole value in quotes says little.
         let has_tabs = dialect.separator == b'\t';
         let most_enclosed = if has_tabs { 10 * self.stray } else { self.stray };
-        let is_cut_off =
-            self.is_last_open && ends_within_line || self.has_open && !has_tabs && dialect.quoting.quote.is_none();
+        let is_cut_off = self.is_last_open && ends_within_line || self.has_open && !has_tabs;
         let is_quoted_otherwise = self.has_other_quotes || dialect.quoting.quote.is_none();
         is_quoted_otherwise && !self.shows_quoting && !is_cut_off && self.enclosed <= most_enclosed
     }

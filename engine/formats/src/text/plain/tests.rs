@@ -112,7 +112,7 @@ fn a_doubtful_file_is_refused_by_its_cause() {
         (b"a,b\n\xc3\xa9,1\n\xe9,2\n", "line 3: it has bytes that are not UTF-8"),
         (b"{\"a\":1},{\"a\":2}\n", "line 1"),
         (b"{\"a\":1,\"a\":2}\n", "twice"),
-        (b"[[1]]\n", "object"),
+        (b"[{\"a\":1},2]\n", "object"),
     ];
     for (bytes, cause) in cases {
         let why = read(bytes).unwrap_err();
