@@ -198,6 +198,15 @@ fn plan_shows_what_apply_will_do_and_records_nothing() {
         site.apply(&policy("  approval: { required: true }")).await;
         site.until_phase("a", Phase::Approval).await;
         site.apply(&policy("")).await;
+        // Dropping the approval needs an approval itself.
+        for dataset in ["a", "b", "c"] {
+            site.until_phase(dataset, Phase::Approval).await;
+        }
+        for dataset in ["a", "b", "c"] {
+            if site.phase(dataset) == Phase::Approval {
+                assert_eq!(site.approve(dataset).await["done"], 1);
+            }
+        }
         site.until_committed_now(&["a", "b", "c"]).await;
         let (_, text) = site.call(Method::POST, "/v1/plan", policy("")).await;
         assert!(text.starts_with("{\"selected\":{\"datasets\":3,\"settled\":3,\"unchanged\":0}}\n"), "{text}");
