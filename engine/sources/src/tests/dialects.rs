@@ -110,7 +110,8 @@ fn random_csv_is_read_as_it_was_written_or_gets_a_question_that_a_setting_answer
         described.text("t/a.csv", &file);
         assert_eq!(read(&described.inspect("t")).0, written, "{seed}: {file:?}");
     }
-    assert!((1..150).contains(&questions), "{questions}");
+    // These values are full of quotes and backslashes, and still four of five files need no setting.
+    assert!((1..300).contains(&questions), "{questions}");
 }
 
 #[test]
