@@ -61,3 +61,29 @@ fn a_stale_host_holds_up_a_removal_until_it_is_drained() {
         site.assert_whole("a");
     });
 }
+
+#[test]
+fn two_stale_hosts_remove_no_row_while_the_right_one_is_down() {
+    simulate(async {
+        let (mut company, hosts) = grown_table().await;
+        company.crash(hosts[2]);
+        company.world.trouble_host(hosts[0], HostTrouble::StaleSource);
+        company.world.trouble_host(hosts[1], HostTrouble::StaleSource);
+        sleep(SEVERAL_POLLS).await;
+        let site = &company.sites[0];
+        site.assert_whole("a");
+        let why = site.look("a", |migration| migration.outage.as_ref().unwrap().problem().why);
+        assert_eq!(why, format!("node host{} is down", hosts[2]));
+    });
+}
+
+#[test]
+fn an_old_partition_expires_while_a_host_is_down() {
+    simulate(async {
+        let (mut company, hosts) = grown_table().await;
+        company.crash(hosts[2]);
+        company.world.change(&table("a"), &Change::DropPartition);
+        sleep(SEVERAL_POLLS).await;
+        company.sites[0].assert_whole("a");
+    });
+}

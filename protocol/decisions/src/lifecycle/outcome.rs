@@ -372,6 +372,7 @@ impl RoundOutcome {
             aggregates: self.aggregates,
             staged_rejects: None,
             has_paged_index: self.index.groups.is_paged(),
+            last_modified_nanos: super::index::last_modified_nanos(plan),
         }
     }
 }

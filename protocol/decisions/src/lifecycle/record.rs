@@ -84,6 +84,9 @@ pub struct RoundRecord {
     /// Whether it changes an index in pages. That is cheap to write, so every round does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_paged_index: bool,
+    /// The modification time of the newest file that it read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_modified_nanos: Option<u64>,
     /// The notes of its plan.
     #[serde(flatten, skip_serializing_if = "Notes::is_empty")]
     pub notes: Notes,
@@ -97,6 +100,7 @@ impl RoundRecord {
         let PartitionChanges { added, changed, .. } = &self.partitions;
         if !added.is_empty() || !changed.is_empty() {
             index.last_changed = changed.iter().chain(added.last()).cloned().collect();
+            index.last_modified_nanos = index.last_modified_nanos.max(self.last_modified_nanos);
         }
         index.aggregates.extend(self.aggregates.clone());
         super::omissions::add_round(index, self);

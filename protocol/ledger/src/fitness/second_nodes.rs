@@ -7,7 +7,7 @@ use skein_model::ids::{ConnectionName, NodeId};
 use skein_model::problem::{Code, Problem};
 
 use super::Obstacle;
-use crate::definitions::{Shared, counts};
+use crate::definitions::{Mismatch, Shared, counts};
 use crate::members::{HostFault, Standing};
 use crate::state::State;
 
@@ -18,15 +18,19 @@ pub enum Confirmation {
     IfAvailable,
     /// The step can lose rows. It needs a majority and no dissent, and waits while no other member with the connection can be asked.
     Required,
+    /// The step can lose rows, and the answer of one host may be the only right one. Every member that has the connection and
+    /// is not drained must confirm, so the step waits while one of them is down or cannot read.
+    Unanimous,
 }
 
 impl Confirmation {
-    /// The most nodes that are asked. Half of those asked must agree, which is a majority together with the owner.
+    /// The most nodes that are asked.
     #[must_use]
     pub fn most_asked(self) -> usize {
         match self {
             Self::IfAvailable => 2,
             Self::Required => 4,
+            Self::Unanimous => usize::MAX,
         }
     }
 }
@@ -36,7 +40,7 @@ impl Confirmation {
 pub struct SecondNodes {
     /// If it is empty, the step waits.
     pub nodes: Vec<NodeId>,
-    /// Set if a required confirmation has no qualified node. `nodes` are then the sick ones, which may still be able to read.
+    /// Set if too few nodes qualify. `nodes` then include the sick ones, which may still be able to read.
     pub shortage: Option<Problem>,
 }
 
@@ -58,13 +62,16 @@ impl State {
         let mut sick = Vec::new();
         let mut reasons = Vec::new();
         let mut is_any_pending = false;
+        let mut absences = Vec::new();
         for member in self.members.values().filter(|member| member.node != owner && counts(member)) {
             let node = member.node;
             let has_connection = self.definitions().declared_by(node, &item).is_some();
             if member.standing != Standing::Active {
                 // Draining a node and then stopping it scales the fleet down.
                 if has_connection && !member.draining {
-                    reasons.push(format!("node {} is down", self.node_label(node)));
+                    let down = format!("node {} is down", self.node_label(node));
+                    absences.push(down.clone());
+                    reasons.push(down);
                 }
                 continue;
             }
@@ -76,13 +83,31 @@ impl State {
                     if has_connection || obstacle.is_pending() {
                         reasons.push(self.obstacle_problem(node, &obstacle).why);
                     }
-                    if self.mismatch(node, &item).is_none() {
-                        sick.push(node);
+                    match self.mismatch(node, &item) {
+                        None => sick.push(node),
+                        Some(Mismatch::Pending) if !member.draining => {
+                            absences.push(self.obstacle_problem(node, &obstacle).why);
+                        }
+                        Some(_) => {}
                     }
                 }
             }
         }
-        if confirmation == Confirmation::Required && qualified.is_empty() && !reasons.is_empty() {
+        let is_kept = |node: &NodeId| self.member(*node).is_some_and(|member| !member.draining);
+        if confirmation == Confirmation::Unanimous {
+            let what = format!("not every node can confirm what node {} sees in {item}", self.node_label(owner));
+            let next = "bring these nodes back, or remove them with `skein node remove`";
+            let shortage =
+                |reasons: &[String]| Problem::new(Code::PeerUnreachable, &what, reasons.join(", and "), next);
+            if !absences.is_empty() {
+                return Some(SecondNodes { nodes: Vec::new(), shortage: Some(shortage(&absences)) });
+            }
+            let nodes: Vec<NodeId> = qualified.iter().chain(&sick).copied().filter(is_kept).collect();
+            if !nodes.is_empty() {
+                return Some(SecondNodes { nodes, shortage: sick.iter().any(is_kept).then(|| shortage(&reasons)) });
+            }
+        }
+        if confirmation != Confirmation::IfAvailable && qualified.is_empty() && !reasons.is_empty() {
             let what = format!("no second node can confirm what node {} sees in {item}", self.node_label(owner));
             let next = "bring one of these nodes back, or remove them with `skein node remove`";
             let shortage = Problem::new(Code::PeerUnreachable, what, reasons.join(", and "), next);
@@ -132,6 +157,25 @@ mod tests {
         let others = required(&scenario).unwrap();
         assert_eq!(others.nodes, [B]);
         assert!(others.shortage.unwrap().why.contains("node 8 cannot use connection lake"));
+    }
+
+    #[test]
+    fn a_unanimous_confirmation_needs_every_member_that_is_not_drained() {
+        let unanimous =
+            |scenario: &Scenario| scenario.state.second_nodes(A, &"lake".into(), Confirmation::Unanimous).unwrap();
+        let mut scenario = fleet();
+        assert_eq!(unanimous(&scenario), SecondNodes { nodes: vec![B, C], shortage: None });
+
+        scenario.fact(read_only_lake(C));
+        assert_eq!(unanimous(&scenario).nodes, [B, C]);
+        assert!(unanimous(&scenario).shortage.is_some());
+
+        stop(&mut scenario, C);
+        assert_eq!(unanimous(&scenario).nodes, []);
+        assert_eq!(unanimous(&scenario).shortage.unwrap().why, "node 9 is down");
+
+        scenario.fact(Entry::MemberRemoved { node: C, reason: String::new() });
+        assert_eq!(unanimous(&scenario), SecondNodes { nodes: vec![B], shortage: None });
     }
 
     #[test]

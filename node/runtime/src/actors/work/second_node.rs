@@ -7,7 +7,7 @@ use skein_decisions::lifecycle::{RoundPlanner, SourceTables};
 use skein_ledger::fitness::Confirmation;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableUuid;
-use skein_model::lifecycle::SourceListing;
+use skein_model::lifecycle::{PartitionScope, SourceListing};
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 use skein_protocol::rpc::observe::{Observed, Sighting, source_fingerprints, target_fingerprint};
@@ -37,11 +37,31 @@ impl Worker {
             tables: sources.clone().aside(self.context.has_swapped_names),
             partitions: Some(partitions.clone()),
         };
-        let listing = listing.clone();
-        let seen = self.core.compute(move || source_fingerprints(&listing, Some(&partitions))).await?;
+        let listed = listing.clone();
+        let seen = self.core.compute(move || source_fingerprints(&listed, Some(&partitions))).await?;
         let pairs = seen.into_iter().zip(published.into_values());
         let sightings = pairs.map(|(seen, published)| Sighting { seen, published: Some(published) }).collect();
-        Ok(Box::pin(self.second_node(Confirmation::Required).ask(observed, sightings)).await?)
+        let mut second_node = self.second_node(Confirmation::Required);
+        if second_node.depends_on_host(sources.connection()) && self.may_be_stale(planner, sources, listing).await? {
+            second_node.confirmation = Confirmation::Unanimous;
+        }
+        Ok(Box::pin(second_node.ask(observed, sightings)).await?)
+    }
+
+    /// Whether the source looks older than it did when the table was copied.
+    async fn may_be_stale(
+        &self,
+        planner: &RoundPlanner,
+        sources: &SourceTables,
+        listing: &Arc<SourceListing>,
+    ) -> Result<bool, WorkError> {
+        let listed = listing.clone();
+        let mut newest = self.core.compute(move || listed.files.last_modified_nanos()).await?;
+        if planner.index.may_be_newer_than(newest) && !listing.skipped.is_empty() {
+            let whole = self.list(planner, sources, PartitionScope::All).await?;
+            newest = self.core.compute(move || whole.files.last_modified_nanos()).await?;
+        }
+        Ok(planner.index.may_be_newer_than(newest))
     }
 
     /// Compares a listing of the whole source.

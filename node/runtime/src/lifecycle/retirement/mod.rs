@@ -168,9 +168,9 @@ pub(crate) async fn facts(
         tables.push(facts);
     }
     if purpose != FactsFor::Probation {
-        // A host with a stale mount would miss a late file.
+        // Hosts with a stale mount would miss a late file, and no later step would notice.
         let pauses = if purpose == FactsFor::Request { PAUSES_OF_REQUEST } else { PAUSES_OF_JOB };
-        let second_node = SecondNode { core, dataset: &table.dataset, pauses, confirmation: Confirmation::Required };
+        let second_node = SecondNode { core, dataset: &table.dataset, pauses, confirmation: Confirmation::Unanimous };
         let is_aside = is_renamed(table) || tables.iter().all(|facts| facts.naming == EntryNaming::SetAside);
         let unshared = match Box::pin(second_node.unshared_source(team_of(core, table), sources.aside(is_aside))).await
         {

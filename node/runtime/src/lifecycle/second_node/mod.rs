@@ -86,7 +86,7 @@ impl SecondNode<'_> {
     /// It costs two listings, which are spent only on sources that each host reaches in its own way.
     pub(crate) async fn unshared_source(&self, team: String, tables: SourceTables) -> Result<Option<Problem>, Failure> {
         let connection = tables.connection();
-        if self.is_missing(connection) || !self.core.config.connections.get(connection).is_some_and(depends_on_host) {
+        if self.is_missing(connection) || !self.depends_on_host(connection) {
             return Ok(None);
         }
         let observed = Observed::Source { team, tables, partitions: None };
@@ -123,6 +123,11 @@ impl SecondNode<'_> {
         }
         let sightings = vec![Sighting { seen: 1, published: None }; files.len()];
         Ok(self.ask(Observed::Files(connection.clone(), files), sightings).await?.into_problem())
+    }
+
+    /// Whether each host reaches the connection's data in its own way, so that some hosts may see an older state.
+    pub(crate) fn depends_on_host(&self, connection: &ConnectionName) -> bool {
+        self.core.config.connections.get(connection).is_some_and(depends_on_host)
     }
 
     /// Whether there is no node to ask or to wait for.
@@ -173,11 +178,12 @@ impl SecondNode<'_> {
         nodes.truncate(self.confirmation.most_asked());
         let mut tally = Tally::new(self.confirmation, nodes.len());
         let asked_at_once = tally.asked_at_once();
-        let deadline = if shortage.is_some() { DEADLINE_OF_SICK_NODE } else { DEADLINE };
 
         let call = &ObserveCall::Table(inquiry.observed.clone());
         let calls = FuturesUnordered::new();
         for (position, &node) in nodes.iter().enumerate() {
+            let has_faults = core.ledger.read(|state| state.member(node).is_none_or(|one| !one.faults.is_empty()));
+            let deadline = if shortage.is_some() && has_faults { DEADLINE_OF_SICK_NODE } else { DEADLINE };
             calls.push(async move {
                 if position >= asked_at_once {
                     sleep(SPARE_NODES_AFTER).await;

@@ -30,16 +30,20 @@ impl Tally {
         Self { confirmation, asked, answered: 0, confirming: 0, differing: 0, is_vetoed: false }
     }
 
-    /// The nodes that form a majority together with the owner, which is never enough by itself.
-    fn majority(&self) -> usize {
-        self.asked.div_ceil(2).max(1)
+    /// The confirmations that let the owner act. Half of the asked nodes form a majority together with the owner, which is never
+    /// enough by itself.
+    fn needed(&self) -> usize {
+        match self.confirmation {
+            Confirmation::IfAvailable | Confirmation::Required => self.asked.div_ceil(2).max(1),
+            Confirmation::Unanimous => self.asked.max(1),
+        }
     }
 
     /// The other nodes are spares, for the case that these do not agree.
     pub(super) fn asked_at_once(&self) -> usize {
         match self.confirmation {
-            Confirmation::IfAvailable => self.majority(),
-            Confirmation::Required => self.asked,
+            Confirmation::IfAvailable => self.needed(),
+            Confirmation::Required | Confirmation::Unanimous => self.asked,
         }
     }
 
@@ -51,7 +55,7 @@ impl Tally {
     pub(super) fn dissent(&mut self, is_drained: bool) {
         self.answered += 1;
         self.differing += 1;
-        self.is_vetoed |= self.confirmation == Confirmation::Required && !is_drained;
+        self.is_vetoed |= self.confirmation != Confirmation::IfAvailable && !is_drained;
     }
 
     /// Counts a node that could not be reached, or could not read the table.
@@ -62,15 +66,15 @@ impl Tally {
     /// Whether no further answer is needed.
     pub(super) fn is_complete(&self) -> bool {
         match self.confirmation {
-            Confirmation::IfAvailable => self.confirming >= self.majority(),
-            Confirmation::Required => self.answered == self.asked,
+            Confirmation::IfAvailable => self.confirming >= self.needed(),
+            Confirmation::Required | Confirmation::Unanimous => self.answered == self.asked,
         }
     }
 
     pub(super) fn verdict(&self) -> Verdict {
         if self.is_vetoed {
             Verdict::Differs
-        } else if self.confirming >= self.majority() && self.is_complete() {
+        } else if self.confirming >= self.needed() && self.is_complete() {
             Verdict::Confirmed
         } else if self.differing > self.confirming {
             Verdict::Differs
@@ -119,5 +123,7 @@ mod tests {
             assert_eq!(verdict(Confirmation::Required, answers), Verdict::Undecided, "{answers}");
         }
         assert_eq!(verdict(Confirmation::IfAvailable, "y?"), Verdict::Confirmed);
+        assert_eq!(verdict(Confirmation::Unanimous, "yy-"), Verdict::Undecided);
+        assert_eq!(verdict(Confirmation::Unanimous, "yyy"), Verdict::Confirmed);
     }
 }

@@ -60,6 +60,9 @@ pub struct TableIndex {
     /// Whether a partition with [labels](Partition) was ever copied. Earlier releases did not record that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub had_labels: bool,
+    /// The modification time of the newest source file that was ever copied. Absent if a release up to 0.5 stored the index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_modified_nanos: Option<u64>,
 }
 
 /// What the index knows of a source partition.
@@ -90,6 +93,7 @@ impl TableIndex {
             aggregates: BTreeMap::new(),
             last_changed: BTreeSet::new(),
             had_labels: false,
+            last_modified_nanos: last_modified_nanos(plan),
         }
     }
 
@@ -246,6 +250,14 @@ impl TableIndex {
         rewritten
     }
 
+    /// Whether the table may have been copied from a later state of the source than a listing whose newest file has this time.
+    ///
+    /// An overwrite leaves a newer file, and the expiry of old partitions leaves the newest one. A stale mount shows neither.
+    #[must_use]
+    pub fn may_be_newer_than(&self, listed_nanos: u64) -> bool {
+        self.last_modified_nanos.is_none_or(|copied_nanos| listed_nanos < copied_nanos)
+    }
+
     /// The number of source partitions in the other sections.
     pub(super) fn unloaded_partitions(&self) -> usize {
         self.groups.unloaded().flat_map(|outline| &outline.partitions).map(|chunk| chunk.len()).sum()
@@ -256,6 +268,11 @@ impl TableIndex {
     pub fn behind(&self, listing: &SourceListing) -> usize {
         super::CopiedPartitions::of(self).differences(listing).len()
     }
+}
+
+/// The modification time of the newest file that a plan copies, if its source has such times.
+pub(super) fn last_modified_nanos(plan: &Plan) -> Option<u64> {
+    Some(plan.source.files.last_modified_nanos()).filter(|nanos| *nanos > 0)
 }
 
 fn counts_of(groups: &[FileGroup]) -> RowCounts {

@@ -123,6 +123,13 @@ impl SourceFiles {
         self.range(0..self.len())
     }
 
+    /// The modification time of the newest file in the loaded pages; 0 if there is none, or if the source has no such times.
+    #[must_use]
+    pub fn last_modified_nanos(&self) -> u64 {
+        let loaded = self.slots.iter().filter_map(|slot| Some(slot.first..slot.first + slot.page.as_ref()?.len()));
+        loaded.flat_map(|positions| self.range(positions)).map(|file| file.modified_nanos).max().unwrap_or(0)
+    }
+
     /// The files at these positions, as far as there are any.
     #[must_use]
     pub fn range(&self, positions: Range<usize>) -> FileIter<'_> {

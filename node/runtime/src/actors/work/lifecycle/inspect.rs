@@ -45,7 +45,7 @@ impl Worker {
     }
 
     /// A source that cannot be read may be in the middle of an overwrite, so that is worth another attempt.
-    pub(super) async fn list(
+    pub(in crate::actors::work) async fn list(
         &self,
         planner: &RoundPlanner,
         sources: &SourceTables,
