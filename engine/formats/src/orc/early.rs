@@ -4,10 +4,17 @@
 use super::blocks::{Codec, packed_plainly};
 use super::message::{Field, Fields, messages};
 
-const DECIMAL: u64 = 14;
+pub(super) const DECIMAL: u64 = 14;
 const MOST_DIGITS: u64 = 38;
 /// Digits after the point that Hive itself assumes for such decimals.
 const USUAL_SCALE: u64 = 18;
+
+/// Whether these bytes are a postscript of the first release, which has no magic bytes: the footer's length, the codec, and perhaps
+/// the size of its blocks. The end of a truncated file is hardly ever that.
+pub(super) fn is_postscript(script: &[u8]) -> bool {
+    let tags: Vec<_> = Fields::of(script).map(|field| field.map(|(tag, _)| tag)).collect();
+    matches!(tags[..], [Some(1), Some(2)] | [Some(1), Some(2), Some(3)])
+}
 
 /// Whether the footer's message `of_type` is a decimal without a precision.
 pub(super) fn lacks_precision(of_type: &[u8]) -> bool {

@@ -42,6 +42,8 @@ const FIRST_VERSION: u64 = 0;
 const TIMES: [u64; 2] = [9, 18];
 /// Numbers of `string`, `varchar` and `char`.
 const STRINGS: [u64; 3] = [7, 16, 17];
+/// The kind of type that a row must have.
+const STRUCT: u64 = 12;
 /// Numbers of calendars in footers.
 const JULIAN: u64 = 1;
 const PROLEPTIC: u64 = 2;
@@ -158,15 +160,17 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
     let script_length = u64::from(watched.bytes(length - 1, 1)?[0]);
     let script_start = (length - 1).checked_sub(script_length).ok_or_else(|| damaged("its postscript is truncated"))?;
     let script = watched.bytes(script_start, script_length)?;
-    if !script.ends_with(MAGIC) {
+    if !script.ends_with(MAGIC) && !early::is_postscript(&script) {
         return Err(damaged("it does not end as an ORC file"));
     }
     let (mut footer_length, mut codec, mut version) = (0, Codec::None, 0);
     let (mut has_statistics, mut has_precisions, mut has_events) = (false, true, false);
+    let mut is_preview = false;
     for field in Fields::of(&script) {
         match field.ok_or_else(|| damaged("its postscript is damaged"))? {
             (1, Field::Number(bytes)) => footer_length = bytes,
             (2, Field::Number(number)) => codec = Codec::of(number)?,
+            (4, Field::Bytes([major, ..])) => is_preview = *major > 0,
             (5, _) => has_statistics = true,
             (6, Field::Number(number)) => version = number,
             _ => {}
@@ -185,6 +189,16 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
                     Fields::of(of_type)
                         .any(|field| matches!(field, Some((1, Field::Number(kind))) if kinds.contains(&kind)))
                 };
+                if types.is_empty() && !is(&[STRUCT]) {
+                    return Err(DecodeFailure::Unsupported(
+                        "its rows are single values without a column name".to_owned(),
+                    ));
+                }
+                // That version stores them in another encoding without saying so.
+                if is_preview && is(&[early::DECIMAL]) {
+                    let why = "it has decimals in the unfinished version 2 of the format";
+                    return Err(DecodeFailure::Unsupported(why.to_owned()));
+                }
                 times.extend(is(&TIMES).then_some(types.len() as u64));
                 strings.extend(is(&STRINGS).then_some(types.len() as u64));
                 let is_operation =

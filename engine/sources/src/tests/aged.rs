@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use skein_model::evidence::ColumnReading;
 use skein_model::ids::{Generation, MigrationId};
 use skein_model::plan::{Plan, Planned};
+use skein_model::problem::Code;
 
 use super::Warehouse;
 use crate::read::tests::disk;
@@ -297,5 +298,31 @@ fn no_refusal_quotes_a_value() {
         warehouse.text("t/f", line);
         let refusal = plan(&warehouse).unwrap_err();
         assert!(refusal.contains("ValueInvalid") && !refusal.contains("secret"), "{refusal}");
+    }
+}
+
+/// An uncompressed ORC file without rows, from the Protobuf messages of its types and the last fields of its postscript.
+fn orc_without_rows(types: &[&[u8]], rest_of_postscript: &[u8]) -> Vec<u8> {
+    let footer: Vec<u8> = types.iter().flat_map(|of_type| [&[0x22, of_type.len() as u8], *of_type].concat()).collect();
+    let postscript = [&[0x08, footer.len() as u8, 0x10, 0], rest_of_postscript].concat();
+    [&b"ORC"[..], &footer, &postscript, &[postscript.len() as u8]].concat()
+}
+
+#[test]
+fn sound_orc_files_of_unusual_writers_are_not_called_damaged() {
+    const STRUCT_OF_V: &[u8] = b"\x08\x0c\x12\x01\x01\x1a\x01v";
+    const INT: &[u8] = b"\x08\x03";
+    const DECIMAL: &[u8] = b"\x08\x0e\x28\x0a\x30\x02";
+    const VERSION_0_12: &[u8] = b"\x22\x02\x00\x0c\x82\xf4\x03\x03ORC";
+    const VERSION_1_9999: &[u8] = b"\x22\x03\x01\x8f\x4e\x82\xf4\x03\x03ORC";
+    for (file, expected) in [
+        (orc_without_rows(&[STRUCT_OF_V, DECIMAL], VERSION_0_12), None),
+        (orc_without_rows(&[STRUCT_OF_V, INT], b""), None),
+        (orc_without_rows(&[INT], VERSION_0_12), Some(Code::FormatUnsupported)),
+        (orc_without_rows(&[STRUCT_OF_V, DECIMAL], VERSION_1_9999), Some(Code::FormatUnsupported)),
+    ] {
+        let warehouse = Warehouse::new(None);
+        fs::write(warehouse.path("t/a.orc"), &file).unwrap();
+        assert_eq!(warehouse.inspect("t").problems.first().map(|problem| problem.code), expected, "{file:?}");
     }
 }
