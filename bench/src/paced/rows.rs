@@ -65,6 +65,7 @@ pub(crate) fn evidence(plan: &Plan, read: &[Row], found: &[Row]) -> BatchEvidenc
     let (source, found) = (sum(read), sum(found));
     BatchEvidence {
         skipped: Default::default(),
+        changed_keys: Vec::new(),
         footer_rows: Some(source.rows),
         source,
         removed: Vec::new(),

@@ -48,7 +48,7 @@ pub fn target(columns: &[(&str, &str)]) -> PlanTarget {
 
 /// A term of a sort order.
 pub fn order(column: &str, descending: bool, nulls_first: bool) -> OrderBy {
-    OrderBy { column: column.to_owned(), descending, nulls_first }
+    OrderBy { column: column.to_owned(), descending, nulls_first, is_cast: false }
 }
 
 /// A partition field.

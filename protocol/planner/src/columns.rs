@@ -332,6 +332,7 @@ pub(super) fn term(order: &skein_policy::OrderBy, column: &str) -> OrderBy {
         column: column.to_owned(),
         descending: order.direction == skein_policy::Direction::Desc,
         nulls_first: order.nulls == skein_policy::Nulls::First,
+        is_cast: false,
     }
 }
 

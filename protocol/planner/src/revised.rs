@@ -89,6 +89,7 @@ pub(super) fn as_copied(plan: &Plan, masking_keys: BTreeMap<String, String>) -> 
         inputs: PlanInputs {
             masking_keys,
             has_partial_duplicates: plan.has_partial_duplicates(),
+            orders_before_casts: plan.orders_before_casts(),
             reading: ReadOptions { dropped, ..ReadOptions::default() },
             ..PlanInputs::default()
         },

@@ -1,9 +1,11 @@
 //! The policy's rules that remove rows, for one dataset: columns resolved, expressions rendered.
 
+use std::collections::BTreeSet;
+
 use skein_model::expr::typed::NotPlanned;
 use skein_model::expr::{Expression, Kind};
 use skein_model::inspection::Inspection;
-use skein_model::note::{Notes, RuleNote, Warning};
+use skein_model::note::{NoteKind, Notes, RuleNote, TextNote, Warning};
 use skein_model::plan::{Origin, PlannedRule, Rule};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::types::DataType;
@@ -37,22 +39,13 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
         let id = format!("clean[{index}]");
         match rule {
             CleanRule::DropDuplicates(_) => rules.rules.push(PlannedRule { id, rule: Rule::DropExactDuplicates }),
-            CleanRule::KeepOne(keep) => rules.keep_one(id, index, keep, inspection),
+            CleanRule::KeepOne(keep) => rules.keep_one(id, index, keep, policy, inspection, columns),
         }
     }
     let orders = rules
         .rules
         .iter()
         .flat_map(|planned| if let Rule::KeepOne { order, .. } = &planned.rule { order.as_slice() } else { &[] });
-    for term in orders.clone() {
-        let is_text = find(&inspection.columns, &term.column).is_some_and(|one| one.data_type == DataType::String);
-        let cast = columns.target.iter().find(|one| one.origin.source_column() == Some(&term.column));
-        if let Some(cast) = cast.filter(|cast| is_text && cast.data_type != DataType::String) {
-            rules
-                .notes
-                .push(Warning::OrderedAsStrings { column: term.column.clone(), cast_to: cast.data_type.clone() });
-        }
-    }
     for term in orders.filter(|term| columns.masking.hides(&term.column)) {
         let why = "the column is masked, and the values of an order are written to scratch files";
         rules.problems.push(Problem::new(
@@ -64,6 +57,9 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
     }
     if let Some(upsert) = &policy.spec.target.upsert {
         rules.upsert(upsert, columns);
+    }
+    if !policy.spec.validate.tolerances.changed_keys {
+        rules.problems.extend(inspection.notes.kinds().filter_map(spellings_compared_as_one));
     }
     let keyed = rules.rules.iter().filter(|rule| matches!(rule.rule, Rule::KeepOne { .. })).count();
     if keyed > 1 {
@@ -157,7 +153,15 @@ impl Rules {
         }
     }
 
-    fn keep_one(&mut self, id: String, position: usize, keep: &KeepOne, inspection: &Inspection) {
+    fn keep_one(
+        &mut self,
+        id: String,
+        position: usize,
+        keep: &KeepOne,
+        policy: &Policy,
+        inspection: &Inspection,
+        columns: &Columns,
+    ) {
         let named = keep.key.iter().chain(keep.order_by.iter().map(|order| &order.column));
         let missing: Vec<&String> = named.filter(|name| find(&inspection.columns, name).is_none()).collect();
         if !missing.is_empty() {
@@ -185,9 +189,55 @@ impl Rules {
             }
         }
         let key = keep.key.iter().map(exact).collect();
-        let order = keep.order_by.iter().map(|order| term(order, &exact(&order.column))).collect();
+        let schema = policy.spec.schema_of(&inspection.dataset);
+        let mut order = Vec::new();
+        for wanted in &keep.order_by {
+            let mut term = term(wanted, &exact(&wanted.column));
+            let source = find(&inspection.columns, &term.column);
+            match source.and_then(|source| columns.target.iter().find(|target| target.parses(source))) {
+                // Another order would rewrite a published table.
+                Some(cast) if inspection.inputs.orders_before_casts => {
+                    let cast_to = cast.data_type.clone();
+                    self.notes.push(Warning::OrderedAsStrings { column: term.column.clone(), cast_to });
+                }
+                Some(_) => term.is_cast = true,
+                // A cast to a string says that this order is meant.
+                None if schema.cast.iter().any(|cast| same_name(&cast.column, &term.column)) => {}
+                None => self.problems.extend(numbers_in_folder_names(&term.column, inspection)),
+            }
+            order.push(term);
+        }
         self.rules.push(PlannedRule { id, rule: Rule::KeepOne { key, order } });
     }
+}
+
+/// The question about a partition column of strings whose values are numbers with another order, such as `9` and `10`.
+fn numbers_in_folder_names(name: &str, inspection: &Inspection) -> Option<Problem> {
+    let keys = inspection.columns.iter().filter(|column| column.partition);
+    let (position, _) = keys.enumerate().find(|(_, key)| key.name == name && key.data_type == DataType::String)?;
+    let partitions = inspection.files.partitions();
+    let values: BTreeSet<&str> =
+        partitions.iter().filter_map(|partition| partition.get(position)?.as_deref()).collect();
+    let numbers: Vec<i128> = values.iter().map(|value| value.parse().ok()).collect::<Option<_>>()?;
+    (!numbers.is_sorted()).then(|| {
+        Problem::new(
+            Code::SchemaConflict,
+            format!("Partition column {name:?} orders duplicates, and has numbers as strings"),
+            "as strings, 10 comes before 9",
+            "cast the column to a number in the policy, or to a string if that order is right",
+        )
+    })
+}
+
+/// The question about a published or nested column of numbers, in which a rule may take `2.1` and `2.10` for duplicates.
+fn spellings_compared_as_one(note: &NoteKind) -> Option<Problem> {
+    let NoteKind::Text(TextNote::SpellingsComparedAsNumbers { column }) = note.unmerged() else { return None };
+    Some(Problem::new(
+        Code::SchemaConflict,
+        format!("Removing duplicates by column {column:?}"),
+        "it is read as numbers, and its files may spell one number in two ways, such as 2.1 and 2.10",
+        "set validate.tolerances.changedKeys in the policy if these are equal values; otherwise describe the column as a string",
+    ))
 }
 
 /// A `keepOne` rule names columns that the table lacks.

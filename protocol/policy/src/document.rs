@@ -180,7 +180,10 @@ impl Spec {
                 CleanRule::DropDuplicates(_) => inputs.compares_all = true,
                 CleanRule::KeepOne(rule) => {
                     inputs.keys.extend(rule.key.iter().cloned());
-                    inputs.order.extend(rule.order_by.iter().map(|term| term.column.clone()));
+                    // A column that is computed in its own place is ordered by its new values.
+                    let is_computed = |name: &String| schema.compute.iter().any(|rule| is_same_name(&rule.name, name));
+                    let columns = rule.order_by.iter().map(|term| term.column.clone());
+                    inputs.order.extend(columns.filter(|name| !is_computed(name)));
                 }
             }
         }

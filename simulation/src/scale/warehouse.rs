@@ -282,6 +282,7 @@ impl Warehouse {
         let column = |name: &str| ColumnEvidence { column: name.to_owned(), ..ColumnEvidence::default() };
         BatchEvidence {
             skipped: Default::default(),
+            changed_keys: Vec::new(),
             footer_rows: batch.rows,
             source,
             removed: plan.rules.iter().map(|rule| Removed { rule: rule.id.clone(), rows: removed }).collect(),

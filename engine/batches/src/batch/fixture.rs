@@ -100,7 +100,7 @@ impl Warehouse {
         }
     }
 
-    fn planned(&self, rules: &str) -> Planned {
+    pub(crate) fn planned(&self, rules: &str) -> Planned {
         let text = format!(
             "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: test, owner: me }}\nspec:\n  source: {{ connection: legacy, include: [\"db.*\"] }}\n  target: {{ connection: lake{target} }}\n{rules}\n",
             target = rules.lines().find_map(|line| line.strip_prefix("#target")).unwrap_or_default(),

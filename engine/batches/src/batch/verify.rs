@@ -113,6 +113,7 @@ pub(super) fn kept_rows<'a>(
         kept: passed.kept,
         rules: passed.checks,
         skipped: passed.skipped,
+        changed_keys: passed.changed_keys,
         witness: passed.witness.zip(witness).map(|(source, table)| source.join(table)),
         ..BatchEvidence::default()
     };

@@ -83,6 +83,10 @@ impl TextAccount {
         self.bad_lines.get_or_insert_default();
     }
 
+    pub(crate) fn sets_bad_lines_aside(&self) -> bool {
+        self.bad_lines.is_some()
+    }
+
     /// Whether lines were set aside, and not yet taken.
     pub fn has_bad_lines(&self) -> bool {
         self.bad_lines.as_ref().is_some_and(|lines| !lines.is_empty())

@@ -15,7 +15,7 @@ use crate::schema::charsets::Charset;
 const BLANK_JSON_LINE: &str =
     "it is blank, which Hive's JsonSerDe does not read; `\"jsonl\": {}` in place of the SerDe skips such lines";
 
-/// What a parser has made of a line.
+/// The result of parsing a line.
 pub(super) enum Parsed {
     /// The parser has told the account about each field that is not used.
     Row {

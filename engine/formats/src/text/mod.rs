@@ -68,7 +68,7 @@ pub enum TextError {
     Malformed {
         /// From 1.
         line: u64,
-        /// What is wrong.
+        /// The fault.
         why: String,
     },
     /// A value does not fit its column, or the file cannot be parsed from this line on.
@@ -76,7 +76,7 @@ pub enum TextError {
     Invalid {
         /// From 1.
         line: u64,
-        /// What is wrong.
+        /// The fault.
         why: String,
     },
 }

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, BooleanArray, BooleanBufferBuilder, RecordBatch, StringArray};
-use arrow::compute::filter_record_batch;
+use arrow::array::{Array, ArrayRef, BooleanArray, BooleanBufferBuilder, RecordBatch, StringArray, UInt64Array};
+use arrow::compute::{filter_record_batch, take};
 use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
 use ring::hmac;
@@ -190,6 +190,30 @@ impl Transform {
             }
         }
         Ok((rows, found))
+    }
+
+    /// One target column of `batch`, with null where a value cannot be made, and for each row whether it could.
+    ///
+    /// # Errors
+    /// The plan contradicts itself.
+    pub fn column_or_null(
+        &mut self,
+        position: usize,
+        batch: &RecordBatch,
+    ) -> Result<(ArrayRef, BooleanArray), TransformError> {
+        let field = self.target.field(position);
+        let (step, _) = &mut self.steps[position];
+        let mut found = BrokenRows::new();
+        if let Ok(values) = step.values(field, batch) {
+            return Ok((values, unbroken(batch.num_rows(), &found)));
+        }
+        find_broken(batch, 0, usize::MAX, &mut |rows: &RecordBatch| step.values(field, rows), &mut found)?;
+        let made = step.values(field, &without(batch, &found)?)?;
+        let is_made = unbroken(batch.num_rows(), &found);
+        let mut positions = 0..;
+        let indices: UInt64Array =
+            is_made.values().iter().map(|is_made| if is_made { positions.next() } else { None }).collect();
+        Ok((take(&made, &indices, None).map_err(broken)?, is_made))
     }
 
     fn project(&mut self, batch: &RecordBatch) -> Result<RecordBatch, TransformError> {

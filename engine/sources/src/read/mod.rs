@@ -404,7 +404,10 @@ impl InputReader {
 
     /// The lines that were set aside since the last call.
     pub fn take_bad_lines(&mut self) -> Result<Vec<BadLine>, Failure> {
-        self.decoder.take_bad_lines().map_err(|why| self.failure(why))
+        let lines = self.decoder.take_bad_lines().map_err(|why| self.failure(why))?;
+        // The survey of a file's pieces counts them as rows.
+        self.rows_read += lines.len() as u64;
+        Ok(lines)
     }
 
     /// The parts of a text file that were not read so far.

@@ -1,11 +1,12 @@
 //! Random rows in random dialects of CSV and JSON. Skein gives the same rows, sets a line aside, or refuses with the cause.
 
-use arrow::array::{Array, AsArray};
+use arrow::array::{Array, AsArray, RecordBatch};
+use arrow::datatypes::Int64Type;
 use serde_json::{Value, json};
 use skein_model::inspection::Inspection;
 use skein_model::plan::BatchInput;
 use skein_model::random::Random;
-use skein_model::source::{ReadOptions, RuleInputs};
+use skein_model::source::{ReadOptions, RuleInputs, TextScan};
 use skein_model::types::DataType;
 
 use super::column_types::rows;
@@ -52,23 +53,32 @@ fn value(random: &mut Random, writer: Writer, separator: char) -> String {
     if writer == Writer::NeverQuoting && is_enclosed { value + "a" } else { value }
 }
 
-/// The rows of a table of strings, and the lines that were set aside.
-fn read(found: &Inspection) -> (Vec<Vec<String>>, Vec<BadLine>) {
+/// The rows of a table's first file, and the lines that were set aside.
+fn read_batches(found: &Inspection, batch_rows: usize) -> (Vec<RecordBatch>, Vec<BadLine>) {
     assert_eq!(found.problems, []);
     let plan = plan_of(found.as_source().unwrap());
-    let mut reader = read_input(&disk(), &plan, &BatchInput { file: 0, row_groups: None }, 3).unwrap();
+    let mut reader = read_input(&disk(), &plan, &BatchInput { file: 0, row_groups: None }, batch_rows).unwrap();
     reader.set_bad_lines_aside();
-    let mut rows = Vec::new();
+    let mut batches = Vec::new();
     let mut bad_lines = Vec::new();
     while let Some(batch) = reader.next() {
-        let batch = batch.unwrap();
+        batches.push(batch.unwrap());
+        bad_lines.extend(reader.take_bad_lines().unwrap());
+    }
+    (batches, bad_lines)
+}
+
+/// The same for a table of strings.
+fn read(found: &Inspection) -> (Vec<Vec<String>>, Vec<BadLine>) {
+    let (batches, bad_lines) = read_batches(found, 3);
+    let mut rows = Vec::new();
+    for batch in batches {
         for row in 0..batch.num_rows() {
             let strings = batch.columns().iter().map(|column| column.as_string::<i32>());
             rows.push(
                 strings.map(|column| if column.is_null(row) { "null" } else { column.value(row) }.to_owned()).collect(),
             );
         }
-        bad_lines.extend(reader.take_bad_lines().unwrap());
     }
     (rows, bad_lines)
 }
@@ -134,8 +144,15 @@ fn random_json_is_read_in_every_layout_and_its_bad_lines_are_set_aside() {
             4 => lines.iter().map(|line| format!("[{line}]\n\n")).collect(),
             _ => {
                 let at = random.place(lines.len() + 1);
-                let line =
-                    random.pick(&["{\"a\":\"cut", "{\"a\":", "{\"a\":NaN}", "[1]", "text", "{\"a\":\"x\"},\"b\":1}"]);
+                let line = random.pick(&[
+                    "{\"a\":\"cut",
+                    "{\"a\":",
+                    "{\"a\":NaN}",
+                    "[1]",
+                    "text",
+                    "{\"a\":\"x\",\"a\":\"y\"}",
+                    "{\"a\":\"x\"},\"b\":1}",
+                ]);
                 lines.insert(at, line.to_owned());
                 bad.push((at as u64 + 1, line.to_owned()));
                 lines.join("\n")
@@ -159,6 +176,32 @@ fn each_line_of_a_bad_row_is_set_aside() {
     assert_eq!(rows, [["a", "Oslo"], ["f", "Bari"]]);
     assert_eq!(bad_lines.iter().map(|line| line.number).collect::<Vec<_>>(), [3, 4, 5, 6, 7]);
     assert_eq!(found.files.at(0).rows, Some(7));
+}
+
+#[test]
+fn a_table_whose_files_are_read_with_and_without_quoting_gets_a_question() {
+    let inspect = |description: Option<&str>| {
+        let warehouse = Warehouse::new(description);
+        warehouse.text("t/part-0.tsv", "id\ttitle\n1\t\"Heroes\"\n");
+        warehouse.text("t/part-1.tsv", "id\ttitle\n2\t\"Heroes\" live\n3\tLow\n");
+        let found = warehouse.inspect("t");
+        found.problems.first().map_or_else(|| rows(&found)[0].clone(), |problem| problem.why.clone())
+    };
+    assert!(inspect(None).contains("ordinary characters"));
+    assert_eq!(inspect(Some(r#""t": { "csv": { "quote": "" } }"#)), "1|\"Heroes\"");
+}
+
+#[test]
+fn numbers_beside_strings_order_duplicates_only_with_a_cast() {
+    let warehouse = Warehouse::new(None);
+    warehouse.text("t/a.csv", "id,version\n1,9\n1,10\n2,NA\n");
+    for (casts, questions) in [(Vec::new(), 1), (vec![("version".to_owned(), DataType::Int)], 0)] {
+        let rules = RuleInputs { order: vec!["version".to_owned()], casts, ..RuleInputs::default() };
+        assert_eq!(
+            warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() }).problems.len(),
+            questions
+        );
+    }
 }
 
 #[test]
@@ -192,6 +235,7 @@ fn short_rows_are_padded_on_request_and_repeated_names_get_a_suffix() {
 fn rules_get_the_text_where_a_number_would_hide_a_difference() {
     let warehouse = Warehouse::new(None);
     warehouse.text("t/a.csv", "version,price\n2.1,1.005\n2.10,2.500\n");
+    warehouse.text("j/a.json", "{\"version\":2.1,\"price\":1.005}\n{\"version\":2.10,\"price\":2.500}\n");
     let cast = |to: &str| vec![("PRICE".to_owned(), to.parse::<DataType>().unwrap())];
     for (rules, expected) in [
         (RuleInputs::default(), "double double"),
@@ -200,12 +244,72 @@ fn rules_get_the_text_where_a_number_would_hide_a_difference() {
         (RuleInputs { compares_all: true, ..RuleInputs::default() }, "string double"),
         (RuleInputs { keys: vec!["price".to_owned()], ..RuleInputs::default() }, "double double"),
     ] {
-        let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
-        assert_eq!(
-            found.columns.iter().map(|column| column.data_type.to_string()).collect::<Vec<_>>().join(" "),
-            expected
-        );
+        for table in ["t", "j"] {
+            let found = warehouse.inspect_with(table, &ReadOptions { rules: rules.clone(), ..ReadOptions::default() });
+            let types: Vec<String> = found.columns.iter().map(|column| column.data_type.to_string()).collect();
+            assert_eq!(types.join(" "), expected, "{table}");
+        }
     }
+}
+
+#[test]
+fn random_rows_with_values_that_do_not_fit_are_set_aside_whole() {
+    for seed in 0..300 {
+        let mut random = Random(seed);
+        let is_json = seed % 2 == 0;
+        let mut file = if is_json { String::new() } else { "text,n\n".to_owned() };
+        let mut expected = Vec::new();
+        let mut bad = Vec::new();
+        let one_in = 1 + random.below(100);
+        for number in 0..=random.below(400) {
+            let text = random.pick(&["a", "b,c", "d\ne", "f\"g"]);
+            let fits = number == 0 || random.below(one_in) > 0;
+            let value = if fits { json!(number) } else { json!("x") };
+            let row = if is_json {
+                json!({ "text": text, "n": value }).to_string()
+            } else {
+                format!("{},{value}", Writer::Doubling.field(text, ','))
+            };
+            if fits {
+                expected.push(number as i64);
+            } else {
+                bad.push((file.lines().count() as u64 + 1, row.clone()));
+            }
+            file += &format!("{row}\n");
+        }
+        let format = if is_json { "jsonl" } else { "csv" };
+        let columns = json!([{ "name": "text", "type": "string" }, { "name": "n", "type": "bigint" }]);
+        let description = format!(r#""t": {{ "{format}": {{}}, "columns": {columns} }}"#);
+        let warehouse = Warehouse::new(Some(&description));
+        warehouse.text(&format!("t/a.{format}"), &file);
+        let piece_bytes = random.pick(&[u64::MAX, 500]);
+        let scan = TextScan { piece_bytes, splits_uncounted: false, defers_above_bytes: None, surveys: Vec::new() };
+        let found = warehouse.inspect_with("t", &ReadOptions { scan: Some(scan.into()), ..with_rejects() });
+        let (batches, bad_lines) = read_batches(&found, 1 + random.place(300));
+        let numbers = batches.iter().flat_map(|batch| batch.column(1).as_primitive::<Int64Type>().values().to_vec());
+        assert_eq!(numbers.collect::<Vec<_>>(), expected, "{seed}");
+        assert_eq!(bad_lines.into_iter().map(|line| (line.number, line.text)).collect::<Vec<_>>(), bad, "{seed}");
+    }
+}
+
+#[test]
+fn two_spellings_within_an_object_are_listed() {
+    let warehouse = Warehouse::new(None);
+    warehouse.text("t/a.json", r#"{"mixed":{"v":[2.1]},"even":{"v":2.10,"w":2.5}} {"mixed":{"v":[2.10]}}"#);
+    let rules = RuleInputs { compares_all: true, ..RuleInputs::default() };
+    let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
+    let columns: Vec<_> = found.omissions.entries().iter().map(|omission| omission.column.as_deref()).collect();
+    assert_eq!(columns, [Some("mixed")]);
+}
+
+#[test]
+fn a_null_in_an_array_of_objects_is_a_bad_line() {
+    let warehouse = Warehouse::new(None);
+    warehouse.text("t/a.json", "[null, {\"a\":\"x\"},\nnull,{\"a\":\"y\"},\nnull]");
+    assert!(warehouse.inspect("t").problems[0].next.contains("rejects"));
+    let (rows, bad_lines) = read(&warehouse.inspect_with("t", &with_rejects()));
+    assert_eq!(rows, [["x"], ["y"]]);
+    assert_eq!(bad_lines.iter().map(|line| line.number).collect::<Vec<_>>(), [1, 2, 3]);
 }
 
 #[test]

@@ -72,8 +72,13 @@ fn one_json_object_of_columns_gets_a_hint() {
 }
 
 fn inspect_knowing(warehouse: &Warehouse, columns: &[SourceColumn], purpose: InspectionPurpose) -> Inspection {
-    let known =
-        Some(Box::new(KnownColumns { has_escapes: false, columns: columns.to_vec(), unread: Vec::new(), purpose }));
+    let known = Some(Box::new(KnownColumns {
+        has_escapes: false,
+        has_bare_quotes: false,
+        columns: columns.to_vec(),
+        unread: Vec::new(),
+        purpose,
+    }));
     let reading = ReadOptions { known, ..ReadOptions::default() };
     let target = TargetState { location: "/lake".to_owned(), occupied_by: None };
     warehouse.source().inspect_part(&TableName::new("music", "t"), target, (&PartitionScope::All, &reading)).unwrap()

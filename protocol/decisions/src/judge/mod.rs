@@ -99,7 +99,21 @@ pub fn table(location: &str, batches: &[BatchEvidence], reading: TableReading) -
     let unadopted =
         checks.filter(|check| check.rule == skein_model::inspection::ADOPTION_RULE && !check.found.is_empty());
     evidence.checks.extend(unadopted.take(NAMED_UNADOPTED).cloned());
+    evidence.checks.extend(changed_keys(batches));
     evidence
+}
+
+/// The failed check of a rule that has removed rows in some batch, and compares values that reading has changed in any batch.
+#[must_use]
+pub fn changed_keys<'a>(batches: impl IntoIterator<Item = &'a BatchEvidence>) -> Option<RuleCheck> {
+    let mut keys = Vec::new();
+    let mut removed = Vec::new();
+    for batch in batches {
+        batch.changed_keys.iter().for_each(|key| key.add_to(&mut keys));
+        merge_removed(&mut removed, &batch.removed);
+    }
+    let has_removed = |rule: &str| removed.iter().any(|one| one.rule == rule && one.rows.rows > 0);
+    keys.iter().find_map(|key| key.failed_check(has_removed(&key.rule)))
 }
 
 /// The first difference in a table's evidence, if there is one.

@@ -113,6 +113,7 @@ fn add_evidence(all: &mut BatchEvidence, batch: &BatchEvidence, scope: Option<&S
     judge::merge_sources(&mut all.sources, &batch.sources);
     all.rules.extend_from_slice(&batch.rules);
     all.skipped.add_all(&batch.skipped);
+    batch.changed_keys.iter().for_each(|key| key.add_to(&mut all.changed_keys));
     if let Some(spark) = &batch.spark {
         all.spark.get_or_insert_default().merge(spark);
     }

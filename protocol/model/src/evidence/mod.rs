@@ -15,9 +15,11 @@ use crate::problem::Tolerance;
 use testimonies::facts::Facts;
 use testimonies::testimony::Testimony;
 
+mod changed_keys;
 mod reading;
 pub(crate) mod testimonies;
 
+pub use changed_keys::ChangedKey;
 pub use reading::ColumnReading;
 
 use crate::sums::RowCounts;
@@ -128,6 +130,10 @@ pub struct BatchEvidence {
     /// The parts of text files that are not read.
     #[serde(default, skip_serializing_if = "Omissions::is_empty")]
     pub skipped: Omissions,
+    /// The changed values that rules have compared, if these decide across batches.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(skip)]
+    pub changed_keys: Vec<ChangedKey>,
     /// The figures that the witness must confirm, if the plan has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Facts>,

@@ -124,6 +124,8 @@ pub struct PlanInputs {
     pub is_round: bool,
     /// Whether it was published with `dropDuplicates` beside an unread column, which release 0.4 allowed.
     pub has_partial_duplicates: bool,
+    /// Whether it was published with `keepOne` ordering strings before their cast, as releases up to 0.5 did.
+    pub orders_before_casts: bool,
     /// Why the target can get no identifier fields, whatever the rules are.
     pub identifier_loss: Option<crate::note::IdentifierLoss>,
 }
@@ -221,10 +223,12 @@ impl KnownColumns {
     pub fn published(table: &PlanSource, reading: &ReadOptions, purpose: InspectionPurpose) -> Option<Self> {
         let may_be_inferred =
             table.described_by == DescribedBy::Footers || matches!(table.format, SourceFormat::Plain(_));
-        let has_escapes = |format: &SourceFormat| match format {
-            SourceFormat::Plain(plain) => plain.csv.as_ref().is_some_and(|csv| csv.quoting.escape.is_some()),
-            _ => false,
-        };
+        let mut quotings = Vec::new();
+        for format in table.other_formats.iter().map(|other| &other.format).chain([&table.format]) {
+            if let SourceFormat::Plain(plain) = format {
+                quotings.extend(plain.csv.as_ref().map(|csv| csv.quoting));
+            }
+        }
         let before = &table.reading;
         let is_read_alike = before.names == reading.names
             && before.encoding == reading.encoding
@@ -232,7 +236,8 @@ impl KnownColumns {
         (may_be_inferred && is_read_alike).then(|| Self {
             columns: table.columns.clone(),
             unread: before.dropped.clone(),
-            has_escapes: table.other_formats.iter().map(|other| &other.format).chain([&table.format]).any(has_escapes),
+            has_escapes: quotings.iter().any(|quoting| quoting.escape.is_some()),
+            has_bare_quotes: quotings.iter().any(|quoting| quoting.quote.is_none()),
             purpose,
         })
     }

@@ -345,6 +345,9 @@ pub struct OrderBy {
     pub descending: bool,
     /// Nulls before all others.
     pub nulls_first: bool,
+    /// For `keepOne` and a column of strings: whether the values are compared after the column's cast.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cast: bool,
 }
 
 /// The checks of a plan.

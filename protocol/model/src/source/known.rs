@@ -17,6 +17,9 @@ pub struct KnownColumns {
     /// Whether its CSV files were read with an escape character.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_escapes: bool,
+    /// Whether some of its CSV files were read without quoting.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_bare_quotes: bool,
     /// Why the table is inspected.
     pub purpose: InspectionPurpose,
 }

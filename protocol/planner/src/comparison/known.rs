@@ -33,5 +33,11 @@ pub fn known_columns(policy: &Policy, dataset: &TableName, table: &[SourceColumn
             columns.push(SourceColumn { name: name.clone(), data_type: column.data_type.clone(), partition: false });
         }
     }
-    KnownColumns { columns, unread: Vec::new(), has_escapes: false, purpose: InspectionPurpose::Comparison }
+    KnownColumns {
+        columns,
+        unread: Vec::new(),
+        has_escapes: false,
+        has_bare_quotes: false,
+        purpose: InspectionPurpose::Comparison,
+    }
 }

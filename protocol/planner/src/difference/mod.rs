@@ -291,7 +291,8 @@ fn partition_field(field: &PartitionField) -> String {
 fn order(order: &OrderBy) -> String {
     let direction = if order.descending { "descending" } else { "ascending" };
     let nulls = if order.nulls_first { "first" } else { "last" };
-    format!("{} {direction}, nulls {nulls}", order.column)
+    let cast = if order.is_cast { " after its cast" } else { "" };
+    format!("{}{cast} {direction}, nulls {nulls}", order.column)
 }
 
 fn source_columns(plan: &Plan) -> Parts {

@@ -34,6 +34,7 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
         (source.described_by.acid().is_some(), Format::HIVE_READERS, "a transactional table"),
         (checks.invalid_utf8_percent.is_some(), Format::AGED_TABLES, "invalidUtf8Percent"),
         (checks.tolerates_changed_keys, Format::WHOLE_INPUT, "changedKeys"),
+        (plan.keep_one_order().any(|term| term.is_cast), Format::WHOLE_INPUT, "ordering by a column that is cast"),
         (!source.reading.is_empty(), Format::EXTENDED_READERS, "source.read"),
         (plan.follow.is_some(), Format::ROUNDS, "following"),
         (computes || !plan.masking.is_empty(), Format::TRANSFORMS, "computed or masked columns"),

@@ -87,7 +87,7 @@ fn another_partitioning_regroups_the_whole_table_and_of_a_followed_one_each_part
 fn a_sort_order_regroups_each_partition_by_itself() {
     let mut plan = plan_of(&[4, 2]);
     let column = plan.target.columns[0].name.clone();
-    plan.target.sort.push(OrderBy { column, descending: false, nulls_first: true });
+    plan.target.sort.push(OrderBy { column, descending: false, nulls_first: true, is_cast: false });
     assert_eq!(arranged(plan), Ok(vec![(PackMode::Regroup, 2), (PackMode::Regroup, 1)]));
 }
 
@@ -129,7 +129,7 @@ fn sorted_without_duplicates(mut plan: Plan) -> Plan {
     let rule = Rule::KeepOne { key: vec![column.clone()], order: Vec::new() };
     plan.rules = crate::samples::ready("  clean: [{ dropDuplicates: exact }]\n").rules;
     plan.rules[0].rule = rule;
-    plan.target.sort.push(OrderBy { column, descending: false, nulls_first: true });
+    plan.target.sort.push(OrderBy { column, descending: false, nulls_first: true, is_cast: false });
     plan.stages = stages::stages(&plan.source.files, &plan.source.columns, &plan.rules).0;
     plan
 }

@@ -16,7 +16,7 @@ use skein_model::plan::{OrderBy, Plan, PlanSource, PlannedRule, Rule};
 use skein_model::types::DataType;
 use skein_model::witness::spark_comparable;
 
-use spark_sql::{Script, contains, order_term};
+use spark_sql::{Script, contains, order_term, ordered_by};
 
 /// The view of the source's rows.
 const SOURCE: &str = "skein_source";
@@ -127,10 +127,18 @@ fn rule_query(script: &mut Script, plan: &Plan, planned: &PlannedRule, from: &st
         Rule::KeepOne { key, order } => {
             script.section(&format!("{}: keeps the first row of each key.", planned.id));
             script.difference("among rows that tie in this order it keeps any; Skein decides by their checksums");
-            first_of_each(script, &columns, from, key, order)
+            let order: Vec<String> = order.iter().map(|term| keep_one_term(script, plan, term)).collect();
+            first_of_each(script, &columns, from, key, &order)
         }
         Rule::Upsert { .. } => return None,
     })
+}
+
+fn keep_one_term(script: &mut Script, plan: &Plan, term: &OrderBy) -> String {
+    match plan.parsed_column(&term.column).filter(|_| term.is_cast) {
+        Some((_, column)) => ordered_by(&target::value(script, plan, column).1, term),
+        None => order_term(term),
+    }
 }
 
 fn first_of_each(
@@ -138,14 +146,13 @@ fn first_of_each(
     columns: &[(&str, &DataType)],
     from: &str,
     key: &[String],
-    order: &[OrderBy],
+    order: &[String],
 ) -> String {
     let key: Vec<_> = columns.iter().filter(|(column, _)| key.iter().any(|one| one == column)).collect();
     if key.iter().any(|(_, data_type)| contains(data_type, |part| matches!(part, DataType::Float | DataType::Double))) {
         script.difference("it takes 0.0 and -0.0 for the same value; Skein keeps them apart");
     }
     let key: Vec<String> = key.iter().map(|(column, data_type)| spark_comparable(&name(column), data_type)).collect();
-    let order: Vec<String> = order.iter().map(order_term).collect();
     let order = if order.is_empty() { "1".to_owned() } else { order.join(", ") };
     let all: Vec<String> = columns.iter().map(|(column, _)| name(column)).collect();
     let mut rank = "skein_rank".to_owned();

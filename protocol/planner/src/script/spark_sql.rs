@@ -76,9 +76,14 @@ pub(super) fn contains(data_type: &DataType, wanted: fn(&DataType) -> bool) -> b
 }
 
 pub(super) fn order_term(order: &OrderBy) -> String {
+    ordered_by(&name(&order.column), order)
+}
+
+/// An expression with the direction of a term.
+pub(super) fn ordered_by(value: &str, order: &OrderBy) -> String {
     let direction = if order.descending { "DESC" } else { "ASC" };
     let nulls = if order.nulls_first { "FIRST" } else { "LAST" };
-    format!("{} {direction} NULLS {nulls}", name(&order.column))
+    format!("{value} {direction} NULLS {nulls}")
 }
 
 /// One item a line, indented.

@@ -33,7 +33,8 @@ pub(super) fn write(script: &mut Script, plan: &Plan, rows: &str) -> String {
             "among the source's rows that tie in the upsert's order it keeps any; Skein decides by their checksums",
         );
         let columns: Vec<_> = target.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
-        query = first_of_each(script, &columns, &format!("(\n{query}\n)"), key, order);
+        let order: Vec<String> = order.iter().map(order_term).collect();
+        query = first_of_each(script, &columns, &format!("(\n{query}\n)"), key, &order);
     }
     let Some(change) = &plan.change else {
         script.statement(&format!("INSERT INTO {table}\n{query}"));

@@ -308,6 +308,29 @@ fn a_plan_is_refused_only_for_an_ability_that_it_needs_and_its_catalog_is_known_
 }
 
 #[test]
+fn a_published_table_keeps_the_order_of_strings_that_it_was_copied_with() {
+    let spec = "  schema: { cast: [{ column: c, type: int }] }\n  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
+    let mut table = inspection();
+    for was_by_strings in [false, true] {
+        table.inputs.orders_before_casts = was_by_strings;
+        let Planned::Ready(plan) = planned(spec, &table) else { panic!("it was refused") };
+        assert_eq!(plan.orders_before_casts(), was_by_strings);
+        assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), was_by_strings);
+    }
+}
+
+#[test]
+fn two_spellings_in_a_published_column_need_a_tolerance() {
+    let mut table = inspection();
+    table.notes.push(skein_model::note::TextNote::SpellingsComparedAsNumbers { column: "i".to_owned() });
+    let spec = "  clean: [{ dropDuplicates: exact }]\n";
+    let Planned::Refused(refusal) = planned(spec, &table) else { panic!("it was planned") };
+    assert!(refusal.problems[0].next.contains("changedKeys"));
+    let tolerant = format!("{spec}  validate: {{ tolerances: {{ changedKeys: true }} }}\n");
+    assert!(matches!(planned(&tolerant, &table), Planned::Ready(_)));
+}
+
+#[test]
 fn no_rule_may_depend_on_a_column_that_is_dropped_unread() {
     // `c` keeps its place among the columns, and `v` is left out.
     for name in ["c", "v"] {

@@ -30,6 +30,14 @@ fn bad_lines_are_set_aside_and_a_rule_does_not_decide_on_values_that_reading_has
     assert_eq!(json!(places), json!([["day=1/a.csv", 3], ["day=2/a.csv", 4]]));
     assert!(rejects[0][2].to_string().contains("2,Bergen,surplus"), "{rejects:?}");
 
+    // As strings, 9 is the highest version. The version that is no number replaces no row.
+    write_text(&world, "shop.db/states/a.csv", "id,version\n1,9\n1,10\n1,x\n");
+    let highest = "schema: { cast: [{ column: version, type: int }] }\nrejects: { maxPercent: 50 }\n\
+        clean: [{ keepOne: { key: [id], orderBy: [{ column: version, direction: desc }] } }]";
+    applied(&node.cli, &into("states", "shop.states", "", highest), "committed", "");
+    assert_eq!(json!(rows(&world, "shop.states")), json!([[1, 10]]));
+    assert_eq!(rows(&world, "shop.states_rejects").len(), 1);
+
     let newest = "clean: [{ keepOne: { key: [id], orderBy: [{ column: seen, direction: desc }] } }]";
     applied(&node.cli, &into("newest", "shop.versions", "name: strict.versions", newest), "paused", "CHECK_FAILED");
     let accepting = format!("{newest}\nvalidate: {{ tolerances: {{ changedKeys: true }} }}");

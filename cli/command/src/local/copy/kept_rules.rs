@@ -28,6 +28,7 @@ impl KeptRules {
     pub(super) fn of(policy: &Policy) -> Result<Self> {
         let mut spec = policy.spec.clone();
         spec.approval.max_removed_percent = None;
+        spec.validate.tolerances.changed_keys = false;
         let mut spec = serde_json::to_value(spec)?;
         spec["source"] = Value::Null;
         spec["run"] = Value::Null;

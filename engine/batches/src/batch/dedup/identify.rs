@@ -8,7 +8,7 @@ use arrow::datatypes::Schema;
 use arrow::error::ArrowError;
 use skein_engine_rows::checksum::RowHasher;
 use skein_engine_rows::dictionaries::TextForm;
-use skein_engine_rows::transform::unbroken;
+use skein_engine_rows::transform::{Transform, unbroken};
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::evidence::{BatchEvidence, RuleCheck};
@@ -76,6 +76,8 @@ pub(super) struct Identifier<'a> {
     question: KeyColumns<'a>,
     rows: RowHasher,
     keys: Option<(RowHasher, OrderEncoder)>,
+    /// Present if the order compares a column after its cast.
+    casts: Option<Transform>,
     files: IdentityFiles,
     // Kept between batches for their memory.
     row_hashes: Vec<u128>,
@@ -95,8 +97,10 @@ impl<'a> Identifier<'a> {
             None => None,
             Some(key) => Some((key_hasher(work, keyed, key)?, OrderEncoder::new(plan, keyed, question.order)?)),
         };
+        let has_casts = question.order.iter().any(|term| term.is_cast);
         Ok(Self {
             work,
+            casts: if has_casts { Some(work.transform()?) } else { None },
             question,
             rows: RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?,
             keys,
@@ -122,7 +126,11 @@ impl<'a> Identifier<'a> {
             keys.hash(keyed, &mut self.key_hashes).map_err(hashed)?;
             self.orders.clear();
             self.order_ends.clear();
-            order.encode(keyed, &mut self.orders, &mut self.order_ends)?;
+            let is_ordered = order.encode(keyed, self.casts.as_mut(), &mut self.orders, &mut self.order_ends)?;
+            // A row without a place in the order gets a key of its own. It replaces no row, and its cast stops the batch or rejects it.
+            for at in (!&is_ordered).set_indices() {
+                self.key_hashes[at] = !self.row_hashes[at];
+            }
         }
         let mut order_from = 0;
         // In a tie, an upsert's source comes before its target.

@@ -1,15 +1,15 @@
-//! Values as bytes that have the values' order: so that rows of many files can be sorted without knowing their types.
+//! Encodes the columns of an order as bytes that compare like their values, so that rows can be sorted without knowing their types.
 //!
-//! In: the columns of an `order by`. Out: a byte string a row; comparing these as bytes compares the rows. Holds: the form
-//! of each type. These bytes are written to files that another version of the program may read, so the form is fixed
-//! here and no library's.
+//! Another version of the program may read these bytes from scratch files, so their form is fixed here and not by a library.
 
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
+use arrow::buffer::BooleanBuffer;
 use arrow::datatypes::{
     DataType as ArrowType, Date32Type, Decimal128Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
     Int64Type, Schema, Time64MicrosecondType, TimeUnit, TimestampMicrosecondType,
 };
 use skein_engine_rows::dictionaries::unpack;
+use skein_engine_rows::transform::Transform;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
 use skein_model::plan::{OrderBy, Plan};
@@ -30,11 +30,13 @@ pub(crate) struct OrderEncoder {
     terms: Vec<Term>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 struct Term {
     column: usize,
     descending: bool,
     null: u8,
+    /// The position of the target column whose values are compared in place of the strings.
+    cast: Option<usize>,
 }
 
 impl OrderEncoder {
@@ -44,26 +46,34 @@ impl OrderEncoder {
             let column =
                 schema.index_of(&term.column).ok().filter(|column| !schema.field(*column).data_type().is_nested());
             let column = column.ok_or_else(|| refused(plan, &term.column))?;
+            let cast = if term.is_cast {
+                Some(plan.parsed_column(&term.column).ok_or_else(|| refused(plan, &term.column))?.0)
+            } else {
+                None
+            };
             Ok(Term {
                 column,
                 descending: term.descending,
                 null: if term.nulls_first { NULL_FIRST } else { NULL_LAST },
+                cast,
             })
         });
         Ok(Self { terms: terms.collect::<Result<_, Failure>>()? })
     }
 
-    /// Appends the code of each row of `batch` to `codes`, and where it ends to `ends`.
+    /// Appends the code of each row of `batch` to `codes`, and where it ends to `ends`. An order with casts needs the `transform`.
+    ///
+    /// Returns whether each row has a place in the order. A row has none if one of its strings does not fit its cast.
     pub(crate) fn encode(
         &self,
         batch: &RecordBatch,
+        transform: Option<&mut Transform>,
         codes: &mut Vec<u8>,
         ends: &mut Vec<usize>,
-    ) -> Result<(), Failure> {
-        let arrays: Result<Vec<ArrayRef>, _> =
-            self.terms.iter().map(|term| unpack(batch.column(term.column))).collect();
-        let arrays = arrays.map_err(|error| internal("ordering rows", error.to_string()))?;
-        let columns = self.terms.iter().zip(&arrays).map(|(term, array)| Ok((term, Values::of(array)?)));
+    ) -> Result<BooleanBuffer, Failure> {
+        let mut is_ordered = BooleanBuffer::new_set(batch.num_rows());
+        let arrays = self.compared(batch, transform, &mut is_ordered)?;
+        let columns = arrays.iter().map(|(term, array)| Ok((term, Values::of(array)?)));
         let columns: Vec<(&Term, Values<'_>)> = columns.collect::<Result<_, Failure>>()?;
         for row in 0..batch.num_rows() {
             for (term, values) in &columns {
@@ -80,7 +90,34 @@ impl OrderEncoder {
             }
             ends.push(codes.len());
         }
-        Ok(())
+        Ok(is_ordered)
+    }
+
+    /// The arrays that are compared one after the other. A cast can round, so its strings decide among rows that are otherwise equal.
+    fn compared(
+        &self,
+        batch: &RecordBatch,
+        mut transform: Option<&mut Transform>,
+        is_ordered: &mut BooleanBuffer,
+    ) -> Result<Vec<(Term, ArrayRef)>, Failure> {
+        let failed = |why: String| internal("ordering rows", why);
+        let mut arrays = Vec::new();
+        let mut strings = Vec::new();
+        for term in &self.terms {
+            let stored = unpack(batch.column(term.column)).map_err(|error| failed(error.to_string()))?;
+            let Some(position) = term.cast else {
+                arrays.push((*term, stored));
+                continue;
+            };
+            let transform = transform.as_deref_mut().ok_or_else(|| failed("the order has a cast".to_owned()))?;
+            let (values, fits) =
+                transform.column_or_null(position, batch).map_err(|error| failed(error.to_string()))?;
+            *is_ordered = &*is_ordered & fits.values();
+            arrays.push((*term, values));
+            strings.push((*term, stored));
+        }
+        arrays.append(&mut strings);
+        Ok(arrays)
     }
 }
 

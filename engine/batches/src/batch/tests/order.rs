@@ -16,11 +16,12 @@ fn codes(plan: &Plan, rows: &RecordBatch, order: &[(&str, bool, bool)]) -> Vec<V
         .map(|(column, descending, nulls_first)| OrderBy {
             column: (*column).to_owned(),
             descending: *descending,
+            is_cast: false,
             nulls_first: *nulls_first,
         })
         .collect();
     let (mut bytes, mut ends) = (Vec::new(), Vec::new());
-    OrderEncoder::new(plan, rows.schema_ref(), &order).unwrap().encode(rows, &mut bytes, &mut ends).unwrap();
+    OrderEncoder::new(plan, rows.schema_ref(), &order).unwrap().encode(rows, None, &mut bytes, &mut ends).unwrap();
     let mut from = 0;
     ends.into_iter().map(|end| bytes[std::mem::replace(&mut from, end)..end].to_vec()).collect()
 }

@@ -1,8 +1,11 @@
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, Float64Array, Int32Array, Int64Array, RecordBatch, StringArray};
+use arrow::array::{
+    ArrayRef, AsArray, Float64Array, Int32Array, Int64Array, RecordBatch, StringArray, TimestampNanosecondArray,
+};
 use arrow::compute::concat_batches;
 use arrow::datatypes::Int64Type;
+use skein_model::plan::Planned;
 use skein_model::problem::Code;
 
 use crate::batch::fixture::{Warehouse, hashes, rows_of, staged, table};
@@ -231,4 +234,65 @@ fn each_writing_batch_finds_its_duplicates_in_a_scratch_file_of_several_row_grou
     let plan = warehouse.plan("  clean: [{ keepOne: { key: [key], orderBy: [{ column: id, direction: desc }] } }]");
     let found = rows_of(&warehouse.run(staged(plan, 1)).files).unwrap();
     assert_eq!(ids(&found, "id"), Vec::from_iter((99..80_000).step_by(100)));
+}
+
+/// Rows with the same key, whose `n` tells which one was kept.
+fn kept_by(versions: &[&str], cast: &str) -> Result<Vec<i64>, Code> {
+    let warehouse = Warehouse::new();
+    let column = |values: Vec<i64>| Arc::new(Int64Array::from(values)) as ArrayRef;
+    let rows = table(vec![
+        ("key", column(vec![1; versions.len()])),
+        ("n", column((0..).take(versions.len()).collect())),
+        ("version", Arc::new(StringArray::from(versions.to_vec()))),
+    ]);
+    warehouse.add("part-0", &rows);
+    let rule = "clean: [{ keepOne: { key: [key], orderBy: [{ column: version, direction: desc }] } }]";
+    let plan = warehouse.plan(&format!("  schema: {{ cast: [{{ column: version, {cast} }}] }}\n  {rule}"));
+    let ran = warehouse.try_run(&Arc::new(plan)).map_err(|failure| failure.code())?;
+    Ok(ids(&rows_of(&ran.files).unwrap(), "n"))
+}
+
+#[test]
+fn keep_one_orders_strings_by_the_values_to_which_they_are_cast() {
+    assert_eq!(kept_by(&["9", "10", "-11"], "type: int"), Ok(vec![1]));
+    assert_eq!(kept_by(&["31/12/2023", "02/01/2024"], "type: date, format: dd/MM/yyyy"), Ok(vec![1]));
+    assert_eq!(kept_by(&["2024-01-02", "2023-12-31"], "type: date"), Ok(vec![0]));
+}
+
+#[test]
+fn keep_one_orders_folder_names_as_the_numbers_that_the_policy_makes_of_them() {
+    let warehouse = Warehouse::new();
+    for edition in [9, 10] {
+        let rows = table(vec![("key", Arc::new(Int64Array::from(vec![1])) as ArrayRef)]);
+        warehouse.add(&format!("edition={edition}/a"), &rows);
+    }
+    let rule = "  clean: [{ keepOne: { key: [key], orderBy: [{ column: edition, direction: desc }] } }]";
+    let Planned::Refused(refusal) = warehouse.planned(rule) else { panic!("it was planned") };
+    assert_eq!(refusal.problems[0].why, "as strings, 10 comes before 9");
+    for schema in
+        ["cast: [{ column: edition, type: bigint }]", "compute: [{ name: edition, sql: cast(edition as bigint) }]"]
+    {
+        let ran = warehouse.run(warehouse.plan(&format!("  schema: {{ {schema} }}\n{rule}")));
+        assert_eq!(ids(&rows_of(&ran.files).unwrap(), "edition"), [10], "{schema}");
+    }
+}
+
+#[test]
+fn keep_one_does_not_remove_a_row_whose_order_does_not_fit_its_cast() {
+    assert_eq!(kept_by(&["9", "1x", "10"], "type: int"), Err(Code::CastFailed));
+}
+
+#[test]
+fn a_key_that_reading_changes_in_one_batch_is_noticed_if_another_batch_removes_its_twin() {
+    let warehouse = Warehouse::new();
+    for (file, nanos, version) in [("a", 500, 2), ("b", 0, 1)] {
+        let key: ArrayRef = Arc::new(TimestampNanosecondArray::from(vec![nanos]));
+        warehouse.add(file, &table(vec![("key", key), ("version", Arc::new(Int64Array::from(vec![version])))]));
+    }
+    let rule = "  clean: [{ keepOne: { key: [key], orderBy: [{ column: version, direction: desc }] } }]";
+    let ran = warehouse.run(staged(warehouse.plan(rule), 1));
+    let batches: Vec<_> = ran.results.into_iter().map(|result| result.evidence).collect();
+    let checks = skein_decisions::judge::table("", &batches, Default::default()).checks;
+    assert_eq!(checks.len(), 1);
+    assert_eq!(checks[0].found, "reading has cut, replaced or nulled 1 of its values");
 }

@@ -4,7 +4,7 @@
 //! could keep the older version. Or the keys `a1` and `b2` do not fit an `int` column, so both become null, and look like one key.
 
 use arrow::array::{Array, RecordBatch};
-use skein_model::evidence::RuleCheck;
+use skein_model::evidence::{ChangedKey, RuleCheck};
 use skein_model::plan::{Plan, Rule};
 
 use super::removal::RemovedRow;
@@ -15,6 +15,8 @@ struct Compared<'a> {
     rule: &'a str,
     name: &'a str,
     position: usize,
+    /// Whether it orders rows with nulls first, so that a value that became null makes its row the kept one.
+    is_won_by_null: bool,
     is_null_in_removed_row: bool,
 }
 
@@ -42,7 +44,14 @@ impl<'a> ChangedKeys<'a> {
             for (position, column) in plan.source.columns.iter().enumerate() {
                 if names.contains(&column.name.as_str()) {
                     let name = &column.name;
-                    compared.push(Compared { rule: &planned.id, name, position, is_null_in_removed_row: false });
+                    let is_won_by_null = plan.keep_one_order().any(|term| term.nulls_first && term.column == *name);
+                    compared.push(Compared {
+                        rule: &planned.id,
+                        name,
+                        position,
+                        is_won_by_null,
+                        is_null_in_removed_row: false,
+                    });
                 }
             }
         }
@@ -59,26 +68,33 @@ impl<'a> ChangedKeys<'a> {
         }
     }
 
-    /// The failed check for the first compared column whose changes may have mattered.
+    /// The failed check for the first compared column whose changes may have mattered within this batch.
     pub(super) fn failed_check(&self, readings: &Readings) -> Option<RuleCheck> {
-        self.compared.iter().find_map(|column| {
-            let reading = readings.get(column.name)?;
-            let mut changed = 0;
-            if self.has_removed_rows {
-                changed += reading.shortened + reading.replaced + reading.skipped;
-            }
-            if column.is_null_in_removed_row {
-                changed += reading.nulled;
-            }
-            (changed > 0).then(|| RuleCheck {
+        self.counts(readings).iter().find_map(|column| column.failed_check(self.has_removed_rows))
+    }
+
+    /// The counts that are added up over the table, because the kept row of a key can be in another batch than the removed ones.
+    pub(super) fn counts(&self, readings: &Readings) -> Vec<ChangedKey> {
+        let mut counts = Vec::new();
+        for column in &self.compared {
+            let mut key = ChangedKey {
                 rule: column.rule.to_owned(),
-                checked: format!(
-                    "it compares column {} as the files store it (validate.tolerances.changedKeys accepts the values as read)",
-                    column.name
-                ),
-                holds: false,
-                found: format!("reading has cut, replaced or nulled {changed} of its values"),
-            })
-        })
+                column: column.name.to_owned(),
+                is_null_in_removed_row: column.is_null_in_removed_row,
+                ..ChangedKey::default()
+            };
+            if let Some(reading) = readings.get(column.name) {
+                key.changed = reading.shortened + reading.replaced + reading.skipped;
+                if column.is_won_by_null {
+                    key.changed += reading.nulled;
+                } else {
+                    key.nulled = reading.nulled;
+                }
+            }
+            if !key.is_empty() {
+                counts.push(key);
+            }
+        }
+        counts
     }
 }

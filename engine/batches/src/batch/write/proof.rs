@@ -106,6 +106,7 @@ pub(crate) fn evidence(
         spark: passed.spark,
         sources: passed.sources,
         skipped: passed.skipped,
+        changed_keys: passed.changed_keys,
         rules: passed.checks,
         first_difference,
         summed: is_summed(work),

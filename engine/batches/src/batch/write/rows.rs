@@ -15,7 +15,7 @@ use skein_engine_rows::transform::{BrokenRows, Transform, unbroken};
 use skein_engine_sources::BadLine;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
-use skein_model::evidence::{Removed, RuleCheck, SourceEvidence, SparkSum};
+use skein_model::evidence::{ChangedKey, Removed, RuleCheck, SourceEvidence, SparkSum};
 use skein_model::lifecycle::{Partition, overlap_key};
 use skein_model::omission::Omissions;
 use skein_model::plan::Rule;
@@ -84,6 +84,7 @@ pub(crate) struct RowPassTotals<'a> {
     pub(crate) checks: Vec<RuleCheck>,
     pub(crate) readings: Readings,
     pub(crate) skipped: Omissions,
+    pub(crate) changed_keys: Vec<ChangedKey>,
     pub(crate) audits: std::collections::BTreeMap<u32, skein_engine_formats::parquet::audit::Audited>,
     pub(crate) sources: Vec<SourceEvidence>,
     pub(crate) counts: Vec<(Partition, RowCounts)>,
@@ -372,6 +373,10 @@ impl<'a> RowPass<'a> {
             checks.extend(duplicates.checks());
         }
         checks.extend(self.changed_keys.failed_check(&sources.readings));
+        let changed_keys = match self.removal {
+            Removal::Before(_) => self.changed_keys.counts(&sources.readings),
+            Removal::Nothing | Removal::Here(_) => Vec::new(),
+        };
         let removed = rules.iter().zip(self.removed).map(|(rule, rows)| Removed { rule: rule.id.clone(), rows });
         let rejected =
             self.work.plan().rejects.as_ref().map(|_| Removed { rule: REJECTS.to_owned(), rows: self.rejected });
@@ -384,6 +389,7 @@ impl<'a> RowPass<'a> {
             spark: self.spark.map(|(_, sum)| sum),
             witness: self.witness,
             checks,
+            changed_keys,
             readings: sources.readings,
             skipped: sources.skipped,
             audits: sources.audits,

@@ -3,15 +3,21 @@
 use hashbrown::HashSet;
 use skein_model::source::CsvDialect;
 
-use super::block::{BlockLimits, CsvBlock, CsvField, is_blank};
+use super::block::{BlockLimits, CsvBlock, CsvField, Scanned, is_blank};
 use super::decoded::{DecodedText, line_breaks};
 use super::fields::{ParsedRow, lines_of_malformed_row, parse_row};
 use super::invalid;
+use super::values::MisfitRow;
 use crate::text::lines::MAX_FIELDS;
 use crate::text::{TextAccount, TextError};
 
 /// The end of a malformed row is searched within so many bytes.
 const MALFORMED_ROW_BYTES: usize = 64 << 10;
+/// After a row that fails its check, so many are taken one by one. A file full of such rows would otherwise be scanned many times.
+const SINGLE_ROWS: usize = 64;
+
+/// Finds the first row of the current block that must be set aside.
+type BlockCheck<'a> = dyn FnMut(&CsvRows) -> Result<(), MisfitRow> + 'a;
 
 pub(super) struct CsvRows {
     dialect: CsvDialect,
@@ -21,6 +27,8 @@ pub(super) struct CsvRows {
     width: usize,
     /// Whether a longer row raises the width. That is how padded rows without a header show their columns.
     may_widen: bool,
+    /// The rows that are still to be taken one by one.
+    single_rows: usize,
 }
 
 /// A type of its own, because the `next` of an adapter is not inlined into the loops over a column.
@@ -72,7 +80,7 @@ pub(super) fn column_names(header: &[String]) -> Vec<String> {
 impl CsvRows {
     pub(super) fn new(dialect: &CsvDialect) -> Self {
         let may_widen = dialect.pads_short_rows && !dialect.header;
-        Self { dialect: dialect.clone(), block: CsvBlock::default(), width: 0, may_widen }
+        Self { dialect: dialect.clone(), block: CsvBlock::default(), width: 0, may_widen, single_rows: 0 }
     }
 
     pub(super) fn expect_fields(&mut self, width: usize) {
@@ -144,6 +152,21 @@ impl CsvRows {
         limits: BlockLimits,
         account: &mut TextAccount,
     ) -> Result<Option<usize>, TextError> {
+        self.next_checked_block(text, limits, account, &mut |_| Ok(()))
+    }
+
+    /// Like [`Self::next_block`], but also sets aside the rows that fail the `check`.
+    pub(super) fn next_checked_block(
+        &mut self,
+        text: &mut DecodedText,
+        mut limits: BlockLimits,
+        account: &mut TextAccount,
+        check: &mut BlockCheck<'_>,
+    ) -> Result<Option<usize>, TextError> {
+        if self.single_rows > 0 {
+            self.single_rows -= 1;
+            limits.rows = 1;
+        }
         while let Some(length) = text.line_length()? {
             // With a single column, writers put a blank line for null.
             if self.width != 1 && is_blank(&text.unread().as_bytes()[..length]) {
@@ -151,19 +174,30 @@ impl CsvRows {
                 account.lines.empty += 1;
                 continue;
             }
-            if let Some(scanned) = self.block.scan(text.unread(), text.line(), &self.dialect, self.width, limits) {
-                text.take(scanned.length, scanned.lines);
-                account.lines.used += scanned.lines;
-            } else {
-                self.take_parsed(text, account)?;
+            let scanned = match self.block.scan(text.unread(), text.line(), &self.dialect, self.width, limits) {
+                Some(scanned) => Some(scanned),
+                None => self.parse(text, account)?,
+            };
+            let Some(Scanned { length, lines }) = scanned else { return Ok(Some(0)) };
+            if let Err(MisfitRow { row, why }) = check(self) {
+                self.single_rows = SINGLE_ROWS;
+                if self.block.lines.len() > 1 {
+                    // The block is scanned again, and ends before that row or has no other.
+                    limits.rows = row.max(1);
+                    continue;
+                }
+                account.add_bad_line(text.line(), why, &text.unread()[..length])?;
+                self.block.clear();
             }
+            text.take(length, lines);
+            account.lines.used += lines;
             return Ok(Some(self.block.lines.len()));
         }
         Ok(None)
     }
 
-    /// Makes a block of one row with the parser, or an empty one if the row is set aside.
-    fn take_parsed(&mut self, text: &mut DecodedText, account: &mut TextAccount) -> Result<(), TextError> {
+    /// Makes a block of one row with the parser, and leaves its text unread. `None` if the row was set aside.
+    fn parse(&mut self, text: &mut DecodedText, account: &mut TextAccount) -> Result<Option<Scanned>, TextError> {
         let ParsedRow { length, is_malformed } = loop {
             let parsed = parse_row(text.unread(), &self.dialect, &mut self.block);
             if self.block.fields.len() > MAX_FIELDS {
@@ -180,21 +214,19 @@ impl CsvRows {
             while text.unread().len() < MALFORMED_ROW_BYTES && text.extend()? {}
             let unread = text.unread().as_bytes();
             let lines = lines_of_malformed_row(&unread[..unread.len().min(MALFORMED_ROW_BYTES)], &self.dialect);
-            return self.set_aside(text, lines, &why, account);
+            return self.set_aside(text, lines, &why, account).map(|()| None);
         }
         if self.width == 0 || self.may_widen {
             self.width = self.width.max(found);
         }
         let lines = 1 + line_breaks(&text.unread().as_bytes()[..length]);
         if found > self.width || found < self.width && !self.dialect.pads_short_rows {
-            return self.set_aside(text, lines, &self.wrong_width(), account);
+            return self.set_aside(text, lines, &self.wrong_width(), account).map(|()| None);
         }
         self.block.fields.resize(self.width, CsvField::default());
         self.block.lines.push(text.line());
         self.block.has_line_breaks = lines > 1;
-        text.take(length, lines);
-        account.lines.used += lines;
-        Ok(())
+        Ok(Some(Scanned { length, lines }))
     }
 
     /// Each line of a bad row counts by itself. A stray quote may have joined many rows, which a limit on rejects must see.

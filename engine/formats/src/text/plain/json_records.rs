@@ -10,6 +10,7 @@ use crate::text::json::tree::{self, Members};
 use crate::text::{TextAccount, TextError};
 
 const HINT: &str = "Each row must be one JSON object; NaN and comments are not JSON";
+const NULL: &str = "null";
 
 /// The place between two objects.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -30,7 +31,7 @@ pub(super) struct JsonRecords {
 
 impl JsonRecords {
     /// Gives the next object to `take`, with the number of its first line. Returns 1 then, 0 after text that was set aside, and
-    /// `None` at the end.
+    /// `None` at the end. An object that `take` calls malformed is set aside.
     pub(super) fn next(
         &mut self,
         text: &mut DecodedText,
@@ -43,9 +44,18 @@ impl JsonRecords {
                 return if is_closed { Ok(None) } else { Err(invalid(text.line(), "the file ends within an array")) };
             };
             self.place = match (self.place, first) {
-                (Between::TopLevel, b'{') if take_line(text, account, take)? => return Ok(Some(1)),
-                (Between::TopLevel | Between::ArrayStart | Between::AfterComma, b'{') => {
+                (Between::TopLevel, b'{') => match take_line(text, account, take)? {
+                    None => return self.take_object(text, account, take).map(Some),
+                    rows => return Ok(rows),
+                },
+                (Between::ArrayStart | Between::AfterComma, b'{') => {
                     return self.take_object(text, account, take).map(Some);
+                }
+                (Between::ArrayStart | Between::AfterComma, b'n') if begins_with_null(text)? => {
+                    account.add_bad_line(text.line(), format!("an element of the array is null. {HINT}"), NULL)?;
+                    text.advance(NULL.len());
+                    self.place = Between::AfterElement;
+                    return Ok(Some(0));
                 }
                 (Between::TopLevel, b'[') if has_objects(text.unread()) => Between::ArrayStart,
                 (Between::TopLevel, _) => return set_line_aside(text, account).map(Some),
@@ -85,7 +95,7 @@ impl JsonRecords {
         };
         let json = &unread[..length];
         let rows = match parse(json) {
-            Ok(members) => take(line, &members).map(|()| 1)?,
+            Ok(members) => rows_taken(take(line, &members), json, account)?,
             Err(why) => account.add_bad_line(line, format!("{why}. {HINT}"), json).map(|()| 0)?,
         };
         let lines = text.advance(length);
@@ -98,28 +108,44 @@ impl JsonRecords {
     }
 }
 
+/// The rows that the object `json` has become: none if it was set aside.
+#[inline]
+fn rows_taken(taken: Result<(), TextError>, json: &str, account: &mut TextAccount) -> Result<usize, TextError> {
+    match taken {
+        Ok(()) => Ok(1),
+        Err(TextError::Malformed { line, why }) => account.add_bad_line(line, why, json).map(|()| 0),
+        Err(other) => Err(other),
+    }
+}
+
+fn begins_with_null(text: &mut DecodedText) -> Result<bool, TextError> {
+    text.row_length(|unread| (unread.len() > NULL.len()).then_some(NULL.len()))?;
+    Ok(text.unread().starts_with(NULL))
+}
+
 fn parse(json: &str) -> Result<Members<'_>, String> {
     tree::check_size(json)?;
     tree::parse_whole(json)
 }
 
-/// Reads an object that ends with its line, or where the next object begins, as most do. Returns false for any other.
+/// Reads an object that ends with its line, or where the next object begins, as most do, and returns its rows. `None` for any other.
 #[inline]
 fn take_line(
     text: &mut DecodedText,
     account: &mut TextAccount,
     take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
-) -> Result<bool, TextError> {
-    let Some(length) = text.row_length(object_end)? else { return Ok(false) };
-    let Ok(members) = parse(&text.unread()[..length]) else { return Ok(false) };
-    take(text.line(), &members)?;
+) -> Result<Option<usize>, TextError> {
+    let Some(length) = text.row_length(object_end)? else { return Ok(None) };
+    let json = &text.unread()[..length];
+    let Ok(members) = parse(json) else { return Ok(None) };
+    let rows = rows_taken(take(text.line(), &members), json, account)?;
     if text.unread().as_bytes().get(length) == Some(&b'{') {
         text.advance(length);
     } else {
         text.take(length, 1);
         account.lines.used += 1;
     }
-    Ok(true)
+    Ok(Some(rows))
 }
 
 /// The offset of the first line break, or of an earlier `{` that begins a second object. Within one valid object, `{` follows `}`
@@ -153,7 +179,13 @@ fn ends_record(rest: &[u8]) -> bool {
 
 /// Whether the array that `text` begins with may be one of objects.
 fn has_objects(text: &str) -> bool {
-    matches!(text.as_bytes()[1..].trim_ascii_start().first(), None | Some(b'{' | b']'))
+    let mut rest = text.as_bytes()[1..].trim_ascii_start();
+    while let Some(next) =
+        rest.strip_prefix(NULL.as_bytes()).and_then(|rest| rest.trim_ascii_start().strip_prefix(b","))
+    {
+        rest = next.trim_ascii_start();
+    }
+    matches!(rest.first(), None | Some(b'{' | b']'))
 }
 
 /// Whether the second line of `text` seems to belong to the first. Its nested objects must then not be taken for rows.

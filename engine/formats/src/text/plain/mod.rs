@@ -9,6 +9,7 @@ mod fields;
 mod inference;
 mod json;
 mod json_records;
+mod push;
 mod quoting;
 mod readings;
 mod split;
@@ -50,6 +51,9 @@ pub struct PlainReader {
     syntax: RowSyntax,
     columns: Vec<SourceColumn>,
     batch: BatchBuilder,
+    /// If bad lines are set aside, rows are first converted into this batch, which is thrown away. A value that does not fit then
+    /// leaves no part of its row in `batch`.
+    trial: Option<BatchBuilder>,
     account: TextAccount,
 }
 
@@ -87,7 +91,7 @@ impl PlainReader {
                 RowSyntax::Json(JsonRecords::default(), keys)
             }
         };
-        Ok(Self { text, syntax, columns: columns.to_vec(), batch: BatchBuilder::new(columns), account })
+        Ok(Self { text, syntax, columns: columns.to_vec(), batch: BatchBuilder::new(columns), trial: None, account })
     }
 
     /// A reader of some rows of a file. A piece that ends within a row is an error.
@@ -114,6 +118,7 @@ impl PlainReader {
     pub fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
         let mut end = self.text.offset() + MAX_BATCH_BYTES;
         let mut rows = 0;
+        self.trial = self.account.sets_bad_lines_aside().then(|| BatchBuilder::new(&self.columns));
         while rows < most && self.text.offset() < end {
             match self.push_rows(BlockLimits { rows: most - rows, bytes: end - self.text.offset() })? {
                 None => break,
@@ -129,46 +134,34 @@ impl PlainReader {
     ///
     /// A field or key without a column counts as listed: the inspection has seen every name, and has listed those that the table lacks.
     fn push_rows(&mut self, limits: BlockLimits) -> Result<Option<usize>, TextError> {
-        let misfit = |line, column: &SourceColumn, why| invalid(line, format!("column {:?}: {why}", column.name));
-        let Self { text, columns, batch, account, .. } = self;
+        let Self { text, columns, batch, trial, account, .. } = self;
         match &mut self.syntax {
             RowSyntax::Csv(rows, positions) => {
-                let count = match rows.next_block(text, limits, account)? {
+                let mut check = |rows: &CsvRows| match trial {
+                    Some(trial) => push::push_block(trial, columns, positions, rows),
+                    None => Ok(()),
+                };
+                let count = match rows.next_checked_block(text, limits, account, &mut check)? {
                     Some(count @ 1..) => count,
                     other => return Ok(other),
                 };
-                let mut faults = Vec::new();
-                for (index, described) in columns.iter().enumerate() {
-                    let (column, tally) = batch.column(index);
-                    let Some(position) = positions[index] else {
-                        (0..count).for_each(|_| column.push_null());
-                        continue;
-                    };
-                    account.fields.used += count as u64;
-                    let texts = rows.column(position);
-                    if let Err(fault) =
-                        values::push_all(column, texts, &described.data_type, rows.decimal_mark(), tally)
-                    {
-                        faults.push((fault, described));
-                    }
-                }
+                push::push_block(batch, columns, positions, rows)
+                    .map_err(|fault| invalid(rows.lines()[fault.row], fault.why))?;
+                let used = positions.iter().flatten().count();
                 account.fields.found += rows.block().fields.len() as u64;
-                account.fields.listed +=
-                    (count * rows.width().saturating_sub(positions.iter().flatten().count())) as u64;
-                match faults.into_iter().min_by_key(|(fault, _)| fault.row) {
-                    Some((fault, described)) => Err(misfit(rows.lines()[fault.row], described, fault.why)),
-                    None => Ok(Some(count)),
-                }
+                account.fields.used += (count * used) as u64;
+                account.fields.listed += (count * rows.width().saturating_sub(used)) as u64;
+                Ok(Some(count))
             }
             RowSyntax::Json(records, keys) => {
                 let mut fields = account.fields;
                 let mut take = |line: u64, members: &Members<'_>| {
-                    keys.find(members).map_err(|why| invalid(line, why))?;
-                    for (index, described) in columns.iter().enumerate() {
-                        let (column, tally) = batch.column(index);
-                        keys.push_field(index, members, column, &described.data_type, tally)
-                            .map_err(|why| misfit(line, described, why))?;
+                    keys.find(members).map_err(|why| TextError::Malformed { line, why })?;
+                    if let Some(trial) = trial {
+                        push::push_object(trial, columns, keys, members)
+                            .map_err(|why| TextError::Malformed { line, why })?;
                     }
+                    push::push_object(batch, columns, keys, members).map_err(|why| invalid(line, why))?;
                     let used = keys.found();
                     fields.found += members.len() as u64;
                     fields.used += used as u64;

@@ -23,6 +23,7 @@ use super::csv::CsvRows;
 pub struct QuoteSigns {
     /// A name in the header is enclosed in quotes.
     quoted_header: bool,
+    quoted_values: bool,
     /// A row spans lines, each of which has as many fields as the table has columns.
     even_lines: bool,
     /// A row spans lines, and one of them has another number of fields.
@@ -48,6 +49,12 @@ impl QuoteSigns {
     pub(super) fn add_block(&mut self, rows: &CsvRows) {
         let block = rows.block();
         self.doubled_quotes |= block.has_doubled_quotes;
+        // A single row may come from the parser, whose text has no quotes left.
+        if let Some(quote) = rows.dialect().quoting.quote.filter(|_| !self.quoted_values)
+            && (block.lines.len() == 1 || memchr::memchr(quote, block.text.as_bytes()).is_some())
+        {
+            self.quoted_values = block.fields.iter().any(|field| field.is_quoted);
+        }
         if block.has_line_breaks && !self.uneven_lines {
             for row in 0..rows.lines().len() {
                 self.add_lines(rows, row);
@@ -92,6 +99,7 @@ impl QuoteSigns {
 
     pub(super) fn merge(&mut self, other: Self) {
         self.quoted_header |= other.quoted_header;
+        self.quoted_values |= other.quoted_values;
         self.even_lines |= other.even_lines;
         self.uneven_lines |= other.uneven_lines;
         self.doubled_quotes |= other.doubled_quotes;
@@ -110,6 +118,11 @@ impl QuoteSigns {
             rivals.push(Quoting { escape: Some(b'\\'), ..quoting });
         }
         rivals
+    }
+
+    /// Whether a file has lost quotes around values, and nothing in it shows that its writer has added them.
+    pub fn may_have_bare_quotes(self) -> bool {
+        self.quoted_values && !(self.quoted_header || self.doubled_quotes || self.uneven_lines)
     }
 
     /// Whether a file that was read without an escape character shows that its writer has none.

@@ -3,7 +3,7 @@
 use std::io::{self, Read};
 
 use serde::{Deserialize, Serialize};
-use skein_model::source::{CsvDialect, PlainFormat, Quoting};
+use skein_model::source::{CsvDialect, PlainFormat, Quoting, RuleInputs};
 
 use super::block::BlockLimits;
 use super::csv::{CsvRows, column_names};
@@ -39,6 +39,9 @@ pub enum SurveyError {
         /// The rows without.
         lines: u64,
     },
+    /// It is valid with and without quoting, and another file of its table is valid only without.
+    #[error("its quotes may enclose values, but in other files of the table they are ordinary characters")]
+    MixedQuotes,
     /// It is valid with and without an escape character.
     #[error(
         "the backslashes within its quotes may be escape characters, as Spark writes them, or a part of the values"
@@ -170,7 +173,7 @@ impl FileSurvey {
             account.set_bad_lines_aside();
         }
         let Some(dialect) = self.format.csv.clone() else {
-            return Ok(self.read_json(&mut later.unwrap_or(text), &mut account, most_rows)?);
+            return Ok(self.read_json(&mut later.unwrap_or(text), &settings.rules, &mut account, most_rows)?);
         };
         let (mut rows, header) = self.read_header(&mut text, &dialect, settings)?;
         // A file is split only if its first piece has a row.
@@ -239,16 +242,22 @@ impl FileSurvey {
     fn read_json(
         &mut self,
         text: &mut DecodedText,
+        rules: &RuleInputs,
         account: &mut TextAccount,
         most_rows: u64,
     ) -> Result<(), TextError> {
+        let has_rules = !rules.is_empty();
         let mut records = JsonRecords::default();
         let mut last_line = 0;
         while self.rows < most_rows {
             let mut take = |line: u64, members: &Members<'_>| {
                 self.shares_lines |= line == last_line;
                 last_line = line;
-                self.fields.add_object(members).map_err(|RepeatedKey(key)| invalid(line, json::repeated_key(&key)))?;
+                let malformed = |RepeatedKey(key)| TextError::Malformed { line, why: json::repeated_key(&key) };
+                self.fields.add_object(members).map_err(malformed)?;
+                if has_rules {
+                    self.fields.add_member_spellings(rules, members);
+                }
                 if self.fields.names().len() > MAX_COLUMNS {
                     return Err(invalid(line, format!("the objects have more than {MAX_COLUMNS} different keys")));
                 }

@@ -30,8 +30,8 @@ use crate::listing::{Found, Listing};
 use crate::read::failures::decode_failure;
 use crate::seen_files::source_file;
 use names::{ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, NO_HEADER, SPLIT, check_described};
-use quoting::Escapes;
-use rules::{omit_spellings, type_for_rules};
+use quoting::{BareQuotes, Escapes};
+use rules::{has_numbers, omit_spellings, type_for_rules};
 
 /// Rows of each CSV file that are read where the description leaves nothing to infer.
 const SAMPLED_ROWS: u64 = 100;
@@ -123,7 +123,7 @@ impl Inspector<'_> {
             if survey.is_csv() && settings.decimal_comma.is_none() {
                 check_marks(&described, &survey.fields, header != Some(false), findings);
             }
-            for (name, _) in described.iter().filter(|(_, data_type)| data_type.is_number()) {
+            for (name, _) in described.iter().filter(|(_, data_type)| has_numbers(data_type)) {
                 omit_spellings(name, &survey.fields, findings);
             }
             described
@@ -224,6 +224,8 @@ impl Inspector<'_> {
         let mut first_rows = FirstRows::default();
         let had_escapes = self.reading.known.as_ref().is_some_and(|known| known.has_escapes);
         let mut escapes = Escapes::new(settings.plain.escape.is_some(), had_escapes);
+        let had_bare_quotes = self.reading.known.as_ref().is_some_and(|known| known.has_bare_quotes);
+        let mut bare_quotes = BareQuotes::new(settings.plain.quote.is_some(), had_bare_quotes);
         let contents = self.reading.scan.as_ref().map_or(&[][..], |scan| &scan.surveys);
         let mut known = KnownSurveys::new(settings, planned, contents);
         for files in listing.files.chunks(FILES_AT_ONCE) {
@@ -261,6 +263,7 @@ impl Inspector<'_> {
                 if survey.shares_lines {
                     findings.note(ListingNote::ReadAsExport);
                 }
+                bare_quotes.add(&file.path, &survey);
                 escapes.add(&file.path, &mut survey);
                 table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
                 table.add(SourceFile { rows: (survey.rows < most_rows).then_some(survey.rows), ..file }, survey);
@@ -268,6 +271,9 @@ impl Inspector<'_> {
             }
         }
         first_rows.check()?;
+        if let Some(path) = bare_quotes.in_doubt() {
+            return Err(refusal(&path, &SurveyError::MixedQuotes));
+        }
         escapes.settle(&mut table.formats).map_err(|path| refusal(&path, &SurveyError::Escapes))?;
         Ok(table)
     }
@@ -351,7 +357,7 @@ fn refusal(path: &str, error: &SurveyError) -> Problem {
         SurveyError::Nameless(_) => {
             (Code::NoSchema, "Nothing describes the table's columns", format!("Correct the file, or {DESCRIBE}"))
         }
-        SurveyError::Quotes { .. } => (
+        SurveyError::Quotes { .. } | SurveyError::MixedQuotes => (
             Code::NoSchema,
             TWO_READINGS,
             format!(r#"Set "quote": "" if its writer never quotes, and "quote": "\"" otherwise. To do so, {DESCRIBE}"#),
@@ -452,8 +458,9 @@ fn inferred(
     // A verification reads the files as they were copied.
     let is_verified = known.is_some_and(|known| known.purpose == InspectionPurpose::Verification);
     for (name, data_type) in columns.iter_mut().filter(|_| !is_verified) {
-        let is_published = was_published && start.iter().any(|field| field.name == *name);
-        match type_for_rules(name, data_type, is_published, &survey.fields, rules, findings) {
+        let published = start.iter().find(|field| was_published && field.name == *name);
+        match type_for_rules(name, data_type, published.map(|field| &field.data_type), &survey.fields, rules, findings)
+        {
             Ok(corrected) => *data_type = corrected,
             Err(problem) => findings.add(problem),
         }

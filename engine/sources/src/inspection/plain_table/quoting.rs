@@ -1,4 +1,4 @@
-//! Decides whether the backslashes in a table's CSV files are escape characters, where a file alone does not show it.
+//! Decides what the quotes and backslashes in a table's CSV files mean, where a file alone does not show it.
 //!
 //! `"C:\\temp"` has two backslashes by RFC 4180, and one if Spark wrote it. Another file of the table may settle that: only Spark's
 //! dialect has `\"`, and only RFC 4180 has `""`.
@@ -8,7 +8,37 @@ use skein_model::source::PlainFormat;
 
 const BACKSLASH: Option<u8> = Some(b'\\');
 
-/// The evidence of a table's files.
+/// Notices a table whose files are read with and without quoting. `"Low"` would keep its quotes in some files only.
+pub(super) struct BareQuotes {
+    /// Whether the description sets `quote`.
+    is_set: bool,
+    is_shown: bool,
+    /// The first file that can be read in both ways.
+    doubtful: Option<String>,
+}
+
+impl BareQuotes {
+    /// `were_published` says whether some published files were read without quoting.
+    pub(super) fn new(is_set: bool, were_published: bool) -> Self {
+        Self { is_set, is_shown: were_published, doubtful: None }
+    }
+
+    pub(super) fn add(&mut self, path: &str, file: &FileSurvey) {
+        let Some(dialect) = &file.format.csv else { return };
+        if dialect.quoting.quote.is_none() {
+            self.is_shown = true;
+        } else if file.signs.may_have_bare_quotes() {
+            self.doubtful.get_or_insert_with(|| path.to_owned());
+        }
+    }
+
+    /// The path of a file that needs a question.
+    pub(super) fn in_doubt(self) -> Option<String> {
+        self.doubtful.filter(|_| self.is_shown && !self.is_set)
+    }
+}
+
+/// The evidence of a table's files for escape characters.
 pub(super) struct Escapes {
     /// Whether the description sets `escape`.
     is_set: bool,

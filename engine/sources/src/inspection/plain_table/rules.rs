@@ -14,24 +14,38 @@ use crate::findings::Findings;
 /// * A cast to a string gets the text: as a double, `2.10` would become `2.1`.
 /// * A cast to a decimal gets the digits: as a double, `1.005` would be rounded down. A published column keeps its type.
 /// * A rule that removes duplicates gets the text if one number may have two spellings. A published column keeps its
-///   type, and the list of omissions says that its numbers are compared as numbers.
+///   type, and the planner asks whether its numbers may be compared as numbers. It also asks that about arrays and structs.
 pub(super) fn type_for_rules(
     name: &str,
     inferred: &DataType,
-    is_published: bool,
+    published: Option<&DataType>,
     fields: &SeenFields,
     rules: &RuleInputs,
     findings: &mut Findings,
 ) -> Result<DataType, Problem> {
+    let is_published = published.is_some();
+    let is_new_string = *inferred == DataType::String && published != Some(&DataType::String);
+    if is_new_string && rules.orders_by(name) && rules.cast_of(name).is_none() && fields.seems_numeric(name) {
+        return Err(Problem::new(
+            Code::SchemaConflict,
+            format!("Column {name:?} orders duplicates, and only some of its values are plain numbers"),
+            "it would be read as strings, and as strings, 10 comes before 9",
+            "Cast the column to a number in the policy, or to a string if that order is right. If a text such as NA means null, set `null_text` (`skein docs csv`)",
+        ));
+    }
     let has_one_spelling = matches!(inferred, DataType::BigInt | DataType::Date) || !inferred.is_primitive();
     let is_number = matches!(inferred, DataType::BigInt | DataType::Double | DataType::Decimal { .. });
     let mut is_mixed = is_number && fields.has_mixed_spellings(name);
-    if is_mixed && is_published {
+    let is_cast_to_text = rules.cast_of(name) == Some(&DataType::String) && !has_one_spelling;
+    let has_mixed_parts = has_numbers(inferred) && fields.has_mixed_spellings_within(name);
+    if is_mixed && is_published && !is_cast_to_text || has_mixed_parts {
         omit_spellings(name, fields, findings);
+        findings.note(TextNote::SpellingsComparedAsNumbers { column: name.to_owned() });
         is_mixed = false;
     }
-    let is_cast_to_text = rules.cast_of(name) == Some(&DataType::String) && !has_one_spelling;
-    if is_number && rules.orders_by(name) && (is_mixed || is_cast_to_text) {
+    // `keepOne` orders strings by the numbers to which they are cast.
+    let is_cast_to_number = rules.cast_of(name).is_some_and(DataType::is_number);
+    if is_number && rules.orders_by(name) && (is_mixed && !is_cast_to_number || is_cast_to_text) {
         return Err(Problem::new(
             Code::RuleInapplicable,
             format!("Column {name:?} orders duplicates, and another rule needs its text"),
@@ -53,8 +67,17 @@ pub(super) fn type_for_rules(
 
 /// Lists a column that keeps a type of numbers, if a rule may take two spellings in it for one value.
 pub(super) fn omit_spellings(name: &str, fields: &SeenFields, findings: &mut Findings) {
-    if fields.has_mixed_spellings(name) {
+    if fields.has_mixed_spellings(name) || fields.has_mixed_spellings_within(name) {
         let how = "compared as numbers when duplicates are removed, although one number may have two spellings";
         findings.omit(Omission::changed_values(name, how, 0));
+    }
+}
+
+/// Whether the type is a number, or has one among its parts.
+pub(super) fn has_numbers(data_type: &DataType) -> bool {
+    match data_type {
+        DataType::Array(inner) | DataType::Map(_, inner) => has_numbers(inner),
+        DataType::Struct(fields) => fields.iter().any(|field| has_numbers(&field.data_type)),
+        other => other.is_number(),
     }
 }

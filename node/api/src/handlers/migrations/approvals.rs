@@ -265,7 +265,7 @@ pub fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<
     })
 }
 
-/// What changed between two plans. A hash is no secret, so the earlier plan must be of a policy that the caller sees.
+/// The differences between two plans. A hash is no secret, so the earlier plan must be of a policy that the caller sees.
 async fn compared(core: &Core, rights: &Rights, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
     let unknown = ApiError::not_found(format!("plan {before}"), "take its hash from the table's history");
     let before: Plan = match core.document("the earlier plan", before).await {

@@ -318,6 +318,7 @@ impl RoundPlanner {
             inspection.columns.iter().map(|column| &column.name).filter(is_new).cloned().collect();
         inspection.inputs.is_round = true;
         inspection.inputs.has_partial_duplicates = approved.has_partial_duplicates();
+        inspection.inputs.orders_before_casts = approved.orders_before_casts();
         // Giving a table its first identifier fields would rewrite it.
         inspection.inputs.identifier_loss =
             approved.target.identifier_fields.is_empty().then_some(IdentifierLoss::PublishedWithout);

@@ -80,6 +80,9 @@ sentences! {
             "Column {column:?} is a float in the table, so its values are rounded to 32 bits before they are \
              compared.",
         ),
+        SpellingsComparedAsNumbers { column: String } => (
+            "Duplicates are found by the numbers in column {column:?} and not by their spellings, so 2.1 equals 2.10.",
+        ),
         StaysString { column: String, why: StringReason } => ("Column {column:?} stays a string: {why}."),
     }
 }

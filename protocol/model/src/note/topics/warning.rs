@@ -21,8 +21,8 @@ sentences! {
             "dropDuplicates also removes rows that differ only in the dropped column {column}, which cannot be read",
         ),
         OrderedAsStrings { column: String, cast_to: DataType } => (
-            "keepOne orders by the strings of column {column}, before their cast to {cast_to}: 10 comes before 9, and \
-             02/01/2024 before 31/12/2023. If that order is wrong, cast in one policy, and use keepOne in a second one",
+            "this table was published with keepOne ordering the strings of column {column} before their cast to {cast_to}: \
+             10 comes before 9, and 02/01/2024 before 31/12/2023. If that order is wrong, roll the table back and migrate it again",
         ),
         ComputedFromMasked { column: String, masked_column: String } => (
             "column {column} is computed from the original values of the masked column {masked_column}",

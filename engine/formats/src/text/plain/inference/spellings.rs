@@ -3,6 +3,7 @@
 //! As numbers, such values are equal, so a rule that removes duplicates would remove a row whose text differs. Remembering every
 //! value would take too much memory. But equal numbers have the same magnitude and the same significant digits. If all numbers of
 //! such a class have one shape, equal numbers have equal texts. That holds for `2.10` and `2.50`, and for `2.1`, `2.25` and `7`.
+//! While a column has few different numbers, each is a class of its own, so that `2.50` beside `7.5` raises no doubt.
 
 use std::collections::BTreeMap;
 
@@ -10,17 +11,41 @@ use serde::{Deserialize, Serialize};
 use skein_model::source::RuleInputs;
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION};
 
-use super::{FLOATING, NUMBERS, SeenFields, SeenValues};
+use super::{FLOATING, IRREGULAR_OBJECT, NUMBERS, SeenFields, SeenValues};
+use crate::text::json::tree::{Json, Members};
 use crate::text::plain::values::Numeral;
 
 /// Further classes count as mixed. Doubles have fewer than this in practice.
 const MAX_CLASSES: usize = 4_096;
+const MAX_NUMBERS: usize = 256;
 
 #[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Spellings {
-    /// The shape of each class's numbers. Both are packed into integers, which keeps the stored form short.
-    shapes: BTreeMap<i64, u64>,
-    is_mixed: bool,
+    classes: Shapes,
+    /// By a hash of each number.
+    numbers: Shapes,
+}
+
+/// The shape of the numbers in each class. Both are packed into integers, which keeps the stored form short.
+#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Shapes {
+    by_class: BTreeMap<i64, u64>,
+    /// Whether a class has two shapes, or there are too many classes to tell.
+    may_differ: bool,
+}
+
+impl Shapes {
+    fn add(&mut self, class: i64, shape: u64, most: usize) {
+        self.may_differ = self.may_differ || *self.by_class.entry(class).or_insert(shape) != shape;
+        if self.may_differ || self.by_class.len() > most {
+            *self = Self { by_class: BTreeMap::new(), may_differ: true };
+        }
+    }
+
+    fn merge(&mut self, other: Self, most: usize) {
+        self.may_differ |= other.may_differ;
+        other.by_class.into_iter().for_each(|(class, shape)| self.add(class, shape, most));
+    }
 }
 
 impl Spellings {
@@ -40,17 +65,46 @@ impl Spellings {
             numeral.exponent.len(),
             usize::from(text.contains('E')) + 2 * usize::from(significant == 0 && numeral.is_negative),
         ];
-        self.add_shape(class, parts.into_iter().fold(0, |shape, part| shape << 10 | part as u64 & 0x3ff));
+        let shape = parts.into_iter().fold(0, |shape, part| shape << 10 | part as u64 & 0x3ff);
+        self.classes.add(class, shape, MAX_CLASSES);
+        if !self.numbers.may_differ {
+            // Two numbers with one hash can only raise a needless doubt.
+            let mix = |hash: i64, digit: &u8| hash.wrapping_mul(0x0100_0000_01b3).wrapping_add(i64::from(*digit));
+            self.numbers.add(digits().skip(leading_zeros).take(significant).fold(class, mix), shape, MAX_NUMBERS);
+        }
     }
 
-    fn add_shape(&mut self, class: i64, shape: u64) {
-        self.is_mixed = self.is_mixed || *self.shapes.entry(class).or_insert(shape) != shape;
-        self.is_mixed |= self.shapes.len() > MAX_CLASSES;
+    fn is_mixed(&self) -> bool {
+        self.classes.may_differ && self.numbers.may_differ
     }
 
     pub(super) fn merge(&mut self, other: Self) {
-        self.is_mixed |= other.is_mixed;
-        other.shapes.into_iter().for_each(|(class, shape)| self.add_shape(class, shape));
+        self.classes.merge(other.classes, MAX_CLASSES);
+        self.numbers.merge(other.numbers, MAX_NUMBERS);
+    }
+}
+
+impl SeenValues {
+    fn add_json_spellings(&mut self, value: &Json<'_>) {
+        match (value, &mut self.items) {
+            (Json::Number(text), _) => {
+                Numeral::parse(text, b'.').into_iter().for_each(|numeral| self.spellings.add(&numeral, text));
+            }
+            (Json::Array(items), Some(seen)) => items.iter().for_each(|item| seen.add_json_spellings(item)),
+            // An irregular object is kept as its text.
+            (Json::Object(members), _) if self.kinds & IRREGULAR_OBJECT == 0 => {
+                for (key, member) in members.iter() {
+                    let position = self.fields.position(key);
+                    self.fields.values[position].add_json_spellings(member);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn has_mixed_parts(&self) -> bool {
+        let mut parts = self.items.as_deref().into_iter().chain(&self.fields.values);
+        parts.any(|part| part.has_only(NUMBERS) && part.spellings.is_mixed() || part.has_mixed_parts())
     }
 }
 
@@ -63,7 +117,7 @@ impl SeenFields {
         mark: u8,
     ) {
         for (position, (name, seen)) in self.names.iter().zip(&mut self.values).enumerate() {
-            if !seen.has_only(NUMBERS) || seen.spellings.is_mixed || !rules.compares(name) {
+            if !seen.has_only(NUMBERS) || seen.spellings.is_mixed() || !rules.compares(name) {
                 continue;
             }
             for text in column(position).flatten() {
@@ -74,9 +128,31 @@ impl SeenFields {
         }
     }
 
+    /// The same for the members of a JSON object that has been added.
+    pub(in crate::text::plain) fn add_member_spellings(&mut self, rules: &RuleInputs, members: &Members<'_>) {
+        for (key, value) in members.iter() {
+            if rules.compares(key) {
+                let position = self.position(key);
+                self.values[position].add_json_spellings(value);
+            }
+        }
+    }
+
+    /// Whether the arrays and objects of a compared column may have one number in two spellings.
+    pub fn has_mixed_spellings_within(&self, name: &str) -> bool {
+        self.values_of(name).is_some_and(SeenValues::has_mixed_parts)
+    }
+
     /// Whether a compared column may have one number in two spellings.
     pub fn has_mixed_spellings(&self, name: &str) -> bool {
-        self.values_of(name).is_some_and(|seen| seen.spellings.is_mixed)
+        self.values_of(name).is_some_and(|seen| seen.spellings.is_mixed())
+    }
+
+    /// Whether a column seems to hold numbers, although some values are marks such as `NA`, or have groups of digits as in `1,200`.
+    /// Codes such as `007` and `3f2a` are not meant as numbers.
+    pub fn seems_numeric(&self, name: &str) -> bool {
+        let is_no_code = |form: &String| !form.contains('9') || form.contains(',') && !form.contains(['a', 'A']);
+        self.values_of(name).is_some_and(|seen| seen.kinds & NUMBERS != 0 && seen.string_form.iter().all(is_no_code))
     }
 
     /// A decimal type that holds every digit of a column's numbers, with room for those of later files.
@@ -99,7 +175,7 @@ mod tests {
         for text in texts {
             spellings.add(&Numeral::parse(text, b'.').unwrap(), text);
         }
-        spellings.is_mixed
+        spellings.is_mixed()
     }
 
     #[test]
@@ -107,6 +183,14 @@ mod tests {
         for texts in ["2.10 2.50 7.00 0.00 -12.34", "2.1 2.25 7 0 100 -0.5", "7.0 2.1 1e-05 0.00012 1.5e+16 0.0"] {
             assert!(!is_mixed(texts.split(' ')), "{texts}");
         }
+    }
+
+    #[test]
+    fn two_shapes_are_a_doubt_only_among_many_numbers() {
+        assert!(!is_mixed(["2.50", "3.00", "7.5", "2", "7.0"]));
+        let many: Vec<String> = (0..1_000).map(|number| number.to_string()).collect();
+        assert!(!is_mixed(many.iter().map(String::as_str)));
+        assert!(is_mixed(many.iter().map(String::as_str).chain(["999.0"])));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use skein_decisions::checking::Prepared;
+use skein_decisions::judge;
 use skein_decisions::lifecycle::verify::{Findings, has_forgotten_rounds};
 use skein_decisions::lifecycle::{RoundPlanner, SourceTables, TableIndex};
 use skein_ledger::tasks::{Comparison, Depth, Task};
@@ -163,8 +164,9 @@ impl Worker {
             }
         }
         let done = self.done_checks().await?;
-        let checks =
+        let mut checks =
             if parts.is_empty() { Vec::new() } else { self.check(&plan, table, parts, &done.findings).await?.checks };
+        checks.extend(judge::changed_keys(results.iter().map(|result| &result.evidence)));
         self.compare_rejects(&index, &rejects, Some(done.files.readings.clone()), &mut findings).await?;
 
         // Then the source against the table.
