@@ -69,6 +69,17 @@ struct Inquiry {
     sightings: Vec<Sighting>,
     /// This node's fingerprints when it last read them again; empty before that.
     earlier: Vec<Fingerprint>,
+    /// Whether the sightings may come from a stale mount: the nodes have differed, or the listing is older than the table.
+    is_suspect: bool,
+}
+
+impl Inquiry {
+    /// Whether a round must be planned again, now that this node reads `own`. Usually a change since the listing means a writer,
+    /// and the round goes on. But a stale mount that was repaired looks the same, and its plan would bring old rows back.
+    fn needs_new_plan(&self, own: &[Fingerprint]) -> bool {
+        let has_changed = |(one, own): (&Sighting, &Fingerprint)| one.published.is_some() && one.seen != *own;
+        self.is_suspect && self.sightings.iter().zip(own).any(has_changed)
+    }
 }
 
 /// Compares one table with other nodes.
@@ -147,12 +158,14 @@ impl SecondNode<'_> {
             Observed::Files(..) => Activity::Target,
         };
         let _asking = activity.begin();
-        let mut inquiry = Inquiry { observed, sightings, earlier: Vec::new() };
+        let is_suspect = self.confirmation == Confirmation::Unanimous;
+        let mut inquiry = Inquiry { observed, sightings, earlier: Vec::new(), is_suspect };
         let mut view = self.ask_once(&mut inquiry).await?.unwrap_or(SecondView::Confirmed);
         for &seconds in self.pauses {
             if !matches!(view, SecondView::Differs(_)) {
                 break;
             }
+            inquiry.is_suspect = true;
             let without_slot = self.core.waiting.enter(MOST_WAITING, self.core);
             sleep(Duration::from_secs(seconds)).await;
             drop(without_slot);
@@ -225,8 +238,8 @@ impl SecondNode<'_> {
             let own = self.read_own(inquiry.observed.clone()).await?;
             let dissenter = match theirs {
                 Ok(theirs) => match judge_all(&inquiry.sightings, &theirs, &own, &inquiry.earlier) {
-                    Agreement::Confirmed => None,
-                    Agreement::Outdated => return Ok(Some(SecondView::Outdated)),
+                    Agreement::Confirmed if !inquiry.needs_new_plan(&own) => None,
+                    Agreement::Confirmed | Agreement::Outdated => return Ok(Some(SecondView::Outdated)),
                     Agreement::Differs => Some(label(node)),
                 },
                 Err(failure) => Some(format!("{} ({})", label(node), failure.problem.why)),
@@ -309,6 +322,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_plan_from_a_suspect_listing_is_dropped_when_the_listing_changes() {
+        let observed = Observed::Target("lake".into(), TableName::new("db", "t"));
+        let sightings = vec![Sighting { seen: 1, published: Some(2) }];
+        let mut inquiry = Inquiry { observed, sightings, earlier: Vec::new(), is_suspect: false };
+        assert!(!inquiry.needs_new_plan(&[3]));
+        inquiry.is_suspect = true;
+        assert!(inquiry.needs_new_plan(&[3]));
+        assert!(!inquiry.needs_new_plan(&[1]));
+    }
 
     #[test]
     fn only_local_paths_and_loopback_addresses_depend_on_the_host() {
