@@ -122,6 +122,12 @@ fn tables_stay_in_sync_while_a_host_differs_is_sick_is_restored_or_is_lost() {
 }
 
 #[test]
+fn a_round_is_planned_again_after_its_owners_stale_mount_was_repaired() {
+    let output = simulate(&["replay", "9000731020"]);
+    assert!(output.status.success(), "{}", said(&output));
+}
+
+#[test]
 fn nothing_is_committed_under_a_version_that_lacks_its_approvals() {
     let size: &[&str] = sized(&["--seeds=4"], &["--seeds=100", "--demand=3"]);
     let output = simulate(&[&["run", "--from=10000000000", "--twice=1"], size].concat());
