@@ -4,11 +4,13 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::OnceLock;
+use std::sync::{OnceLock, mpsc};
+use std::time::Duration;
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use super::Answer;
+use super::{Answer, sized};
 
 /// A program of this workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,14 +90,22 @@ fn build(names: &[&str]) -> PathBuf {
 /// Runs a program to its end, with a string on its standard input.
 ///
 /// # Panics
-/// When it does not start.
+/// When it does not start, or hangs. Without a limit, one such program would keep all later tests from running.
 #[must_use]
 pub fn run(mut command: Command, input: &str) -> Answer {
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().expect("the program starts");
     // The write fails if the program exits without reading its input, which is no error.
     let _ = child.stdin.take().expect("it is piped").write_all(input.as_bytes());
-    let output = child.wait_with_output().expect("the program ends");
+    let pid = Pid::from_child(&child);
+    let (sender, ended) = mpsc::channel();
+    std::thread::spawn(move || sender.send(child.wait_with_output()));
+    let limit = Duration::from_secs(60 * sized(15, 180));
+    let Ok(output) = ended.recv_timeout(limit) else {
+        let killed = kill_process(pid, Signal::KILL);
+        panic!("{:?} has not ended within {limit:?}; killing it: {killed:?}", command.get_args());
+    };
+    let output = output.expect("the program ends");
     Answer {
         code: output.status.code().unwrap_or(-1),
         stdout: String::from_utf8_lossy(&output.stdout).into_owned(),

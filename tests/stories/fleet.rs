@@ -15,7 +15,9 @@ fn a_node_is_killed_and_the_others_publish_the_tables_that_it_had_begun() {
         .ended_with(0);
 
     assert!(answer.stderr.contains("is killed while it holds"), "{}", answer.stderr);
-    for expected in ["16 of 16 tables are published", "adopted by node", "The other nodes took over"] {
+    for expected in
+        ["16 of 16 tables are published", "adopted by node", "The other nodes took over", "old tables are retired"]
+    {
         assert!(answer.stdout.contains(expected), "{expected}: {}", answer.stdout);
     }
     let comparison = [

@@ -1,6 +1,6 @@
 //! The fleet of a demonstration: founded, joined by further nodes, one of them killed if wanted.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -36,12 +36,16 @@ pub(super) struct Fleet {
     pub(super) nodes: Vec<Node>,
     /// Asks any of them.
     pub(super) client: Client,
+    /// The program that the nodes run.
+    binary: PathBuf,
 }
 
 /// A node that was killed, and what it left behind.
 #[derive(Debug)]
 pub(super) struct Killed {
     node: NodeId,
+    /// Its number in the demo's folder.
+    number: u32,
     at: u64,
     /// What it held and had not finished.
     left: Vec<MigrationRow>,
@@ -59,7 +63,8 @@ impl Fleet {
         }
         let server = nodes.iter().map(|node| node.client.server().to_owned()).collect();
         let token_file = Some(layout.data(1).join("token"));
-        let fleet = Self { nodes, client: Client::new(&Connection { server, token_file, ..Connection::default() })? };
+        let client = Client::new(&Connection { server, token_file, ..Connection::default() })?;
+        let fleet = Self { nodes, client, binary: binary.to_owned() };
         fleet.gathered()?;
         Ok(fleet)
     }
@@ -156,7 +161,7 @@ impl Fleet {
         node.kill()?;
         let tables = output::counted(left.len() as u64, "unfinished table");
         note!("Node {} is killed while it holds {tables}.", node.number);
-        Ok(Killed { node: row.node, at, left })
+        Ok(Killed { node: row.node, number: node.number, at, left })
     }
 
     /// Shows who went on with what a killed node had begun.
@@ -204,6 +209,14 @@ impl Fleet {
             last % 1000 / 100,
             if finished > 0 { format!("; it had just published the other {finished}") } else { String::new() },
         ))
+    }
+
+    /// Starts the killed node again.
+    pub(super) fn restart(&mut self, layout: &Layout, killed: &Killed) -> Result<()> {
+        let mut node = again(&self.binary, layout, killed.number)?;
+        node.wait_until_ready(layout)?;
+        self.nodes.push(node);
+        output::say("The killed node is started again, because every node checks a source before it is retired.\n")
     }
 
     /// Stops all nodes that are left.

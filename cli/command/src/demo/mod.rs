@@ -101,9 +101,9 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
         output::number(status.rows_removed),
         output::number(status.rows_out),
     ))?;
-    match killed {
+    match &killed {
         Some(killed) => {
-            fleet.show_adoption(&killed)?;
+            fleet.show_adoption(killed)?;
         }
         None if kill_one => {
             output::tell("The copy ended before a node could be killed. Try more --tables or --rows.\n")
@@ -137,6 +137,9 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     consumers::scan(client, layout, &name)?;
     step("Cut over, and retire the old tables");
     finish::cut_over(client, &name)?;
+    if let Some(killed) = &killed {
+        fleet.restart(layout, killed)?;
+    }
     finish::retire(client, &name)?;
     finish::show_result(client)?;
     Ok(Exit::Success)
