@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use skein_ledger::Phase;
-use skein_testing::scripted::{Change, HostTrouble};
+use skein_testing::scripted::{Call, Change, Effect, Fault, HostTrouble};
 use tokio::time::sleep;
 
 use crate::support::company::Company;
 use crate::support::site::{policy, simulate, table};
 
 const SEVERAL_POLLS: Duration = Duration::from_secs(120);
+const GLANCE: Duration = Duration::from_millis(100);
 
 /// Three hosts follow a table, which has grown by a partition since the world copied its sources.
 /// Returns the fleet and the numbers of its hosts, of which the first owns the table.
@@ -86,4 +87,33 @@ fn an_old_partition_expires_while_a_host_is_down() {
         sleep(SEVERAL_POLLS).await;
         company.sites[0].assert_whole("a");
     });
+}
+
+#[test]
+fn a_mount_that_is_repaired_beside_a_writer_removes_no_row() {
+    // One of these counts puts the repair between the round's listing and its comparison with the other hosts.
+    for stale_reads in 3..=7 {
+        simulate(async move {
+            let (company, hosts) = grown_table().await;
+            let world = &company.world;
+            let site = &company.sites[0];
+            // This copy has a file that is as new as any other, so it does not look old.
+            world.copy_sources();
+            world.change(&table("a"), &Change::AddPartition(vec![5]));
+            sleep(SEVERAL_POLLS).await;
+            site.assert_whole("a");
+
+            world.fault(Fault::always(Call::ListSource, Effect::Slow(Duration::from_secs(1))));
+            world.trouble_host(hosts[0], HostTrouble::StaleSource);
+            while world.inflicted().get("old-source-read").is_none_or(|reads| *reads < stale_reads) {
+                sleep(GLANCE).await;
+            }
+            world.heal_host(hosts[0]);
+            world.change(&table("a"), &Change::Touch);
+            for _ in 0..SEVERAL_POLLS.as_millis() / GLANCE.as_millis() {
+                site.assert_whole("a");
+                sleep(GLANCE).await;
+            }
+        });
+    }
 }

@@ -47,6 +47,9 @@ const MOST_WAITING: usize = 16;
 pub(crate) enum SecondView {
     /// Enough nodes see the same, or this one may act alone.
     Confirmed,
+    /// Enough nodes see that a round's partitions have changed, but they have changed again since the round listed them.
+    /// That is the work of a writer, or the repair of this node's mount.
+    Overtaken,
     /// The data has changed since this node read it.
     Outdated,
     /// The nodes have seen different data at every attempt.
@@ -57,7 +60,7 @@ impl SecondView {
     /// For callers to which a writer is no obstacle.
     pub(crate) fn into_problem(self) -> Option<Problem> {
         match self {
-            Self::Confirmed | Self::Outdated => None,
+            Self::Confirmed | Self::Overtaken | Self::Outdated => None,
             Self::Differs(problem) => Some(problem),
         }
     }
@@ -69,16 +72,12 @@ struct Inquiry {
     sightings: Vec<Sighting>,
     /// This node's fingerprints when it last read them again; empty before that.
     earlier: Vec<Fingerprint>,
-    /// Whether the sightings may come from a stale mount: the nodes have differed, or the listing is older than the table.
-    is_suspect: bool,
 }
 
 impl Inquiry {
-    /// Whether a round must be planned again, now that this node reads `own`. Usually a change since the listing means a writer,
-    /// and the round goes on. But a stale mount that was repaired looks the same, and its plan would bring old rows back.
-    fn needs_new_plan(&self, own: &[Fingerprint]) -> bool {
-        let has_changed = |(one, own): (&Sighting, &Fingerprint)| one.published.is_some() && one.seen != *own;
-        self.is_suspect && self.sightings.iter().zip(own).any(has_changed)
+    /// Whether a partition that a round rewrites has changed on this node since the round listed it.
+    fn is_overtaken(&self) -> bool {
+        self.sightings.iter().zip(&self.earlier).any(|(one, own)| one.published.is_some() && one.seen != *own)
     }
 }
 
@@ -158,19 +157,20 @@ impl SecondNode<'_> {
             Observed::Files(..) => Activity::Target,
         };
         let _asking = activity.begin();
-        let is_suspect = self.confirmation == Confirmation::Unanimous;
-        let mut inquiry = Inquiry { observed, sightings, earlier: Vec::new(), is_suspect };
+        let mut inquiry = Inquiry { observed, sightings, earlier: Vec::new() };
         let mut view = self.ask_once(&mut inquiry).await?.unwrap_or(SecondView::Confirmed);
         for &seconds in self.pauses {
             if !matches!(view, SecondView::Differs(_)) {
                 break;
             }
-            inquiry.is_suspect = true;
             let without_slot = self.core.waiting.enter(MOST_WAITING, self.core);
             sleep(Duration::from_secs(seconds)).await;
             drop(without_slot);
             // A difference does not end because the node that showed it has stopped.
             view = self.ask_once(&mut inquiry).await?.unwrap_or(view);
+        }
+        if matches!(view, SecondView::Confirmed) && inquiry.is_overtaken() {
+            return Ok(SecondView::Overtaken);
         }
         Ok(view)
     }
@@ -238,8 +238,8 @@ impl SecondNode<'_> {
             let own = self.read_own(inquiry.observed.clone()).await?;
             let dissenter = match theirs {
                 Ok(theirs) => match judge_all(&inquiry.sightings, &theirs, &own, &inquiry.earlier) {
-                    Agreement::Confirmed if !inquiry.needs_new_plan(&own) => None,
-                    Agreement::Confirmed | Agreement::Outdated => return Ok(Some(SecondView::Outdated)),
+                    Agreement::Confirmed => None,
+                    Agreement::Outdated => return Ok(Some(SecondView::Outdated)),
                     Agreement::Differs => Some(label(node)),
                 },
                 Err(failure) => Some(format!("{} ({})", label(node), failure.problem.why)),
@@ -322,17 +322,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn a_plan_from_a_suspect_listing_is_dropped_when_the_listing_changes() {
-        let observed = Observed::Target("lake".into(), TableName::new("db", "t"));
-        let sightings = vec![Sighting { seen: 1, published: Some(2) }];
-        let mut inquiry = Inquiry { observed, sightings, earlier: Vec::new(), is_suspect: false };
-        assert!(!inquiry.needs_new_plan(&[3]));
-        inquiry.is_suspect = true;
-        assert!(inquiry.needs_new_plan(&[3]));
-        assert!(!inquiry.needs_new_plan(&[1]));
-    }
 
     #[test]
     fn only_local_paths_and_loopback_addresses_depend_on_the_host() {

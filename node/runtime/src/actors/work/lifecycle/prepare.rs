@@ -182,7 +182,9 @@ impl Worker {
                 RoundPlanning::Ready(plan, approval) => {
                     return match self.confirm_rewrite(&planner, sources, &listing, &plan).await? {
                         SecondView::Differs(problem) => Ok(RoundPlanning::Paused(problem)),
-                        SecondView::Outdated => Ok(RoundPlanning::Nothing(planner.behind.max(1))),
+                        SecondView::Overtaken | SecondView::Outdated => {
+                            Ok(RoundPlanning::Nothing(planner.behind.max(1)))
+                        }
                         SecondView::Confirmed if planner.is_upsert() => {
                             Box::pin(self.protect_keys(&planner, &listing, plan, approval)).await
                         }

@@ -81,7 +81,7 @@ impl Worker {
         let problem = match self.confirm_source(&planner.policy.metadata.owner, &sources, listing).await? {
             SecondView::Confirmed => self.unproven_target(planner.base.uuid, &planner.base.metadata_location).await?,
             SecondView::Differs(problem) => Some(problem),
-            SecondView::Outdated => {
+            SecondView::Overtaken | SecondView::Outdated => {
                 findings.add(Comparison::Behind, "the source has changed during the proof");
                 None
             }
