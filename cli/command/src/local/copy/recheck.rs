@@ -114,18 +114,22 @@ fn sorted(notes: Notes) -> Notes {
     notes.into_iter().collect()
 }
 
-/// The rows that a round added and removed, and the values that changed in reading.
+/// The rows that a round added, removed and rejected, and the values that changed in reading.
 fn changes(round: &RoundRow) -> Vec<String> {
+    let rejects = round.evidence.rejects.iter().filter(|rejects| rejects.rows > 0);
+    let rejected = rejects.map(|rejects| {
+        format!("{} of the files that were read went to {}", output::counted(rejects.rows, "row"), rejects.table)
+    });
     if round.snapshot.is_none() {
-        return Vec::new();
+        return rejected.collect();
     }
     let before = (round.rows + round.rows_removed).saturating_sub(round.rows_added);
     let rows =
-        format!("{}; it had {} rows, and has {}", round.summary, output::number(before), output::number(round.rows));
+        format!("{}; it had {}, and has {}", round.summary, output::counted(before, "row"), output::number(round.rows));
     let columns = round.evidence.columns.iter();
     let values =
         columns.filter_map(|one| Some(format!("changed in reading, {}: {}", one.column, one.reading.misfits()?)));
-    std::iter::once(rows).chain(values).collect()
+    std::iter::once(rows).chain(rejected).chain(values).collect()
 }
 
 #[cfg(test)]
