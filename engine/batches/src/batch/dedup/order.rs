@@ -12,8 +12,9 @@ use skein_engine_rows::dictionaries::unpack;
 use skein_engine_rows::transform::Transform;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
-use skein_model::plan::{OrderBy, Plan};
+use skein_model::plan::{OrderBy, Origin, Plan};
 use skein_model::problem::{Code, Problem};
+use skein_model::types::DataType;
 
 /// Before a value; nulls have the byte below or above it.
 const VALUE: u8 = 1;
@@ -37,6 +38,8 @@ struct Term {
     null: u8,
     /// The position of the target column whose values are compared in place of the strings.
     cast: Option<usize>,
+    /// Whether that column can make different values equal, as a double or an expression can.
+    may_round: bool,
 }
 
 impl OrderEncoder {
@@ -47,7 +50,7 @@ impl OrderEncoder {
                 schema.index_of(&term.column).ok().filter(|column| !schema.field(*column).data_type().is_nested());
             let column = column.ok_or_else(|| refused(plan, &term.column))?;
             let cast = if term.is_cast {
-                Some(plan.parsed_column(&term.column).ok_or_else(|| refused(plan, &term.column))?.0)
+                Some(plan.parsed_column(&term.column).ok_or_else(|| refused(plan, &term.column))?)
             } else {
                 None
             };
@@ -55,7 +58,11 @@ impl OrderEncoder {
                 column,
                 descending: term.descending,
                 null: if term.nulls_first { NULL_FIRST } else { NULL_LAST },
-                cast,
+                cast: cast.map(|(position, _)| position),
+                may_round: cast.is_some_and(|(_, target)| {
+                    matches!(target.origin, Origin::Computed { .. })
+                        || matches!(target.data_type, DataType::Float | DataType::Double)
+                }),
             })
         });
         Ok(Self { terms: terms.collect::<Result<_, Failure>>()? })
@@ -93,7 +100,8 @@ impl OrderEncoder {
         Ok(is_ordered)
     }
 
-    /// The arrays that are compared one after the other. A cast can round, so its strings decide among rows that are otherwise equal.
+    /// The arrays that are compared one after the other. If a cast may round, its strings are compared before the next term.
+    /// The strings of any other cast are spellings of equal values, and decide only among rows that are otherwise equal.
     fn compared(
         &self,
         batch: &RecordBatch,
@@ -114,7 +122,11 @@ impl OrderEncoder {
                 transform.column_or_null(position, batch).map_err(|error| failed(error.to_string()))?;
             *is_ordered = &*is_ordered & fits.values();
             arrays.push((*term, values));
-            strings.push((*term, stored));
+            if term.may_round {
+                arrays.push((*term, stored));
+            } else {
+                strings.push((*term, stored));
+            }
         }
         arrays.append(&mut strings);
         Ok(arrays)
