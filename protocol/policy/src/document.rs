@@ -175,13 +175,13 @@ impl Spec {
             casts: schema.cast.iter().map(|rule| (rule.column.clone(), rule.data_type.clone())).collect(),
             ..RuleInputs::default()
         };
+        // The planner judges the order of a computed column, because only the planner knows its type.
+        let is_computed = |name: &String| schema.compute.iter().any(|rule| is_same_name(&rule.name, name));
         for rule in &self.clean {
             match rule {
                 CleanRule::DropDuplicates(_) => inputs.compares_all = true,
                 CleanRule::KeepOne(rule) => {
                     inputs.keys.extend(rule.key.iter().cloned());
-                    // A column that is computed in its own place is ordered by its new values.
-                    let is_computed = |name: &String| schema.compute.iter().any(|rule| is_same_name(&rule.name, name));
                     let columns = rule.order_by.iter().map(|term| term.column.clone());
                     inputs.order.extend(columns.filter(|name| !is_computed(name)));
                 }
@@ -194,7 +194,8 @@ impl Spec {
                 renamed.map_or(name, |rule| &rule.from).clone()
             };
             inputs.keys.extend(upsert.key.iter().map(in_source));
-            inputs.order.extend(upsert.order_by.iter().map(|term| in_source(&term.column)));
+            let columns = upsert.order_by.iter().map(|term| &term.column);
+            inputs.order.extend(columns.filter(|name| !is_computed(name)).map(in_source));
         }
         inputs
     }

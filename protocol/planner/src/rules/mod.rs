@@ -1,11 +1,11 @@
 //! The policy's rules that remove rows, for one dataset: columns resolved, expressions rendered.
 
-use std::collections::BTreeSet;
+mod duplicates;
 
 use skein_model::expr::typed::NotPlanned;
 use skein_model::expr::{Expression, Kind};
 use skein_model::inspection::Inspection;
-use skein_model::note::{NoteKind, Notes, RuleNote, TextNote, Warning};
+use skein_model::note::{Notes, RuleNote, Warning};
 use skein_model::plan::{Origin, PlannedRule, Rule};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::types::DataType;
@@ -56,10 +56,10 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
         ));
     }
     if let Some(upsert) = &policy.spec.target.upsert {
-        rules.upsert(upsert, columns);
+        rules.upsert(upsert, policy, inspection, columns);
     }
     if !policy.spec.validate.tolerances.changed_keys {
-        rules.problems.extend(inspection.notes.kinds().filter_map(spellings_compared_as_one));
+        rules.problems.extend(inspection.notes.kinds().filter_map(duplicates::values_compared_as_one));
     }
     let keyed = rules.rules.iter().filter(|rule| matches!(rule.rule, Rule::KeepOne { .. })).count();
     if keyed > 1 {
@@ -112,7 +112,14 @@ fn readers_of(
 }
 
 impl Rules {
-    fn upsert(&mut self, upsert: &Upsert, columns: &Columns) {
+    fn upsert(&mut self, upsert: &Upsert, policy: &Policy, inspection: &Inspection, columns: &Columns) {
+        for order in &upsert.order_by {
+            let target = columns.target.iter().find(|column| same_name(&column.name, &order.column));
+            let strings = target.filter(|column| column.data_type == DataType::String);
+            if let Some(source) = strings.and_then(|column| column.origin.source_column()) {
+                self.check_order_of_strings(source, policy, inspection);
+            }
+        }
         let mut exact = |name: &String| {
             let found = columns.target.iter().find(|column| same_name(&column.name, name));
             let (code, why) = match found {
@@ -131,6 +138,27 @@ impl Rules {
         let key = upsert.key.iter().map(&mut exact).collect();
         let order = upsert.order_by.iter().map(|order| term(order, &exact(&order.column))).collect();
         self.rules.push(PlannedRule { id: "upsert".to_owned(), rule: Rule::Upsert { key, order } });
+    }
+
+    /// Asks or warns if the source column `name`, which orders duplicates without being parsed, has strings.
+    fn check_order_of_strings(&mut self, name: &str, policy: &Policy, inspection: &Inspection) {
+        let schema = policy.spec.schema_of(&inspection.dataset);
+        // A cast to a string says that this order is meant.
+        let is_meant = schema.cast.iter().any(|cast| same_name(&cast.column, name));
+        let has_strings = find(&inspection.columns, name).is_some_and(|column| {
+            matches!(column.data_type, DataType::String | DataType::Varchar { .. } | DataType::Char { .. })
+        });
+        if is_meant || !has_strings {
+            return;
+        }
+        let mut question = duplicates::numbers_in_folder_names(name, inspection);
+        if schema.compute.iter().any(|rule| same_name(&rule.name, name)) {
+            question = question.or_else(|| duplicates::computed_from_numbers(name, inspection));
+        }
+        match question {
+            Some(question) => self.problems.push(question),
+            None => self.notes.push(Warning::OrderedByStrings { column: name.to_owned() }),
+        }
     }
 
     fn filter(&mut self, filter: &Expression, inspection: &Inspection) {
@@ -188,8 +216,10 @@ impl Rules {
                 ));
             }
         }
-        let key = keep.key.iter().map(exact).collect();
-        let schema = policy.spec.schema_of(&inspection.dataset);
+        let key: Vec<String> = keep.key.iter().map(exact).collect();
+        if !policy.spec.validate.tolerances.changed_keys {
+            self.problems.extend(duplicates::file_without_key(&key, inspection));
+        }
         let mut order = Vec::new();
         for wanted in &keep.order_by {
             let mut term = term(wanted, &exact(&wanted.column));
@@ -201,43 +231,12 @@ impl Rules {
                     self.notes.push(Warning::OrderedAsStrings { column: term.column.clone(), cast_to });
                 }
                 Some(_) => term.is_cast = true,
-                // A cast to a string says that this order is meant.
-                None if schema.cast.iter().any(|cast| same_name(&cast.column, &term.column)) => {}
-                None => self.problems.extend(numbers_in_folder_names(&term.column, inspection)),
+                None => self.check_order_of_strings(&term.column, policy, inspection),
             }
             order.push(term);
         }
         self.rules.push(PlannedRule { id, rule: Rule::KeepOne { key, order } });
     }
-}
-
-/// The question about a partition column of strings whose values are numbers with another order, such as `9` and `10`.
-fn numbers_in_folder_names(name: &str, inspection: &Inspection) -> Option<Problem> {
-    let keys = inspection.columns.iter().filter(|column| column.partition);
-    let (position, _) = keys.enumerate().find(|(_, key)| key.name == name && key.data_type == DataType::String)?;
-    let partitions = inspection.files.partitions();
-    let values: BTreeSet<&str> =
-        partitions.iter().filter_map(|partition| partition.get(position)?.as_deref()).collect();
-    let numbers: Vec<i128> = values.iter().map(|value| value.parse().ok()).collect::<Option<_>>()?;
-    (!numbers.is_sorted()).then(|| {
-        Problem::new(
-            Code::SchemaConflict,
-            format!("Partition column {name:?} orders duplicates, and has numbers as strings"),
-            "as strings, 10 comes before 9",
-            "cast the column to a number in the policy, or to a string if that order is right",
-        )
-    })
-}
-
-/// The question about a published or nested column of numbers, in which a rule may take `2.1` and `2.10` for duplicates.
-fn spellings_compared_as_one(note: &NoteKind) -> Option<Problem> {
-    let NoteKind::Text(TextNote::SpellingsComparedAsNumbers { column }) = note.unmerged() else { return None };
-    Some(Problem::new(
-        Code::SchemaConflict,
-        format!("Removing duplicates by column {column:?}"),
-        "it is read as numbers, and its files may spell one number in two ways, such as 2.1 and 2.10",
-        "set validate.tolerances.changedKeys in the policy if these are equal values; otherwise describe the column as a string",
-    ))
 }
 
 /// A `keepOne` rule names columns that the table lacks.

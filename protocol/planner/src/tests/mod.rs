@@ -320,6 +320,25 @@ fn a_published_table_keeps_the_order_of_strings_that_it_was_copied_with() {
 }
 
 #[test]
+fn an_order_of_strings_gets_a_warning_unless_a_cast_says_that_it_is_meant() {
+    let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
+    for (schema, warns) in [("", true), ("  schema: { cast: [{ column: c, type: string }] }\n", false)] {
+        let Planned::Ready(plan) = planned(&format!("{schema}{rule}"), &inspection()) else { panic!("it was refused") };
+        assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), warns);
+    }
+}
+
+#[test]
+fn keep_one_asks_about_a_file_that_lacks_its_whole_key() {
+    let mut table = inspection();
+    table.absent_columns.insert("i".to_owned(), [0].into_iter().collect());
+    for (key, asks) in [("i", true), ("i, c", false)] {
+        let spec = format!("  clean: [{{ keepOne: {{ key: [{key}], orderBy: [] }} }}]\n");
+        assert_eq!(matches!(planned(&spec, &table), Planned::Refused(_)), asks, "{key}");
+    }
+}
+
+#[test]
 fn two_spellings_in_a_published_column_need_a_tolerance() {
     let mut table = inspection();
     table.notes.push(skein_model::note::TextNote::SpellingsComparedAsNumbers { column: "i".to_owned() });

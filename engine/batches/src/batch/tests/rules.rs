@@ -278,6 +278,32 @@ fn keep_one_orders_folder_names_as_the_numbers_that_the_policy_makes_of_them() {
 }
 
 #[test]
+fn keep_one_asks_about_folder_names_with_numbers_in_them() {
+    for (editions, asks) in [("2024-1-9 2024-1-10", true), ("9 10 latest", true), ("2024-01-09 2024-01-10", false)] {
+        let warehouse = Warehouse::new();
+        for edition in editions.split(' ') {
+            let rows = table(vec![("key", Arc::new(Int64Array::from(vec![1])) as ArrayRef)]);
+            warehouse.add(&format!("edition={edition}/a"), &rows);
+        }
+        let planned = warehouse.planned("  clean: [{ keepOne: { key: [key], orderBy: [{ column: edition }] } }]");
+        assert_eq!(matches!(planned, Planned::Refused(_)), asks, "{editions}");
+    }
+}
+
+#[test]
+fn keep_one_compares_the_strings_of_a_rounding_expression_before_the_next_column() {
+    let warehouse = Warehouse::new();
+    let column = |values: [i64; 2]| Arc::new(Int64Array::from(values.to_vec())) as ArrayRef;
+    let times = Arc::new(StringArray::from(vec!["2024-01-01 08:00:00", "2024-01-01 17:00:00"]));
+    warehouse.add("a", &table(vec![("key", column([1, 1])), ("n", column([2, 1])), ("seen", times)]));
+    let plan = warehouse.plan(
+        "  schema: { compute: [{ name: seen, sql: 'cast(substr(seen, 1, 10) as date)' }] }
+  clean: [{ keepOne: { key: [key], orderBy: [{ column: seen, direction: desc }, { column: n, direction: desc }] } }]",
+    );
+    assert_eq!(ids(&rows_of(&warehouse.run(plan).files).unwrap(), "n"), [1]);
+}
+
+#[test]
 fn keep_one_does_not_remove_a_row_whose_order_does_not_fit_its_cast() {
     assert_eq!(kept_by(&["9", "1x", "10"], "type: int"), Err(Code::CastFailed));
 }

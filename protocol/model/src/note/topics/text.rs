@@ -83,6 +83,9 @@ sentences! {
         SpellingsComparedAsNumbers { column: String } => (
             "Duplicates are found by the numbers in column {column:?} and not by their spellings, so 2.1 equals 2.10.",
         ),
+        QuotesNotCompared { column: String } => (
+            "Duplicates are found by the text of the values in column {column:?}, so the JSON string \"1\" equals the number 1.",
+        ),
         StaysString { column: String, why: StringReason } => ("Column {column:?} stays a string: {why}."),
     }
 }

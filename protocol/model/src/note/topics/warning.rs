@@ -24,6 +24,10 @@ sentences! {
             "this table was published with keepOne ordering the strings of column {column} before their cast to {cast_to}: \
              10 comes before 9, and 02/01/2024 before 31/12/2023. If that order is wrong, roll the table back and migrate it again",
         ),
+        OrderedByStrings { column: String } => (
+            "duplicates are ordered by the strings of column {column}, so 10 comes before 9. Cast the column to a number or a time, \
+             or to a string if that order is right",
+        ),
         ComputedFromMasked { column: String, masked_column: String } => (
             "column {column} is computed from the original values of the masked column {masked_column}",
         ),
