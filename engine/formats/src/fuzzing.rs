@@ -174,14 +174,17 @@ pub fn plain_json(bytes: &[u8]) {
 
 /// The reader finds the rows and bad lines that the survey has counted, whether or not the survey was made in pieces.
 fn read_as_surveyed(bytes: &[u8], settings: PlainSettings, rejects_lines: bool) {
-    let rules = RuleInputs { rejects_lines, compares_all: true, ..RuleInputs::default() };
+    let order = vec!["a".to_owned(), "column_1".to_owned()];
+    let rules = RuleInputs { rejects_lines, compares_all: true, order, ..RuleInputs::default() };
     let settings = PlainSettings { rules, ..settings };
     let stream = || Box::new(Trickle { stream: Cursor::new(bytes.to_vec()), most: 3 }) as Box<dyn Read + Send>;
     let Ok(found) = plain::survey(&|| Ok(stream()), "f", &settings, u64::MAX) else { return };
     let file = file_of(bytes);
     if text::is_seekable(&file, "f").expect("it can be read") {
         let split = TextFile { file: &file, name: "f", settings: &settings, piece_bytes: 16 }.survey();
-        assert_eq!(split.map(|split| (split.rows, split.format)).ok(), Some((found.rows, found.format.clone())));
+        let split = split.expect("one pass over the file has succeeded");
+        assert_eq!(split.format, found.format);
+        assert!(split.rows == found.rows || split.has_doubtful_blanks, "{} and {} rows", split.rows, found.rows);
     }
     let column = |(name, data_type)| SourceColumn { name, data_type, partition: false };
     let columns: Vec<SourceColumn> = found.fields.columns(&mut Vec::new()).into_iter().map(column).collect();
@@ -194,8 +197,7 @@ fn read_as_surveyed(bytes: &[u8], settings: PlainSettings, rejects_lines: bool) 
         rows += batch.num_rows() + reader.account().take_bad_lines().len();
     }
     assert_eq!(reader.account().imbalance(), None);
-    // Without a header, the blank lines before a single column's first value are rows only for the reader.
-    if columns.len() > 1 {
+    if !found.has_doubtful_blanks {
         assert_eq!(rows as u64, found.rows);
     }
 }

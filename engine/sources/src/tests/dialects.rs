@@ -192,15 +192,72 @@ fn a_table_whose_files_are_read_with_and_without_quoting_gets_a_question() {
 }
 
 #[test]
-fn numbers_beside_strings_order_duplicates_only_with_a_cast() {
+fn numbers_and_times_that_stay_strings_order_duplicates_only_with_a_cast() {
+    for (values, expected) in [
+        ("9|10|NA", 1),
+        ("9|10|1x", 1),
+        ("v9|v10", 1),
+        ("31/12/2023|02/01/2024", 1),
+        ("2024-01-01 9:05:00|2024-01-01 10:05:00", 1),
+        ("2024-10-27 02:30:00 +02:00|2024-10-27 02:10:00 +01:00", 1),
+        ("2024-10-27 02:30:00 UTC|2024-10-28 12:10:00 UTC", 0),
+        ("007|010|123", 0),
+        ("3f2a-99c0|a1b2-c3d4", 0),
+        ("new|cancelled", 0),
+    ] {
+        let warehouse = Warehouse::new(None);
+        let lines = |line: fn(&str) -> String| values.split('|').map(line).collect::<String>();
+        warehouse.text("t/a.csv", &format!("id,version\n{}", lines(|value| format!("1,{value}\n"))));
+        warehouse.text("j/a.json", &lines(|value| format!("{}\n", json!({"id": 1, "version": value}))));
+        for (casts, questions) in [(Vec::new(), expected), (vec![("version".to_owned(), DataType::String)], 0)] {
+            let rules = RuleInputs { order: vec!["version".to_owned()], casts, ..RuleInputs::default() };
+            let options = ReadOptions { rules, ..ReadOptions::default() };
+            for table in ["t", "j"] {
+                assert_eq!(warehouse.inspect_with(table, &options).problems.len(), questions, "{table}: {values}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_rejected_line_with_a_repeated_key_decides_no_type() {
     let warehouse = Warehouse::new(None);
-    warehouse.text("t/a.csv", "id,version\n1,9\n1,10\n2,NA\n");
-    for (casts, questions) in [(Vec::new(), 1), (vec![("version".to_owned(), DataType::Int)], 0)] {
-        let rules = RuleInputs { order: vec!["version".to_owned()], casts, ..RuleInputs::default() };
-        assert_eq!(
-            warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() }).problems.len(),
-            questions
-        );
+    warehouse.text("t/a.json", "{\"v\":9}\n{\"v\":\"x\",\"v\":3}\n{\"v\":1,\"w\":1,\"w\":2}\n");
+    let found = warehouse.inspect_with("t", &with_rejects());
+    assert_eq!(columns(&found), ["v bigint"]);
+    assert_eq!(read_batches(&found, 9).1.len(), 2);
+}
+
+#[test]
+fn a_compared_column_of_json_with_and_without_quotes_is_noted() {
+    for (second, expected) in [(r#""1""#, true), (r#""one""#, false)] {
+        let warehouse = Warehouse::new(None);
+        warehouse.text("t/a.json", &format!("{{\"id\":1}}\n{{\"id\":{second}}}\n"));
+        let rules = RuleInputs { compares_all: true, ..RuleInputs::default() };
+        let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
+        assert_eq!(found.notes.iter().any(|note| note.to_string().contains("equals the number 1")), expected);
+    }
+}
+
+#[test]
+fn the_files_that_lack_a_key_are_known() {
+    let warehouse = Warehouse::new(None);
+    warehouse.text("t/a.csv", "id,v,s\n1,1,a\n");
+    warehouse.text("t/b.csv", "v,s\n1,b\n2,c\n");
+    let rules = RuleInputs { keys: vec!["ID".to_owned()], ..RuleInputs::default() };
+    let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
+    assert_eq!(Vec::from_iter(found.absent_columns["id"].iter()), [1]);
+}
+
+#[test]
+fn blank_lines_in_a_file_without_a_header_never_contradict_its_planned_rows() {
+    for (pads, file, rows) in [(false, "\na\n\nb\n", 4), (true, "a\n\nb,c\n", 2), (false, "\na,b\n\nc,d\n", 2)] {
+        let description = format!(r#""t": {{ "csv": {{ "header": false, "pad_short_rows": {pads} }} }}"#);
+        let warehouse = Warehouse::new(Some(&description));
+        warehouse.text("t/a.csv", file);
+        let found = warehouse.inspect("t");
+        assert_eq!(read(&found).0.len(), rows, "{file:?}");
+        assert!(found.files.at(0).rows.is_none_or(|planned| planned == rows as u64), "{file:?}");
     }
 }
 

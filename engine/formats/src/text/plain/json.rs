@@ -13,6 +13,15 @@ pub(super) fn repeated_key(key: &str) -> String {
     format!("an object has a key such as {key:?} twice, or in both upper and lower case")
 }
 
+/// Refuses an object that repeats one of its own keys.
+pub(super) fn check_keys_differ(members: &Members<'_>) -> Result<(), String> {
+    let mut earlier = HashSet::new();
+    match members.iter().find(|(key, _)| !earlier.insert(key.to_lowercase())) {
+        Some((key, _)) => Err(repeated_key(key)),
+        None => Ok(()),
+    }
+}
+
 /// Finds the members that belong to a table's columns, or to the fields of a struct.
 #[derive(Default)]
 pub(super) struct KeyPositions {

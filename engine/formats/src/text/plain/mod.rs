@@ -158,6 +158,10 @@ impl PlainReader {
                 let mut take = |line: u64, members: &Members<'_>| {
                     keys.find(members).map_err(|why| TextError::Malformed { line, why })?;
                     if let Some(trial) = trial {
+                        if keys.found() < members.len() {
+                            // The survey has not seen the keys of such a line, so nothing would list them.
+                            json::check_keys_differ(members).map_err(|why| TextError::Malformed { line, why })?;
+                        }
                         push::push_object(trial, columns, keys, members)
                             .map_err(|why| TextError::Malformed { line, why })?;
                     }

@@ -68,6 +68,10 @@ pub struct FileSurvey {
     pub fields: SeenFields,
     /// The number of data rows and bad lines, without a header.
     pub rows: u64,
+    /// Whether `rows` may be wrong, because a file without a header does not show whether its blank lines are nulls.
+    /// They are nulls if the table has a single column, which other files or a description decide.
+    #[serde(default)]
+    pub has_doubtful_blanks: bool,
     /// Assumptions, as the ends of sentences about the file.
     pub remarks: Vec<String>,
     /// The offset of the end of each piece, and its rows. Empty if the file is not split.
@@ -146,6 +150,7 @@ impl FileSurvey {
             format,
             fields: SeenFields::default(),
             rows: 0,
+            has_doubtful_blanks: false,
             remarks: Vec::new(),
             pieces: Vec::new(),
             shares_lines: false,
@@ -211,6 +216,7 @@ impl FileSurvey {
         }
         self.fields.merge(next.fields);
         self.rows += next.rows;
+        self.has_doubtful_blanks |= next.has_doubtful_blanks;
         self.shares_lines |= next.shares_lines;
         self.is_beyond_lines |= next.is_beyond_lines;
         self.signs.merge(next.signs);
@@ -249,14 +255,20 @@ impl FileSurvey {
         let has_rules = !rules.is_empty();
         let mut records = JsonRecords::default();
         let mut last_line = 0;
+        let sets_bad_lines_aside = account.sets_bad_lines_aside();
         while self.rows < most_rows {
             let mut take = |line: u64, members: &Members<'_>| {
                 self.shares_lines |= line == last_line;
                 last_line = line;
+                if sets_bad_lines_aside {
+                    // The values of a rejected line must not decide the types of the other rows.
+                    json::check_keys_differ(members).map_err(|why| TextError::Malformed { line, why })?;
+                }
                 let malformed = |RepeatedKey(key)| TextError::Malformed { line, why: json::repeated_key(&key) };
                 self.fields.add_object(members).map_err(malformed)?;
                 if has_rules {
                     self.fields.add_member_spellings(rules, members);
+                    self.fields.add_member_layouts(rules, members);
                 }
                 if self.fields.names().len() > MAX_COLUMNS {
                     return Err(invalid(line, format!("the objects have more than {MAX_COLUMNS} different keys")));
@@ -327,6 +339,7 @@ impl FileSurvey {
         let may_group = separator == b';' && settings.decimal_comma.is_none();
         let is_guessed = rows.dialect().quoting.quote != Some(b'"') && settings.quote.is_none();
         let mut literal_quotes = is_guessed.then(|| LiteralQuotes::after_header(header));
+        let may_widen = rows.dialect().pads_short_rows && !rows.dialect().header;
         let mut has_empty_strings = false;
         let mut has_empty_rows = false;
         let mut has_padding = false;
@@ -339,6 +352,7 @@ impl FileSurvey {
                 self.count_bad_lines(account);
                 continue;
             }
+            self.has_doubtful_blanks |= may_widen && rows.width() == 1;
             if self.fields.values.len() < rows.width() {
                 self.name_columns(&vec![String::new(); rows.width()], rows.lines()[0])?;
             }
@@ -358,6 +372,7 @@ impl FileSurvey {
                 has_padding |= oddities.has_padding;
             }
             self.fields.add_spellings(&settings.rules, |position| rows.column(position), mark);
+            self.fields.add_layouts(&settings.rules, |position| rows.column(position));
             self.signs.add_block(rows);
             // A writer that quotes with `'` does so in most rows, so one row of each block is enough.
             let is_in_apostrophes = |text: &str| text.len() > 1 && text.starts_with('\'') && text.ends_with('\'');
@@ -372,6 +387,7 @@ impl FileSurvey {
             has_null_marks = has_null_marks || rows.has_null_marks();
             self.rows += count as u64;
         }
+        self.has_doubtful_blanks |= !rows.dialect().header && rows.width() <= 1 && account.lines.empty > 0;
         self.is_implausible =
             literal_quotes.is_some_and(|quotes| !quotes.are_data(rows.dialect(), text.ends_within_line()));
         self.remark_if(

@@ -17,10 +17,10 @@ use skein_model::note::{ListingNote, NameList, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
-    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, RuleInputs, SourceColumn, SourceFile, SourceFiles,
-    SourceFormat, even_borders,
+    FilePositions, InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, RuleInputs, SourceColumn, SourceFile,
+    SourceFiles, SourceFormat, even_borders,
 };
-use skein_model::types::{DataType, StructField};
+use skein_model::types::{DataType, StructField, is_same_name};
 
 use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unless_unreadable};
 use super::text_table::Columns;
@@ -56,6 +56,8 @@ struct TableSurvey {
     bad_lines: Option<TextNote>,
     /// For each file, the partition keys that it has as columns too.
     stored_keys: Vec<Vec<SourceColumn>>,
+    /// For each column by which the rules find duplicates, the files that lack it.
+    absent_keys: BTreeMap<String, FilePositions>,
 }
 
 impl Inspector<'_> {
@@ -141,6 +143,11 @@ impl Inspector<'_> {
         });
         seen.other_formats = formats.collect();
         seen.files = survey.files;
+        for (key, files) in survey.absent_keys {
+            if let Some((name, _)) = columns.iter().find(|(name, _)| is_same_name(name, &key)) {
+                seen.absent_columns.insert(name.clone(), files);
+            }
+        }
         let stored = |file: usize, key: &str| {
             survey.stored_keys[file].iter().find(|column| column.name.eq_ignore_ascii_case(key)).cloned()
         };
@@ -266,7 +273,13 @@ impl Inspector<'_> {
                 bare_quotes.add(&file.path, &survey);
                 escapes.add(&file.path, &mut survey);
                 table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
-                table.add(SourceFile { rows: (survey.rows < most_rows).then_some(survey.rows), ..file }, survey);
+                let is_whole = survey.rows < most_rows;
+                // A header names every column, but any row of JSON can have a further key.
+                if survey.rows > 0 && survey.format.csv.as_ref().map_or(is_whole, |dialect| dialect.header) {
+                    table.add_absent_keys(&settings.rules, &survey.fields);
+                }
+                let rows = (is_whole && !survey.has_doubtful_blanks).then_some(survey.rows);
+                table.add(SourceFile { rows, ..file }, survey);
                 table.fields.merge(values);
             }
         }
@@ -295,6 +308,9 @@ impl TableSurvey {
         if self.formats.is_empty() {
             self.first_path.clone_from(&file.path);
         }
+        if survey.has_doubtful_blanks {
+            survey.pieces.clear();
+        }
         (file.borders, file.row_groups) = survey.pieces.iter().copied().unzip();
         // The last piece ends with the file.
         file.borders.pop();
@@ -319,6 +335,17 @@ impl TableSurvey {
             None => self.formats.push((survey.format, vec![position])),
         }
         self.files.push(file);
+    }
+
+    /// Records the keys that are not among the `fields` of the file that is added next.
+    fn add_absent_keys(&mut self, rules: &RuleInputs, fields: &SeenFields) {
+        let position = u32::try_from(self.files.len()).expect("a listing has fewer files");
+        for key in rules.keys.iter().filter(|key| !fields.has(key)) {
+            let files = self.absent_keys.entry(key.to_lowercase()).or_default();
+            if !files.contains(position) {
+                files.push(position);
+            }
+        }
     }
 
     fn note_features(&mut self, path: &str, renamed: &[String], is_beyond_lines: bool, bad_lines: u64) {

@@ -25,13 +25,16 @@ pub(super) fn type_for_rules(
 ) -> Result<DataType, Problem> {
     let is_published = published.is_some();
     let is_new_string = *inferred == DataType::String && published != Some(&DataType::String);
-    if is_new_string && rules.orders_by(name) && rules.cast_of(name).is_none() && fields.seems_numeric(name) {
+    if is_new_string && rules.orders_by(name) && rules.cast_of(name).is_none() && fields.has_misleading_order(name) {
         return Err(Problem::new(
             Code::SchemaConflict,
-            format!("Column {name:?} orders duplicates, and only some of its values are plain numbers"),
-            "it would be read as strings, and as strings, 10 comes before 9",
-            "Cast the column to a number in the policy, or to a string if that order is right. If a text such as NA means null, set `null_text` (`skein docs csv`)",
+            format!("Column {name:?} orders duplicates, and its numbers or times would be read as strings"),
+            "as strings, 10 comes before 9, and 02/01/2024 before 31/12/2023",
+            "Cast the column to a number or a time in the policy, or to a string if that order is right. If a text such as NA means null, set `null_text` (`skein docs csv`)",
         ));
+    }
+    if fields.has_mixed_quoting(name) {
+        findings.note(TextNote::QuotesNotCompared { column: name.to_owned() });
     }
     let has_one_spelling = matches!(inferred, DataType::BigInt | DataType::Date) || !inferred.is_primitive();
     let is_number = matches!(inferred, DataType::BigInt | DataType::Double | DataType::Decimal { .. });

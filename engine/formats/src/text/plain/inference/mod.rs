@@ -2,6 +2,7 @@
 
 mod columns;
 mod known;
+mod order;
 mod spellings;
 mod stored;
 
@@ -89,6 +90,11 @@ impl SeenEntries {
             self.values.merge(values);
         }
     }
+}
+
+/// Whether the form of a string has too few digits for a number or a time.
+fn is_form_of_words(form: &str) -> bool {
+    form.matches('9').count() <= form.matches(['a', 'A']).count() / 2
 }
 
 /// A key that an object has twice.
@@ -285,9 +291,7 @@ impl SeenValues {
             (.., Some(form)) if !form.is_empty() && form.bytes().all(|byte| byte == b'9') => {
                 Err(StringReason::NumbersAsStrings)
             }
-            (STRING, _, Some(form)) if form.matches('9').count() <= form.matches(['a', 'A']).count() / 2 => {
-                Ok(DataType::String)
-            }
+            (STRING, _, Some(form)) if is_form_of_words(form) => Ok(DataType::String),
             (STRING, _, Some(form)) => Err(StringReason::UnclearForm { form: form.clone() }),
             (.., Some(form)) => Err(StringReason::StringsAmongOthers { form: form.clone() }),
             _ => Err(StringReason::SeveralTypes),
@@ -337,15 +341,19 @@ impl SeenFields {
 
     pub(super) fn add_object(&mut self, members: &Members<'_>) -> Result<(), RepeatedKey> {
         self.objects += 1;
+        let mut outcome = Ok(());
         for (index, (key, value)) in members.iter().enumerate() {
             let is_in_place = self.names.get(index).is_some_and(|name| name == key);
             let position = if is_in_place { index } else { self.position(key) };
             if std::mem::replace(&mut self.last_objects[position], self.objects) == self.objects {
                 return Err(RepeatedKey(key.to_string()));
             }
-            self.values[position].add_json(value)?;
+            // A column of strings can hold an object with a repeated key, so the later members may be read too.
+            if let Err(repeated) = self.values[position].add_json(value) {
+                outcome = Err(repeated);
+            }
         }
-        Ok(())
+        outcome
     }
 
     /// Adds the fields and values that were seen in another file.

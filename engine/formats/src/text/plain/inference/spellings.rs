@@ -24,6 +24,15 @@ pub(super) struct Spellings {
     classes: Shapes,
     /// By a hash of each number.
     numbers: Shapes,
+    /// The layouts of the values of a column that orders duplicates, all in one class.
+    #[serde(default)]
+    layouts: Shapes,
+    /// Whether a JSON string has the text of another JSON value, as "1" and "true" have.
+    #[serde(default)]
+    has_quoted_value: bool,
+    /// Whether a JSON value is no string.
+    #[serde(default)]
+    has_bare_value: bool,
 }
 
 /// The shape of the numbers in each class. Both are packed into integers, which keeps the stored form short.
@@ -78,7 +87,18 @@ impl Spellings {
         self.classes.may_differ && self.numbers.may_differ
     }
 
+    pub(super) fn add_layout(&mut self, layout: u64) {
+        self.layouts.add(0, layout, 1);
+    }
+
+    pub(super) fn has_several_layouts(&self) -> bool {
+        self.layouts.may_differ
+    }
+
     pub(super) fn merge(&mut self, other: Self) {
+        self.layouts.merge(other.layouts, 1);
+        self.has_quoted_value |= other.has_quoted_value;
+        self.has_bare_value |= other.has_bare_value;
         self.classes.merge(other.classes, MAX_CLASSES);
         self.numbers.merge(other.numbers, MAX_NUMBERS);
     }
@@ -86,6 +106,15 @@ impl Spellings {
 
 impl SeenValues {
     fn add_json_spellings(&mut self, value: &Json<'_>) {
+        match value {
+            Json::Null => {}
+            Json::Text(text) => {
+                self.spellings.has_quoted_value |= matches!(&**text, "true" | "false")
+                    || text.starts_with(['{', '['])
+                    || Numeral::parse(text, b'.').is_some();
+            }
+            _ => self.spellings.has_bare_value = true,
+        }
         match (value, &mut self.items) {
             (Json::Number(text), _) => {
                 Numeral::parse(text, b'.').into_iter().for_each(|numeral| self.spellings.add(&numeral, text));
@@ -100,6 +129,11 @@ impl SeenValues {
             }
             _ => {}
         }
+    }
+
+    fn has_mixed_quoting(&self) -> bool {
+        let mut parts = self.items.as_deref().into_iter().chain(&self.fields.values);
+        self.spellings.has_quoted_value && self.spellings.has_bare_value || parts.any(Self::has_mixed_quoting)
     }
 
     fn has_mixed_parts(&self) -> bool {
@@ -148,11 +182,9 @@ impl SeenFields {
         self.values_of(name).is_some_and(|seen| seen.spellings.is_mixed())
     }
 
-    /// Whether a column seems to hold numbers, although some values are marks such as `NA`, or have groups of digits as in `1,200`.
-    /// Codes such as `007` and `3f2a` are not meant as numbers.
-    pub fn seems_numeric(&self, name: &str) -> bool {
-        let is_no_code = |form: &String| !form.contains('9') || form.contains(',') && !form.contains(['a', 'A']);
-        self.values_of(name).is_some_and(|seen| seen.kinds & NUMBERS != 0 && seen.string_form.iter().all(is_no_code))
+    /// Whether a compared column of JSON may have one value with and without quotes, such as `1` and `"1"`.
+    pub fn has_mixed_quoting(&self, name: &str) -> bool {
+        self.values_of(name).is_some_and(SeenValues::has_mixed_quoting)
     }
 
     /// A decimal type that holds every digit of a column's numbers, with room for those of later files.
