@@ -19,7 +19,7 @@ impl Worker {
     /// Compares the source partitions whose published rows a round would remove or replace.
     pub(super) async fn confirm_rewrite(
         &self,
-        planner: &Arc<RoundPlanner>,
+        planner: &RoundPlanner,
         sources: &SourceTables,
         listing: &Arc<SourceListing>,
         plan: &Plan,
@@ -38,8 +38,7 @@ impl Worker {
             partitions: Some(partitions.clone()),
         };
         let listed = listing.clone();
-        let compared = partitions.clone();
-        let seen = self.core.compute(move || source_fingerprints(&listed, Some(&compared))).await?;
+        let seen = self.core.compute(move || source_fingerprints(&listed, Some(&partitions))).await?;
         let pairs = seen.into_iter().zip(published.into_values());
         let sightings = pairs.map(|(seen, published)| Sighting { seen, published: Some(published) }).collect();
         let mut second_node = self.second_node(Confirmation::Required);
@@ -48,15 +47,8 @@ impl Worker {
             second_node.confirmation = Confirmation::Unanimous;
         }
         match Box::pin(second_node.ask(observed, sightings)).await? {
-            SecondView::Overtaken if depends_on_host => {
-                // A repaired mount looks like a writer, but the plan of its stale listing would remove rows or bring old ones back.
-                let later = self.list(planner, sources, PartitionScope::Only(partitions.clone())).await?;
-                let planner = planner.clone();
-                let planned = listing.clone();
-                let still_holds = move || planner.index.has_only_gained_files(&partitions, &planned, &later);
-                Ok(if self.core.compute(still_holds).await? { SecondView::Confirmed } else { SecondView::Outdated })
-            }
-            SecondView::Overtaken => Ok(SecondView::Confirmed),
+            // Only a source that each host reaches in its own way can have been stale.
+            SecondView::Overtaken if !depends_on_host => Ok(SecondView::Confirmed),
             view => Ok(view),
         }
     }

@@ -250,40 +250,6 @@ impl TableIndex {
         rewritten
     }
 
-    /// Whether new files alone explain how some `partitions` have changed between the `planned` listing and a `later` one.
-    ///
-    /// Say that the files a and b are published, and a round has listed only a. If the later listing has a and c, a writer has added
-    /// c, and the round may remove the rows of b. If it has a and b, the first listing came from a stale mount that was repaired.
-    #[must_use]
-    pub fn has_only_gained_files(
-        &self,
-        partitions: &BTreeSet<Partition>,
-        planned: &SourceListing,
-        later: &SourceListing,
-    ) -> bool {
-        let sources = self.groups.loaded().iter().flat_map(|group| &group.sources);
-        let published: BTreeSet<&FileId> =
-            sources.filter(|source| partitions.contains(&source.partition)).flat_map(|source| &source.files).collect();
-        let planned = planned.partitions();
-        let later = later.partitions();
-        let mut has_gained = false;
-        for partition in partitions {
-            match (planned.get(partition), later.get(partition)) {
-                (None, None) => {}
-                (Some(before), Some(after))
-                    if before.context == after.context && before.files.is_subset(&after.files) =>
-                {
-                    if after.files.difference(&before.files).any(|file| published.contains(file)) {
-                        return false;
-                    }
-                    has_gained |= after.files.len() > before.files.len();
-                }
-                _ => return false,
-            }
-        }
-        has_gained
-    }
-
     /// Whether the table may have been copied from a later state of the source than a listing whose newest file has this time.
     ///
     /// An overwrite leaves a newer file, and the expiry of old partitions leaves the newest one. A stale mount shows neither.

@@ -6,10 +6,8 @@ mod stored_index;
 use std::collections::BTreeSet;
 
 use skein_model::hash::Hash256;
-use skein_model::ids::{Generation, MigrationId, Run, TableName};
-use skein_model::lifecycle::{
-    FileGroup, GroupId, GroupKind, GroupSource, Partition, PartitionScope, SourceListing, Writer,
-};
+use skein_model::ids::{Generation, MigrationId, TableName};
+use skein_model::lifecycle::{Partition, PartitionScope, SourceListing, Writer};
 use skein_model::source::SourceFile;
 use skein_policy::Follow;
 
@@ -82,29 +80,4 @@ fn polls_of_many_tables_are_spread_over_the_interval() {
         minutes[usize::try_from((next_slot(id, 60 * MINUTE, 0) - 1) / MINUTE).unwrap()] += 1;
     }
     assert!(minutes.iter().all(|polls| (8..=50).contains(polls)), "{minutes:?}");
-}
-
-#[test]
-fn a_round_outlasts_a_writer_that_adds_files_but_not_the_return_of_a_published_file() {
-    let file = |name: char| SourceFile { path: format!("dt=1/{name}"), ..listing(1).files.at(0) };
-    let listed = |names: &str| SourceListing {
-        files: names.chars().map(file).collect::<Vec<_>>().into(),
-        ..SourceListing::default()
-    };
-    let published = vec![file('a').id(), file('b').id()];
-    let mut index = super::fixture::index(None, &[]);
-    let mut group = FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, Vec::new());
-    group.sources.push(GroupSource { partition: day(), files: published, context: 0, counts: None });
-    index.groups = vec![group].into();
-    for (planned, later, expected) in [
-        ("a", "ac", true),
-        ("a", "ab", false),
-        ("a", "abc", false),
-        ("x", "c", false),
-        ("", "c", false),
-        ("a", "a", false),
-    ] {
-        let found = index.has_only_gained_files(&BTreeSet::from([day()]), &listed(planned), &listed(later));
-        assert_eq!(found, expected, "{planned} {later}");
-    }
 }

@@ -142,13 +142,9 @@ impl Worker {
             (planner.listing_scope(&copied), Arc::new(copied))
         };
         let (scope, copied) = self.with(&planner, begin).await?;
-        let mut listing = self.list(&planner, sources, scope).await?;
-        let needs_all = {
-            let copied = copied.clone();
-            let listing = listing.clone();
-            move |planner: &RoundPlanner| planner.needs_all(&listing) || planner.has_scattered_class(&copied, &listing)
-        };
-        let mut is_complete = self.with(&planner, needs_all).await?;
+        let mut listing = self.list(&planner, sources, scope.clone()).await?;
+        let mut is_complete = self.needs_all(&planner, &copied, &listing).await?;
+        let mut was_overtaken = false;
         loop {
             if !listing.skipped.is_empty() && (is_complete || listing.is_atomic) {
                 listing = self.list(&planner, sources, PartitionScope::All).await?;
@@ -181,19 +177,37 @@ impl Worker {
                 RoundPlanning::NeedsAll if !is_complete => is_complete = true,
                 RoundPlanning::Ready(plan, approval) => {
                     return match self.confirm_rewrite(&planner, sources, &listing, &plan).await? {
-                        SecondView::Differs(problem) => Ok(RoundPlanning::Paused(problem)),
-                        SecondView::Overtaken | SecondView::Outdated => {
-                            Ok(RoundPlanning::Nothing(planner.behind.max(1)))
+                        // A stale mount that was repaired looks like a writer, and its plan would remove rows. The mount is
+                        // current now, so only a writer can overtake the next plan.
+                        SecondView::Overtaken if !was_overtaken => {
+                            was_overtaken = true;
+                            listing = self.list(&planner, sources, scope.clone()).await?;
+                            is_complete |= self.needs_all(&planner, &copied, &listing).await?;
+                            continue;
                         }
-                        SecondView::Confirmed if planner.is_upsert() => {
+                        SecondView::Differs(problem) => Ok(RoundPlanning::Paused(problem)),
+                        SecondView::Outdated => Ok(RoundPlanning::Nothing(planner.behind.max(1))),
+                        SecondView::Confirmed | SecondView::Overtaken if planner.is_upsert() => {
                             Box::pin(self.protect_keys(&planner, &listing, plan, approval)).await
                         }
-                        SecondView::Confirmed => Ok(RoundPlanning::Ready(plan, approval)),
+                        SecondView::Confirmed | SecondView::Overtaken => Ok(RoundPlanning::Ready(plan, approval)),
                     };
                 }
                 planning => return Ok(planning),
             }
         }
+    }
+
+    async fn needs_all(
+        &self,
+        planner: &Arc<RoundPlanner>,
+        copied: &Arc<CopiedPartitions>,
+        listing: &Arc<SourceListing>,
+    ) -> Result<bool, WorkError> {
+        let copied = copied.clone();
+        let listing = listing.clone();
+        self.with(planner, move |planner| planner.needs_all(&listing) || planner.has_scattered_class(&copied, &listing))
+            .await
     }
 
     /// Loads the sections whose partitions have changed, or all if `is_complete`. Also returns their part of the listing.
