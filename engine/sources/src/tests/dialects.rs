@@ -200,7 +200,7 @@ fn numbers_and_times_that_stay_strings_order_duplicates_only_with_a_cast() {
         ("31/12/2023|02/01/2024", 1),
         ("2024-01-01 9:05:00|2024-01-01 10:05:00", 1),
         ("2024-10-27 02:30:00 +02:00|2024-10-27 02:10:00 +01:00", 1),
-        ("2024-10-27 02:30:00 UTC|2024-10-28 12:10:00 UTC", 0),
+        ("2024-10-27 02:30:00 UTC|2024-10-28 12:10:00.123 UTC", 0),
         ("007|010|123", 0),
         ("3f2a-99c0|a1b2-c3d4", 0),
         ("new|cancelled", 0),
@@ -230,7 +230,7 @@ fn a_rejected_line_with_a_repeated_key_decides_no_type() {
 
 #[test]
 fn a_compared_column_of_json_with_and_without_quotes_is_noted() {
-    for (second, expected) in [(r#""1""#, true), (r#""one""#, false)] {
+    for (second, expected) in [(r#""1""#, true), (r#""01""#, false), (r#""[1] one""#, false)] {
         let warehouse = Warehouse::new(None);
         warehouse.text("t/a.json", &format!("{{\"id\":1}}\n{{\"id\":{second}}}\n"));
         let rules = RuleInputs { compares_all: true, ..RuleInputs::default() };

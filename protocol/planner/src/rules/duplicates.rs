@@ -18,7 +18,8 @@ pub(super) fn numbers_in_folder_names(name: &str, inspection: &Inspection) -> Op
     let values: BTreeSet<&str> =
         partitions.iter().filter_map(|partition| partition.get(position)?.as_deref()).collect();
     let are_numbers_sorted = values.iter().filter_map(|value| value.parse::<i128>().ok()).is_sorted();
-    if are_numbers_sorted && values.iter().map(|value| with_padded_numbers(value)).is_sorted() {
+    let are_parts_sorted = values.iter().map(|value| with_padded_numbers(value)).is_sorted();
+    if are_numbers_sorted && (are_parts_sorted || values.iter().any(|value| has_code(value))) {
         return None;
     }
     Some(Problem::new(
@@ -27,6 +28,11 @@ pub(super) fn numbers_in_folder_names(name: &str, inspection: &Inspection) -> Op
         "as strings, 10 comes before 9",
         "cast the column to a number or a time in the policy, or to a string if that order is right",
     ))
+}
+
+/// Whether a value has digits that are no number, as in `9f3a`.
+fn has_code(value: &str) -> bool {
+    value.as_bytes().windows(2).any(|pair| pair[0].is_ascii_digit() && pair[1].is_ascii_lowercase())
 }
 
 /// Puts zeros before each run of digits, so that `2024-1-9` is less than `2024-1-10`.
@@ -69,19 +75,20 @@ pub(super) fn file_without_key(key: &[String], inspection: &Inspection) -> Optio
         Code::ColumnMissing,
         format!("keepOne by {}", key.join(", ")),
         format!("the file {:?} lacks the key, so all its rows would be duplicates of each other", file.path),
-        "correct the key or the file, or set validate.tolerances.changedKeys in the policy to keep only one such row",
+        "correct the key or the file, or add a filter that removes rows without the key; validate.tolerances.changedKeys keeps one such row",
     ))
 }
 
 /// A column is read in a way that can make different values equal, such as `2.1` and `2.10`.
-pub(super) fn values_compared_as_one(note: &NoteKind) -> Option<Problem> {
+pub(super) fn values_compared_as_one(note: &NoteKind, is_round: bool) -> Option<Problem> {
     let (column, why, otherwise) = match note.unmerged() {
         NoteKind::Text(TextNote::SpellingsComparedAsNumbers { column }) => (
             column,
             "it is read as numbers, and its files may spell one number in two ways, such as 2.1 and 2.10",
             "describe the column as a string",
         ),
-        NoteKind::Text(TextNote::QuotesNotCompared { column }) => (
+        // The table shows both as the same string, so the note is enough once it is published.
+        NoteKind::Text(TextNote::QuotesNotCompared { column }) if !is_round => (
             column,
             r#"it is read as strings, and its files may have one value with and without quotes, such as "1" and 1"#,
             "remove duplicates by other columns",

@@ -59,7 +59,8 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
         rules.upsert(upsert, policy, inspection, columns);
     }
     if !policy.spec.validate.tolerances.changed_keys {
-        rules.problems.extend(inspection.notes.kinds().filter_map(duplicates::values_compared_as_one));
+        let question = |note| duplicates::values_compared_as_one(note, inspection.inputs.is_round);
+        rules.problems.extend(inspection.notes.kinds().filter_map(question));
     }
     let keyed = rules.rules.iter().filter(|rule| matches!(rule.rule, Rule::KeepOne { .. })).count();
     if keyed > 1 {
@@ -217,7 +218,11 @@ impl Rules {
             }
         }
         let key: Vec<String> = keep.key.iter().map(exact).collect();
-        if !policy.spec.validate.tolerances.changed_keys {
+        // A filter on the key runs first, and decides about the rows without one.
+        let is_key_filtered = policy.spec.filter.as_ref().is_some_and(|filter| {
+            filter.columns().iter().any(|column| key.iter().any(|name| same_name(name, &column.name)))
+        });
+        if !policy.spec.validate.tolerances.changed_keys && !is_key_filtered {
             self.problems.extend(duplicates::file_without_key(&key, inspection));
         }
         let mut order = Vec::new();

@@ -332,8 +332,8 @@ fn an_order_of_strings_gets_a_warning_unless_a_cast_says_that_it_is_meant() {
 fn keep_one_asks_about_a_file_that_lacks_its_whole_key() {
     let mut table = inspection();
     table.absent_columns.insert("i".to_owned(), [0].into_iter().collect());
-    for (key, asks) in [("i", true), ("i, c", false)] {
-        let spec = format!("  clean: [{{ keepOne: {{ key: [{key}], orderBy: [] }} }}]\n");
+    for (filter, key, asks) in [("", "i", true), ("", "i, c", false), ("  filter: i IS NOT NULL\n", "i", false)] {
+        let spec = format!("{filter}  clean: [{{ keepOne: {{ key: [{key}], orderBy: [] }} }}]\n");
         assert_eq!(matches!(planned(&spec, &table), Planned::Refused(_)), asks, "{key}");
     }
 }

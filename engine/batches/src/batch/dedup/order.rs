@@ -2,7 +2,9 @@
 //!
 //! Another version of the program may read these bytes from scratch files, so their form is fixed here and not by a library.
 
-use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
+use std::sync::Arc;
+
+use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, StringArray};
 use arrow::buffer::BooleanBuffer;
 use arrow::datatypes::{
     DataType as ArrowType, Date32Type, Decimal128Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
@@ -12,7 +14,7 @@ use skein_engine_rows::dictionaries::unpack;
 use skein_engine_rows::transform::Transform;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
-use skein_model::plan::{OrderBy, Origin, Plan};
+use skein_model::plan::{OrderBy, Origin, Plan, TargetColumn};
 use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
 
@@ -38,8 +40,39 @@ struct Term {
     null: u8,
     /// The position of the target column whose values are compared in place of the strings.
     cast: Option<usize>,
-    /// Whether that column can make different values equal, as a double or an expression can.
-    may_round: bool,
+    rounding: Option<Rounding>,
+}
+
+/// A way in which the target column of a term can make different values equal.
+#[derive(Debug, Clone, Copy)]
+enum Rounding {
+    /// A double or an expression can drop digits.
+    Digits,
+    /// An expression that gives a date can drop the time of day.
+    TimeOfDay,
+}
+
+impl Rounding {
+    fn of(target: &TargetColumn) -> Option<Self> {
+        let is_computed = matches!(target.origin, Origin::Computed { .. });
+        match target.data_type {
+            DataType::Float | DataType::Double => Some(Self::Digits),
+            DataType::Date if is_computed => Some(Self::TimeOfDay),
+            _ => (is_computed && target.data_type.is_number()).then_some(Self::Digits),
+        }
+    }
+
+    /// The part of a string that tells rounded values apart. It is equal for two spellings, such as `1.5` and `1.50`.
+    fn detail(self, text: &str) -> &str {
+        let text = text.trim();
+        match self {
+            Self::Digits => {
+                let number = text.trim_start_matches(['+', '0']);
+                if number.contains('.') { number.trim_end_matches('0').trim_end_matches('.') } else { number }
+            }
+            Self::TimeOfDay => text.find(':').and_then(|colon| text.get(colon.saturating_sub(2)..)).unwrap_or_default(),
+        }
+    }
 }
 
 impl OrderEncoder {
@@ -59,10 +92,7 @@ impl OrderEncoder {
                 descending: term.descending,
                 null: if term.nulls_first { NULL_FIRST } else { NULL_LAST },
                 cast: cast.map(|(position, _)| position),
-                may_round: cast.is_some_and(|(_, target)| {
-                    matches!(target.origin, Origin::Computed { .. })
-                        || matches!(target.data_type, DataType::Float | DataType::Double)
-                }),
+                rounding: cast.and_then(|(_, target)| Rounding::of(target)),
             })
         });
         Ok(Self { terms: terms.collect::<Result<_, Failure>>()? })
@@ -100,8 +130,8 @@ impl OrderEncoder {
         Ok(is_ordered)
     }
 
-    /// The arrays that are compared one after the other. If a cast may round, its strings are compared before the next term.
-    /// The strings of any other cast are spellings of equal values, and decide only among rows that are otherwise equal.
+    /// The arrays that are compared one after the other. Details that a cast may have rounded away come before the next term.
+    /// The strings themselves decide only among rows that are otherwise equal.
     fn compared(
         &self,
         batch: &RecordBatch,
@@ -122,11 +152,13 @@ impl OrderEncoder {
                 transform.column_or_null(position, batch).map_err(|error| failed(error.to_string()))?;
             *is_ordered = &*is_ordered & fits.values();
             arrays.push((*term, values));
-            if term.may_round {
-                arrays.push((*term, stored));
-            } else {
-                strings.push((*term, stored));
+            if let Some(rounding) = term.rounding {
+                let texts =
+                    stored.as_string_opt::<i32>().ok_or_else(|| failed("a cast column has no strings".to_owned()))?;
+                let details: StringArray = texts.iter().map(|text| text.map(|text| rounding.detail(text))).collect();
+                arrays.push((*term, Arc::new(details)));
             }
+            strings.push((*term, stored));
         }
         arrays.append(&mut strings);
         Ok(arrays)

@@ -279,7 +279,12 @@ fn keep_one_orders_folder_names_as_the_numbers_that_the_policy_makes_of_them() {
 
 #[test]
 fn keep_one_asks_about_folder_names_with_numbers_in_them() {
-    for (editions, asks) in [("2024-1-9 2024-1-10", true), ("9 10 latest", true), ("2024-01-09 2024-01-10", false)] {
+    for (editions, asks) in [
+        ("2024-1-9 2024-1-10", true),
+        ("9 10 latest", true),
+        ("2024-01-09 2024-01-10", false),
+        ("7_9f3a 7_10bc", false),
+    ] {
         let warehouse = Warehouse::new();
         for edition in editions.split(' ') {
             let rows = table(vec![("key", Arc::new(Int64Array::from(vec![1])) as ArrayRef)]);
@@ -291,16 +296,22 @@ fn keep_one_asks_about_folder_names_with_numbers_in_them() {
 }
 
 #[test]
-fn keep_one_compares_the_strings_of_a_rounding_expression_before_the_next_column() {
-    let warehouse = Warehouse::new();
-    let column = |values: [i64; 2]| Arc::new(Int64Array::from(values.to_vec())) as ArrayRef;
-    let times = Arc::new(StringArray::from(vec!["2024-01-01 08:00:00", "2024-01-01 17:00:00"]));
-    warehouse.add("a", &table(vec![("key", column([1, 1])), ("n", column([2, 1])), ("seen", times)]));
-    let plan = warehouse.plan(
-        "  schema: { compute: [{ name: seen, sql: 'cast(substr(seen, 1, 10) as date)' }] }
-  clean: [{ keepOne: { key: [key], orderBy: [{ column: seen, direction: desc }, { column: n, direction: desc }] } }]",
-    );
-    assert_eq!(ids(&rows_of(&warehouse.run(plan).files).unwrap(), "n"), [1]);
+fn the_next_column_of_an_order_decides_between_spellings_but_not_between_rounded_values() {
+    let to_date = "compute: [{ name: seen, sql: 'cast(substr(seen, 1, 10) as date)' }]";
+    let to_double = "cast: [{ column: seen, type: double }]";
+    for (schema, values, kept) in [
+        (to_date, ["2024-01-01 08:00:00", "2024-01-01 17:00:00"], 1),
+        (to_double, ["1700000000000000001", "1700000000000000002"], 1),
+        (to_double, ["1.5", "1.50"], 2),
+    ] {
+        let warehouse = Warehouse::new();
+        let column = |values: [i64; 2]| Arc::new(Int64Array::from(values.to_vec())) as ArrayRef;
+        let seen = Arc::new(StringArray::from(values.to_vec()));
+        warehouse.add("a", &table(vec![("key", column([1, 1])), ("n", column([2, 1])), ("seen", seen)]));
+        let order = "[{ column: seen, direction: desc }, { column: n, direction: desc }]";
+        let spec = format!("  schema: {{ {schema} }}\n  clean: [{{ keepOne: {{ key: [key], orderBy: {order} }} }}]");
+        assert_eq!(ids(&rows_of(&warehouse.run(warehouse.plan(&spec)).files).unwrap(), "n"), [kept], "{values:?}");
+    }
 }
 
 #[test]

@@ -16,8 +16,16 @@ fn layout(text: &str) -> u64 {
         return text.len() as u64;
     }
     let zone = text.rsplit_once(['+', '-']).map(|(_, zone)| zone).filter(|zone| text.contains(':') && zone.len() <= 5);
-    let form = text.bytes().map(|byte| if byte.is_ascii_digit() { b'9' } else { byte });
+    let (before, after) = around_fraction_of_second(text).unwrap_or((text, ""));
+    let form = before.bytes().chain(after.bytes()).map(|byte| if byte.is_ascii_digit() { b'9' } else { byte });
     form.chain(zone.unwrap_or_default().bytes()).fold(0, mix)
+}
+
+/// The text before and after a fraction whose length does not affect the order, because a blank or nothing follows it.
+fn around_fraction_of_second(text: &str) -> Option<(&str, &str)> {
+    let (before, fraction) = text.rsplit_once('.').filter(|(before, _)| before.contains(':'))?;
+    let after = fraction.trim_start_matches(|character: char| character.is_ascii_digit());
+    (after.is_empty() || after.starts_with(' ')).then_some((before, after))
 }
 
 /// Whether the form of a value, such as `99/99/9999`, is that of a date which does not begin with a year of four digits.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::source::RuleInputs;
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION};
 
-use super::{FLOATING, IRREGULAR_OBJECT, NUMBERS, SeenFields, SeenValues};
+use super::{ARRAY, BOOLEAN, FLOATING, IRREGULAR_OBJECT, NUMBERS, OBJECT, SeenFields, SeenValues};
 use crate::text::json::tree::{Json, Members};
 use crate::text::plain::values::Numeral;
 
@@ -27,12 +27,12 @@ pub(super) struct Spellings {
     /// The layouts of the values of a column that orders duplicates, all in one class.
     #[serde(default)]
     layouts: Shapes,
-    /// Whether a JSON string has the text of another JSON value, as "1" and "true" have.
+    /// The kinds of JSON values whose text some strings have, as "1" and "true" do.
     #[serde(default)]
-    has_quoted_value: bool,
-    /// Whether a JSON value is no string.
+    quoted_kinds: u16,
+    /// The kinds of JSON values that are no strings.
     #[serde(default)]
-    has_bare_value: bool,
+    bare_kinds: u16,
 }
 
 /// The shape of the numbers in each class. Both are packed into integers, which keeps the stored form short.
@@ -97,10 +97,22 @@ impl Spellings {
 
     pub(super) fn merge(&mut self, other: Self) {
         self.layouts.merge(other.layouts, 1);
-        self.has_quoted_value |= other.has_quoted_value;
-        self.has_bare_value |= other.has_bare_value;
+        self.quoted_kinds |= other.quoted_kinds;
+        self.bare_kinds |= other.bare_kinds;
         self.classes.merge(other.classes, MAX_CLASSES);
         self.numbers.merge(other.numbers, MAX_NUMBERS);
+    }
+}
+
+/// The kind of JSON value that a string would be without its quotes; 0 for none.
+fn kind_without_quotes(text: &str) -> u16 {
+    match text.as_bytes() {
+        b"true" | b"false" => BOOLEAN,
+        [b'[', .., b']'] => ARRAY,
+        [b'{', .., b'}'] => OBJECT,
+        [b'0', b'0'..=b'9', ..] => 0,
+        _ if Numeral::parse(text, b'.').is_some() => NUMBERS,
+        _ => 0,
     }
 }
 
@@ -108,12 +120,11 @@ impl SeenValues {
     fn add_json_spellings(&mut self, value: &Json<'_>) {
         match value {
             Json::Null => {}
-            Json::Text(text) => {
-                self.spellings.has_quoted_value |= matches!(&**text, "true" | "false")
-                    || text.starts_with(['{', '['])
-                    || Numeral::parse(text, b'.').is_some();
-            }
-            _ => self.spellings.has_bare_value = true,
+            Json::Bool(_) => self.spellings.bare_kinds |= BOOLEAN,
+            Json::Number(_) => self.spellings.bare_kinds |= NUMBERS,
+            Json::Array(_) => self.spellings.bare_kinds |= ARRAY,
+            Json::Object(_) => self.spellings.bare_kinds |= OBJECT,
+            Json::Text(text) => self.spellings.quoted_kinds |= kind_without_quotes(text),
         }
         match (value, &mut self.items) {
             (Json::Number(text), _) => {
@@ -133,7 +144,7 @@ impl SeenValues {
 
     fn has_mixed_quoting(&self) -> bool {
         let mut parts = self.items.as_deref().into_iter().chain(&self.fields.values);
-        self.spellings.has_quoted_value && self.spellings.has_bare_value || parts.any(Self::has_mixed_quoting)
+        self.spellings.quoted_kinds & self.spellings.bare_kinds != 0 || parts.any(Self::has_mixed_quoting)
     }
 
     fn has_mixed_parts(&self) -> bool {
