@@ -251,7 +251,9 @@ fn the_files_that_lack_a_key_are_known() {
 
 #[test]
 fn blank_lines_in_a_file_without_a_header_never_contradict_its_planned_rows() {
-    for (pads, file, rows) in [(false, "\na\n\nb\n", 4), (true, "a\n\nb,c\n", 2), (false, "\na,b\n\nc,d\n", 2)] {
+    for (pads, file, rows) in
+        [(false, "\na\n\nb\n", 4), (false, " \n1\n", 2), (true, "a\n\nb,c\n", 2), (false, "\na,b\n\nc,d\n", 2)]
+    {
         let description = format!(r#""t": {{ "csv": {{ "header": false, "pad_short_rows": {pads} }} }}"#);
         let warehouse = Warehouse::new(Some(&description));
         warehouse.text("t/a.csv", file);

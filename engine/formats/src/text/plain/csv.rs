@@ -29,6 +29,8 @@ pub(super) struct CsvRows {
     may_widen: bool,
     /// The rows that are still to be taken one by one.
     single_rows: usize,
+    /// Whether a line of spaces was skipped as blank.
+    has_skipped_spaces: bool,
 }
 
 /// A type of its own, because the `next` of an adapter is not inlined into the loops over a column.
@@ -80,7 +82,14 @@ pub(super) fn column_names(header: &[String]) -> Vec<String> {
 impl CsvRows {
     pub(super) fn new(dialect: &CsvDialect) -> Self {
         let may_widen = dialect.pads_short_rows && !dialect.header;
-        Self { dialect: dialect.clone(), block: CsvBlock::default(), width: 0, may_widen, single_rows: 0 }
+        Self {
+            dialect: dialect.clone(),
+            block: CsvBlock::default(),
+            width: 0,
+            may_widen,
+            single_rows: 0,
+            has_skipped_spaces: false,
+        }
     }
 
     pub(super) fn expect_fields(&mut self, width: usize) {
@@ -90,6 +99,10 @@ impl CsvRows {
 
     pub(super) fn width(&self) -> usize {
         self.width
+    }
+
+    pub(super) fn has_skipped_spaces(&self) -> bool {
+        self.has_skipped_spaces
     }
 
     pub(super) fn dialect(&self) -> &CsvDialect {
@@ -170,6 +183,7 @@ impl CsvRows {
         while let Some(length) = text.line_length()? {
             // With a single column, writers put a blank line for null.
             if self.width != 1 && is_blank(&text.unread().as_bytes()[..length]) {
+                self.has_skipped_spaces |= length > 0;
                 text.take(length, 1);
                 account.lines.empty += 1;
                 continue;

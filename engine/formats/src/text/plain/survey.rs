@@ -388,6 +388,13 @@ impl FileSurvey {
             self.rows += count as u64;
         }
         self.has_doubtful_blanks |= !rows.dialect().header && rows.width() <= 1 && account.lines.empty > 0;
+        if !rows.dialect().header
+            && rows.has_skipped_spaces()
+            && let [only] = &mut self.fields.values[..]
+        {
+            // A reader knows from the start that there is one column, and so takes such a line for a value.
+            only.add_field(" ", mark, may_group);
+        }
         self.is_implausible =
             literal_quotes.is_some_and(|quotes| !quotes.are_data(rows.dialect(), text.ends_within_line()));
         self.remark_if(
