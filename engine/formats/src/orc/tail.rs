@@ -190,6 +190,9 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
                         .any(|field| matches!(field, Some((1, Field::Number(kind))) if kinds.contains(&kind)))
                 };
                 if types.is_empty() && !is(&[STRUCT]) {
+                    if Fields::of(of_type).any(|field| matches!(field, Some((3, Field::Bytes(_))))) {
+                        return Err(damaged("the type of its rows has column names, but is no struct"));
+                    }
                     return Err(DecodeFailure::Unsupported(
                         "its rows are single values without a column name".to_owned(),
                     ));
