@@ -12,22 +12,31 @@ use crate::support::site::{policy, simulate, table};
 const SEVERAL_POLLS: Duration = Duration::from_secs(120);
 const GLANCE: Duration = Duration::from_millis(100);
 
-/// Three hosts follow a table, which has grown by a partition since the world copied its sources.
-/// Returns the fleet and the numbers of its hosts, of which the first owns the table.
-async fn grown_table() -> (Company, Vec<usize>) {
+/// Three hosts follow a table. Returns the fleet and the numbers of its hosts, of which the first owns the table.
+async fn followed_table() -> (Company, Vec<usize>) {
     let company = Company::with(3, |number, config| config.name = Some(format!("host{number}"))).await;
     let site = &company.sites[0];
     company.world.add_partitioned(&table("a"), &[vec![1], vec![2], vec![3]], 3);
     company.world.expect(&table("a"), &table("a"), Default::default());
     site.apply(&policy("  follow: { every: 10s, settle: 1s, maxDropPercent: 100 }")).await;
     site.until_committed().await;
-    company.world.copy_sources();
-    company.world.change(&table("a"), &Change::AddPartition(vec![4]));
-    sleep(SEVERAL_POLLS).await;
-    site.assert_whole("a");
     let owner = site.look("a", |migration| migration.owner);
     let mut hosts = vec![0, 1, 2];
     hosts.sort_by_key(|&number| company.sites[number].node.id() != owner);
+    (company, hosts)
+}
+
+/// Adds a partition that stale hosts will not see. All added files have the same time.
+async fn grow(company: &Company, number: u64) {
+    company.world.copy_sources();
+    company.world.change(&table("a"), &Change::AddPartition(vec![number]));
+    sleep(SEVERAL_POLLS).await;
+    company.sites[0].assert_whole("a");
+}
+
+async fn grown_table() -> (Company, Vec<usize>) {
+    let (company, hosts) = followed_table().await;
+    grow(&company, 4).await;
     (company, hosts)
 }
 
@@ -65,27 +74,38 @@ fn a_stale_host_holds_up_a_removal_until_it_is_drained() {
 
 #[test]
 fn two_stale_hosts_remove_no_row_while_the_right_one_is_down() {
-    simulate(async {
-        let (mut company, hosts) = grown_table().await;
-        company.crash(hosts[2]);
-        company.world.trouble_host(hosts[0], HostTrouble::StaleSource);
-        company.world.trouble_host(hosts[1], HostTrouble::StaleSource);
-        sleep(SEVERAL_POLLS).await;
-        let site = &company.sites[0];
-        site.assert_whole("a");
-        let why = site.look("a", |migration| migration.outage.as_ref().unwrap().problem().why);
-        assert_eq!(why, format!("node host{} is down", hosts[2]));
-    });
+    // With two added partitions, the stale copy has a file that is as new as any other.
+    for added in [&[4][..], &[4, 5]] {
+        simulate(async move {
+            let (mut company, hosts) = followed_table().await;
+            for number in added {
+                grow(&company, *number).await;
+            }
+            company.crash(hosts[2]);
+            company.world.trouble_host(hosts[0], HostTrouble::StaleSource);
+            company.world.trouble_host(hosts[1], HostTrouble::StaleSource);
+            sleep(SEVERAL_POLLS).await;
+            let site = &company.sites[0];
+            site.assert_whole("a");
+            let why = site.look("a", |migration| migration.outage.as_ref().unwrap().problem().why);
+            assert_eq!(why, format!("node host{} is down", hosts[2]));
+        });
+    }
 }
 
 #[test]
-fn an_old_partition_expires_while_a_host_is_down() {
+fn while_a_host_is_down_an_old_partition_expires_with_the_next_new_file() {
     simulate(async {
-        let (mut company, hosts) = grown_table().await;
+        let (mut company, hosts) = followed_table().await;
         company.crash(hosts[2]);
         company.world.change(&table("a"), &Change::DropPartition);
         sleep(SEVERAL_POLLS).await;
-        company.sites[0].assert_whole("a");
+        let site = &company.sites[0];
+        assert!(site.look("a", |migration| migration.outage.is_some()));
+
+        company.world.change(&table("a"), &Change::AddPartition(vec![4]));
+        sleep(SEVERAL_POLLS).await;
+        site.assert_whole("a");
     });
 }
 
@@ -97,11 +117,7 @@ fn a_mount_that_is_repaired_beside_a_writer_removes_no_row() {
             let (company, hosts) = grown_table().await;
             let world = &company.world;
             let site = &company.sites[0];
-            // This copy has a file that is as new as any other, so it does not look old.
-            world.copy_sources();
-            world.change(&table("a"), &Change::AddPartition(vec![5]));
-            sleep(SEVERAL_POLLS).await;
-            site.assert_whole("a");
+            grow(&company, 5).await;
 
             world.fault(Fault::always(Call::ListSource, Effect::Slow(Duration::from_secs(1))));
             world.trouble_host(hosts[0], HostTrouble::StaleSource);

@@ -7,7 +7,7 @@ use skein_decisions::lifecycle::{RoundPlanner, SourceTables};
 use skein_ledger::fitness::Confirmation;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableUuid;
-use skein_model::lifecycle::{PartitionScope, SourceListing};
+use skein_model::lifecycle::{Partition, PartitionScope, SourceListing};
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 use skein_protocol::rpc::observe::{Observed, Sighting, source_fingerprints, target_fingerprint};
@@ -38,12 +38,13 @@ impl Worker {
             partitions: Some(partitions.clone()),
         };
         let listed = listing.clone();
-        let seen = self.core.compute(move || source_fingerprints(&listed, Some(&partitions))).await?;
+        let rewritten = partitions.clone();
+        let seen = self.core.compute(move || source_fingerprints(&listed, Some(&rewritten))).await?;
         let pairs = seen.into_iter().zip(published.into_values());
         let sightings = pairs.map(|(seen, published)| Sighting { seen, published: Some(published) }).collect();
         let mut second_node = self.second_node(Confirmation::Required);
         let depends_on_host = second_node.depends_on_host(sources.connection());
-        if depends_on_host && self.may_be_stale(planner, sources, listing).await? {
+        if depends_on_host && self.may_be_stale(planner, sources, listing, partitions).await? {
             second_node.confirmation = Confirmation::Unanimous;
         }
         match Box::pin(second_node.ask(observed, sightings)).await? {
@@ -53,20 +54,29 @@ impl Worker {
         }
     }
 
-    /// Whether the source looks older than it did when the table was copied.
+    /// Whether the source has no file that is newer than those which were copied.
     async fn may_be_stale(
         &self,
         planner: &RoundPlanner,
         sources: &SourceTables,
         listing: &Arc<SourceListing>,
+        rewritten: BTreeSet<Partition>,
     ) -> Result<bool, WorkError> {
         let listed = listing.clone();
-        let mut newest = self.core.compute(move || listed.files.last_modified_nanos()).await?;
-        if planner.index.may_be_newer_than(newest) && !listing.skipped.is_empty() {
-            let whole = self.list(planner, sources, PartitionScope::All).await?;
-            newest = self.core.compute(move || whole.files.last_modified_nanos()).await?;
+        let newest = self.core.compute(move || listed.files.last_modified_nanos()).await?;
+        let may_be_stale = planner.index.may_be_newer_than(newest);
+        if !may_be_stale || listing.skipped.is_empty() {
+            return Ok(may_be_stale);
         }
-        Ok(planner.index.may_be_newer_than(newest))
+        let whole = self.list(planner, sources, PartitionScope::All).await?;
+        let listed = listing.clone();
+        let compare = move || {
+            // A mount that was repaired in between has newer files, which say nothing about the first listing.
+            let is_same_state =
+                source_fingerprints(&whole, Some(&rewritten)) == source_fingerprints(&listed, Some(&rewritten));
+            is_same_state.then(|| whole.files.last_modified_nanos())
+        };
+        Ok(self.core.compute(compare).await?.is_none_or(|newest| planner.index.may_be_newer_than(newest)))
     }
 
     /// Compares a listing of the whole source.

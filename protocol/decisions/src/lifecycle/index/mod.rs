@@ -252,10 +252,11 @@ impl TableIndex {
 
     /// Whether the table may have been copied from a later state of the source than a listing whose newest file has this time.
     ///
-    /// An overwrite leaves a newer file, and the expiry of old partitions leaves the newest one. A stale mount shows neither.
+    /// Only a file that is newer than all copied ones shows that the listing is the later state. An equal time does not: the last
+    /// file to arrive may have been moved in with an old time, and a stale mount then lacks only that file.
     #[must_use]
     pub fn may_be_newer_than(&self, listed_nanos: u64) -> bool {
-        self.last_modified_nanos.is_none_or(|copied_nanos| listed_nanos < copied_nanos)
+        self.last_modified_nanos.is_none_or(|copied_nanos| listed_nanos <= copied_nanos)
     }
 
     /// The number of source partitions in the other sections.
