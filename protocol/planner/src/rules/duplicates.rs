@@ -19,7 +19,7 @@ pub(super) fn numbers_in_folder_names(name: &str, inspection: &Inspection) -> Op
         partitions.iter().filter_map(|partition| partition.get(position)?.as_deref()).collect();
     let are_numbers_sorted = values.iter().filter_map(|value| value.parse::<i128>().ok()).is_sorted();
     let are_parts_sorted = values.iter().map(|value| with_padded_numbers(value)).is_sorted();
-    if are_numbers_sorted && (are_parts_sorted || values.iter().any(|value| has_code(value))) {
+    if are_numbers_sorted && (are_parts_sorted || are_codes(&values)) {
         return None;
     }
     Some(Problem::new(
@@ -30,9 +30,12 @@ pub(super) fn numbers_in_folder_names(name: &str, inspection: &Inspection) -> Op
     ))
 }
 
-/// Whether a value has digits that are no number, as in `9f3a`.
-fn has_code(value: &str) -> bool {
-    value.as_bytes().windows(2).any(|pair| pair[0].is_ascii_digit() && pair[1].is_ascii_lowercase())
+/// Whether the values have one width, and digits that are no number, as `9f3a` and `10bc` do. `9h` and `10h` are no codes.
+fn are_codes(values: &BTreeSet<&str>) -> bool {
+    let has_letter_after_digit =
+        |value: &&str| value.as_bytes().windows(2).any(|pair| pair[0].is_ascii_digit() && pair[1].is_ascii_lowercase());
+    let widths: BTreeSet<usize> = values.iter().map(|value| value.len()).collect();
+    widths.len() == 1 && values.iter().any(has_letter_after_digit)
 }
 
 /// Puts zeros before each run of digits, so that `2024-1-9` is less than `2024-1-10`.
@@ -47,20 +50,25 @@ fn with_padded_numbers(value: &str) -> Vec<u8> {
     padded
 }
 
-/// A column of CSV or JSON orders duplicates, its numbers or times were inferred as strings, and an expression leaves them strings.
-pub(super) fn computed_from_numbers(name: &str, inspection: &Inspection) -> Option<Problem> {
+/// A column orders duplicates, and has numbers or times in folder names or in inferred strings. An expression of the type
+/// `computed` takes its place, and does not just parse them.
+pub(super) fn computed_from_numbers(name: &str, computed: &DataType, inspection: &Inspection) -> Option<Problem> {
     let is_doubtful = |note: &NoteKind| match note.unmerged() {
-        NoteKind::Text(TextNote::StaysString { column, why }) if column == name => {
-            !matches!(why, StringReason::NoValues | StringReason::IrregularShapes | StringReason::UnclearForm { .. })
-        }
+        NoteKind::Text(TextNote::StaysString { column, why }) if column == name => match why {
+            StringReason::NoValues | StringReason::IrregularShapes => false,
+            // Only the expression tells a date such as 31/12/2023 from a code.
+            StringReason::UnclearForm { .. } => !computed.is_text(),
+            _ => true,
+        },
         _ => false,
     };
-    inspection.notes.kinds().any(is_doubtful).then(|| {
+    let has_numbers = inspection.notes.kinds().any(is_doubtful) || numbers_in_folder_names(name, inspection).is_some();
+    has_numbers.then(|| {
         Problem::new(
             Code::SchemaConflict,
             format!("Column {name:?} orders duplicates, and its numbers or times would be compared as strings"),
             "as strings, 10 comes before 9",
-            "let its expression give a number or a time, or describe the column as a string if that order is right",
+            "let its expression only parse the number or time. Or compute the value under a new name, and cast this column to the type whose order is right",
         )
     })
 }

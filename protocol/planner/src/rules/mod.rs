@@ -118,7 +118,7 @@ impl Rules {
             let target = columns.target.iter().find(|column| same_name(&column.name, &order.column));
             let strings = target.filter(|column| column.data_type == DataType::String);
             if let Some(source) = strings.and_then(|column| column.origin.source_column()) {
-                self.check_order_of_strings(source, policy, inspection);
+                self.check_order_of_strings(source, policy, inspection, columns);
             }
         }
         let mut exact = |name: &String| {
@@ -142,20 +142,22 @@ impl Rules {
     }
 
     /// Asks or warns if the source column `name`, which orders duplicates without being parsed, has strings.
-    fn check_order_of_strings(&mut self, name: &str, policy: &Policy, inspection: &Inspection) {
+    fn check_order_of_strings(&mut self, name: &str, policy: &Policy, inspection: &Inspection, columns: &Columns) {
         let schema = policy.spec.schema_of(&inspection.dataset);
         // A cast to a string says that this order is meant.
-        let is_meant = schema.cast.iter().any(|cast| same_name(&cast.column, name));
-        let has_strings = find(&inspection.columns, name).is_some_and(|column| {
-            matches!(column.data_type, DataType::String | DataType::Varchar { .. } | DataType::Char { .. })
-        });
+        let is_meant = schema.cast.iter().any(|cast| same_name(&cast.column, name) && cast.data_type.is_text());
+        let has_strings = find(&inspection.columns, name).is_some_and(|column| column.data_type.is_text());
         if is_meant || !has_strings {
             return;
         }
-        let mut question = duplicates::numbers_in_folder_names(name, inspection);
-        if schema.compute.iter().any(|rule| same_name(&rule.name, name)) {
-            question = question.or_else(|| duplicates::computed_from_numbers(name, inspection));
-        }
+        let is_computed = schema.compute.iter().any(|rule| same_name(&rule.name, name));
+        let target = columns.target.iter().find(|column| column.origin.source_column() == Some(name));
+        let question = match target {
+            // The cure would change a published table's columns.
+            Some(_) if is_computed && inspection.inputs.is_round => None,
+            Some(target) if is_computed => duplicates::computed_from_numbers(name, &target.data_type, inspection),
+            _ => duplicates::numbers_in_folder_names(name, inspection),
+        };
         match question {
             Some(question) => self.problems.push(question),
             None => self.notes.push(Warning::OrderedByStrings { column: name.to_owned() }),
@@ -218,10 +220,11 @@ impl Rules {
             }
         }
         let key: Vec<String> = keep.key.iter().map(exact).collect();
-        // A filter on the key runs first, and decides about the rows without one.
-        let is_key_filtered = policy.spec.filter.as_ref().is_some_and(|filter| {
-            filter.columns().iter().any(|column| key.iter().any(|name| same_name(name, &column.name)))
-        });
+        // The filter runs first, and may remove the rows without a key.
+        let mut stored_key = inspection.columns.iter().filter(|column| !column.partition && key.contains(&column.name));
+        let filter = policy.spec.filter.as_ref();
+        let is_key_filtered =
+            filter.is_some_and(|filter| stored_key.any(|column| filter.excludes_nulls_of(&column.name)));
         if !policy.spec.validate.tolerances.changed_keys && !is_key_filtered {
             self.problems.extend(duplicates::file_without_key(&key, inspection));
         }
@@ -236,7 +239,7 @@ impl Rules {
                     self.notes.push(Warning::OrderedAsStrings { column: term.column.clone(), cast_to });
                 }
                 Some(_) => term.is_cast = true,
-                None => self.check_order_of_strings(&term.column, policy, inspection),
+                None => self.check_order_of_strings(&term.column, policy, inspection, columns),
             }
             order.push(term);
         }

@@ -3,6 +3,7 @@ mod masks;
 mod pages;
 mod witness;
 
+use skein_model::note::{StringReason, TextNote};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Rule, StageKind};
 use skein_model::source::SourceColumn;
@@ -320,6 +321,47 @@ fn a_published_table_keeps_the_order_of_strings_that_it_was_copied_with() {
 }
 
 #[test]
+fn keep_one_orders_by_a_computed_column_only_if_its_expression_just_parses_the_strings() {
+    for (sql, is_cast) in [
+        ("cast(replace(c, ',', '.') as double)", true),
+        ("coalesce(try_cast(trim(c) as int), -1)", true),
+        ("if(c = 'none', null, to_date(c, 'dd/MM/yyyy'))", true),
+        ("cast(coalesce(cast(to_timestamp(c, 'd.M.yyyy H:mm') as string), c) as timestamp)", true),
+        ("hour(to_timestamp(c))", false),
+        ("cast(substr(c, 12, 2) as int)", false),
+        ("round(cast(c as double))", false),
+        ("-cast(c as int)", false),
+        ("if(c = 'new', 0, 1)", false),
+        ("cast(dt as int)", false),
+        ("if(i = 1, null, cast(c as int))", false),
+    ] {
+        let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
+        let plan = ready(&format!("  schema: {{ compute: [{{ name: c, sql: \"{sql}\" }}] }}\n{rule}"));
+        assert_eq!(plan.keep_one_order().next().unwrap().is_cast, is_cast, "{sql}");
+        assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), !is_cast, "{sql}");
+    }
+}
+
+#[test]
+fn keep_one_asks_if_inferred_strings_are_neither_parsed_nor_left_as_strings() {
+    let mut table = inspection();
+    let why = StringReason::UnclearForm { form: "99/99/9999 99:99".to_owned() };
+    table.notes.push(TextNote::StaysString { column: "c".to_owned(), why });
+    for (sql, asks) in [
+        ("to_date(substr(c, 1, 10), 'dd/MM/yyyy')", true),
+        ("to_date(c, 'dd/MM/yyyy HH:mm')", false),
+        ("upper(c)", false),
+    ] {
+        let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
+        let spec = format!("  schema: {{ compute: [{{ name: c, sql: \"{sql}\" }}] }}\n{rule}");
+        table.inputs.is_round = false;
+        assert_eq!(matches!(planned(&spec, &table), Planned::Refused(_)), asks, "{sql}");
+        table.inputs.is_round = true;
+        assert!(matches!(planned(&spec, &table), Planned::Ready(_)), "{sql}");
+    }
+}
+
+#[test]
 fn an_order_of_strings_gets_a_warning_unless_a_cast_says_that_it_is_meant() {
     let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
     for (schema, warns) in [("", true), ("  schema: { cast: [{ column: c, type: string }] }\n", false)] {
@@ -332,16 +374,23 @@ fn an_order_of_strings_gets_a_warning_unless_a_cast_says_that_it_is_meant() {
 fn keep_one_asks_about_a_file_that_lacks_its_whole_key() {
     let mut table = inspection();
     table.absent_columns.insert("i".to_owned(), [0].into_iter().collect());
-    for (filter, key, asks) in [("", "i", true), ("", "i, c", false), ("  filter: i IS NOT NULL\n", "i", false)] {
+    for (filter, key, asks) in [
+        ("", "i", true),
+        ("", "i, c", false),
+        ("  filter: i IS NOT NULL\n", "i", false),
+        ("  filter: c <> 'x' AND (i > 0 OR i IN (-1, -2))\n", "i", false),
+        ("  filter: i IS NULL OR i > 0\n", "i", true),
+        ("  filter: dt >= '2024'\n", "dt, i", true),
+    ] {
         let spec = format!("{filter}  clean: [{{ keepOne: {{ key: [{key}], orderBy: [] }} }}]\n");
-        assert_eq!(matches!(planned(&spec, &table), Planned::Refused(_)), asks, "{key}");
+        assert_eq!(matches!(planned(&spec, &table), Planned::Refused(_)), asks, "{filter}{key}");
     }
 }
 
 #[test]
 fn two_spellings_in_a_published_column_need_a_tolerance() {
     let mut table = inspection();
-    table.notes.push(skein_model::note::TextNote::SpellingsComparedAsNumbers { column: "i".to_owned() });
+    table.notes.push(TextNote::SpellingsComparedAsNumbers { column: "i".to_owned() });
     let spec = "  clean: [{ dropDuplicates: exact }]\n";
     let Planned::Refused(refusal) = planned(spec, &table) else { panic!("it was planned") };
     assert!(refusal.problems[0].next.contains("changedKeys"));

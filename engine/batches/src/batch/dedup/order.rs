@@ -2,6 +2,7 @@
 //!
 //! Another version of the program may read these bytes from scratch files, so their form is fixed here and not by a library.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, StringArray};
@@ -26,6 +27,8 @@ const NULL_LAST: u8 = 2;
 const END: [u8; 2] = [0, 0];
 /// Stands for a zero byte in a text.
 const ZERO: [u8; 2] = [0, 1];
+/// The most digits that a date has without a time of day.
+const DIGITS_OF_DATE: usize = 8;
 
 /// Encodes the rows of batches by one order.
 #[derive(Debug)]
@@ -63,16 +66,38 @@ impl Rounding {
     }
 
     /// The part of a string that tells rounded values apart. It is equal for two spellings, such as `1.5` and `1.50`.
-    fn detail(self, text: &str) -> &str {
+    fn detail(self, text: &str) -> Cow<'_, str> {
         let text = text.trim();
         match self {
             Self::Digits => {
                 let number = text.trim_start_matches(['+', '0']);
-                if number.contains('.') { number.trim_end_matches('0').trim_end_matches('.') } else { number }
+                if number.contains('.') {
+                    number.trim_end_matches('0').trim_end_matches('.').into()
+                } else {
+                    number.into()
+                }
             }
-            Self::TimeOfDay => text.find(':').and_then(|colon| text.get(colon.saturating_sub(2)..)).unwrap_or_default(),
+            Self::TimeOfDay => time_of_day(text),
         }
     }
+}
+
+/// A string that sorts the times of one day. It is empty for a date alone.
+fn time_of_day(text: &str) -> Cow<'_, str> {
+    let Some((before, minutes)) = text.split_once(':') else {
+        // Such as 20240101170000, or seconds since 1970. The digits of one day's times begin alike.
+        let has_time = text.bytes().filter(u8::is_ascii_digit).count() > DIGITS_OF_DATE;
+        return if has_time { text.into() } else { "".into() };
+    };
+    let digits = before.bytes().rev().take(2).take_while(u8::is_ascii_digit);
+    let hour: u8 = digits.zip([1, 10]).map(|(digit, weight)| (digit - b'0') * weight).sum();
+    let half_of_day = minutes.split(|character: char| !character.is_ascii_alphabetic()).find(|word| !word.is_empty());
+    let hour = match half_of_day {
+        Some(word) if word.eq_ignore_ascii_case("am") => hour % 12,
+        Some(word) if word.eq_ignore_ascii_case("pm") => hour % 12 + 12,
+        _ => hour,
+    };
+    format!("{hour:02}:{minutes}").into()
 }
 
 impl OrderEncoder {

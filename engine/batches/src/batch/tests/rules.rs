@@ -282,6 +282,8 @@ fn keep_one_asks_about_folder_names_with_numbers_in_them() {
     for (editions, asks) in [
         ("2024-1-9 2024-1-10", true),
         ("9 10 latest", true),
+        ("9h 10h", true),
+        ("v9 v10 v10rc1", true),
         ("2024-01-09 2024-01-10", false),
         ("7_9f3a 7_10bc", false),
     ] {
@@ -297,10 +299,16 @@ fn keep_one_asks_about_folder_names_with_numbers_in_them() {
 
 #[test]
 fn the_next_column_of_an_order_decides_between_spellings_but_not_between_rounded_values() {
-    let to_date = "compute: [{ name: seen, sql: 'cast(substr(seen, 1, 10) as date)' }]";
+    let to_date = |format: &str| format!(r#"compute: [{{ name: seen, sql: "to_date(seen, '{format}')" }}]"#);
+    let cut_to_date = "compute: [{ name: seen, sql: 'cast(substr(seen, 1, 10) as date)' }]";
     let to_double = "cast: [{ column: seen, type: double }]";
     for (schema, values, kept) in [
-        (to_date, ["2024-01-01 08:00:00", "2024-01-01 17:00:00"], 1),
+        (cut_to_date, ["2024-01-01 08:00:00", "2024-01-01 17:00:00"], 1),
+        (&*to_date("yyyy-MM-dd HH:mm:ss"), ["2024-01-01 08:00:00", "2024-01-01 17:00:00"], 1),
+        (&*to_date("yyyyMMddHHmmss"), ["20240101080000", "20240101170000"], 1),
+        (&*to_date("M/d/yyyy h:mm a"), ["1/2/2024 11:00 AM", "1/2/2024 1:00 PM"], 1),
+        (&*to_date("M/d/yyyy h:mm a"), ["1/2/2024 12:30 AM", "1/2/2024 9:00 AM"], 1),
+        (&*to_date("M/d/yyyy"), ["01/02/2024", "1/2/2024"], 2),
         (to_double, ["1700000000000000001", "1700000000000000002"], 1),
         (to_double, ["1.5", "1.50"], 2),
     ] {

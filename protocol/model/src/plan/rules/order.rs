@@ -1,17 +1,24 @@
 //! The order by which `keepOne` chooses a row, where the policy also casts a column of that order.
 
-use crate::plan::{OrderBy, Plan, Rule, TargetColumn};
+use crate::expr::{Expression, Kind};
+use crate::plan::{OrderBy, Origin, Plan, Rule, TargetColumn};
 use crate::source::SourceColumn;
 use crate::types::DataType;
 
 impl TargetColumn {
-    /// Whether it turns a source column of strings into a type with another order, by a cast or by an expression in its place.
+    /// Whether it parses a source column of strings as numbers or times, by a cast or by an expression in the column's place.
     #[must_use]
     pub fn parses(&self, source: &SourceColumn) -> bool {
         let is_time = matches!(self.data_type, DataType::Date | DataType::Timestamp | DataType::TimestampTz);
-        self.origin.source_column() == Some(&source.name)
+        let changes_order = self.origin.source_column() == Some(&source.name)
             && matches!(source.data_type, DataType::String | DataType::Varchar { .. } | DataType::Char { .. })
-            && (self.data_type.is_number() || is_time)
+            && (self.data_type.is_number() || is_time);
+        match &self.origin {
+            Origin::Computed { sql, .. } if changes_order => {
+                Expression::of_plan(sql, Kind::Row).is_ok_and(|expression| expression.only_parses(&source.name))
+            }
+            _ => changes_order,
+        }
     }
 }
 

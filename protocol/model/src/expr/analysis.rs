@@ -1,0 +1,85 @@
+//! Facts about an expression that follow from its form. Rules that remove duplicates depend on them.
+
+use super::Expression;
+use super::tree::{Node, Operator, Test};
+
+/// Functions that tidy or parse their first argument.
+const PARSERS: &[&str] = &[
+    "lower",
+    "ltrim",
+    "nullif",
+    "regexp_replace",
+    "replace",
+    "rtrim",
+    "timestamp_micros",
+    "timestamp_millis",
+    "timestamp_seconds",
+    "to_date",
+    "to_timestamp",
+    "translate",
+    "trim",
+    "unix_timestamp",
+    "upper",
+];
+
+impl Expression {
+    /// Whether its result is the number or time that the string in `column` spells, or a constant for strings that spell none.
+    ///
+    /// That holds for `cast(replace(price, ',', '.') as double)` and `coalesce(try_cast(n as int), 0)`. It does not hold for
+    /// `hour(to_timestamp(at))`, whose results have another order than the times.
+    #[must_use]
+    pub fn only_parses(&self, column: &str) -> bool {
+        self.columns().iter().all(|read| read.name == column) && parses(&self.tree)
+    }
+
+    /// Whether, as a filter, it certainly keeps no row in which `column` is null.
+    #[must_use]
+    pub fn excludes_nulls_of(&self, column: &str) -> bool {
+        excludes_nulls(&self.tree, column)
+    }
+}
+
+fn excludes_nulls(condition: &Node, column: &str) -> bool {
+    let is_column =
+        |node: &Node| matches!(node, Node::Column(found) if found.name.to_lowercase() == column.to_lowercase());
+    match condition {
+        Node::Binary(left, Operator::And, right) => excludes_nulls(left, column) || excludes_nulls(right, column),
+        Node::Binary(left, Operator::Or, right) => excludes_nulls(left, column) && excludes_nulls(right, column),
+        Node::Binary(_, Operator::Distinct | Operator::NotDistinct, _) => false,
+        Node::Binary(left, _, right) => is_column(left) || is_column(right),
+        Node::Not(inner) => {
+            matches!(&**inner, Node::Is { value, what: Test::Null, negated: false } if is_column(value))
+        }
+        Node::Is { value, what: Test::Null, negated: true }
+        | Node::Like { value, .. }
+        | Node::In { value, .. }
+        | Node::Between { value, .. } => is_column(value),
+        _ => false,
+    }
+}
+
+fn parses(node: &Node) -> bool {
+    match node {
+        Node::Column(_) => true,
+        Node::Cast { value, .. } => parses(value),
+        Node::Case { branches, otherwise, .. } => {
+            alternatives_parse(branches.iter().map(|(_, result)| result).chain(otherwise.as_deref()))
+        }
+        Node::Call(function, arguments) if function.name == "coalesce" => alternatives_parse(arguments.iter()),
+        Node::Call(function, arguments) if PARSERS.contains(&function.name) => {
+            arguments.split_first().is_some_and(|(value, rest)| parses(value) && rest.iter().all(is_constant))
+        }
+        _ => false,
+    }
+}
+
+fn alternatives_parse<'a>(alternatives: impl Iterator<Item = &'a Node>) -> bool {
+    let mut variable = alternatives.filter(|node| !is_constant(node)).peekable();
+    variable.peek().is_some() && variable.all(parses)
+}
+
+fn is_constant(node: &Node) -> bool {
+    let mut has_column = false;
+    node.visit(&mut |part| has_column |= matches!(part, Node::Column(_)));
+    !has_column
+}
