@@ -176,6 +176,8 @@ impl Format {
     pub const ROW_READS: Self = Self(10);
     /// Readers know further dialects of CSV and JSON, set bad lines aside, and unite the types of files without loss.
     pub const WHOLE_INPUT: Self = Self(10);
+    /// A late write, and its copy, begin a table's probation again.
+    pub const NEW_PROBATIONS: Self = Self(10);
 }
 
 impl Format {

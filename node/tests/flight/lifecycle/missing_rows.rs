@@ -12,6 +12,7 @@ use crate::support::browser::{Browser, HOST, token};
 use crate::support::site::{DAWN, Ground, Site, policy, simulate, table};
 
 const A_WHILE: Duration = Duration::from_secs(300);
+const PROBATION: Duration = Duration::from_secs(2 * 3600);
 
 async fn post(site: &Site, path: &str, body: Value) -> Value {
     let answer = site.post(path, body.to_string()).await;
@@ -85,6 +86,35 @@ fn missing_rows_outlast_a_resume_a_restart_and_a_copy_of_other_partitions() {
         sleep(A_WHILE).await;
         assert_views(&site, None).await;
         assert_eq!(site.get("/v1/inbox").await[0]["kind"], "retirement");
+    });
+}
+
+#[test]
+fn a_late_write_and_its_copy_each_begin_a_new_probation() {
+    simulate(async {
+        let ground = ground(2);
+        let site = ground.start(DAWN).await.unwrap();
+        site.apply(&policy("  follow: { every: 1min, settle: 10s }\n  cutover: { quiet: 1s, probation: 2h }")).await;
+        site.until_committed().await;
+        let ids = json!({ "migrations": [site.id("a")] });
+        let next_step = async || site.get("/v1/migrations/db.a").await["next"].clone();
+        post(&site, "/v1/cutovers", ids.clone()).await;
+        post(&site, "/v1/cutovers/1/decision", json!({ "decision": "confirm" })).await;
+        assert!(next_step().await["summary"].as_str().unwrap().contains("Start the writers"));
+        sleep(PROBATION).await;
+        assert_eq!(next_step().await["kind"], "retire");
+
+        site.world.change(&table("a"), &Change::AddPartition(vec![100]));
+        site.until_phase("a", Phase::Paused).await;
+        site.act("resume", "a").await;
+        assert!(post(&site, "/v1/retire", ids.clone()).await.to_string().contains("its probation lasts until"));
+
+        sleep(PROBATION).await;
+        post(&site, "/v1/late", ids.clone()).await;
+        assert_eq!(next_step().await["kind"], "probation");
+        sleep(PROBATION).await;
+        assert_eq!(next_step().await["kind"], "retire");
+        assert_eq!(post(&site, "/v1/retire", ids).await["done"], 1);
     });
 }
 

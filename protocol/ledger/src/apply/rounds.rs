@@ -6,7 +6,7 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-use super::{Stamp, close_batches, next_run, versions, wrong_phase};
+use super::{Stamp, close_batches, next_run, tasks, versions, wrong_phase};
 use crate::entry::{Answer, Fence};
 use crate::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
 use crate::migration::history::{HistoryEvent, TaskName};
@@ -122,6 +122,9 @@ pub(super) fn closed(
     let is_update = !round.is_task && !migration.is_proposed;
     // A sync that has caught up goes on to plan the pending version.
     let proposes = is_update && round.settled.is_none() && behind.is_some() && versions::may_propose(state, migration);
+    if recorded.is_some() && matches!(task, Some(Task::CopyLate(_))) {
+        tasks::restart_probation(state, stamp, fence.migration);
+    }
     state.change(fence.migration, stamp, |migration| {
         if is_update && behind == Some(0) && migration.revised_in.is_some_and(|run| run < migration.run) {
             migration.revised_in = None;

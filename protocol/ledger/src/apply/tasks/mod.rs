@@ -306,7 +306,26 @@ pub(super) fn written_late(
         pause(migration, problem.clone());
         Some(HistoryEvent::paused_by(problem))
     });
+    if problem.code == Code::LateWrite {
+        restart_probation(state, stamp, fence.migration);
+    }
     Ok(Answer::Applied)
+}
+
+/// Only a whole probation without a late write shows that the forgotten job has been moved.
+pub(super) fn restart_probation(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    let cutover = state.migration(id).and_then(|migration| state.cutover_of(migration));
+    let Some(length) = cutover.map(|cutover| cutover.settings.probation_millis) else { return };
+    if stamp.format < Format::NEW_PROBATIONS {
+        return;
+    }
+    state.change(id, stamp, |migration| {
+        let handover = migration.following.as_mut().and_then(|following| following.handover.as_mut());
+        if let Some(handover) = handover.filter(|handover| handover.retired.is_none()) {
+            handover.probation_until = stamp.at_millis.saturating_add(length);
+        }
+        None
+    });
 }
 
 pub(super) fn late_files_listed(state: &mut State, stamp: Stamp<'_>, fence: Fence, files: &LateFiles) -> Applied {
