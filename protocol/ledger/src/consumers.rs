@@ -188,7 +188,7 @@ impl ScannedRepository {
 }
 
 /// The advice for writers that have not moved. Where a merge deploys, a running job would write the new table too early.
-pub const MOVE_WRITERS: &str = "stop each job before you merge what `skein consumers rewrite` proposes, then scan again. Start the jobs only after the cut-over";
+pub const MOVE_WRITERS: &str = "put the edits of `skein consumers rewrite` on a branch, and scan that branch under the same name. Merge it when the jobs are stopped for the cut-over, and start them only afterwards";
 
 /// The first few of `writers` in a sentence.
 #[must_use]

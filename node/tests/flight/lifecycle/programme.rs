@@ -144,7 +144,7 @@ fn the_advice_for_an_unmoved_writer_stops_its_job_before_the_merge() {
         let request = json!({ "migrations": [site.id("a")], "dryRun": true });
         let dry_run = site.post("/v1/cutovers", request.to_string()).await;
         for advice in [&dry_run["readiness"][3]["cure"], &dry_run["problem"]["next"]] {
-            assert!(advice.as_str().unwrap().starts_with("stop each job before you merge"), "{advice}");
+            assert!(advice.as_str().unwrap().contains("Merge it when the jobs are stopped"), "{advice}");
         }
     });
 }

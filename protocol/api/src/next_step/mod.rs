@@ -4,6 +4,7 @@
 //! without much thought, so an action that can lose rows or hide missing ones is never a step.
 
 mod confirmations;
+mod duties;
 mod names;
 mod need;
 #[cfg(test)]

@@ -133,7 +133,9 @@ fn writers_move_before_a_cutover_and_before_a_retirement() {
     let (mut scenario, ids) = published(&["a"], r#"{"spec":{"cutover":{"require":["consumersScanned"]}}}"#);
     assert_eq!(table_step(&scenario, ids[0]).kind, NextKind::ScanConsumers);
     scan(&mut scenario, ConsumerState::NeedsEdit);
-    assert!(table_step(&scenario, ids[0]).summary.contains("stop each job before you merge"));
+    let summary = table_step(&scenario, ids[0]).summary;
+    assert!(summary.starts_with("For d.a, writers have not moved: jobs: load.sql:1 (d.a)."), "{summary}");
+    assert!(summary.contains("Merge it when the jobs are stopped"), "{summary}");
     scan(&mut scenario, ConsumerState::Moved);
     assert_eq!(policy_command(&scenario), "cutover d.a");
     assert!(table_step(&scenario, ids[0]).confirmation.unwrap().ends_with("A probation of 14 days follows."));
@@ -142,6 +144,21 @@ fn writers_move_before_a_cutover_and_before_a_retirement() {
     assert_eq!(table_step(&scenario, ids[0]).kind, NextKind::MoveConsumers);
     scan_use(&mut scenario, ConsumerState::NeedsEdit, false);
     assert_eq!(table_step(&scenario, ids[0]).label, "Move the readers");
+}
+
+#[test]
+fn the_probation_names_the_rules_that_the_jobs_must_now_apply() {
+    let document = "{apiVersion: skein/v1, kind: MigrationPolicy, metadata: {name: q, owner: team}, spec: {
+        source: {connection: legacy, include: ['d.*']}, target: {connection: lake}, RULES}}";
+    let rules = "filter: id > 0, schema: {mask: [{column: email, with: redact}], cast: [{column: id, type: int}]}";
+    for (rules, duties) in
+        [("", None), (rules, Some("must mask email, and apply the policy's `cast`, `filter` rules."))]
+    {
+        let (mut scenario, ids) = published(&["a"], &document.replace("RULES", rules));
+        hand_over(&mut scenario, ids[0], NOW + 1);
+        let summary = table_step(&scenario, ids[0]).summary;
+        assert_eq!(summary.contains(duties.unwrap_or("must")), duties.is_some(), "{summary}");
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Turns the need of some tables into a step, with its words and its command.
 
 use skein_ledger::cause::Cause;
-use skein_ledger::consumers::MOVE_WRITERS;
+use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::entry::Request;
 use skein_ledger::policies::PolicyRecord;
@@ -12,6 +12,7 @@ use skein_model::problem::Code;
 use skein_model::shown;
 
 use super::confirmations::{confirmation, recent_readers, subject};
+use super::duties;
 use super::need::{Need, OpenFix, is_paused_by_request, predates_policy};
 use crate::api::{CutoverView, NextKind, NextStep, version_summary};
 use crate::course;
@@ -331,11 +332,13 @@ impl StepSubject<'_> {
         match self.need {
             Need::MovedWriters => {
                 let advice = if self.first.is_handed_over() {
-                    "move each job to the new table and scan again, or its rows will be missing"
+                    "point each job at the new table and scan again, or its rows will be missing"
                 } else {
                     MOVE_WRITERS
                 };
-                let summary = format!("Scans found code that may still write the source of {name}: {advice}.");
+                let ids = Vec::from_iter(self.tables.iter().map(|table| table.id));
+                let writers = writers_in_words(&self.state.unmoved_writers(&self.record.policy.name, &ids));
+                let summary = format!("For {name}, {writers}. To move them, {advice}.");
                 self.make(NextKind::MoveConsumers, "Move the writers", summary, &list)
             }
             Need::MovedReaders => {
@@ -397,9 +400,12 @@ impl StepSubject<'_> {
 
     fn probation(&self) -> NextStep {
         let until = self.tables.iter().filter_map(|table| Some(table.handover()?.probation_until)).min();
+        let has_command = self.state.cutover_of(self.first).is_some_and(|cutover| cutover.settings.has_command);
+        let start = if has_command { "" } else { " Start the writers on the new tables, if you have not done so." };
         let summary = format!(
-            "{} cut over. Skein watches for late writes, and a retirement is possible from {}.",
+            "{} cut over.{start}{} Skein watches for late writes, and a retirement is possible from {}.",
             self.says("is", "are"),
+            duties::of_jobs(self.record, &self.tables),
             shown::time(until.unwrap_or(self.now))
         );
         let command = ["status", "--policy", self.policy()];
