@@ -166,6 +166,27 @@ pub(super) fn repositories(repositories: &[ScannedRepository], format: Format) -
     output::print(&if repositories.is_empty() {
         "No scan is recorded for this policy.\n".to_owned()
     } else {
-        table.render()
+        table.render() + &unmoved_uses(repositories)
     })
+}
+
+/// A table of the writers that have not moved, after an empty line. With `--verbose`, the readers follow.
+fn unmoved_uses(repositories: &[ScannedRepository]) -> String {
+    let mut uses = Vec::new();
+    for ScannedRepository { repository, scan, .. } in repositories {
+        let left = scan.consumers.iter().filter(|one| one.state.is_left());
+        uses.extend(left.filter(|one| one.writes || output::is_verbose()).map(|one| (repository, one)));
+    }
+    if uses.is_empty() {
+        return String::new();
+    }
+    uses.sort_by_key(|(_, one)| !one.writes);
+    let mut table = Table::new(&["NOT MOVED", "REPOSITORY", "USE", "~STATE"]);
+    for (repository, one) in uses {
+        let access = format!("{} {}", if one.writes { "writes" } else { "reads" }, one.table);
+        let cells = [format!("{}:{}", one.file, one.line), repository.clone(), access, one.state.name().to_owned()];
+        table.row(cells.map(|cell| one_line(&cell).into()).into());
+    }
+    let advice = "A scan replaces only the record with the same name. `--forget REPOSITORY` removes an outdated one.\n";
+    format!("\n{}\n{}", table.render(), output::fitted(advice))
 }
