@@ -5,6 +5,7 @@ use super::tree::{Node, Operator, Test};
 
 /// Functions that tidy or parse their first argument.
 const PARSERS: &[&str] = &[
+    "left",
     "lower",
     "ltrim",
     "nullif",
@@ -66,6 +67,10 @@ fn parses(node: &Node) -> bool {
             alternatives_parse(branches.iter().map(|(_, result)| result).chain(otherwise.as_deref()))
         }
         Node::Call(function, arguments) if function.name == "coalesce" => alternatives_parse(arguments.iter()),
+        // The start of a string, such as the date of a timestamp, decides its order first.
+        Node::Call(function, arguments) if function.name == "substr" => {
+            matches!(arguments.as_slice(), [value, Node::Number(start), Node::Number(_)] if start == "1" && parses(value))
+        }
         Node::Call(function, arguments) if PARSERS.contains(&function.name) => {
             arguments.split_first().is_some_and(|(value, rest)| parses(value) && rest.iter().all(is_constant))
         }

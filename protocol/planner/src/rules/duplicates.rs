@@ -50,25 +50,26 @@ fn with_padded_numbers(value: &str) -> Vec<u8> {
     padded
 }
 
-/// A column orders duplicates, and has numbers or times in folder names or in inferred strings. An expression of the type
-/// `computed` takes its place, and does not just parse them.
-pub(super) fn computed_from_numbers(name: &str, computed: &DataType, inspection: &Inspection) -> Option<Problem> {
-    let is_doubtful = |note: &NoteKind| match note.unmerged() {
-        NoteKind::Text(TextNote::StaysString { column, why }) if column == name => match why {
-            StringReason::NoValues | StringReason::IrregularShapes => false,
-            // Only the expression tells a date such as 31/12/2023 from a code.
-            StringReason::UnclearForm { .. } => !computed.is_text(),
-            _ => true,
-        },
+/// A column of strings orders duplicates, and an expression of the type `computed` takes its place without just parsing it.
+/// The strings and the results then have two orders, and either may be meant.
+pub(super) fn computed_without_parsing(name: &str, computed: &DataType, inspection: &Inspection) -> Option<Problem> {
+    let seems_typed = |note: &NoteKind| match note.unmerged() {
+        NoteKind::Text(TextNote::StaysString { column, why }) if column == name => {
+            !matches!(why, StringReason::NoValues | StringReason::IrregularShapes)
+        }
         _ => false,
     };
-    let has_numbers = inspection.notes.kinds().any(is_doubtful) || numbers_in_folder_names(name, inspection).is_some();
-    has_numbers.then(|| {
+    let has_two_orders = !computed.is_text() || inspection.notes.kinds().any(seems_typed);
+    // A published table stops only for strings that are known to be out of order.
+    let asks = has_two_orders && !inspection.inputs.is_round || numbers_in_folder_names(name, inspection).is_some();
+    asks.then(|| {
         Problem::new(
             Code::SchemaConflict,
-            format!("Column {name:?} orders duplicates, and its numbers or times would be compared as strings"),
-            "as strings, 10 comes before 9",
-            "let its expression only parse the number or time. Or compute the value under a new name, and cast this column to the type whose order is right",
+            format!("Column {name:?} orders duplicates, and its expression does more than parse it"),
+            "as strings, 10 comes before 9, and the results may have yet another order",
+            "to order by the results, let the expression give a number or a time, and use only casts, replace, regexp_replace, \
+             trim, coalesce, to_date and to_timestamp. To order by the strings, compute the value under a new name, and cast \
+             this column to string",
         )
     })
 }

@@ -153,9 +153,7 @@ impl Rules {
         let is_computed = schema.compute.iter().any(|rule| same_name(&rule.name, name));
         let target = columns.target.iter().find(|column| column.origin.source_column() == Some(name));
         let question = match target {
-            // The cure would change a published table's columns.
-            Some(_) if is_computed && inspection.inputs.is_round => None,
-            Some(target) if is_computed => duplicates::computed_from_numbers(name, &target.data_type, inspection),
+            Some(target) if is_computed => duplicates::computed_without_parsing(name, &target.data_type, inspection),
             _ => duplicates::numbers_in_folder_names(name, inspection),
         };
         match question {

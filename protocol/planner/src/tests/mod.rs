@@ -327,6 +327,7 @@ fn keep_one_orders_by_a_computed_column_only_if_its_expression_just_parses_the_s
         ("coalesce(try_cast(trim(c) as int), -1)", true),
         ("if(c = 'none', null, to_date(c, 'dd/MM/yyyy'))", true),
         ("cast(coalesce(cast(to_timestamp(c, 'd.M.yyyy H:mm') as string), c) as timestamp)", true),
+        ("to_date(substr(c, 1, 10), 'dd/MM/yyyy')", true),
         ("hour(to_timestamp(c))", false),
         ("cast(substr(c, 12, 2) as int)", false),
         ("round(cast(c as double))", false),
@@ -336,29 +337,24 @@ fn keep_one_orders_by_a_computed_column_only_if_its_expression_just_parses_the_s
         ("if(i = 1, null, cast(c as int))", false),
     ] {
         let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
-        let plan = ready(&format!("  schema: {{ compute: [{{ name: c, sql: \"{sql}\" }}] }}\n{rule}"));
+        let spec = format!("  schema: {{ compute: [{{ name: c, sql: \"{sql}\" }}] }}\n{rule}");
+        let mut table = inspection();
+        assert_eq!(matches!(planned(&spec, &table), Planned::Ready(_)), is_cast, "{sql}");
+        table.inputs.is_round = true;
+        let Planned::Ready(plan) = planned(&spec, &table) else { panic!("a round with {sql} was refused") };
         assert_eq!(plan.keep_one_order().next().unwrap().is_cast, is_cast, "{sql}");
         assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), !is_cast, "{sql}");
     }
 }
 
 #[test]
-fn keep_one_asks_if_inferred_strings_are_neither_parsed_nor_left_as_strings() {
+fn keep_one_asks_about_an_expression_that_gives_strings_if_a_text_file_seems_to_have_dates() {
+    let spec = "  schema: { compute: [{ name: c, sql: trim(c) }] }\n  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
     let mut table = inspection();
-    let why = StringReason::UnclearForm { form: "99/99/9999 99:99".to_owned() };
+    assert!(matches!(planned(spec, &table), Planned::Ready(_)));
+    let why = StringReason::UnclearForm { form: "99/99/9999".to_owned() };
     table.notes.push(TextNote::StaysString { column: "c".to_owned(), why });
-    for (sql, asks) in [
-        ("to_date(substr(c, 1, 10), 'dd/MM/yyyy')", true),
-        ("to_date(c, 'dd/MM/yyyy HH:mm')", false),
-        ("upper(c)", false),
-    ] {
-        let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
-        let spec = format!("  schema: {{ compute: [{{ name: c, sql: \"{sql}\" }}] }}\n{rule}");
-        table.inputs.is_round = false;
-        assert_eq!(matches!(planned(&spec, &table), Planned::Refused(_)), asks, "{sql}");
-        table.inputs.is_round = true;
-        assert!(matches!(planned(&spec, &table), Planned::Ready(_)), "{sql}");
-    }
+    assert!(matches!(planned(spec, &table), Planned::Refused(_)));
 }
 
 #[test]

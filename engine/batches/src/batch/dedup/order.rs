@@ -44,6 +44,8 @@ struct Term {
     /// The position of the target column whose values are compared in place of the strings.
     cast: Option<usize>,
     rounding: Option<Rounding>,
+    /// Whether a string that its expression turns into null stops the batch.
+    needs_value: bool,
 }
 
 /// A way in which the target column of a term can make different values equal.
@@ -118,6 +120,8 @@ impl OrderEncoder {
                 null: if term.nulls_first { NULL_FIRST } else { NULL_LAST },
                 cast: cast.map(|(position, _)| position),
                 rounding: cast.and_then(|(_, target)| Rounding::of(target)),
+                needs_value: !plan.checks.tolerates_changed_keys
+                    && cast.is_some_and(|(_, target)| matches!(target.origin, Origin::Computed { .. })),
             })
         });
         Ok(Self { terms: terms.collect::<Result<_, Failure>>()? })
@@ -176,10 +180,15 @@ impl OrderEncoder {
             let (values, fits) =
                 transform.column_or_null(position, batch).map_err(|error| failed(error.to_string()))?;
             *is_ordered = &*is_ordered & fits.values();
+            let texts =
+                stored.as_string_opt::<i32>().ok_or_else(|| failed("a cast column has no strings".to_owned()))?;
+            let is_unparsed =
+                |row: usize| values.is_null(row) && texts.is_valid(row) && !texts.value(row).trim().is_empty();
+            if term.needs_value && fits.values().set_indices().any(is_unparsed) {
+                return Err(unparsed(batch.schema().field(term.column).name()));
+            }
             arrays.push((*term, values));
             if let Some(rounding) = term.rounding {
-                let texts =
-                    stored.as_string_opt::<i32>().ok_or_else(|| failed("a cast column has no strings".to_owned()))?;
                 let details: StringArray = texts.iter().map(|text| text.map(|text| rounding.detail(text))).collect();
                 arrays.push((*term, Arc::new(details)));
             }
@@ -264,4 +273,14 @@ fn refused(plan: &Plan, column: &str) -> Failure {
     Failure::permanent(
         Problem::new(Code::RuleInapplicable, "keepOne", why, "Order by a plain column").of(&plan.source.dataset),
     )
+}
+
+/// A string has become null, so the newest row could lose to an older one, and no null in the target would show that.
+fn unparsed(column: &str) -> Failure {
+    Failure::permanent(Problem::new(
+        Code::RuleInapplicable,
+        format!("keepOne: order by {column}"),
+        "the column's expression turns a string into null, so that row has no place in the order",
+        "Let the expression parse every form, for example with coalesce. If such strings do mean null, set validate.tolerances.changedKeys",
+    ))
 }

@@ -323,6 +323,25 @@ fn the_next_column_of_an_order_decides_between_spellings_but_not_between_rounded
 }
 
 #[test]
+fn keep_one_stops_if_an_expression_turns_a_string_of_its_order_into_null() {
+    let spec = r#"  schema: { compute: [{ name: seen, sql: "to_date(seen, 'dd/MM/yyyy')" }] }
+  clean: [{ keepOne: { key: [key], orderBy: [{ column: seen, direction: desc }] } }]
+"#;
+    let tolerance = "  validate: { tolerances: { changedKeys: true } }\n";
+    for (newer, more, kept) in
+        [("01.02.2026", "", Err(Code::RuleInapplicable)), ("unknown", tolerance, Ok(vec![1])), ("", "", Ok(vec![1]))]
+    {
+        let warehouse = Warehouse::new();
+        let column = |values: [i64; 2]| Arc::new(Int64Array::from(values.to_vec())) as ArrayRef;
+        let seen = Arc::new(StringArray::from(vec!["31/01/2026", newer]));
+        warehouse.add("a", &table(vec![("key", column([1, 1])), ("n", column([1, 2])), ("seen", seen)]));
+        let ran = warehouse.try_run(&Arc::new(warehouse.plan(&format!("{spec}{more}"))));
+        let found = ran.map(|ran| ids(&rows_of(&ran.files).unwrap(), "n")).map_err(|failure| failure.code());
+        assert_eq!(found, kept, "{newer}");
+    }
+}
+
+#[test]
 fn keep_one_does_not_remove_a_row_whose_order_does_not_fit_its_cast() {
     assert_eq!(kept_by(&["9", "1x", "10"], "type: int"), Err(Code::CastFailed));
 }

@@ -481,6 +481,7 @@ fn inferred(
         }
     };
     columns.retain(|(name, _)| !keys.iter().any(|key| key.eq_ignore_ascii_case(name)));
+    doubts.retain(|doubt| !rules::is_settled_by_cast(doubt, rules));
     let was_published = known.is_some_and(|known| known.purpose != InspectionPurpose::Comparison);
     // A verification reads the files as they were copied.
     let is_verified = known.is_some_and(|known| known.purpose == InspectionPurpose::Verification);

@@ -68,6 +68,12 @@ pub(super) fn type_for_rules(
     Ok(exact.unwrap_or_else(|| inferred.clone()))
 }
 
+/// Whether a note only says that a column would need a cast, and the policy has one.
+pub(super) fn is_settled_by_cast(note: &TextNote, rules: &RuleInputs) -> bool {
+    let TextNote::StaysString { column, why } = note else { return false };
+    matches!(why, StringReason::UnclearForm { .. } | StringReason::NumbersAsStrings) && rules.cast_of(column).is_some()
+}
+
 /// Lists a column that keeps a type of numbers, if a rule may take two spellings in it for one value.
 pub(super) fn omit_spellings(name: &str, fields: &SeenFields, findings: &mut Findings) {
     if fields.has_mixed_spellings(name) || fields.has_mixed_spellings_within(name) {
