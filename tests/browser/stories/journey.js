@@ -61,6 +61,8 @@ export function journey(shop) {
     shop.writeOrders('2025-01-03', [[4, 400], [5, 500]]);
     await press('Copy late writes');
     await confirm('Copy late writes', /shop\.orders/);
+    // The late write has begun a new probation of shop.orders.
+    await nextStep.getByText(/The probation of 2 tables has ended/).waitFor();
     await press('Retire');
     await confirm('Retire', /No file is deleted.*shop\.customers.*shop\.orders/s);
     await nextStep.getByText(/are retired/).waitFor();

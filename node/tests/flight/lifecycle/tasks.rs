@@ -202,6 +202,7 @@ fn the_console_rolls_back_a_partition_and_hands_over_with_another_persons_approv
         sleep(60 * MINUTE).await;
         assert_eq!(site.problem("a"), "LATE_WRITE");
         olga.act("resume", "a").await;
+        sleep(60 * MINUTE).await;
         olga.act("retire", "a").await;
         sleep(MINUTE).await;
         let advice = olga.page(&format!("{page}/retirement")).await;

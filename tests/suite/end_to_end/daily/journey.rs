@@ -243,10 +243,9 @@ fn cut_over(person: &mut Person<'_>) {
 
         tables  shop.orders, shop.refunds
 
-        Start the writers on the new tables, if you have not done so.
-
-        2 tables are cut over. Skein watches for late writes, and a retirement is
-          possible from [TIME].
+        2 tables are cut over. Start the writers on the new tables, if you have not done
+          so. From now on, your jobs must apply the policy's `cast`, `compute` rules.
+          Skein watches for late writes, and a retirement is possible from [TIME].
         next: check again after the probation
           skein status --policy shop
     "#]]);

@@ -208,6 +208,8 @@ fn retire_names_files_that_were_never_migrated_and_all_that_only_the_source_has(
     let scan = node.cli.run(&["consumers", "scan", &jobs.to_string_lossy(), "--policy", "music", "--report", "jobs"]);
     [0, 4].into_iter().for_each(|day| super::drop_day(&world, day));
     node.cli.act("resume", PLAYS);
+    let resumed = std::time::Instant::now();
+    until("the new probation ends", || (resumed.elapsed().as_secs() >= 1).then_some(()));
     let printed = node.cli.run(&["retire", PLAYS, "--yes"]).ended_with(0).stdout;
     for part in ["rm -r", "dropped columns: title", "\"total\"", "the filter", "hand-over: dt=2", "titles.sql:1"] {
         assert!(printed.contains(part), "{part}: {printed}{scan:?}");

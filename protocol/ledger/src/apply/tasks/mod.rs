@@ -306,7 +306,8 @@ pub(super) fn written_late(
         pause(migration, problem.clone());
         Some(HistoryEvent::paused_by(problem))
     });
-    if problem.code == Code::LateWrite {
+    // The expiry of old partitions is alerted too, but it is no forgotten writer, and would keep the probation from ending.
+    if problem.code == Code::LateWrite && files.is_none_or(|files| !files.is_empty()) {
         restart_probation(state, stamp, fence.migration);
     }
     Ok(Answer::Applied)
