@@ -6,6 +6,7 @@ use skein_protocol::api::Action;
 use crate::args::{Arguments, Command, Connection};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
+use crate::commands::migrations::act::Then;
 use crate::commands::migrations::lifecycle::{cutover, inbox, retire, rollback, tasks, verify};
 use crate::commands::migrations::{
     act, anomalies, approvals, decide, lineage, list, logs, quarantine, rounds, show, view,
@@ -14,6 +15,7 @@ use crate::commands::{
     audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token, wait,
 };
 use crate::exit::Exit;
+use crate::grammar::NameResolver;
 use crate::output::Format;
 use crate::{demo, local, watch};
 
@@ -36,18 +38,29 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Exit> {
 }
 
 fn call(arguments: Arguments, connect: fn(&Connection) -> Result<Client>) -> Result<Exit> {
-    let format = arguments.output;
-    let connection = &arguments.connection;
+    let Arguments { connection, output: format, command, .. } = arguments;
+    let client = || connect(&connection);
+    let mut resolver = NameResolver::new(&client);
+    let outcome = resolver.resolve(command).and_then(|command| execute(command, &connection, connect, format));
+    outcome.map_err(|error| resolver.with_correction(error))
+}
+
+fn execute(
+    command: Command,
+    connection: &Connection,
+    connect: fn(&Connection) -> Result<Client>,
+    format: Format,
+) -> Result<Exit> {
     let client = || connect(connection);
     // Said before anything is done.
-    let has_csv = matches!(&arguments.command, Command::Report(report) if report.migration.is_none())
-        || matches!(arguments.command, Command::Assess(_));
+    let has_csv = matches!(&command, Command::Report(report) if report.migration.is_none())
+        || matches!(command, Command::Assess(_));
     if format == Format::Csv && !has_csv {
         bail!(
             "this has no CSV form\nnext: write -o json; `skein report` without a migration and `skein assess` have one"
         );
     }
-    match arguments.command {
+    match command {
         Command::Copy(arguments) => local::copy::run(&arguments, format),
         Command::Compare(arguments) => local::compare::run(&arguments, format),
         Command::Assess(arguments) => local::assess::run(connection, &arguments, format),
@@ -63,24 +76,25 @@ fn call(arguments: Arguments, connect: fn(&Connection) -> Result<Client>) -> Res
         Command::Show { migration, rows: Some(rows), .. } => {
             crate::commands::preview::of_migration(&client()?, &migration, rows, format)
         }
-        Command::Apply { file, wait, idempotency_key, reason } => {
-            let options = policy::Options { wait, key: idempotency_key.as_deref(), reason: &reason };
+        Command::Apply { file, wait, no_wait, idempotency_key, reason } => {
+            let options = policy::Options { wait, no_wait, key: idempotency_key.as_deref(), reason: &reason };
             policy::apply(&client()?, &file, &options, format)
         }
         Command::Approve { choice, plan, reason, yes } => {
-            let options = decide::Options { approve: true, plan: plan.as_deref(), reason: &reason, yes };
+            let options =
+                decide::Options { approve: true, plan: plan.as_deref(), reason: &reason, yes, then: Then::Wait };
             decide::run(&client()?, &choice, &options, format)
         }
         Command::Reject { choice, reason, yes } => {
-            let options = decide::Options { approve: false, plan: None, reason: &reason, yes };
+            let options = decide::Options { approve: false, plan: None, reason: &reason, yes, then: Then::List };
             decide::run(&client()?, &choice, &options, format)
         }
         Command::Inbox { all } => inbox::run(&client()?, all, format),
-        Command::Status { policy, watch: true } => watch::run(&client()?, policy.as_deref(), format),
-        Command::Status { policy, watch: false } => status::run(&client()?, policy.as_deref(), format),
+        Command::Status { policy, watch: true, .. } => watch::run(&client()?, policy.as_deref(), format),
+        Command::Status { policy, watch: false, .. } => status::run(&client()?, policy.as_deref(), format),
         Command::Connections(arguments) => connections::run(client, arguments, format),
         Command::Policies(policies) => policy::look(&client()?, &policies, format),
-        Command::List { filter, view, facets, limit } => {
+        Command::List { filter, view, facets, limit, .. } => {
             let wanted = list::Wanted { filter: &filter, view: view.as_deref(), facets, limit };
             list::run(&client()?, &wanted, format)
         }

@@ -6,6 +6,9 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use skein_model::text;
 use skein_policy::MAX_DOCUMENT_BYTES as MAX_POLICY_BYTES;
+use skein_terminal::Stream;
+
+use crate::output::Format;
 
 /// A longer file is not read: the longest policy has a sixteenth of it.
 const MAX_DOCUMENT_BYTES: u64 = 4 << 20;
@@ -68,4 +71,9 @@ pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+}
+
+/// Whether a person reads the output and can answer, so that a command may go on to the next steps and ask about them.
+pub(crate) fn is_dialogue(format: Format) -> bool {
+    format == Format::Table && std::io::stdin().is_terminal() && Stream::Out.is_terminal()
 }

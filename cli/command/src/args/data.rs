@@ -22,7 +22,7 @@ pub(crate) struct AnomaliesArgs {
 /// Whose events to print.
 #[derive(Debug, Args)]
 pub(crate) struct LineageArgs {
-    /// Ids, or `database.table`; by default all.
+    /// One policy, or tables as `database.table` or by their migrations' ids; by default all.
     pub(crate) migrations: Vec<String>,
     /// All migrations of this policy.
     #[arg(long, conflicts_with = "migrations")]

@@ -5,6 +5,9 @@ use clap::Args;
 /// Which events, and for how long.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct EventsArgs {
+    /// Only this policy or table.
+    #[arg(conflicts_with_all = ["policy", "migration"])]
+    pub(crate) name: Option<String>,
     /// Follow new events until interrupted; if a node fails, continue with the next one in --server.
     #[arg(short, long)]
     pub(crate) follow: bool,

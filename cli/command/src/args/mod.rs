@@ -2,6 +2,7 @@
 
 mod agent;
 mod audit;
+mod choice;
 mod connections;
 mod consumers;
 mod data;
@@ -23,6 +24,7 @@ use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use crate::exit;
 pub(crate) use agent::{AgentArgs, ProposalsArgs, ProposalsCommand};
 pub(crate) use audit::{AuditCommand, AuditFilterArgs};
+pub(crate) use choice::{ActionArgs, ApprovalArgs, Choice, PolicyFilterArgs};
 pub(crate) use connections::ConnectionsArgs;
 pub(crate) use consumers::{
     CodeArgs, CommitArgs, ConsumersCommand, EngineArgs, ForgeName, TablesArgs, UsageCommand, UsageFileArgs,
@@ -181,12 +183,17 @@ pub(crate) enum Command {
         allow_apply: bool,
     },
     /// Submit a policy: create a migration for each table that it selects.
+    ///
+    /// On a terminal, it then shows the plans that you may approve, asks, and waits for the result.
     Apply {
         /// The document; `-` for standard input.
         file: PathBuf,
         /// Wait until every migration has ended or needs a person.
         #[arg(long)]
         wait: bool,
+        /// Only submit the policy, also on a terminal.
+        #[arg(long, conflicts_with = "wait")]
+        no_wait: bool,
         /// A key of your choice: a repeated request with the same key takes effect once.
         #[arg(long)]
         idempotency_key: Option<String>,
@@ -194,7 +201,7 @@ pub(crate) enum Command {
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Approve waiting plans and changes to policies.
+    /// Approve waiting plans and changes to policies, or else a waiting cut-over.
     Approve {
         #[command(flatten)]
         choice: Choice,
@@ -227,6 +234,9 @@ pub(crate) enum Command {
     },
     /// The node and its migrations at a glance; with --watch the whole fleet, live.
     Status {
+        /// Only this policy or table.
+        #[arg(conflicts_with = "policy")]
+        name: Option<String>,
         /// Only this policy.
         #[arg(long)]
         policy: Option<String>,
@@ -240,6 +250,9 @@ pub(crate) enum Command {
     Policies(PoliciesArgs),
     /// List migrations.
     List {
+        /// Only this policy, or the tables whose names contain this `database.table`.
+        #[arg(conflicts_with_all = ["policy", "text"])]
+        name: Option<String>,
         #[command(flatten)]
         filter: Box<FilterArgs>,
         /// A saved view, by its name; further filters are added to it.
@@ -255,9 +268,9 @@ pub(crate) enum Command {
     /// Saved views of the list of migrations.
     #[command(subcommand)]
     View(ViewCommand),
-    /// Show one migration: phase, problem, batches, history.
+    /// Show one table with its state, problem and history, or one policy.
     Show {
-        /// Its id, or `database.table` if only one migration has that source.
+        /// A policy, or a table as `database.table` or by its migration's id.
         migration: String,
         /// Show its plan.
         #[arg(long, conflicts_with = "script")]
@@ -287,6 +300,9 @@ pub(crate) enum Command {
     /// Prove again that published tables equal their sources (`skein docs verify`).
     Verify(VerifyArgs),
     /// Cut over published tables of one policy, so that their writers can switch (`skein docs cutover`).
+    ///
+    /// On a terminal and without --yes, it also asks for your approval and whether the writers are stopped. Repeat the command
+    /// to return to a cut-over that is under way.
     Cutover(CutoverArgs),
     /// List cut-overs, or show one.
     Cutovers {
@@ -357,7 +373,7 @@ pub(crate) enum Command {
     Bundle(BundleArgs),
     /// Wait until every migration of a policy has ended or needs a person.
     Wait {
-        /// The policy.
+        /// The policy, or one of its tables.
         #[arg(required_unless_present = "named")]
         policy: Option<String>,
         /// The same, as other commands take it.
@@ -432,70 +448,6 @@ pub(crate) enum Command {
         /// The shell.
         shell: clap_complete::Shell,
     },
-}
-
-/// Which waiting plans.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct ApprovalArgs {
-    /// Also those that wait for others.
-    #[arg(long)]
-    pub(crate) all: bool,
-    /// Only this policy.
-    #[arg(long)]
-    pub(crate) policy: Option<String>,
-    /// Maximum number of plans; by default all, or 100 in JSON and YAML.
-    #[arg(long)]
-    pub(crate) limit: Option<u32>,
-}
-
-/// Which migrations.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct Choice {
-    /// Ids, or `database.table`.
-    #[arg(required_unless_present_any = ["policy", "team", "code", "text", "label"])]
-    pub(crate) migrations: Vec<String>,
-    /// All migrations of this policy that allow the action. The others are listed as skipped.
-    #[arg(long)]
-    pub(crate) policy: Option<String>,
-    /// All migrations of these teams, comma-separated.
-    #[arg(long)]
-    pub(crate) team: Option<String>,
-    /// All migrations that stopped with these error codes, comma-separated.
-    #[arg(long)]
-    pub(crate) code: Option<String>,
-    /// All whose policy has these labels: key=value, comma-separated.
-    #[arg(long)]
-    pub(crate) label: Option<String>,
-    /// All whose name or problem contains this.
-    #[arg(long)]
-    pub(crate) text: Option<String>,
-}
-
-/// Which policies a list shows.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct PolicyFilterArgs {
-    /// Labels: key=value, comma-separated.
-    #[arg(long)]
-    pub(crate) label: Option<String>,
-    /// A part of the policy's or its owner's name.
-    #[arg(long)]
-    pub(crate) text: Option<String>,
-}
-
-/// Which migrations, and why.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct ActionArgs {
-    #[command(flatten)]
-    pub(crate) choice: Choice,
-    /// Only those in these phases, comma-separated.
-    #[arg(long)]
-    pub(crate) phase: Option<String>,
-    /// The reason, for the migration's history.
-    #[arg(long, default_value = "")]
-    pub(crate) reason: String,
-    /// Do not ask for confirmation.
-    #[arg(short, long)]
-    pub(crate) yes: bool,
 }
 
 /// How large the demonstration is.

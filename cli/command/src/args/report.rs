@@ -20,7 +20,7 @@ README.md in the archive says what it proves, and how somebody without Skein che
 /// One migration, or many.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ReportArgs {
-    /// One migration with its evidence: its id, or `database.table`. Without it: a summary of all.
+    /// A table, as `database.table` or by its migration's id, to show its evidence. A policy, or nothing, gives a summary.
     #[arg(conflicts_with_all = ["policy", "team", "from", "to", "details"])]
     pub(crate) migration: Option<String>,
     /// Also every batch of the migration.
@@ -46,7 +46,7 @@ pub(crate) struct ReportArgs {
 /// What an evidence bundle is about.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct BundleArgs {
-    /// One migration: its id, or `database.table`.
+    /// A policy, or a table as `database.table` or by its migration's id.
     #[arg(required_unless_present = "policy", conflicts_with = "policy")]
     pub(crate) migration: Option<String>,
     /// All migrations of this policy.

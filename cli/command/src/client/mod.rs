@@ -5,6 +5,7 @@ pub(crate) mod names;
 mod pages;
 pub(crate) mod sessions;
 mod stream;
+pub(crate) mod subjects;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod trust;

@@ -8,12 +8,13 @@ use anyhow::{Context, Result};
 use skein_ledger::Phase;
 use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
 
-use super::migrations::approvals;
+use super::migrations::act::Then;
+use super::migrations::{approvals, decide};
 use super::{wait, warnings};
-use crate::args::{PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
+use crate::args::{Choice, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::input::{again, read_document, read_policy};
+use crate::input::{again, is_dialogue, read_document, read_policy};
 use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Cell, Table, note};
@@ -43,19 +44,25 @@ pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
 /// How a policy is applied.
 pub(crate) struct Options<'a> {
     pub(crate) wait: bool,
+    pub(crate) no_wait: bool,
     pub(crate) key: Option<&'a str>,
     pub(crate) reason: &'a str,
 }
 
 pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format: Format) -> Result<Exit> {
     let text = read_policy(file)?;
-    let Options { wait, key, reason } = *options;
+    let Options { wait, no_wait, key, reason } = *options;
     // With a key the request may go on to another node, whatever became of it at the first.
     let own = key.is_none().then(fresh_key).transpose()?;
     let answer: ApplyAnswer =
         client.post_policy("/v1/policies", &[("reason", reason)], &text, key.or(own.as_deref()))?;
-    if wait {
+    // These options show a script, which must not be asked even if it runs on a terminal.
+    let asks = !wait && !no_wait && key.is_none() && is_dialogue(format);
+    if wait || asks {
         show_applied(&answer, Format::Table)?;
+        if asks {
+            offer_approval(client, &answer.policy.0, reason)?;
+        }
         return wait::run(client, &answer.policy.0, None, format);
     }
     show_applied(&answer, format)?;
@@ -63,6 +70,18 @@ pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format:
         output::next("follow it until it is done or needs a person", &["wait", &answer.policy.0]);
     }
     Ok(Exit::Success)
+}
+
+/// Waits for the plans, and asks about those that the caller may approve.
+fn offer_approval(client: &Client, policy: &str, reason: &str) -> Result<()> {
+    wait::until(client, policy, wait::at_rest)?;
+    if approvals::waits_for_caller(client, policy)? {
+        let choice = Choice { policy: Some(policy.to_owned()), ..Choice::default() };
+        let options = decide::Options { approve: true, plan: None, reason, yes: false, then: Then::Continue };
+        // Plans that are left waiting decide the exit code of the wait that follows.
+        decide::run(client, &choice, &options, Format::Table)?;
+    }
+    Ok(())
 }
 
 /// A key that nobody used before.

@@ -2,6 +2,7 @@
 
 mod bottleneck;
 mod first_table;
+mod grammar;
 mod journey;
 mod reading;
 mod sessions;

@@ -235,7 +235,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             );
             if tables.is_applied && format == Format::Table {
                 note!(
-                    "next: stop each job that writes before you merge its edit, then repeat the scan with the same --report"
+                    "next: commit the edits to a branch, and scan it with the same --report. Merge a writer's edit only when its job is stopped for the cut-over"
                 );
             }
             Ok(Exit::Success)

@@ -112,6 +112,8 @@ pub(crate) enum Then {
     Wait,
     /// They stop or end.
     List,
+    /// The same command goes on, and ends with a step of its own.
+    Continue,
 }
 
 /// Shows what was done with the `chosen` and what was refused.
@@ -148,6 +150,7 @@ pub(crate) fn finish(
         let all_known = chosen.len() >= answer.done as usize;
         match (then, next_step::only_policy(chosen).filter(|_| all_known)) {
             _ if answer.done == 0 => {}
+            (Then::Continue, _) => {}
             (Then::Wait, Some(policy)) => {
                 output::next("follow it until it is done or needs a person", &["wait", policy])
             }

@@ -85,6 +85,14 @@ pub(super) fn pending_versions(
     }
 }
 
+/// Whether the caller may approve a waiting plan of this policy, or its pending version.
+pub(crate) fn waits_for_caller(client: &Client, policy: &str) -> Result<bool> {
+    let query = [("mine", "true".to_owned()), ("policy", policy.to_owned())];
+    let plans: Page<ApprovalRow> = client.pages("/v1/approvals", &query, 1)?;
+    let versions = pending_versions(client, Some(policy), None)?;
+    Ok(plans.total > 0 || versions.iter().any(|version| version.refused.is_none()))
+}
+
 /// Whether an approval of these plans also approves the version.
 pub(super) fn is_approved_with(version: &PendingVersion, plans: &[ApprovalRow]) -> bool {
     plans.iter().any(|waiting| waiting.row.policy == version.policy && waiting.version.is_some())

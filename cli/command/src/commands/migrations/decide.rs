@@ -12,13 +12,14 @@ use skein_protocol::api::{
 };
 
 use super::act::{Then, finish};
+use super::lifecycle::cutover;
 use super::selection::{Selection, filter_of, is_published};
 use super::{approvals, attention};
 use crate::args::Choice;
 use crate::client::{Client, UPGRADE};
 use crate::commands::warnings;
 use crate::exit::Exit;
-use crate::input::confirm;
+use crate::input::{confirm, is_dialogue};
 use crate::next_step;
 use crate::output;
 use crate::output::Format;
@@ -34,6 +35,7 @@ pub(crate) struct Options<'a> {
     pub(crate) plan: Option<&'a str>,
     pub(crate) reason: &'a str,
     pub(crate) yes: bool,
+    pub(crate) then: Then,
 }
 
 pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, format: Format) -> Result<Exit> {
@@ -48,6 +50,24 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
     let mut versions = Vec::new();
     if options.plan.is_none() && !pending.is_empty() {
         versions = chosen_versions(client, choice, &pending, &mut selection.tables, options.approve)?;
+    }
+    let has_plans = selection.tables.iter().any(|row| row.phase == Phase::Approval);
+    let may_mean_cutover = options.approve && options.plan.is_none() && options.then != Then::Continue;
+    if may_mean_cutover
+        && !has_plans
+        && versions.is_empty()
+        && let Some(waiting) = cutover::waiting_for_approval(client, choice)?
+        && !pending.iter().any(|version| version.policy == waiting.policy)
+    {
+        // A script that approves new plans must not begin to approve cut-overs, which can stop the writers.
+        if choice.is_policy_an_argument || !options.yes && is_dialogue(format) {
+            return cutover::approve(client, &waiting, options.reason, options.yes, format);
+        }
+        output::note!(
+            "Cut-over {} waits for an approval: `skein approve {}` gives it.",
+            waiting.number,
+            waiting.policy
+        );
     }
     let is_empty = selection.tables.is_empty() && versions.is_empty();
     if !is_empty && !output::is_verbose() {
@@ -87,6 +107,9 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
         }
     }
     if asks && !confirm(&question(verb, &rows, &versions), false)? {
+        if options.then == Then::Continue {
+            return Ok(Exit::NotCommitted);
+        }
         bail!("nothing was done");
     }
 
@@ -110,10 +133,9 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
             attention::tell_old_rules(client, &version.policy.0);
         }
     }
-    let then = if options.approve { Then::Wait } else { Then::List };
-    let exit = finish(&answer, verb, then, &rows, &skipped, format)?;
+    let exit = finish(&answer, verb, options.then, &rows, &skipped, format)?;
     if let ([], [version], Format::Table, Exit::Success) = (rows.as_slice(), versions.as_slice(), format, &exit)
-        && options.approve
+        && options.then == Then::Wait
         && version.given.len() + 1 >= usize::from(version.wanted)
     {
         next_step::of_policy(client, &version.policy.0);

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use serde::Serialize;
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, TableName};
-use skein_protocol::api::{Filter, MigrationDetail, MigrationRow};
+use skein_protocol::api::{Filter, MigrationDetail, MigrationRow, split_values};
 use skein_protocol::stage::TableStage;
 
 use crate::args::Choice;
@@ -78,6 +78,11 @@ impl Selection {
         let Some(filter) = filter_of(choice) else { return Ok(selection) };
         let named: BTreeSet<MigrationId> = selection.tables.iter().map(|row| row.id).collect();
         let matching = client.migrations(&Filter { phase: phases, ..filter }.parameters(), u32::MAX)?.items;
+        if matching.is_empty() {
+            for policy in choice.policy.iter().flat_map(|values| split_values(values)) {
+                client.require_policy(&policy)?;
+            }
+        }
         for row in matching.into_iter().filter(|row| !named.contains(&row.id)) {
             match why_skipped(&row) {
                 Some(why) => selection.skipped.push(SkippedTable::new(&row, why)),
@@ -108,7 +113,7 @@ pub(crate) struct WithSkipped<'a, T> {
 
 /// The filter of `choice`, unless it only names tables.
 pub(crate) fn filter_of(choice: &Choice) -> Option<Filter> {
-    let Choice { migrations: _, policy, team, code, label, text } = choice.clone();
+    let Choice { policy, team, code, label, text, .. } = choice.clone();
     let filter = Filter { policy, team, code, label, text, ..Filter::default() };
     (filter != Filter::default()).then_some(filter)
 }

@@ -1,5 +1,7 @@
 //! `cutover` and `cutovers`: hand tables over to their writers, and take them back.
 
+mod view;
+
 use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
@@ -9,18 +11,21 @@ use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{
     CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, HandoverRequest, MigrationRow, NextKind,
 };
-use skein_protocol::readiness::{ReadinessItem, ReadinessState};
+use skein_protocol::readiness::ReadinessState;
 
 use super::super::rounds::INTERVAL;
 use super::super::selection::{Selection, SkippedTable};
 use super::{ask, handover, run_tasks, select};
-use crate::args::CutoverArgs;
+use crate::args::{Choice, CutoverArgs};
 use crate::client::Client;
 use crate::exit::Exit;
+use crate::input::{confirm, is_dialogue};
 use crate::next_step;
 use crate::output::Format;
-use crate::output::{self, Table, Tone, note};
+use crate::output::{self, note};
 use crate::progress::Progress;
+pub(crate) use view::{list, readiness};
+use view::{print, suggest, text, verdict};
 
 pub(crate) fn run(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
     match arguments {
@@ -39,6 +44,17 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         return selection.announced(format, none).map(|_| Exit::Failure);
     }
     let Selection { mut tables, skipped } = selection;
+    if !arguments.dry_run
+        && let Some((number, step)) = shared_cutover(&tables)
+        && !step.is_end()
+    {
+        // A cut-over with further tables is not the one that is asked for, and the node refuses a second one.
+        let open = read(client, number)?;
+        if open.tables.len() == tables.len() {
+            note!("Cut-over {number} of these tables is under way.");
+            return accompany(client, open, arguments, format);
+        }
+    }
     let migrations = tables.iter().map(|row| row.id).collect();
     let request = CutoverRequest {
         migrations,
@@ -77,6 +93,42 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
     let mut cutover: CutoverView =
         client.post("/v1/cutovers", &CutoverRequest { migrations, dry_run: false, ..request })?;
     cutover.skipped.extend(preview.skipped);
+    accompany(client, cutover, arguments, format)
+}
+
+/// The last cut-over of these tables, if it is the same for all of them.
+fn shared_cutover(tables: &[MigrationRow]) -> Option<(u64, CutoverStep)> {
+    let last = |row: &MigrationRow| row.follow.as_ref()?.cutover;
+    let first = last(tables.first()?)?;
+    tables.iter().all(|row| last(row).is_some_and(|(number, _)| number == first.0)).then_some(first)
+}
+
+fn read(client: &Client, number: u64) -> Result<CutoverView> {
+    client.get(&format!("/v1/cutovers/{number}"), &[])
+}
+
+fn send(client: &Client, number: u64, decision: CutoverDecision, reason: &str) -> Result<CutoverView> {
+    let request = CutoverDecisionRequest { decision, reason: reason.to_owned() };
+    client.post(&format!("/v1/cutovers/{number}/decision"), &request)
+}
+
+/// Follows a cut-over. A person at a terminal is asked for each decision that is theirs to make.
+fn accompany(client: &Client, mut cutover: CutoverView, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
+    while is_dialogue(format) && !arguments.yes {
+        cutover = await_rest(client, cutover)?;
+        let Some(decision) = cutover.waits_for.filter(|decision| cutover.allowed.contains(decision)) else { break };
+        let question = match decision {
+            CutoverDecision::Approve => "approve the cut-over?",
+            _ => "Stop every job that writes these tables. Are they all stopped?",
+        };
+        note!("\n{}", verdict(&cutover));
+        output::tell(&view::tables(&cutover));
+        if !confirm(question, false)? {
+            break;
+        }
+        cutover =
+            CutoverView { skipped: cutover.skipped, ..send(client, cutover.number, decision, &arguments.reason)? };
+    }
     follow(client, cutover, format)
 }
 
@@ -131,30 +183,88 @@ fn left_out(table: SkippedTable) -> CutoverTable {
     }
 }
 
+fn open_cutovers(tables: &[MigrationRow]) -> Vec<u64> {
+    let last = tables.iter().filter_map(|row| row.follow.as_ref()?.cutover);
+    let open: BTreeSet<u64> = last.filter(|(_, step)| !step.is_end()).map(|(number, _)| number).collect();
+    open.into_iter().collect()
+}
+
 fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision, format: Format) -> Result<Exit> {
-    let open =
-        |row: &MigrationRow| row.follow.as_ref()?.cutover.filter(|(_, step)| !step.is_end()).map(|(number, _)| number);
     // The tables only identify the cut-over, and the decision holds for all of its tables. So none is skipped.
     let tables = Selection::read(client, &arguments.choice, |_| None)?.tables;
-    let numbers: Vec<u64> = tables.iter().filter_map(open).collect::<BTreeSet<_>>().into_iter().collect();
-    let [number] = numbers.as_slice() else {
-        bail!(
-            "these tables have {} open cut-overs, and one is needed\nnext: `skein cutovers` lists them; name a table of one",
+    let is_confirmation = decision == CutoverDecision::Confirm;
+    // A repeated confirmation succeeds only if every chosen table is cut over, because the caller goes on to start its writers.
+    if is_confirmation
+        && let Some((number, CutoverStep::Done)) = shared_cutover(&tables)
+        && tables.iter().all(|row| handover(row).is_some())
+    {
+        return follow(client, read(client, number)?, format);
+    }
+    let numbers = open_cutovers(&tables);
+    let number = match numbers[..] {
+        [number] => number,
+        [] => bail!(
+            "no cut-over of these tables is under way\nnext: to begin one, repeat the command with the names alone"
+        ),
+        _ => bail!(
+            "these tables have {} open cut-overs\nnext: `skein cutovers` lists them; name a table of one",
             numbers.len()
-        )
+        ),
     };
-    let request = CutoverDecisionRequest { decision, reason: arguments.reason.clone() };
-    let mut cutover: CutoverView = client.post(&format!("/v1/cutovers/{number}/decision"), &request)?;
-    if decision == CutoverDecision::Approve {
-        if format == Format::Table && cutover.waits_for.is_none() && cutover.step <= CutoverStep::Verify {
-            "approved".clone_into(&mut cutover.summary);
+    if is_confirmation {
+        let cutover = read(client, number)?;
+        if cutover.step > CutoverStep::Stop && !cutover.settings.has_command {
+            return follow(client, cutover, format);
         }
-        print(&cutover, format)?;
-        suggest(&cutover);
-        return Ok(Exit::Success);
+    }
+    let cutover = send(client, number, decision, &arguments.reason)?;
+    if decision == CutoverDecision::Approve {
+        return show_approved(cutover, format);
     }
     let exit = follow(client, cutover, format)?;
     Ok(if decision == CutoverDecision::Abort { Exit::Success } else { exit })
+}
+
+/// The cut-over of the named tables or policies that waits for an approval. Wider filters never choose one.
+pub(crate) fn waiting_for_approval(client: &Client, choice: &Choice) -> Result<Option<CutoverView>> {
+    if [&choice.team, &choice.code, &choice.label, &choice.text].iter().any(|filter| filter.is_some()) {
+        return Ok(None);
+    }
+    let mut waiting = Vec::new();
+    for number in open_cutovers(&Selection::read(client, choice, |_| None)?.tables) {
+        let cutover = read(client, number)?;
+        if cutover.waits_for == Some(CutoverDecision::Approve) {
+            waiting.push(cutover);
+        }
+    }
+    if waiting.len() > 1 {
+        bail!(
+            "{} cut-overs wait for an approval\nnext: `skein cutovers` lists them; name a table of one",
+            waiting.len()
+        );
+    }
+    Ok(waiting.pop())
+}
+
+/// Shows a waiting cut-over, asks unless `yes`, and approves it.
+pub(crate) fn approve(client: &Client, cutover: &CutoverView, reason: &str, yes: bool, format: Format) -> Result<Exit> {
+    if !yes {
+        note!("{}", verdict(cutover));
+        output::tell(&text(cutover, true));
+    }
+    if !confirm(&format!("approve cut-over {}?", cutover.number), yes)? {
+        bail!("nothing was done");
+    }
+    show_approved(send(client, cutover.number, CutoverDecision::Approve, reason)?, format)
+}
+
+fn show_approved(mut cutover: CutoverView, format: Format) -> Result<Exit> {
+    if format == Format::Table && cutover.waits_for.is_none() && cutover.step <= CutoverStep::Verify {
+        "approved".clone_into(&mut cutover.summary);
+    }
+    print(&cutover, format)?;
+    suggest(&cutover);
+    Ok(Exit::Success)
 }
 
 fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
@@ -177,41 +287,12 @@ fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Ex
 }
 
 pub(crate) fn show(client: &Client, number: u64, wait: bool, format: Format) -> Result<Exit> {
-    let cutover = client.get(&format!("/v1/cutovers/{number}"), &[])?;
+    let cutover = read(client, number)?;
     if wait {
         return follow(client, cutover, format);
     }
     print(&cutover, format)?;
     suggest(&cutover);
-    Ok(Exit::Success)
-}
-
-pub(crate) fn list(client: &Client, format: Format) -> Result<Exit> {
-    let cutovers: Vec<CutoverView> = client.get("/v1/cutovers", &[])?;
-    if !output::document(format, &cutovers)? {
-        let mut table = Table::new(&[">NUMBER", "POLICY", ">TABLES", "?BY", "~STATE", "PROBLEM"]);
-        let mut problems = Vec::new();
-        for CutoverView { number, policy, tables, requested_by, summary, step, problem, .. } in &cutovers {
-            let problem = if step.is_end() { None } else { problem.as_ref() };
-            problems.extend(problem.map(|problem| (number, problem)));
-            let cells = [
-                number.to_string(),
-                policy.to_string(),
-                tables.len().to_string(),
-                requested_by.clone(),
-                summary.clone(),
-                problem.map(|problem| problem.code.to_string()).unwrap_or_default(),
-            ];
-            table.row(cells.map(Into::into).into());
-        }
-        output::print(&table.render())?;
-        for (number, problem) in problems {
-            output::print(&format!("\ncut-over {number} is held up\n{}", output::explained(problem, false)))?;
-        }
-        if cutovers.is_empty() {
-            output::none("cut-overs", false);
-        }
-    }
     Ok(Exit::Success)
 }
 
@@ -242,116 +323,8 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
         let countdown = left.map(|seconds| format!("{} left of the ", output::seconds(seconds))).unwrap_or_default();
         progress.show(&format!("cut-over {}: {countdown}{}", cutover.number, cutover.summary));
         std::thread::sleep(INTERVAL);
-        cutover = client.get(&format!("/v1/cutovers/{}", cutover.number), &[])?;
+        cutover = read(client, cutover.number)?;
     }
     progress.end("");
     Ok(CutoverView { skipped, ..cutover })
-}
-
-fn suggest(cutover: &CutoverView) {
-    if cutover.step == CutoverStep::Done && !cutover.settings.has_command {
-        note!("\nStart the writers on the new tables, if you have not done so.");
-    }
-    let policy = Some(cutover.policy.0.as_str());
-    match (&cutover.next, cutover.waits_for) {
-        // A node of an earlier release sends no step.
-        (None, Some(CutoverDecision::Approve)) => {
-            output::next_within(policy, "have an approver run", &["cutover", "--approve"]);
-        }
-        (None, Some(_)) => {
-            output::next_within(policy, "stop the jobs that write these tables, then", &["cutover", "--confirm"]);
-        }
-        (None, None) if !cutover.step.is_end() => {
-            output::next("watch the cut-over", &["cutovers", &cutover.number.to_string(), "--wait"]);
-        }
-        (step, _) => next_step::print(step.as_ref(), policy),
-    }
-}
-
-fn print(cutover: &CutoverView, format: Format) -> Result<()> {
-    if output::document(format, cutover)? {
-        return Ok(());
-    }
-    let can_begin = cutover.number == 0 && cutover.problem.is_none();
-    let tone = match cutover.step {
-        _ if can_begin => Tone::Good,
-        CutoverStep::Done => Tone::Good,
-        _ if cutover.problem.is_some() => Tone::Bad,
-        _ => Tone::Attention,
-    };
-    output::verdict(tone, &verdict(cutover))?;
-    output::print(&text(cutover, can_begin))
-}
-
-fn verdict(cutover: &CutoverView) -> String {
-    let name = if cutover.number == 0 { "cut-over".to_owned() } else { format!("cut-over {}", cutover.number) };
-    format!("{name} of {}: {}", cutover.policy, cutover.summary)
-}
-
-fn steps(cutover: &CutoverView) -> String {
-    let mut steps = Table::new(&["STEP", "BEGAN", "~WHAT"]);
-    for step in &cutover.steps {
-        steps.row(vec![
-            step.name.clone().into(),
-            step.began_at.map(output::time).unwrap_or_default().into(),
-            step.what.clone().into(),
-        ]);
-    }
-    steps.render()
-}
-
-/// Every table is named, because people must know whose writers to stop.
-fn tables(cutover: &CutoverView) -> String {
-    // With a swap of names, a table's state can have a warning about its folder.
-    let needs_states = cutover.number == 0 || cutover.settings.rename && cutover.step == CutoverStep::Done;
-    if !needs_states && !output::is_verbose() {
-        let names = Vec::from_iter(cutover.tables.iter().map(|table| table.dataset.to_string()));
-        return output::field("tables", 8, &names.join(", "));
-    }
-    let mut tables = Table::new(&["TABLE", "NEW NAME", "~STATE"]);
-    for table in &cutover.tables {
-        tables.row(vec![
-            table.dataset.to_string().into(),
-            table.target.to_string().into(),
-            table.summary.clone().into(),
-        ]);
-    }
-    tables.render()
-}
-
-/// Everything below the verdict, with the failures first.
-fn text(cutover: &CutoverView, with_steps: bool) -> String {
-    let of_tables =
-        cutover.tables.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
-    let skipped = cutover.skipped.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
-    let is_own = cutover.number > 0 || cutover.tables.iter().all(|table| table.problem.is_none());
-    let own = cutover.problem.as_ref().filter(|_| is_own).map(|problem| output::explained(problem, false));
-    let writers = cutover.unmoved_writers.iter().map(|writer| format!("has not moved: {}\n", output::one_line(writer)));
-    let parts = [
-        own.unwrap_or_default(),
-        output::all_by_cause("held up", of_tables),
-        output::all_by_cause("left out", skipped),
-        writers.collect(),
-        tables(cutover),
-        readiness(&cutover.readiness),
-        if with_steps || output::is_verbose() { steps(cutover) } else { String::new() },
-    ];
-    parts.into_iter().filter(|part| !part.is_empty()).map(|part| format!("\n{part}")).collect()
-}
-
-/// The readiness items of a cut-over, the most pressing first. Items that are met need `--verbose`.
-pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
-    let mut shown =
-        Vec::from_iter(items.iter().filter(|item| item.state != ReadinessState::Met || output::is_verbose()));
-    shown.sort_by_key(|item| (item.state == ReadinessState::Met, !item.is_required));
-    let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~WHAT TO DO"]);
-    for item in shown {
-        let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
-        table.row(vec![name.into(), item.state.name().to_owned().into(), item.cure.clone().into()]);
-    }
-    let mut text = table.render();
-    for script in items.iter().flat_map(|item| &item.statements) {
-        text += &format!("\n{script}\n");
-    }
-    text
 }

@@ -1,0 +1,150 @@
+//! Cut-overs in a terminal.
+
+use anyhow::Result;
+use skein_ledger::cutover::{CutoverDecision, CutoverStep};
+use skein_protocol::api::{CutoverView, NextKind};
+use skein_protocol::readiness::{ReadinessItem, ReadinessState};
+
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::next_step;
+use crate::output::{self, Format, Table, Tone, note};
+
+pub(crate) fn list(client: &Client, format: Format) -> Result<Exit> {
+    let cutovers: Vec<CutoverView> = client.get("/v1/cutovers", &[])?;
+    if !output::document(format, &cutovers)? {
+        let mut table = Table::new(&[">NUMBER", "POLICY", ">TABLES", "?BY", "~STATE", "PROBLEM"]);
+        let mut problems = Vec::new();
+        for CutoverView { number, policy, tables, requested_by, summary, step, problem, .. } in &cutovers {
+            let problem = if step.is_end() { None } else { problem.as_ref() };
+            problems.extend(problem.map(|problem| (number, problem)));
+            let cells = [
+                number.to_string(),
+                policy.to_string(),
+                tables.len().to_string(),
+                requested_by.clone(),
+                summary.clone(),
+                problem.map(|problem| problem.code.to_string()).unwrap_or_default(),
+            ];
+            table.row(cells.map(Into::into).into());
+        }
+        output::print(&table.render())?;
+        for (number, problem) in problems {
+            output::print(&format!("\ncut-over {number} is held up\n{}", output::explained(problem, false)))?;
+        }
+        if cutovers.is_empty() {
+            output::none("cut-overs", false);
+        }
+    }
+    Ok(Exit::Success)
+}
+
+pub(super) fn suggest(cutover: &CutoverView) {
+    // The step of the probation says the same, but a more urgent step may take its place.
+    let is_in_step = cutover.next.as_ref().is_some_and(|step| step.kind == NextKind::Probation);
+    if cutover.step == CutoverStep::Done && !cutover.settings.has_command && !is_in_step {
+        note!("\nStart the writers on the new tables, if you have not done so.");
+    }
+    let policy = Some(cutover.policy.0.as_str());
+    match (&cutover.next, cutover.waits_for) {
+        // A node of an earlier release sends no step.
+        (None, Some(CutoverDecision::Approve)) => {
+            output::next_within(policy, "have an approver run", &["cutover", "--approve"]);
+        }
+        (None, Some(_)) => {
+            output::next_within(policy, "stop the jobs that write these tables, then", &["cutover", "--confirm"]);
+        }
+        (None, None) if !cutover.step.is_end() => {
+            output::next("watch the cut-over", &["cutovers", &cutover.number.to_string(), "--wait"]);
+        }
+        (step, _) => next_step::print(step.as_ref(), policy),
+    }
+}
+
+pub(super) fn print(cutover: &CutoverView, format: Format) -> Result<()> {
+    if output::document(format, cutover)? {
+        return Ok(());
+    }
+    let can_begin = cutover.number == 0 && cutover.problem.is_none();
+    let tone = match cutover.step {
+        _ if can_begin => Tone::Good,
+        CutoverStep::Done => Tone::Good,
+        _ if cutover.problem.is_some() => Tone::Bad,
+        _ => Tone::Attention,
+    };
+    output::verdict(tone, &verdict(cutover))?;
+    output::print(&text(cutover, can_begin))
+}
+
+pub(super) fn verdict(cutover: &CutoverView) -> String {
+    let name = if cutover.number == 0 { "cut-over".to_owned() } else { format!("cut-over {}", cutover.number) };
+    format!("{name} of {}: {}", cutover.policy, cutover.summary)
+}
+
+fn steps(cutover: &CutoverView) -> String {
+    let mut steps = Table::new(&["STEP", "BEGAN", "~WHAT"]);
+    for step in &cutover.steps {
+        steps.row(vec![
+            step.name.clone().into(),
+            step.began_at.map(output::time).unwrap_or_default().into(),
+            step.what.clone().into(),
+        ]);
+    }
+    steps.render()
+}
+
+/// Every table is named, because people must know whose writers to stop.
+pub(super) fn tables(cutover: &CutoverView) -> String {
+    // With a swap of names, a table's state can have a warning about its folder.
+    let needs_states = cutover.number == 0 || cutover.settings.rename && cutover.step == CutoverStep::Done;
+    if !needs_states && !output::is_verbose() {
+        let names = Vec::from_iter(cutover.tables.iter().map(|table| table.dataset.to_string()));
+        return output::field("tables", 8, &names.join(", "));
+    }
+    let mut tables = Table::new(&["TABLE", "NEW NAME", "~STATE"]);
+    for table in &cutover.tables {
+        tables.row(vec![
+            table.dataset.to_string().into(),
+            table.target.to_string().into(),
+            table.summary.clone().into(),
+        ]);
+    }
+    tables.render()
+}
+
+/// Everything below the verdict, with the failures first.
+pub(super) fn text(cutover: &CutoverView, with_steps: bool) -> String {
+    let of_tables =
+        cutover.tables.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
+    let skipped = cutover.skipped.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
+    let is_own = cutover.number > 0 || cutover.tables.iter().all(|table| table.problem.is_none());
+    let own = cutover.problem.as_ref().filter(|_| is_own).map(|problem| output::explained(problem, false));
+    let writers = cutover.unmoved_writers.iter().map(|writer| format!("has not moved: {}\n", output::one_line(writer)));
+    let parts = [
+        own.unwrap_or_default(),
+        output::all_by_cause("held up", of_tables),
+        output::all_by_cause("left out", skipped),
+        writers.collect(),
+        tables(cutover),
+        readiness(&cutover.readiness),
+        if with_steps || output::is_verbose() { steps(cutover) } else { String::new() },
+    ];
+    parts.into_iter().filter(|part| !part.is_empty()).map(|part| format!("\n{part}")).collect()
+}
+
+/// The readiness items of a cut-over, the most pressing first. Items that are met need `--verbose`.
+pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
+    let mut shown =
+        Vec::from_iter(items.iter().filter(|item| item.state != ReadinessState::Met || output::is_verbose()));
+    shown.sort_by_key(|item| (item.state == ReadinessState::Met, !item.is_required));
+    let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~WHAT TO DO"]);
+    for item in shown {
+        let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
+        table.row(vec![name.into(), item.state.name().to_owned().into(), item.cure.clone().into()]);
+    }
+    let mut text = table.render();
+    for script in items.iter().flat_map(|item| &item.statements) {
+        text += &format!("\n{script}\n");
+    }
+    text
+}
