@@ -216,7 +216,7 @@ impl Fleet {
         let mut node = again(&self.binary, layout, killed.number)?;
         node.wait_until_ready(layout)?;
         self.nodes.push(node);
-        output::say("The killed node is started again, because every node checks a source before it is retired.\n")
+        output::say("The killed node is started again, because every node checks a source in its cut-over.\n")
     }
 
     /// Stops all nodes that are left.

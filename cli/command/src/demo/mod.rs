@@ -136,10 +136,10 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     step("Scan the code that uses the tables");
     consumers::scan(client, layout, &name)?;
     step("Cut over, and retire the old tables");
-    finish::cut_over(client, &name)?;
     if let Some(killed) = &killed {
         fleet.restart(layout, killed)?;
     }
+    finish::cut_over(client, &name)?;
     finish::retire(client, &name)?;
     finish::show_result(client)?;
     Ok(Exit::Success)

@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use serde_json::json;
 use skein_ledger::Phase;
+use skein_ledger::cutover::CutoverStep;
 use skein_testing::scripted::{Call, Change, Effect, Fault, HostTrouble};
 use tokio::time::sleep;
 
 use crate::support::company::Company;
-use crate::support::site::{policy, simulate, table};
+use crate::support::site::{Site, policy, simulate, table};
 
 const SEVERAL_POLLS: Duration = Duration::from_secs(120);
 const GLANCE: Duration = Duration::from_millis(100);
@@ -18,7 +20,8 @@ async fn followed_table() -> (Company, Vec<usize>) {
     let site = &company.sites[0];
     company.world.add_partitioned(&table("a"), &[vec![1], vec![2], vec![3]], 3);
     company.world.expect(&table("a"), &table("a"), Default::default());
-    site.apply(&policy("  follow: { every: 10s, settle: 1s, maxDropPercent: 100 }")).await;
+    let rules = "  follow: { every: 10s, settle: 1s, maxDropPercent: 100 }\n  cutover: { quiet: 1s, timeout: 5m }";
+    site.apply(&policy(rules)).await;
     site.until_committed().await;
     let owner = site.look("a", |migration| migration.owner);
     let mut hosts = vec![0, 1, 2];
@@ -91,6 +94,54 @@ fn two_stale_hosts_remove_no_row_while_the_right_one_is_down() {
             assert_eq!(why, format!("node host{} is down", hosts[2]));
         });
     }
+}
+
+async fn begin_cutover(site: &Site) {
+    site.post("/v1/cutovers", json!({ "migrations": [site.id("a")] }).to_string()).await;
+}
+
+fn step_of_cutover(site: &Site) -> CutoverStep {
+    site.node.read(|state| state.cutovers()[&1].step)
+}
+
+#[test]
+fn stale_hosts_do_not_finish_a_cutover_while_the_right_one_is_down() {
+    simulate(async {
+        let (mut company, hosts) = followed_table().await;
+        begin_cutover(&company.sites[0]).await;
+        company.sites[0].until("it is verified", |state| state.cutovers()[&1].step == CutoverStep::Stop).await;
+
+        // The last write reaches only the host that then goes down.
+        company.world.copy_sources();
+        company.world.trouble_host(hosts[0], HostTrouble::StaleSource);
+        company.world.trouble_host(hosts[1], HostTrouble::StaleSource);
+        company.crash(hosts[2]);
+        company.world.change(&table("a"), &Change::AddPartition(vec![4]));
+        sleep(SEVERAL_POLLS).await;
+        let site = &company.sites[0];
+        site.post("/v1/cutovers/1/decision", r#"{"decision": "confirm"}"#).await;
+        site.until("it has ended", |state| state.cutovers()[&1].step.is_end()).await;
+        assert_eq!(step_of_cutover(site), CutoverStep::Aborted);
+    });
+}
+
+#[test]
+fn a_cutover_stops_no_writer_until_an_absent_host_is_drained() {
+    simulate(async {
+        let (mut company, hosts) = followed_table().await;
+        let absent = company.sites[hosts[2]].node.id();
+        company.crash(hosts[2]);
+        sleep(SEVERAL_POLLS).await;
+        let site = &company.sites[0];
+        begin_cutover(site).await;
+        sleep(SEVERAL_POLLS).await;
+        assert_eq!(step_of_cutover(site), CutoverStep::Verify);
+
+        site.post(&format!("/v1/nodes/{absent}/drain"), "{}").await;
+        site.until("it is verified", |state| state.cutovers()[&1].step == CutoverStep::Stop).await;
+        site.post("/v1/cutovers/1/decision", r#"{"decision": "confirm"}"#).await;
+        site.until("it is done", |state| state.cutovers()[&1].step == CutoverStep::Done).await;
+    });
 }
 
 #[test]

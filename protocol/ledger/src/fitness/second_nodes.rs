@@ -96,7 +96,7 @@ impl State {
         let is_kept = |node: &NodeId| self.member(*node).is_some_and(|member| !member.draining);
         if confirmation == Confirmation::Unanimous {
             let what = format!("not every node can confirm what node {} sees in {item}", self.node_label(owner));
-            let next = "bring these nodes back, or remove them with `skein node remove`";
+            let next = "bring these nodes back. If the other hosts see the current source, `skein node drain` lets them go on without these nodes";
             let shortage =
                 |reasons: &[String]| Problem::new(Code::PeerUnreachable, &what, reasons.join(", and "), next);
             if !absences.is_empty() {

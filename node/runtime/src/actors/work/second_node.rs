@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::{RoundPlanner, SourceTables};
+use skein_ledger::cutover::CutoverStep;
 use skein_ledger::fitness::Confirmation;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableUuid;
@@ -79,21 +80,25 @@ impl Worker {
         Ok(self.core.compute(compare).await?.is_none_or(|newest| planner.index.may_be_newer_than(newest)))
     }
 
-    /// Compares a listing of the whole source.
+    /// Compares a listing of the whole source, for a final proof.
     pub(super) async fn confirm_source(
         &self,
         team: &str,
         sources: &SourceTables,
         listing: &SourceListing,
     ) -> Result<SecondView, WorkError> {
-        if self.second_node(Confirmation::Required).is_missing(sources.connection()) {
+        let mut second_node = self.second_node(Confirmation::Required);
+        if second_node.depends_on_host(sources.connection()) {
+            second_node.confirmation = Confirmation::Unanimous;
+        }
+        if second_node.is_missing(sources.connection()) {
             return Ok(SecondView::Confirmed);
         }
         let observed = Observed::Source { team: team.to_owned(), tables: sources.clone(), partitions: None };
         let listing = listing.clone();
         let seen = self.core.compute(move || source_fingerprints(&listing, None)).await?;
         let sightings = seen.into_iter().map(|seen| Sighting { seen, published: None }).collect();
-        Ok(Box::pin(self.second_node(Confirmation::Required).ask(observed, sightings)).await?)
+        Ok(Box::pin(second_node.ask(observed, sightings)).await?)
     }
 
     /// The problem of a target whose metadata file or catalog entry other nodes see differently during a final proof.
@@ -127,9 +132,14 @@ impl Worker {
             let record = state.policies().get(&state.migration(self.context.id)?.policy)?;
             Some(record.policy.owner.clone())
         });
+        // The final proof will need every node. Waiting for them now keeps the writers from being stopped in vain.
+        let is_cutting_over = self.core.ledger.read(|state| {
+            let cutover = state.migration(self.context.id).and_then(|migration| state.cutover_of(migration));
+            cutover.is_some_and(|cutover| cutover.step == CutoverStep::Verify)
+        });
+        let confirmation = if is_cutting_over { Confirmation::Unanimous } else { Confirmation::IfAvailable };
         let sources = sources.aside(self.context.has_swapped_names);
-        Ok(Box::pin(self.second_node(Confirmation::IfAvailable).unshared_source(team.unwrap_or_default(), sources))
-            .await?)
+        Ok(Box::pin(self.second_node(confirmation).unshared_source(team.unwrap_or_default(), sources)).await?)
     }
 
     /// See [`SecondNode::unshared_files`].
