@@ -1,6 +1,7 @@
 //! Facts about an expression that follow from its form. Rules that remove duplicates depend on them.
 
 use super::Expression;
+use super::replacement::keeps_digits;
 use super::tree::{Node, Operator, Test};
 
 /// Functions that tidy or parse their first argument.
@@ -9,15 +10,12 @@ const PARSERS: &[&str] = &[
     "lower",
     "ltrim",
     "nullif",
-    "regexp_replace",
-    "replace",
     "rtrim",
     "timestamp_micros",
     "timestamp_millis",
     "timestamp_seconds",
     "to_date",
     "to_timestamp",
-    "translate",
     "trim",
     "unix_timestamp",
     "upper",
@@ -70,6 +68,14 @@ fn parses(node: &Node) -> bool {
         // The start of a string, such as the date of a timestamp, decides its order first.
         Node::Call(function, arguments) if function.name == "substr" => {
             matches!(arguments.as_slice(), [value, Node::Number(start), Node::Number(_)] if start == "1" && parses(value))
+        }
+        Node::Call(function, arguments) if function.name == "regexp_replace" => {
+            let [value, Node::Text(pattern), Node::Text(replacement)] = arguments.as_slice() else { return false };
+            keeps_digits(pattern, replacement) && parses(value)
+        }
+        Node::Call(function, arguments) if matches!(function.name, "replace" | "translate") => {
+            let [value, Node::Text(searched), rest @ ..] = arguments.as_slice() else { return false };
+            !searched.contains(|c: char| c.is_ascii_digit()) && rest.iter().all(is_constant) && parses(value)
         }
         Node::Call(function, arguments) if PARSERS.contains(&function.name) => {
             arguments.split_first().is_some_and(|(value, rest)| parses(value) && rest.iter().all(is_constant))

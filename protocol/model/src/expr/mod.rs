@@ -25,6 +25,7 @@ mod functions;
 mod legacy;
 pub mod nearest;
 mod render;
+mod replacement;
 mod scan;
 mod shape;
 mod special;

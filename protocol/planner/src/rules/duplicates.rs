@@ -60,15 +60,14 @@ pub(super) fn computed_without_parsing(name: &str, computed: &DataType, inspecti
         _ => false,
     };
     let has_two_orders = !computed.is_text() || inspection.notes.kinds().any(seems_typed);
-    // A published table stops only for strings that are known to be out of order.
-    let asks = has_two_orders && !inspection.inputs.is_round || numbers_in_folder_names(name, inspection).is_some();
+    let asks = has_two_orders || numbers_in_folder_names(name, inspection).is_some();
     asks.then(|| {
         Problem::new(
             Code::SchemaConflict,
             format!("Column {name:?} orders duplicates, and its expression does more than parse it"),
             "as strings, 10 comes before 9, and the results may have yet another order",
-            "to order by the results, let the expression give a number or a time, and use only casts, replace, regexp_replace, \
-             trim, coalesce, to_date and to_timestamp. To order by the strings, compute the value under a new name, and cast \
+            "to order by the results, let the expression give a number or a time, and use only casts, trim, coalesce, \
+             to_date, to_timestamp, and replacements that keep every digit. To order by the strings, compute the value under a new name, and cast \
              this column to string",
         )
     })

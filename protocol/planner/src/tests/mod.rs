@@ -328,6 +328,9 @@ fn keep_one_orders_by_a_computed_column_only_if_its_expression_just_parses_the_s
         ("if(c = 'none', null, to_date(c, 'dd/MM/yyyy'))", true),
         ("cast(coalesce(cast(to_timestamp(c, 'd.M.yyyy H:mm') as string), c) as timestamp)", true),
         ("to_date(substr(c, 1, 10), 'dd/MM/yyyy')", true),
+        ("cast(regexp_replace(c, '[^0-9.]', '') as double)", true),
+        ("cast(regexp_replace(c, '^.* ([0-9]+):.*$', '$1') as int)", false),
+        ("cast(replace(c, '2024', '') as int)", false),
         ("hour(to_timestamp(c))", false),
         ("cast(substr(c, 12, 2) as int)", false),
         ("round(cast(c as double))", false),
@@ -339,11 +342,13 @@ fn keep_one_orders_by_a_computed_column_only_if_its_expression_just_parses_the_s
         let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
         let spec = format!("  schema: {{ compute: [{{ name: c, sql: \"{sql}\" }}] }}\n{rule}");
         let mut table = inspection();
-        assert_eq!(matches!(planned(&spec, &table), Planned::Ready(_)), is_cast, "{sql}");
-        table.inputs.is_round = true;
-        let Planned::Ready(plan) = planned(&spec, &table) else { panic!("a round with {sql} was refused") };
-        assert_eq!(plan.keep_one_order().next().unwrap().is_cast, is_cast, "{sql}");
-        assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), !is_cast, "{sql}");
+        for is_round in [false, true] {
+            table.inputs.is_round = is_round;
+            match planned(&spec, &table) {
+                Planned::Ready(plan) => assert!(is_cast && plan.keep_one_order().all(|term| term.is_cast), "{sql}"),
+                Planned::Refused(refusal) => assert!(!is_cast, "{sql}: {:?}", refusal.problems),
+            }
+        }
     }
 }
 
