@@ -241,7 +241,8 @@ impl HiveSource {
         let root = Path::new(&config.warehouse);
         let failed = |error: std::io::Error| unreadable(root, &error);
         let layout = self.layout(config).map_err(failed)?;
-        if matches!(layout, FolderLayout::Table(_)) {
+        let is_outside = config.table_paths.get(dataset).is_some_and(|path| !Path::new(path).starts_with(root));
+        if is_outside || matches!(layout, FolderLayout::Table(_)) {
             return Ok(Vec::new());
         }
         let mut known = self.beside.lock().unwrap_or_else(PoisonError::into_inner);

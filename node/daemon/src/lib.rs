@@ -174,12 +174,17 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
     }
 }
 
-/// The configuration comes on standard input, because it can hold keys. Its connection `legacy` is the source.
+/// The configuration comes on standard input, because it can hold keys. Its connection `legacy` is the source. Without a
+/// scope, the answer has the path of each table.
 fn look_up() -> anyhow::Result<()> {
-    let (text, wanted): (String, DatabaseScope) = serde_json::from_reader(std::io::stdin())?;
+    let (text, wanted): (String, Option<DatabaseScope>) = serde_json::from_reader(std::io::stdin())?;
     let config = configuration::of_text(&text, Path::new("of the source"))?;
-    let found = Engine::new(config.connections, EngineSettings::default()).look_up(&"legacy".into(), &wanted)?;
-    output::json(&serde_json::to_string(&found)?)
+    let engine = Engine::new(config.connections, EngineSettings::default());
+    let source = "legacy".into();
+    output::json(&match wanted {
+        Some(wanted) => serde_json::to_string(&engine.look_up(&source, &wanted)?)?,
+        None => serde_json::to_string(&engine.table_paths(&source)?)?,
+    })
 }
 
 /// Writes a page for the program and for each of its commands, in the section of daemons.

@@ -1,5 +1,7 @@
 //! Replaces the locations that plans leave to the catalog by the folders that it has chosen.
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use skein_engine_catalogs::iceberg::catalog::folders::{self, FolderKind};
@@ -22,6 +24,14 @@ impl Engine {
     /// When the catalog or a folder cannot be listed.
     pub fn look_up(&self, connection: &ConnectionName, wanted: &DatabaseScope) -> Result<SourceLookup, Failure> {
         self.source(connection)?.look_up(wanted)
+    }
+
+    /// The file or folder of each table of a connection to folders. It blocks.
+    ///
+    /// # Errors
+    /// When a folder cannot be listed.
+    pub fn table_paths(&self, connection: &ConnectionName) -> Result<BTreeMap<TableName, PathBuf>, Failure> {
+        self.source(connection)?.table_paths()
     }
 
     /// The folder for a table's files of one kind; `None` if the name is free.

@@ -122,6 +122,12 @@ impl FolderLayout {
         table: &TableName,
         recent: &RecentDatabases,
     ) -> io::Result<Option<PathBuf>> {
+        if let Some(path) = kept.get(table).map(Path::new)
+            && self.may_keep(root, path)
+            && (places.is_folder(path) || places.single_file(path).is_some())
+        {
+            return Ok(Some(path.to_owned()));
+        }
         // The usual spellings are tried before thousands of names are listed.
         let databases = match self {
             Self::Hive => return tables::folder_of(places, root, table, recent),
@@ -148,6 +154,15 @@ impl FolderLayout {
             Ok(named.map(|(name, path)| (name.table, path)).collect())
         };
         recent.find(table, |path| places.is_folder(path) || places.single_file(path).is_some(), list)
+    }
+
+    /// Whether `path` can be a table of its own. A root that is one table contains no other, and a root with tables is not one.
+    fn may_keep(&self, root: &Path, path: &Path) -> bool {
+        match self {
+            Self::Hive => false,
+            Self::Table(_) => path == root || !path.starts_with(root),
+            Self::Warehouse | Self::Database { .. } => path != root,
+        }
     }
 
     /// The path of each table. Those that cannot be the `wanted` one may be missing.
@@ -182,17 +197,23 @@ impl FolderLayout {
                 add_folders(&mut found, DEFAULT_DATABASE, loose);
             }
         }
-        Ok(with_kept_names(found, kept))
+        Ok(with_kept_names(found, root, kept))
     }
 }
 
-/// Gives each path in `kept` its name. A table that was `found` under such a name gets a number.
-fn with_kept_names(found: BTreeMap<TableName, PathBuf>, kept: &TablePaths) -> BTreeMap<TableName, PathBuf> {
+/// Gives each path in `kept` its name. A table that was `found` under such a name gets a number. Kept tables outside of `root`
+/// reserve their names, and are not listed.
+fn with_kept_names(
+    found: BTreeMap<TableName, PathBuf>,
+    root: &Path,
+    kept: &TablePaths,
+) -> BTreeMap<TableName, PathBuf> {
     let names: BTreeMap<&Path, &TableName> = kept.iter().map(|(name, path)| (Path::new(path), name)).collect();
-    let mut tables = BTreeMap::new();
+    let outside = kept.iter().filter(|(_, path)| !Path::new(path).starts_with(root));
+    let mut tables: BTreeMap<_, _> = outside.map(|(name, path)| (name.clone(), PathBuf::from(path))).collect();
     let mut others = Vec::new();
     for (name, path) in found {
-        match names.get(path.as_path()).filter(|kept| kept.database == name.database) {
+        match names.get(path.as_path()) {
             Some(kept) => _ = tables.insert(TableName::clone(kept), path),
             None => others.push((name, path)),
         }
@@ -203,6 +224,7 @@ fn with_kept_names(found: BTreeMap<TableName, PathBuf>, kept: &TablePaths) -> BT
         let own = name_of(&path);
         add(&mut tables, &name.database, data_stem(&own).unwrap_or(&own), path);
     }
+    tables.retain(|_, path| path.starts_with(root));
     tables
 }
 
@@ -366,6 +388,26 @@ mod tests {
         }
         assert_eq!(found(&["orders.csv"], &[("orders_2", "orders.csv")]), ["shop.orders_2 orders.csv"]);
         assert_eq!(found(&["orders.csv"], &kept), ["shop.orders orders.csv"]);
+    }
+
+    #[test]
+    fn a_kept_table_outside_of_the_root_is_found_but_not_listed_and_keeps_its_name() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().join("shop.db");
+        let elsewhere = folder.path().join("old/orders");
+        for table in [&root.join("orders"), &elsewhere] {
+            std::fs::create_dir_all(table).unwrap();
+        }
+        let places = Places::local();
+        let layout = FolderLayout::detect(&places, &root, Some(FolderKind::Auto), |_| false).unwrap();
+        let orders = TableName::new("shop", "orders");
+        let kept = TablePaths::from([(orders.clone(), elsewhere.display().to_string())]);
+        let listed = layout.table_paths(&places, &root, &kept).unwrap();
+        assert_eq!(listed, BTreeMap::from([(TableName::new("shop", "orders_2"), root.join("orders"))]));
+        let find = || layout.folder_of(&places, &root, &kept, &orders, &Default::default()).unwrap();
+        assert_eq!(find().as_ref(), Some(&elsewhere));
+        std::fs::remove_dir(&elsewhere).unwrap();
+        assert_eq!(find(), None);
     }
 
     #[test]

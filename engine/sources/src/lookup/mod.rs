@@ -3,8 +3,9 @@
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use skein_engine_catalogs::iceberg::folder::is_metadata;
 use skein_engine_storage::places::Places;
@@ -26,6 +27,19 @@ const WAREHOUSE_LEVELS: usize = 2;
 const CATALOG_FILES: [&str; 6] = [".db", ".sqlite", ".db-journal", ".db-wal", ".db-shm", "derby.log"];
 
 impl Source {
+    /// The file or folder of each table of a connection to folders. Other connections have none.
+    ///
+    /// # Errors
+    /// When a folder cannot be listed.
+    pub fn table_paths(&self) -> Result<BTreeMap<TableName, PathBuf>, Failure> {
+        let Self::Hive(source) = self else { return Ok(BTreeMap::new()) };
+        let Some(config) = source.free_layout() else { return Ok(BTreeMap::new()) };
+        let root = Path::new(&config.warehouse);
+        let paths =
+            source.layout(config).and_then(|layout| layout.table_paths(&source.places, root, &config.table_paths));
+        paths.map_err(|error| failure(unreadable(root, &error)))
+    }
+
     /// Reads only names and catalog entries, so the connection needs no roots yet.
     ///
     /// # Errors

@@ -113,7 +113,8 @@ pub struct HiveFiles {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub csv_header: Option<bool>,
     /// Files and folders that keep their table's name when another one has a name like theirs, such as `Orders.csv` beside
-    /// `orders.csv`. It applies with `layout` or `detectLayout`.
+    /// `orders.csv`. A path outside of `warehouse` must be in `allowedRoots`, and no new policy selects it. It applies with
+    /// `layout` or `detectLayout`.
     #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
     pub table_paths: std::collections::BTreeMap<crate::ids::TableName, String>,
 }
