@@ -72,8 +72,23 @@ pub fn found(env: &Env, token_millis: u64) -> Result<Founded, FoundingError> {
     if let Some(boot) = Boot::read(env)? {
         return Err(FoundingError::Taken(boot.node));
     }
+    found_around(env, token_millis)
+}
+
+/// Founds a fleet whose first member is the node of this data folder, with its ledger. Blocks, and can be repeated.
+///
+/// # Errors
+/// When the node has joined a fleet, or files cannot be written.
+pub fn found_around(env: &Env, token_millis: u64) -> Result<Founded, FoundingError> {
+    if let Some(boot) = Boot::read(env)?.filter(|boot| boot.joined) {
+        return Err(FoundingError::Taken(boot.node));
+    }
     let (files, entropy, now) = (env.files.as_ref(), env.entropy.as_ref(), env.clock.wall_millis());
-    let authority = Authority::create(files, entropy, now)?;
+    // A node that has served TLS has an authority already, which its callers trust.
+    let authority = match Authority::load(files)? {
+        Some(authority) => authority,
+        None => Authority::create(files, entropy, now)?,
+    };
     let node = Boot::identify(env)?.node;
     let request = pki::prepare_key(files)?.request()?;
     let signed = authority.sign(&request, node, entropy, now)?;

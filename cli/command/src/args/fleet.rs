@@ -74,7 +74,7 @@ pub(crate) enum FleetCommand {
 /// How the first node of a fleet is set up.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct FleetInit {
-    /// Where configuration and data of the first node go. Made if it does not exist.
+    /// The first node's folder. If `skein init` has written it, that node founds the fleet and keeps its tables; stop it first.
     #[arg(long)]
     pub(crate) dir: PathBuf,
     /// Where the first node's API listens.

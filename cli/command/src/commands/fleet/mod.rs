@@ -44,6 +44,9 @@ pub(crate) struct Founded {
     pub(crate) token: String,
     /// Until when it is valid, milliseconds since 1970.
     pub(crate) expires_at: u64,
+    /// Whether the node had a configuration before.
+    #[serde(default)]
+    pub(crate) existed: bool,
 }
 
 pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &FleetCommand, format: Format) -> Result<Exit> {
@@ -67,10 +70,15 @@ fn found(init: &FleetInit, format: Format) -> Result<Exit> {
     }
     let Founded { config, data_dir, ca_file, listen, fleet_address, token, expires_at, .. } = &founded;
     let field = |key, value: String| output::field(key, 15, &value);
+    let to_do = if founded.existed {
+        "it has the new section `fleet`"
+    } else {
+        "write connections into it before the first policy"
+    };
     let files = [
         field("authority", format!("{data_dir}/ca.key: whoever has it can let nodes in. Keep a copy where it is safe")),
         field("certificate", format!("{ca_file}: callers trust the fleet by it; give it to everybody")),
-        field("configuration", format!("{config}: write connections into it before the first policy")),
+        field("configuration", format!("{config}: {to_do}")),
         field("join token", format!("valid until {}, for one node:", output::time(*expires_at))),
     ];
     // The API's certificate does not name 0.0.0.0.
