@@ -23,7 +23,7 @@ use skein_model::source::SourceColumn;
 use skein_policy::{Draft, Policy};
 use skein_protocol::api::ProposalBody;
 
-pub use mend::{Stuck, advise, is_mendable, mend, mend_with, mend_with_model};
+pub use mend::{Stuck, cure_of_cast, is_mendable, mend, mend_with, mend_with_model};
 pub use model::{Endpoint, HttpAnswer, HttpRequest, Model, ModelApi, ModelSettings};
 pub use suggest::suggest;
 pub use verify::{MAX_TRIED_TABLES, policy_problem};

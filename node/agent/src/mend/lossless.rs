@@ -1,7 +1,8 @@
 //! Proves on all rows of a table that a proposal's casts keep different source values different.
 //!
 //! Each cast is replaced by its [strict form](crate::values::spelling), and the whole table is read under the changed policy. If no
-//! row is refused, the strict forms are proposed, so the migration enforces the same condition on rows that arrive later.
+//! row is refused, the strict forms are proposed, so the migration enforces the same condition on rows that arrive later. A time
+//! with a format needs no such guard, because the format decides its meaning. It is proposed as a plain cast, which people can read.
 
 use std::sync::Arc;
 
@@ -42,6 +43,7 @@ pub(super) async fn prove(
     casts: &[PolicyEdit],
     sample: &Sample,
 ) -> Result<CastProof, Failure> {
+    let readable = with_exact_formats(change, casts, sample);
     let (mut change, mut strict_casts) = (change.clone(), Vec::new());
     for edit in change.edits.iter_mut().filter(|edit| casts.contains(edit)) {
         let Some(strict) = strict_form(edit, sample) else {
@@ -83,7 +85,16 @@ pub(super) async fn prove(
     if !scanned.result.is_whole {
         return unproved("not all rows were read");
     }
-    Ok(CastProof::Holds(Box::new(TriedChange { change, changed, strict_casts, sample: scanned })))
+    for (strict, plain) in change.edits.iter_mut().zip(readable.edits) {
+        if strict_casts.contains(strict) && matches!(&plain, PolicyEdit::Cast { format, .. } if !format.is_empty()) {
+            strict_casts.push(plain.clone());
+            *strict = plain;
+        }
+    }
+    match verify::lint(policy, &change) {
+        Ok(changed) => Ok(CastProof::Holds(Box::new(TriedChange { change, changed, strict_casts, sample: scanned }))),
+        Err(problem) => unproved(&problem.why),
+    }
 }
 
 fn strict_form(edit: &PolicyEdit, sample: &Sample) -> Option<PolicyEdit> {
@@ -92,9 +103,8 @@ fn strict_form(edit: &PolicyEdit, sample: &Sample) -> Option<PolicyEdit> {
     spelling::strict_cast(source, &data_type.parse::<DataType>().ok()?, format, &sample.values(column))
 }
 
-/// The summary of a change whose `casts` are proved. A strict form is a long expression, so this names the plain cast, with the one
-/// format that the strict form accepts.
-pub(super) fn summary(change: &PolicyChange, casts: &[PolicyEdit], sample: &Sample) -> String {
+/// The change whose `casts` have the one format that their strict forms accept.
+pub(super) fn with_exact_formats(change: &PolicyChange, casts: &[PolicyEdit], sample: &Sample) -> PolicyChange {
     let mut change = change.clone();
     for edit in change.edits.iter_mut().filter(|edit| casts.contains(edit)) {
         if let PolicyEdit::Cast { column, format, .. } = edit
@@ -104,5 +114,5 @@ pub(super) fn summary(change: &PolicyChange, casts: &[PolicyEdit], sample: &Samp
             *format = exact;
         }
     }
-    change.summary()
+    change
 }

@@ -6,7 +6,6 @@ mod formats;
 mod keys;
 mod lossless;
 mod names;
-mod people;
 mod personal;
 mod risks;
 mod rules;
@@ -18,15 +17,14 @@ use skein_ledger::proposals::ProposalEffect;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
-use skein_policy::{ChangedPolicy, EditScope, PolicyChange, PolicyEdit};
+use skein_policy::{ChangedPolicy, EditScope, Policy, PolicyChange, PolicyEdit};
 
 use crate::model::{Question, without_values};
-use crate::values::same_name;
+use crate::values::{same_name, spelling};
 use crate::verify::{self, Focus, Obstacle, Sample, Setback};
 use crate::{Advice, Model, PolicyText, Workbench, effect};
 pub(crate) use formats::infer_format;
 use lossless::{CastProof, TriedChange};
-pub use people::advise;
 use rules::{Cure, Evidence, Fix};
 
 /// Most fixes that are tried for one table.
@@ -107,9 +105,52 @@ fn explain(advice: &mut Advice, fixes: impl IntoIterator<Item = Fix>, sample: &S
     }
 }
 
-/// Advice without a change, which names the cause.
-fn ask(policy: &PolicyText, problem: Problem, cause: String, next: String) -> Advice {
-    Advice { summary: cause, ..advise(&policy.policy, &Problem { next, ..problem }) }
+/// Advice without a change. It names the `cause`, and repeats the problem's next step.
+fn without_change(cause: String, problem: Problem) -> Advice {
+    let mut advice = Advice { summary: cause, ..Advice::default() };
+    advice.body.next = Some(sentence(&problem.next));
+    advice.body.problem = Some(problem);
+    advice
+}
+
+/// The cure for a cast that fails on a sample, as a sentence. `None` if the values have no notation that the agent knows.
+///
+/// # Errors
+/// When the table cannot be read now.
+pub async fn cure_of_cast(
+    bench: &dyn Workbench,
+    policy: Arc<Policy>,
+    table: &TableName,
+) -> Result<Option<String>, Failure> {
+    let focus = Focus::on(table, false);
+    let Some(sample) = rules::sampled(verify::check(bench, policy.clone(), &focus).await)? else { return Ok(None) };
+    let Some(fix) = Evidence::new(bench, &policy, focus).notation(&sample, &BTreeMap::new()).await? else {
+        return Ok(None);
+    };
+    let cure = match &fix.edit {
+        PolicyEdit::Cast { column, data_type, format } if format.is_empty() => {
+            format!("Give the cast of {column} `type: {data_type}`")
+        }
+        PolicyEdit::Cast { column, data_type, format } => {
+            let format = spelling::time_pattern(format, &sample.values(column)).unwrap_or_else(|| format.clone());
+            format!("Give the cast of {column} `type: {data_type}, format: {}`", yaml_scalar(&format))
+        }
+        PolicyEdit::Compute { column, .. } => {
+            format!(
+                "No option of a cast reads {column}: {}. Apply the policy, and the agent proposes a computed column",
+                fix.finding
+            )
+        }
+        _ => return Ok(None),
+    };
+    let doubts = fix.doubts.iter().map(|doubt| format!(". Please confirm: {doubt}"));
+    Ok(Some(cure + &doubts.collect::<String>()))
+}
+
+/// A format as it can be pasted between the braces of a rule.
+fn yaml_scalar(format: &str) -> String {
+    let is_plain = format.chars().all(|c| c.is_ascii_alphabetic() || "/.-_".contains(c));
+    if is_plain { format.to_owned() } else { format!("{format:?}") }
 }
 
 /// Mends a table by rules alone.
@@ -145,7 +186,7 @@ pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> 
                     && let Some(cause) = risks::copy_in_subfolder(&sample.widened(bench).await?)
                 {
                     let next = "if the folder is a copy, move it out of the table; if not, set subfolders in source.read of the policy";
-                    return Ok(ask(policy, problem, cause, next.to_owned()));
+                    return Ok(without_change(cause, Problem { next: next.to_owned(), ..problem }));
                 }
                 let fixes = std::mem::take(&mut fixes).into_values().collect();
                 match conclude(bench, policy, &focus, change, changed, fixes, sample).await? {
@@ -162,7 +203,7 @@ pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> 
             }
         };
         let fix = match cure {
-            Some(Cure::Ask { cause, next }) => return Ok(ask(policy, problem, cause, next)),
+            Some(Cure::Ask { cause, next }) => return Ok(without_change(cause, Problem { next, ..problem })),
             Some(Cure::Edit(fix)) if fixes.get(&fix.subject).is_none_or(|earlier| earlier.edit != fix.edit) => *fix,
             _ => break,
         };
@@ -171,7 +212,8 @@ pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> 
     }
     // A problem that only a failed fix has caused is of no use to a person.
     let problem = if is_mendable(problem.code) { &stuck.problem } else { &problem };
-    Ok(Advice { wants_model: is_about_rules(problem.code), ..advise(&policy.policy, problem) })
+    let cause = format!("none of its rules solves {}", problem.code);
+    Ok(Advice { wants_model: is_about_rules(problem.code), ..without_change(cause, problem.clone()) })
 }
 
 /// The casts that only a proof on the rows can make lossless. Empty if the change would not be lossless with that proof either.
@@ -208,7 +250,8 @@ async fn conclude(
     if !casts.is_empty() {
         match lossless::prove(bench, policy, focus, &proposed.change, &casts, &proposed.sample).await? {
             CastProof::Holds(proved) => {
-                summary = lossless::summary(&proposed.change, &casts, &proposed.sample);
+                // A strict form is a long expression, so the summary names the plain cast.
+                summary = lossless::with_exact_formats(&proposed.change, &casts, &proposed.sample).summary();
                 proposed = *proved;
             }
             CastProof::Fails(why) => risks.push(sentence(&why)),
@@ -221,10 +264,7 @@ async fn conclude(
     };
     advice.summary = summary;
     if !strict_casts.is_empty() {
-        advice.body.verified.push(format!(
-            "Different values stay different in all rows of {}. The new rule refuses any other spelling, also in later rows.",
-            focus.table
-        ));
+        advice.body.verified.push(format!("Different values stay different in all rows of {}.", focus.table));
     }
     explain(&mut advice, fixes, &sample);
     advice.body.doubts.extend(risks);

@@ -46,7 +46,7 @@ pub(crate) struct Wishes(Mutex<Vec<Task>>);
 
 fn row(core: &Core, state: &LedgerState, number: u64, record: &ProposalRecord) -> ProposalRow {
     let made = record.made.clone();
-    let state = match record.state(state) {
+    let state = match record.shown_state(state) {
         ProposalState::Working if core.now() > record.at_millis + WISH_MILLIS => ProposalState::Obsolete,
         state => state,
     };

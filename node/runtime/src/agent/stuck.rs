@@ -36,15 +36,17 @@ const MAX_LINES: usize = 12;
 struct Stopped {
     run: (MigrationId, Run),
     stuck: Stuck,
-    /// Whether it has published, so that other rules would not reach its rows.
-    is_settled: bool,
 }
 
 impl Stopped {
+    /// `None` unless a change of the policy can help. Other rules would not reach the rows of a published table.
     fn of(migration: &Migration) -> Option<Self> {
-        let stuck =
-            Stuck { tables: migration.datasets().cloned().collect(), problem: migration.problem.as_deref()?.clone() };
-        Some(Self { run: (migration.id, migration.run), stuck, is_settled: migration.is_settled() })
+        let problem = migration.problem.as_deref()?;
+        if migration.is_settled() || !skein_agent::is_mendable(problem.code) {
+            return None;
+        }
+        let stuck = Stuck { tables: migration.datasets().cloned().collect(), problem: problem.clone() };
+        Some(Self { run: (migration.id, migration.run), stuck })
     }
 }
 
@@ -102,10 +104,11 @@ pub(super) async fn mend_all(core: Arc<Core>) {
                 record.made.kind == ProposalKind::Stuck && record.state(state) == ProposalState::Open
             };
             let room = MAX_PROPOSALS - state.proposals().values().filter(is_open).count();
-            let tables =
-                |all: Vec<&Migration>| all.into_iter().take(MAX_PROPOSAL_TABLES).filter_map(Stopped::of).collect();
+            let tables = |all: Vec<&Migration>| -> Vec<Stopped> {
+                all.into_iter().filter_map(Stopped::of).take(MAX_PROPOSAL_TABLES).collect()
+            };
             let own = state.unhelped().into_iter().filter(|((policy, _), _)| core.is_steward(state, policy));
-            own.take(room).map(|(cause, all)| (cause, tables(all))).collect()
+            own.map(|(cause, all)| (cause, tables(all))).filter(|(_, all)| !all.is_empty()).take(room).collect()
         });
         for ((policy, cause), all) in causes {
             failures
@@ -236,17 +239,13 @@ async fn mend_cause(
     all: Vec<Stopped>,
 ) -> Result<(), Problem> {
     let present = Present::of(core, policy)?;
-    let (bench, mut groups, mut turns, mut away) =
-        (PolicyTables::of(core, &present.applied), BTreeMap::<String, Group>::new(), 0..TABLES_AT_ONCE, None);
-    for stopped in &all {
-        let advice = if stopped.is_settled || !skein_agent::is_mendable(stopped.stuck.problem.code) {
-            Ok(skein_agent::advise(&present.text.policy, &stopped.stuck.problem))
-        } else if turns.next().is_some() {
-            let format = core.ledger.read(Fold::format);
-            skein_agent::mend(&bench, &present.text, &stopped.stuck).await.map(|advice| for_fleet(advice, format))
-        } else {
-            break;
-        };
+    let bench = PolicyTables::of(core, &present.applied);
+    let mut groups = BTreeMap::<String, Group>::new();
+    let mut away = None;
+    for stopped in all.iter().take(TABLES_AT_ONCE) {
+        let format = core.ledger.read(Fold::format);
+        let advice =
+            skein_agent::mend(&bench, &present.text, &stopped.stuck).await.map(|advice| for_fleet(advice, format));
         match advice.map(|advice| Group::of(advice, stopped)) {
             Ok(group) => match groups.get_mut(&group.key()) {
                 Some(earlier) => earlier.join(group),

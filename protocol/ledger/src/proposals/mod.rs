@@ -58,7 +58,7 @@ pub enum ProposalState {
     Working,
     /// It waits for a person.
     Open,
-    /// It answers a wish that led to no change, or one about a policy file. There is nothing to accept.
+    /// The agent found no change, or the wish was about a policy file. There is nothing to accept.
     Answered,
     /// It has become a generation of the policy.
     Accepted,

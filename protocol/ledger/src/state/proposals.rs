@@ -27,6 +27,16 @@ impl ProposalRecord {
             _ => ProposalState::Obsolete,
         }
     }
+
+    /// Its state for people. The agent's answer about a stuck table stays open in the ledger, so that the table is not studied
+    /// again. Without a change, it waits for nobody.
+    #[must_use]
+    pub fn shown_state(&self, state: &State) -> ProposalState {
+        match self.state(state) {
+            ProposalState::Open if self.made.effect.is_none() => ProposalState::Answered,
+            other => other,
+        }
+    }
 }
 
 impl State {

@@ -7,6 +7,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::{Code, Problem};
+use skein_node_runtime::agent::workbench::PolicyTables;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::lifecycle::FollowError;
 use skein_node_runtime::lifecycle::first::{self, FirstPlan};
@@ -48,17 +49,33 @@ pub(super) async fn plan(
         PlanForm::WithPages => shown_with_pages,
         PlanForm::Inline => shown_inline,
     };
-    let problem = match first::plan(&core, policy, (&subject, generation), None).await {
-        Ok(FirstPlan::Made(planned, _, adoptable_bytes)) => match core.compute(move || show(planned)).await {
-            Ok(planned) => return PlannedDataset { adoptable_bytes, ..planned },
-            Err(error) => ApiError::from(error).into_problem(),
-        },
+    let problem = match first::plan(&core, policy.clone(), (&subject, generation), None).await {
+        Ok(FirstPlan::Made(mut planned, _, adoptable_bytes)) => {
+            if let Planned::Refused(refusal) = &mut planned {
+                Box::pin(add_cure(&core, policy, &subject, refusal)).await;
+            }
+            match core.compute(move || show(planned)).await {
+                Ok(planned) => return PlannedDataset { adoptable_bytes, ..planned },
+                Err(error) => ApiError::from(error).into_problem(),
+            }
+        }
         Ok(FirstPlan::Wait(_, why)) => {
             Problem::new(Code::SourceChanged, "the plan", why, "plan again; once the policy is applied, Skein waits")
         }
         Err(error) => error.into_problem(),
     };
     refused(subject, problem)
+}
+
+/// Replaces the general advice for a failing cast by the option that fits the sampled values.
+async fn add_cure(core: &Arc<Core>, policy: Arc<Policy>, subject: &Subject, refusal: &mut Refusal) {
+    let Some(problem) = refusal.problems.iter_mut().find(|problem| problem.code == Code::CastFailed) else { return };
+    let bench = PolicyTables { core: core.clone(), subjects: [(subject.dataset.clone(), subject.clone())].into() };
+    match skein_agent::cure_of_cast(&bench, policy, &subject.dataset).await {
+        Ok(Some(cure)) => problem.next = cure,
+        Ok(None) => {}
+        Err(failure) => tracing::info!(why = %failure.problem.why, "a failing cast keeps its general advice"),
+    }
 }
 
 /// A plan of a few files. It has no hash, because nobody can approve it.
