@@ -25,12 +25,8 @@ pub struct Place {
     pub what: &'static str,
 }
 
-/// The address of the approvals, which every page links to with a count.
 pub(crate) const APPROVALS: &str = "/console/approvals";
-
-/// The address of the quarantine, which every page links to with a count.
 pub(crate) const QUARANTINE: &str = "/console/quarantine";
-
 pub(crate) const INBOX: &str = "/console/inbox";
 pub(crate) const PROPOSALS: &str = "/console/proposals";
 pub(crate) const CUTOVERS: &str = "/console/cutovers";

@@ -62,9 +62,7 @@ export function journey(shop) {
     await press('Copy late writes');
     await confirm('Copy late writes', /shop\.orders/);
     // The late write has begun a new probation of shop.orders. Until it ends, the step retires only shop.customers.
-    const canRetire = async () => (await shop.call('GET', '/v1/migrations/shop.orders')).next?.kind === 'retire';
-    await until('the new probation ends', canRetire, 500);
-    await page.reload();
+    await nextStep.getByText(/The probation of 2 tables has ended/).waitFor();
     await press('Retire');
     await confirm('Retire', /No file is deleted.*shop\.customers.*shop\.orders/s);
     await nextStep.getByText(/are retired/).waitFor();

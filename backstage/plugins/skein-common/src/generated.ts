@@ -119,7 +119,7 @@ export type LinesFormat = { reader: LineReader; skipHeaderLines: number; skipFoo
 export type LogLevel = "error" | "warn" | "info";
 export type MaskWith = "hash" | "keyedHash" | "redact" | "keepLast";
 export type Masking = { hidden: Array<string>; keys: Record<string, string> };
-export type MigrationDetail = { row: MigrationRow; owner: NodeId; epoch: Epoch; waitsFor: string | null; allowed: Array<Action>; pace: Pace | null; spans: Array<Span>; problem: Problem | null; approved: [Hash256, string, number] | null; difference: Hash256 | null; batches: Array<BatchRow>; metadataLocation: string | null; emptyUntil?: number | null; history: Array<HistoryItem>; merged?: Array<TableName>; withoutRounds?: string | null; engine?: string | null; next?: NextStep | null };
+export type MigrationDetail = { row: MigrationRow; owner: NodeId; epoch: Epoch; waitsFor: string | null; allowed: Array<Action>; pace: Pace | null; spans: Array<Span>; problem: Problem | null; approved: [Hash256, string, number] | null; difference: Hash256 | null; batches: Array<BatchRow>; metadataLocation: string | null; emptyUntil?: number | null; history: Array<HistoryItem>; story?: Array<StoryItem>; merged?: Array<TableName>; withoutRounds?: string | null; engine?: string | null; next?: NextStep | null };
 export type MigrationId = string;
 export type MigrationLog = { lines: Array<NodeLogLine>; silent: Array<SilentNode>; dropped: boolean };
 export type MigrationRow = { id: MigrationId; dataset: TableName; target: TableName; policy: PolicyName; team: string; sourceConnection: ConnectionName; targetConnection: ConnectionName; generation: Generation; owner: NodeId; run: Run; phase: Phase; stage: TableStage | null; from: Phase | null; problem: Code | null; strategy: string | null; isChange?: boolean; compares?: boolean; plan: Hash256 | null; batchesDone: number; batches: number; rows: number | null; rowsNote?: string | null; rowsPlanned: number | null; rowsIn: number; rowsOut: number; bytes: number; changedAt: number; follow?: FollowStatus | null; oldRules?: string | null; warnings?: Array<string> };
@@ -323,3 +323,4 @@ export const RULE_FORMS: { key: string; title: string; action: string; fields: F
 export const RECOMMENDED_GATES: ReadinessKey[] = ["consumersScanned","writersMoved","views","timestamps","external"];
 export const API_VERSION = "0.6";
 export const PLAN_FORMAT = 10;
+export type StoryItem = { atMillis: number; actor: string; what: string };

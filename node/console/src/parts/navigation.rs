@@ -34,9 +34,6 @@ const GROUPS: [&[Section]; 3] = [
         section("/console", "Programme", Read, "M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z"),
         section(place::INBOX, "Inbox", Read, "M2 9l2-6h8l2 6v4H2zM2 9h4l1 2h2l1-2h4"),
         section("/console/migrations", "Migrations", Read, "M2 4h12M2 8h12M2 12h12"),
-        section(place::APPROVALS, "Approvals", Read, "M8 2a6 6 0 100 12A6 6 0 008 2zM5.5 8l2 2 3-4"),
-        section(place::QUARANTINE, "Quarantine", Read, "M8 2l6.5 11.5h-13zM8 6.5v3M8 11.5v.1"),
-        section(place::PROPOSALS, "Proposals", Read, "M8 1.5l1.7 4.8 4.8 1.7-4.8 1.7L8 14.5l-1.7-4.8L1.5 8l4.8-1.7z"),
         section(place::CUTOVERS, "Cut-overs", Read, "M2 5h11M10.5 2.5L13 5l-2.5 2.5M14 11H3M5.5 8.5L3 11l2.5 2.5"),
         section("/console/policies", "Policies", Read, "M3.5 2h6l3 3v9h-9zM6 8h4M6 11h4"),
     ],
@@ -49,8 +46,30 @@ const GROUPS: [&[Section]; 3] = [
     ],
 ];
 
+/// The inbox and its filters, each with its address.
+const INBOX_FILTERS: [(&str, &str); 4] = [
+    (place::INBOX, "All"),
+    (place::APPROVALS, "Approvals"),
+    (place::QUARANTINE, "Quarantine"),
+    (place::PROPOSALS, "Proposals"),
+];
+
+fn is_in_inbox(at: &str) -> bool {
+    INBOX_FILTERS.iter().any(|(address, _)| *address == at)
+}
+
+/// The inbox's filters, on the pages that belong to it.
+pub(super) fn filters(visitor: &Visitor, at: &str) -> Markup {
+    html! { @if is_in_inbox(at) { nav aria-label="Filters of the inbox" { ul.tabs { @for (address, name) in INBOX_FILTERS { li {
+        a href=(address) aria-current=[(address == at).then_some("true")] {
+            (name) @if address != place::INBOX { (waits(visitor, address)) }
+        }
+    } } } } } }
+}
+
 /// `at` is the address of the section that the page belongs to.
 pub(super) fn header(visitor: &Visitor, at: &str) -> Markup {
+    let at = if is_in_inbox(at) { place::INBOX } else { at };
     html! {
         header {
             a.name href="/console" { (logo()) "Skein" }

@@ -146,8 +146,8 @@ impl NextPanel<'_> {
 fn inspection_address(step: &NextStep, table: String) -> String {
     let words: Vec<&str> = step.command.iter().map(String::as_str).collect();
     match words.as_slice() {
-        [tab @ ("anomalies" | "report" | "rounds"), ..] => format!("{table}/{tab}"),
-        ["verify", ..] => format!("{table}/verification"),
+        ["anomalies" | "report" | "verify", ..] => format!("{table}/report"),
+        ["rounds", ..] => format!("{table}/rounds"),
         ["explain", code] => format!("/console/errors/{code}"),
         _ => table,
     }

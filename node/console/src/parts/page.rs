@@ -30,6 +30,7 @@ pub(crate) fn inside(visitor: &Visitor, at: &str, title: &str, content: Markup) 
             main #content tabindex="-1" {
                 (navigation::parent(at, title))
                 h1 { (title) }
+                (navigation::filters(visitor, at))
                 @if let Some(notice) = Notice::pending() { (notice.shown()) }
                 (content)
             }
@@ -141,7 +142,7 @@ pub(crate) fn badge(phase: Phase) -> Markup {
 
 /// A table's main badge: its stage once it is published, and its phase while that says more.
 pub(crate) fn table_badge(row: &MigrationRow) -> Markup {
-    if let Some(missing) = row.missing_rows().filter(|_| row.phase == Phase::Committed) {
+    if let Some(missing) = row.missing_rows() {
         return html! { span.badge.bad { span aria-hidden="true" { "! " } (missing.label()) } };
     }
     match (row.phase, row.stage) {

@@ -112,7 +112,7 @@ fn count_waiting(api: &Api, caller: &Caller) -> Waiting {
         let cutovers =
             cutovers.filter(|one| one.migrations(state).take(1).any(|table| sees(state, rights, table))).count();
         let proposals = state.proposals().values().filter(|one| rights.cover(&one.made.team));
-        let proposals = proposals.filter(|one| one.state(state) == ProposalState::Open).count();
+        let proposals = proposals.filter(|one| one.shown_state(state) == ProposalState::Open).count();
         Waiting { approvals: approvals::count(state, caller, MOST_COUNTED), quarantined, cutovers, inbox, proposals }
     })
 }

@@ -50,10 +50,11 @@ pub(super) enum Need {
     Nothing,
 }
 
-/// An open proposal that changes the policy of a stuck table.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// The agent's answer about a stuck table.
+#[derive(Debug, Clone, Copy)]
 pub(super) struct OpenFix<'a> {
-    pub(super) effect: ProposalEffect,
+    /// `None` if the agent has found no change.
+    pub(super) effect: Option<ProposalEffect>,
     pub(super) number: u64,
     pub(super) summary: &'a str,
 }
@@ -75,7 +76,8 @@ impl<'a> OpenFixes<'a> {
     /// The number of the proposal that fixes a table without dropping anything.
     #[must_use]
     pub fn ready_for(&self, table: &Migration) -> Option<u64> {
-        self.for_table(table).filter(|fix| fix.effect != ProposalEffect::Loses).map(|fix| fix.number)
+        let fix = self.for_table(table)?;
+        fix.effect.is_some_and(|effect| effect != ProposalEffect::Loses).then_some(fix.number)
     }
 
     pub(super) fn for_table(&self, table: &Migration) -> Option<OpenFix<'a>> {
@@ -89,11 +91,10 @@ impl<'a> OpenFixes<'a> {
         let mut by_table = BTreeMap::new();
         let open = self.state.proposals().iter().filter(|(_, one)| one.state(self.state) == ProposalState::Open);
         for (number, proposal) in open {
-            let Some(effect) = proposal.made.effect else { continue };
-            let fix = OpenFix { effect, number: *number, summary: &proposal.made.summary };
+            let fix = OpenFix { effect: proposal.made.effect, number: *number, summary: &proposal.made.summary };
             for (id, _) in &proposal.made.runs {
                 let best = by_table.entry(*id).or_insert(fix);
-                *best = fix.min(*best);
+                *best = std::cmp::min_by_key(*best, fix, |one| (one.effect.is_none(), one.effect));
             }
         }
         by_table

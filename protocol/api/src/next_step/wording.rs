@@ -115,11 +115,7 @@ impl StepSubject<'_> {
                 self.action(NextKind::CutOver, "Cut over", summary, "cutover", None)
             }
             Need::Probation => self.probation(),
-            Need::Retirement => {
-                let summary =
-                    format!("The probation of {} has ended.{}", self.name(), recent_readers(self.state, &self.tables));
-                self.action(NextKind::Retire, "Retire", summary, "retire", None)
-            }
+            Need::Retirement => self.retirement(scope),
             Need::Nothing => self.done(scope),
         }
     }
@@ -191,13 +187,19 @@ impl StepSubject<'_> {
                 let summary = format!("{} paused on request.", self.says("was", "were"));
                 self.action(NextKind::Resume, "Resume", summary, "resume", None)
             }
-            Some(OpenFix { effect: ProposalEffect::Loses, number, .. }) => {
+            Some(OpenFix { effect: None, number, summary }) => {
+                let mut step = self.help(scope);
+                let cause = summary.trim_end_matches('.');
+                step.summary += &format!(" The agent has no fix: {cause} (`skein proposals show {number}`).");
+                step
+            }
+            Some(OpenFix { effect: Some(ProposalEffect::Loses), number, .. }) => {
                 let mut step = self.help(scope);
                 step.summary += &format!(" The agent's proposal {number} would drop data or loosen a check.");
                 NextStep { proposal: Some(number), ..step }
             }
             Some(OpenFix { effect, number, summary }) => {
-                let effect = ProposalEffect::label(Some(effect));
+                let effect = ProposalEffect::label(effect);
                 let summary = format!("A fix is ready for {} ({effect}): {summary}.", self.name());
                 let command = ["proposals", "show", &number.to_string()];
                 let step = self.make(NextKind::ReviewFix, "Review the fix", summary, &command);
@@ -218,7 +220,8 @@ impl StepSubject<'_> {
 
     /// Tables that failed for one cause are looked at, and then retried, together.
     fn shared_quarantine(&self) -> Option<NextStep> {
-        if self.need != Need::Help || self.first.phase != Phase::Quarantined || self.fix.is_some() {
+        let has_fix = self.fix.is_some_and(|fix| fix.effect.is_some());
+        if self.need != Need::Help || self.first.phase != Phase::Quarantined || has_fix {
             return None;
         }
         let problem = self.first.problem.as_deref()?;
@@ -410,6 +413,22 @@ impl StepSubject<'_> {
         );
         let command = ["status", "--policy", self.policy()];
         NextStep { until, ..self.make(NextKind::Probation, "Check again after the probation", summary, &command) }
+    }
+
+    /// The step of several tables changes when the probation of a further one ends, so it has the time of that.
+    fn retirement(&self, scope: Scope) -> NextStep {
+        let mut summary =
+            format!("The probation of {} has ended.{}", self.name(), recent_readers(self.state, &self.tables));
+        let mut until = None;
+        if scope == Scope::Several {
+            let tables = self.record.migrations.iter().filter_map(|id| self.state.migration(*id));
+            let watched = tables.filter_map(Migration::handover).filter(|handover| handover.retired.is_none());
+            until = watched.map(|handover| handover.probation_until).filter(|end| *end > self.now).min();
+        }
+        if until.is_some() {
+            summary.push_str(" Another table is still on probation.");
+        }
+        NextStep { until, ..self.action(NextKind::Retire, "Retire", summary, "retire", None) }
     }
 
     fn done(&self, scope: Scope) -> NextStep {

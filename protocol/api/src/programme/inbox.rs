@@ -8,7 +8,7 @@ use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::fitness::Fitness;
 use skein_ledger::outage::{Outage, Resource};
 use skein_ledger::policies::PolicyRecord;
-use skein_ledger::proposals::ProposalState;
+use skein_ledger::proposals::{ProposalKind, ProposalState};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
@@ -42,7 +42,7 @@ pub enum InboxKind {
     Approval,
     /// Policies cannot start, because they run after a rolled-back table, a rejected plan, or a policy that nobody has applied.
     Blocking,
-    /// The agent has open proposals.
+    /// The agent has open proposals for wishes, or suggestions.
     Proposal,
     /// Partitions were rolled back, and are not followed until their tables are resumed.
     Held,
@@ -184,7 +184,7 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         let is_awaited = dependants.wait_for(&record.policy.name);
         let scans = PolicyScans::of(state, &record.policy.name);
         let mut causes: BTreeMap<ItemKey<'_>, Vec<Wait<'_>>> = BTreeMap::new();
-        let all = candidates(state, record).into_iter().flat_map(|table| waits(state, table, &scans, now));
+        let all = candidates(state, record).into_iter().filter_map(|table| wait_of(state, table, &scans, now));
         for wait in all.filter(|wait| !wait.is_due_to_missing_documents(state)) {
             let resource = wait.outage.map(|outage| &outage.cause.resource);
             let blocks_others = is_awaited && wait.table.is_unfinished();
@@ -220,7 +220,7 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
     items
 }
 
-/// The tables for which [`waits`] can find something: the flagged ones, and those that a scan has found writers of.
+/// The tables for which [`wait_of`] can find something: the flagged ones, and those that a scan has found writers of.
 fn candidates<'a>(state: &'a State, record: &PolicyRecord) -> Vec<&'a Migration> {
     let consumers = state.repositories(&record.policy.name).flat_map(|one| &one.scan.consumers);
     let written = consumers.filter(|one| one.writes).flat_map(|one| state.named(&one.table));
@@ -232,47 +232,45 @@ fn candidates<'a>(state: &'a State, record: &PolicyRecord) -> Vec<&'a Migration>
     tables
 }
 
-fn waits<'a>(state: &State, table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wait<'a>> {
-    let mut waits = Vec::new();
-    let outage = state.outage_of(table);
-    if let Some(Outage { since, .. }) = outage {
-        waits.push(Wait { table, kind: InboxKind::Lagging, since: *since, problem: None, outage });
-    }
-    let mut add = |kind, since, problem| waits.push(Wait { table, kind, since, problem, outage: None });
-    match (table.phase, table.handover(), table.following.as_deref()) {
-        (Phase::Approval, ..) => add(InboxKind::Approval, table.changed_at, None),
-        (Phase::Paused, ..) => add(InboxKind::Paused, table.changed_at, table.problem.as_deref()),
-        (Phase::Quarantined, ..) => add(InboxKind::Quarantined, table.changed_at, table.problem.as_deref()),
-        (Phase::Committed, Some(handover), _)
-            if handover.retired.is_none() && handover.probation_until <= now && !table.lacks_rows() =>
-        {
-            add(InboxKind::Retirement, handover.probation_until, None);
+/// The most urgent reason for which a table waits. A table is in the inbox once, as it has one next step.
+fn wait_of<'a>(state: &State, table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Option<Wait<'a>> {
+    let wait = |kind, since, problem| Some(Wait { table, kind, since, problem, outage: None });
+    let problem = table.problem.as_deref();
+    match table.phase {
+        Phase::Approval => return wait(InboxKind::Approval, table.changed_at, None),
+        _ if table.lacks_rows() => {
+            return wait(InboxKind::Lagging, table.late_files().map_or(table.changed_at, |files| files.since), None);
         }
-        (Phase::Committed, None, Some(following)) => {
-            if let Some(since) = following.lag.overdue_since
-                && outage.is_none()
-            {
-                add(InboxKind::Lagging, since, following.lag.problem.as_deref());
-            }
-            if let Some(state) = following.table.filter(|state| state.held > 0) {
-                add(InboxKind::Held, state.at_millis, None);
-            }
-        }
+        Phase::Paused => return wait(InboxKind::Paused, table.changed_at, problem),
+        Phase::Quarantined => return wait(InboxKind::Quarantined, table.changed_at, problem),
         _ => {}
     }
-    if table.lacks_rows() {
-        add(InboxKind::Lagging, table.late_files().map_or(table.changed_at, |files| files.since), None);
+    if let Some(outage) = state.outage_of(table) {
+        return Some(Wait {
+            table,
+            kind: InboxKind::Lagging,
+            since: outage.since,
+            problem: None,
+            outage: Some(outage),
+        });
     }
-    let is_retired = table.handover().is_some_and(|handover| handover.retired.is_some());
-    if let Some(since) = table.committed_at
-        && table.is_published()
-        && !is_retired
-        && (table.left_out().is_none() || table.is_handed_over())
-        && scans.unmoved(table).has_writers
-    {
-        add(InboxKind::Writers, since, None);
+    let handover = table.handover();
+    if let (Phase::Committed, None, Some(following)) = (table.phase, handover, table.following.as_deref()) {
+        if let Some(since) = following.lag.overdue_since {
+            return wait(InboxKind::Lagging, since, following.lag.problem.as_deref());
+        }
+        if let Some(state) = following.table.filter(|state| state.held > 0) {
+            return wait(InboxKind::Held, state.at_millis, None);
+        }
     }
-    waits
+    if !table.is_published() || handover.is_some_and(|handover| handover.retired.is_some()) {
+        return None;
+    }
+    if (table.left_out().is_none() || table.is_handed_over()) && scans.unmoved(table).has_writers {
+        return wait(InboxKind::Writers, table.committed_at?, None);
+    }
+    let end = handover?.probation_until;
+    if table.phase == Phase::Committed && end <= now { wait(InboxKind::Retirement, end, None) } else { None }
 }
 
 fn words(command: &[&str]) -> Vec<String> {
@@ -466,8 +464,11 @@ fn of_pending_version(state: &State, record: &PolicyRecord) -> Option<InboxItem>
     })
 }
 
+/// The item of wishes and suggestions. The fix of a stuck table is the next step of that table's item.
 fn of_proposals(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
-    let own = state.proposals().iter().filter(|(_, proposal)| proposal.made.policy == record.policy.name);
+    let own = state.proposals().iter().filter(|(_, proposal)| {
+        proposal.made.policy == record.policy.name && proposal.made.kind != ProposalKind::Stuck
+    });
     let open: Vec<_> = own.filter(|(_, proposal)| proposal.state(state) == ProposalState::Open).collect();
     let (number, oldest) = *open.iter().min_by_key(|(_, proposal)| proposal.at_millis)?;
     let summary =

@@ -29,7 +29,7 @@ use skein_model::plan::{Plan, Planned, Refusal};
 use skein_node_runtime::lifecycle::drift;
 use skein_protocol::api::compatibility::note_true_hash;
 use skein_protocol::api::{
-    Facets, Filter, MigrationDetail, MigrationRow, Page, PlanFiles, PlanFilesQuery, PlannedDataset, Report,
+    Facets, Filter, MigrationDetail, MigrationRow, Page, PlanFiles, PlanFilesQuery, PlannedDataset, Report, StoryItem,
 };
 use skein_protocol::next_step;
 use skein_protocol::redaction::Redact;
@@ -89,7 +89,8 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
         let migration = state.migration(id).ok_or_else(|| none(name))?;
         let detail = migration_detail(state, &api.core.config, migration, now);
         let next = next_step::of_table(state, migration, now);
-        Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), next, ..detail })
+        let story = StoryItem::all(&detail.history);
+        Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), story, next, ..detail })
     })?;
     drift::annotate(&api.core, &mut detail.row).await;
     Ok(detail)

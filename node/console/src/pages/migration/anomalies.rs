@@ -11,35 +11,28 @@ use skein_ledger::access::Permission;
 use skein_model::shown::counted;
 use skein_node_api::Api;
 use skein_node_api::handlers::migrations::anomalies as handlers;
-use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest};
+use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest, MigrationRow};
 
 use super::{AT, Subject};
+use crate::Visitor;
 use crate::parts::form::{Fields, return_key_sends_nothing};
 use crate::parts::page::ErrorPage;
 use crate::session::check_form;
-use crate::{Page, Visitor};
 
-pub(crate) async fn anomalies(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let (row, found) = (&subject.detail.row, handlers::of_table(&api, &visitor.caller, &name).await.map_err(oops)?);
-    let content = html! {
-        @if found.causes.is_empty() || !visitor.may_in(&row.team, Permission::Operate) { (findings(&found, false)) } @else {
+/// The findings, with the buttons of a visitor who may mark them.
+pub(super) fn section(visitor: &Visitor, row: &MigrationRow, found: &Anomalies) -> Markup {
+    html! {
+        @if found.causes.is_empty() || !visitor.may_in(&row.team, Permission::Operate) { (findings(found, false)) } @else {
             form method="post" action={ (AT) "/" (row.id) "/anomalies" } {
                 (return_key_sends_nothing())
                 input type="hidden" name="csrf" value=(visitor.csrf);
-                (findings(&found, true))
+                (findings(found, true))
                 label for="why" { "Why a finding is expected, for the audit log" }
                 input #why name="reason" maxlength="1000";
                 p.hint { "The pattern of an expected finding is not raised again. A table is published once no finding holds it." }
             }
         }
-    };
-    Ok(subject.page(&visitor, "/anomalies", content))
+    }
 }
 
 pub(crate) async fn expect(

@@ -25,16 +25,21 @@ pub(crate) async fn consumers(
     let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let repositories = handlers::of_table(&api, &visitor.caller, &name).map_err(oops)?;
     let usage = usage::of_table(&api, &visitor.caller, &name).map_err(oops)?;
+    let row = &subject.detail.row;
+    let is_handed_over = row.follow.as_ref().is_some_and(|follow| follow.handover.is_some());
     let content = html! {
+        @if is_handed_over && visitor.may_in(&row.team, Permission::Operate) {
+            p { a href={ (super::AT) "/" (row.id) "/retirement" } { "How to remove the old data" } }
+        }
         @if repositories.is_empty() {
             p { "No scan has reported code that uses this table. Scan a repository where it is checked out:" }
-            p { code { "skein consumers scan . --policy " (subject.detail.row.policy) " --report NAME" } }
+            p { code { "skein consumers scan . --policy " (row.policy) " --report NAME" } }
         }
         @for one in &repositories { (repository(one)) }
         (readers(&usage))
-        @if visitor.may_in(&subject.detail.row.team, Permission::Operate) { p { a href=(crate::pages::usage::AT) { "Imports of usage" } } }
+        @if visitor.may_in(&row.team, Permission::Operate) { p { a href=(crate::pages::usage::AT) { "Imports of usage" } } }
     };
-    Ok(subject.page(&visitor, "/consumers", content))
+    Ok(subject.fixed_page(&visitor, "/consumers", content))
 }
 
 fn readers(usage: &TableUsage) -> Markup {

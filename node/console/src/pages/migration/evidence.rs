@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
+use skein_ledger::Phase;
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::shown;
@@ -33,10 +34,22 @@ pub(crate) async fn report(
     let migration = migration.ok_or_else(|| oops(migrations::none(&name)))?;
     let mut report =
         report::report(&api.core, &visitor.caller, &migration).await.map_err(|error| oops(error.into()))?;
+    let verified = migrations::tasks::verification(&api, &visitor.caller, &name).await.map_err(oops)?;
     if migration.compares {
-        report.comparison = migrations::tasks::verification(&api, &visitor.caller, &name).await.map_err(oops)?;
+        report.comparison = verified;
+        return Ok(subject.fixed_page(&visitor, "/report", evidence(&report)));
     }
-    Ok(subject.page(&visitor, "/report", evidence(&report)))
+    let row = &subject.detail.row;
+    let anomalies = migrations::anomalies::of_table(&api, &visitor.caller, &name).await.map_err(oops)?;
+    let is_published = row.follow.is_some() || row.phase == Phase::Committed;
+    let latest = html! {
+        @if !anomalies.causes.is_empty() { (super::anomalies::section(&visitor, row, &anomalies)) }
+        @if is_published {
+            (super::lifecycle::verification(&visitor, &subject, verified.as_ref()))
+            h2 { "First copy" }
+        }
+    };
+    Ok(subject.page(&visitor, "/report", latest, evidence(&report)))
 }
 
 fn evidence(report: &Report) -> Markup {
@@ -47,7 +60,6 @@ fn evidence(report: &Report) -> Markup {
             li { a href={ (own) "/bundle" } { "Evidence bundle (.tar.gz)" } }
             li { a href={ (own) "/json/lineage" } { "OpenLineage events (JSON)" } }
         }
-        @if !report.anomalies.causes.is_empty() { p { a href={ (own) "/anomalies" } { (report.anomalies.summary) } } }
         @if let Some(difference) = &report.difference { (first(difference, &report.migration)) }
         @if let Some(comparison) = &report.comparison { (super::findings(comparison)) }
         // What was assumed says how far all below can be trusted.

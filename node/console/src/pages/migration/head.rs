@@ -40,7 +40,7 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
             @if row.batches > 0 && !row.phase.is_success() {
                 p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
             }
-            @if let Some(follow) = &row.follow { (lag(follow)) }
+            @if let Some(follow) = &row.follow { (lag(follow, problem.is_some())) }
             @if let Some(problem) = problem { (problem_box(problem, (!has_fix).then_some(problem.next.as_str()))) }
             @if let Some(next) = next { @if !is_repetition { (next.render()) } }
             (actions(visitor, subject, tab))
@@ -75,13 +75,15 @@ fn standing(detail: &MigrationDetail) -> Markup {
     }
 }
 
-fn lag(follow: &FollowStatus) -> Markup {
+fn lag(follow: &FollowStatus, has_problem: bool) -> Markup {
+    // The problem's box describes missing rows.
+    let is_repetition = has_problem && follow.missing_rows.is_some();
     html! {
-        p #lag {
+        @if !is_repetition { p #lag {
             @if follow.handover.is_some() { "Its writers own it: " } @else if follow.is_followed { "Followed: " } @else { "Synced on request: " } strong { (dated(&follow.summary)) } ". "
             (counted(follow.rounds, "round")) " since the first copy."
             @if let Some(at) = follow.scanned_at { " " small { "All partitions listed " (time(at)) } }
-        }
+        } }
         @if let Some(verified) = &follow.verified {
             p #verified {
                 "Verified " (time(verified.at_millis)) ": "
@@ -119,8 +121,8 @@ fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
         @if let Some(refused) = others.filter(|_| visitor.may(Permission::Decide)) {
             p.hint { "You cannot approve it: " (refused.why) "." }
         }
-        @if row.problem == Some(Code::Anomaly) && tab != "/anomalies" && subject.next_kind() != Some(NextKind::Inspect) { p {
-            a href={ (super::AT) "/" (row.id) "/anomalies" } { "See the findings" }
+        @if row.problem == Some(Code::Anomaly) && tab != "/report" && subject.next_kind() != Some(NextKind::Inspect) { p {
+            a href={ (super::AT) "/" (row.id) "/report" } { "See the findings" }
         } }
         @if !verbs.is_empty() {
             form method="post" action="/console/act" {
@@ -211,7 +213,6 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
             "Size of the source",
             html! { @if row.plan.is_none() && row.bytes == 0 { "unknown" } @else { (shown::bytes(row.bytes)) } },
         ),
-        ("Run", html! { (row.run) }),
         ("Node", html! { (names.link(detail.owner)) }),
     ];
     if !detail.merged.is_empty() {

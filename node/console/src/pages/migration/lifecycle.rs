@@ -1,4 +1,4 @@
-//! The tabs of a table's last verification, and of the retirement of its source.
+//! A table's last verification, and the retirement of its source.
 
 use std::sync::Arc;
 
@@ -18,34 +18,29 @@ use crate::parts::back;
 use crate::parts::page::{ErrorPage, local_time, prose};
 use crate::{Page, Visitor};
 
-pub(crate) async fn verification(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let (row, report) = (&subject.detail.row, tasks::verification(&api, &visitor.caller, &name).await.map_err(oops)?);
+/// The last verification of a published table, with the buttons that begin another.
+pub(super) fn verification(visitor: &Visitor, subject: &Subject, report: Option<&VerificationReport>) -> Markup {
+    let row = &subject.detail.row;
     let is_free = row.follow.as_ref().is_none_or(|follow| follow.handover.is_none() && follow.task.is_none());
-    let content = html! {
-        @if is_free && !row.compares && visitor.may_in(&row.team, Permission::Operate) {
+    html! {
+        h2 { "Verification" }
+        @if is_free && visitor.may_in(&row.team, Permission::Operate) {
             form.row method="post" action="/console/act" {
                 input type="hidden" name="csrf" value=(visitor.csrf);
                 input type="hidden" name="chosen" value=(row.id);
-                (back::field(&format!("{}/{}/verification", super::AT, row.id)))
+                (back::field(&format!("{}/{}/report", super::AT, row.id)))
                 button type="submit" name="verb" value="verify" { "Verify every row" }
                 button type="submit" name="verb" value="verify-quick" { "Verify by metadata" }
-                @if report.as_ref().is_some_and(|report| report.result == Comparison::Differs) {
+                @if report.is_some_and(|report| report.result == Comparison::Differs) {
                     button.primary[subject.next_kind() == Some(NextKind::Inspect)] type="submit" name="verb" value="repair" { "Repair" }
                 }
             }
         }
-        @match &report {
+        @match report {
             Some(report) => (findings(report)),
             None => p.empty { "It has not been verified since it was published." },
         }
-    };
-    Ok(subject.page(&visitor, "/verification", content))
+    }
 }
 
 pub(crate) fn findings(report: &VerificationReport) -> Markup {
@@ -101,5 +96,5 @@ pub(crate) async fn retirement(
             @if !step.shell.is_empty() { h3 { "In a shell" } pre.script tabindex="0" { code { (step.shell.join("\n")) } } }
         }
     };
-    Ok(subject.page(&visitor, "/retirement", content))
+    Ok(subject.fixed_page(&visitor, "/retirement", content))
 }

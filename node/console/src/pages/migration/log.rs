@@ -47,5 +47,5 @@ pub(crate) async fn log(
             } }
         }
     };
-    Ok(subject.page(&visitor, "/logs", content))
+    Ok(subject.fixed_page(&visitor, "/logs", content))
 }

@@ -20,10 +20,6 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
-use skein_ledger::Phase;
-use skein_ledger::access::Permission;
-use skein_ledger::migration::HistoryItem;
-use skein_model::problem::Code;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
@@ -34,7 +30,7 @@ use skein_protocol::stage::TableStage;
 use crate::live::{About, live};
 use crate::pages::policies::versions;
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{ErrorPage, badge, code, inside, local_time, readiness};
+use crate::parts::page::{ErrorPage, code, inside, local_time, readiness};
 use crate::{Page, Visitor};
 pub(crate) use plan::{changes, whole};
 pub(crate) use raw::{blob, document};
@@ -42,19 +38,20 @@ pub(crate) use sample::{SHOWN, sample, sample_beside_plan, sample_rows};
 
 /// Where migrations stand in the navigation.
 const AT: &str = "/console/migrations";
-/// The tabs: what follows the migration's address, and their names.
-const TABS: [(&str, &str); 11] = [
-    ("", "Overview"),
-    ("/plan", "Plan"),
-    ("/preview", "Sample rows"),
-    ("/report", "Evidence"),
-    ("/anomalies", "Anomalies"),
-    ("/consumers", "Consumers"),
-    ("/rounds", "Rounds"),
-    ("/verification", "Verification"),
-    ("/retirement", "Retirement"),
-    ("/logs", "Logs"),
-    ("/json", "JSON"),
+
+/// A tab of a table's page.
+struct Tab {
+    name: &'static str,
+    /// What follows the migration's address. The tab leads to the first, and stays marked on the others.
+    places: &'static [&'static str],
+}
+
+const TABS: [Tab; 5] = [
+    Tab { name: "Overview", places: &[""] },
+    Tab { name: "Plan", places: &["/plan", "/preview"] },
+    Tab { name: "Evidence", places: &["/report"] },
+    Tab { name: "Cut-over", places: &["/consumers", "/retirement"] },
+    Tab { name: "History", places: &["/rounds", "/logs", "/json"] },
 ];
 
 /// A migration as a visitor sees it.
@@ -64,8 +61,6 @@ pub(crate) struct Subject {
     pub(crate) waiting: Option<ApprovalRow>,
     /// Whether the visitor may approve that plan or, without one, the policy's pending version.
     may_approve: bool,
-    /// The number of places in code and of recent readers that use it, if any are reported.
-    consumers: Option<u64>,
 }
 
 impl Subject {
@@ -73,65 +68,37 @@ impl Subject {
     pub(crate) async fn find(api: &Api, visitor: &Visitor, name: &str) -> Result<Self, ApiError> {
         let detail = migrations::detail(api, &visitor.caller.rights, name).await?;
         let waiting = api.core.ledger.read(|state| approvals::one(state, &visitor.caller, detail.row.id))?;
-        let scans = migrations::consumers::of_table(api, &visitor.caller, name)?;
-        let places: u64 = scans.iter().map(|one| one.scan.consumers.len() as u64).sum();
-        let readers = migrations::usage::of_table(api, &visitor.caller, name)?.recent_readers;
-        let consumers = (!scans.is_empty() || readers > 0).then_some(places + readers);
         let may_approve = match &waiting {
             Some(plan) => plan.refused.is_none(),
             None => versions::pending(api, visitor, &detail.row.policy).is_some_and(|one| one.refused.is_none()),
         };
-        Ok(Self { detail, waiting, may_approve, consumers })
+        Ok(Self { detail, waiting, may_approve })
     }
 
     fn next_kind(&self) -> Option<NextKind> {
         self.detail.next.as_ref().map(|step| step.kind)
     }
 
-    /// The number or word beside a tab's name, which tells whether the tab is worth opening.
-    fn tab_mark(&self, tab: &str) -> Option<String> {
+    /// The page at `place`. Its `changing` part follows the table, and the `fixed` part stays as it was read.
+    fn page(&self, visitor: &Visitor, place: &str, changing: Markup, fixed: Markup) -> Markup {
         let row = &self.detail.row;
-        match tab {
-            "/anomalies" if row.problem == Some(Code::Anomaly) => Some("found".to_owned()),
-            "/consumers" => self.consumers.map(shown::number),
-            "/rounds" => Some(shown::number(row.follow.as_ref().map_or(0, |follow| follow.rounds))),
-            "/verification" if row.missing_rows().is_none() => {
-                Some(row.follow.as_ref()?.verified.as_ref()?.result.name().to_owned())
-            }
-            _ => None,
-        }
+        let current = TABS.iter().find(|tab| tab.places.contains(&place)).unwrap_or(&TABS[0]);
+        let title =
+            if place.is_empty() { row.dataset.to_string() } else { format!("{}: {}", row.dataset, current.name) };
+        let shown = TABS.iter().filter(|tab| !(row.compares && tab.places.contains(&"/consumers")));
+        let above = html! {
+            (head::head(visitor, self, place))
+            nav aria-label="About this migration" { ul.tabs { @for tab in shown { li {
+                a href={ (AT) "/" (row.id) (tab.places[0]) } aria-current=[(tab.name == current.name).then_some("page")] { (tab.name) }
+            } } } }
+            (changing)
+        };
+        inside(visitor, AT, &title, html! { (live(visitor, About::Migration(row.id), above)) (fixed) })
     }
 
-    /// The page of a tab.
-    fn page(&self, visitor: &Visitor, tab: &str, content: Markup) -> Markup {
-        let row = &self.detail.row;
-        let name = TABS.iter().find(|(known, _)| *known == tab).map_or("", |(_, name)| *name);
-        let title = if tab.is_empty() { row.dataset.to_string() } else { format!("{}: {name}", row.dataset) };
-        let about = About::Migration(row.id);
-        let has = |place: &str| match place {
-            "/anomalies" | "/consumers" => !row.compares,
-            "/rounds" | "/verification" => row.follow.is_some() || row.phase == Phase::Committed,
-            "/retirement" => {
-                row.follow.as_ref().is_some_and(|follow| follow.handover.is_some())
-                    && visitor.may_in(&row.team, Permission::Operate)
-            }
-            _ => true,
-        };
-        let tabs = html! {
-            nav aria-label="About this migration" { ul.tabs { @for (place, name) in TABS.into_iter().filter(|(place, _)| has(place)) {
-                li.apart[place == "/logs"] { a href={ (AT) "/" (row.id) (place) } aria-current=[(place == tab).then_some("page")] {
-                    (name) @if let Some(mark) = self.tab_mark(place) { " " span.count { (mark) } }
-                } }
-            } } }
-        };
-        // Plans and evidence are read as they were when the page was asked for; where the migration is, changes above them.
-        let content = match tab {
-            "" | "/rounds" | "/verification" => {
-                live(visitor, about, html! { (head::head(visitor, self, tab)) (tabs) (content) })
-            }
-            _ => html! { (live(visitor, about, head::head(visitor, self, tab))) (tabs) (content) },
-        };
-        inside(visitor, AT, &title, content)
+    /// A page on which only the table's state changes by itself.
+    fn fixed_page(&self, visitor: &Visitor, place: &str, content: Markup) -> Markup {
+        self.page(visitor, place, html! {}, content)
     }
 }
 
@@ -151,9 +118,8 @@ pub(crate) async fn show(
         @if detail.row.stage >= Some(TableStage::Copied) && !detail.row.compares { (readiness(&ready)) }
         (timeline::timeline(detail, &names, now))
         (batches(&detail.batches, &names, now))
-        (history(&detail.history))
     };
-    Ok(subject.page(&visitor, "", content))
+    Ok(subject.page(&visitor, "", content, html! {}))
 }
 
 fn batches(rows: &[BatchRow], names: &NodeNames, now: u64) -> Markup {
@@ -211,17 +177,8 @@ fn state(row: &BatchRow) -> Markup {
     html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (row.state) } }
 }
 
-fn history(items: &[HistoryItem]) -> Markup {
-    html! {
-        h2 { "Who did what" }
-        ol.history reversed { @for item in items.iter().rev() { li id={ "entry-" (item.index) } {
-            (local_time(item.at_millis)) " " (badge(item.phase)) " " span { (item.shown()) " " small { "run " (item.run) ", by " (item.actor) } }
-        } } }
-    }
-}
-
 pub(crate) use evidence::{grants, report, traffic};
-pub(crate) use lifecycle::{findings, retirement, verification};
+pub(crate) use lifecycle::{findings, retirement};
 pub(crate) use log::log;
 pub(crate) use plan::plan;
 pub(crate) use raw::json;

@@ -37,7 +37,7 @@ pub(crate) async fn plan(
         (None, Some(hash)) => api.core.document::<Refusal>("the refusal", hash).await.map(Planned::Refused),
         (None, None) => {
             let none = html! { p.empty { "There is no plan yet: the source is inspected first." } };
-            return Ok(subject.page(&visitor, "/plan", none));
+            return Ok(subject.fixed_page(&visitor, "/plan", none));
         }
     };
     let planned = planned.map_err(|error| oops(error.into()))?;
@@ -54,7 +54,7 @@ pub(crate) async fn plan(
             };
             let sample = match subject.waiting {
                 Some(_) => sample_beside_plan(&api, &visitor, plan.migration).await,
-                None => html! {},
+                None => html! { p { a href={ (super::AT) "/" (plan.migration) "/preview" } { "Sample rows" } } },
             };
             html! {
                 @if let Some(difference) = &difference { (changes(difference)) }
@@ -69,7 +69,7 @@ pub(crate) async fn plan(
             @if !refusal.notes.is_empty() { h2 { "Notes" } ul { @for note in refusal.notes.iter() { li { (note) } } } }
         },
     };
-    Ok(subject.page(&visitor, "/plan", content))
+    Ok(subject.fixed_page(&visitor, "/plan", content))
 }
 
 /// A plan's diff, a sample of its rows and its notes. Everything else is folded away.

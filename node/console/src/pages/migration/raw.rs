@@ -44,7 +44,7 @@ pub(crate) async fn json(
         pre.script tabindex="0" { code { (highlight::json(shown)) } }
         @if shown.len() < text.len() { p { "The first link has the whole document." } }
     };
-    Ok(subject.page(&visitor, "/json", content))
+    Ok(subject.fixed_page(&visitor, "/json", content))
 }
 
 /// One of the documents, whole.

@@ -1,10 +1,11 @@
-//! The rounds of a published table, with their evidence.
+//! The history of a table: who did what, and its rounds with their evidence.
 
 use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
+use skein_ledger::Phase;
 use skein_ledger::access::Permission;
 use skein_model::ids::MigrationId;
 use skein_model::shown;
@@ -22,13 +23,25 @@ pub(crate) async fn rounds(
 ) -> Page {
     let oops = |error| ErrorPage::new(&visitor, error);
     let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let rounds = newest(&api, &visitor.caller, &name, usize::MAX).await.map_err(oops)?;
     let row = &subject.detail.row;
-    let may_undo = visitor.may_in(&row.team, Permission::Operate)
+    let is_published = row.follow.is_some() || row.phase == Phase::Committed;
+    let rounds = newest(&api, &visitor.caller, &name, usize::MAX).await.map_err(oops)?;
+    let may_undo = is_published
+        && visitor.may_in(&row.team, Permission::Operate)
         && row.follow.as_ref().is_none_or(|follow| follow.handover.is_none());
     let content = html! {
+        h2 { "Who did what" }
+        ol.history reversed { @for item in subject.detail.story.iter().rev() { li {
+            (local_time(item.at_millis)) " " span { (item.what) " " small { "by " (item.actor) } }
+        } } }
+        ul.links {
+            li { a href={ (super::AT) "/" (row.id) "/logs" } { "Logs" } }
+            li { a href={ (super::AT) "/" (row.id) "/json" } { "JSON" } }
+        }
+        @if is_published { h2 { "Rounds" } }
         @if may_undo { (rollback_form(&visitor, row.id)) }
-        @if rounds.is_empty() { p.empty { "No round has changed this table since its first copy." } } @else {
+        @if is_published && rounds.is_empty() { p.empty { "No round has changed this table since its first copy." } }
+        @if !rounds.is_empty() {
             p.hint { "Each round is one snapshot. Its new rows were read back and compared with the source's before it was published." }
             div.scrolls tabindex="0" role="region" aria-label="Rounds" { table {
                 thead { tr {
@@ -55,7 +68,7 @@ pub(crate) async fn rounds(
             } }
         }
     };
-    Ok(subject.page(&visitor, "/rounds", content))
+    Ok(subject.page(&visitor, "/rounds", content, html! {}))
 }
 
 fn rollback_form(visitor: &Visitor, migration: MigrationId) -> Markup {

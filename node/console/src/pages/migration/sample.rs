@@ -35,7 +35,7 @@ pub(crate) async fn sample(
 ) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     let preview = preview::of_migration(&api.core, &visitor.caller, &name, &SHOWN).await;
-    Ok(subject.page(&visitor, "/preview", sample_rows(preview)))
+    Ok(subject.fixed_page(&visitor, "/preview", sample_rows(preview)))
 }
 
 /// The sample beside a plan, for a visitor who may see rows. A slow source must not keep the approver from the plan.

@@ -31,7 +31,7 @@ pub(super) fn timeline(detail: &MigrationDetail, names: &NodeNames, now: u64) ->
         p.hint { "The width of a phase grows with the square root of its duration, so that short phases stay visible. Dots mark actions by people." }
         @for (number, (run, spans)) in runs.iter().rev().enumerate() {
             @if number == 0 { (one_run(*run, spans, &detail.history, now)) } @else {
-                details { summary { "Run " (run) ", " (ending(*run, spans, &detail.history)) } (one_run(*run, spans, &detail.history, now)) }
+                details { summary { "Earlier: " (ending(*run, spans, &detail.history)) } (one_run(*run, spans, &detail.history, now)) }
             }
         }
         (by_node(&detail.batches, names, now))
@@ -65,14 +65,13 @@ fn one_run(run: Run, spans: &[Span], history: &[HistoryItem], now: u64) -> Marku
     let people: Vec<&HistoryItem> = history.iter().filter(|item| item.run == run && item.actor != ACTOR).collect();
     html! {
         div.run id={ "run-" (run) } {
-            h3 { "Run " (run) }
-            (chart::track(&format!("Phases of run {run}"), &stretches))
+            (chart::track("Phases", &stretches))
             svg.marks aria-hidden="true" { @for item in &people {
                 circle cx=(format!("{:.2}%", scale.place(item.at_millis) * 100.0)) cy="50%" r="4" {
                     title { (item.actor) ": " (item.shown()) }
                 }
             } }
-            div.scrolls tabindex="0" role="region" aria-label={ "Phases of run " (run) } { table {
+            div.scrolls tabindex="0" role="region" aria-label={ "Phases since " (shown::time(spans.first().map_or(now, |span| span.from))) " (" (run) ")" } { table {
                 thead { tr { th scope="col" { "Phase" } th scope="col" { "From" } th.number scope="col" { "Took" } th scope="col" { "What people did in it" } } }
                 tbody { @for span in spans { tr id={ "span-" (run) "-" (span.from) "-" (span.phase) } {
                     th scope="row" { (badge(span.phase)) }

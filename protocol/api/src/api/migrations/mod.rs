@@ -170,6 +170,9 @@ pub struct MigrationDetail {
     pub empty_until: Option<u64>,
     /// Its history.
     pub history: Vec<HistoryItem>,
+    /// The entries of its history that matter to the table's owners, oldest first. Absent in reports.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub story: Vec<StoryItem>,
     /// All source tables, if it is a merge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub merged: Vec<TableName>,
@@ -182,6 +185,39 @@ pub struct MigrationDetail {
     /// Its next step. Absent if it is superseded, and in reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<super::NextStep>,
+}
+
+/// An entry of a table's history, for people to read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct StoryItem {
+    /// When it happened, in milliseconds since 1970.
+    pub at_millis: u64,
+    /// Who did it.
+    pub actor: String,
+    /// What happened.
+    pub what: String,
+}
+
+impl StoryItem {
+    /// A history without the routine of batches and nodes.
+    #[must_use]
+    pub fn all(history: &[HistoryItem]) -> Vec<Self> {
+        let notable = history.iter().filter(|item| !item.is_routine());
+        notable.map(|item| Self { at_millis: item.at_millis, actor: item.actor.clone(), what: item.shown() }).collect()
+    }
+}
+
+impl MigrationRow {
+    /// The one state of its table: that it lacks rows, its stage once it is published, or else its phase.
+    #[must_use]
+    pub fn state(&self) -> String {
+        match (self.missing_rows(), self.phase, self.stage) {
+            (Some(missing), ..) => missing.label().to_owned(),
+            (None, Phase::Committed, Some(stage)) => stage.name(),
+            (None, phase, _) => phase.label().to_owned(),
+        }
+    }
 }
 
 /// A migration's report with its evidence.

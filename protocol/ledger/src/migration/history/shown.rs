@@ -3,13 +3,28 @@
 
 use skein_model::shown::{bytes, counted};
 
-use super::{HistoryEvent, HistoryItem, RequestOutcome, with_reason};
+use super::{ApprovalNeed, HistoryEvent, HistoryItem, RequestOutcome, with_reason};
 
 impl HistoryItem {
     /// The entry for people to read.
     #[must_use]
     pub fn shown(&self) -> String {
         self.event().as_ref().and_then(reworded).unwrap_or_else(|| self.what.clone())
+    }
+
+    /// Whether it only tells how Skein went about its work, which a table's owners need not read.
+    #[must_use]
+    pub fn is_routine(&self) -> bool {
+        use HistoryEvent as E;
+        match self.event() {
+            Some(E::Planned { approval, question, .. }) => approval != ApprovalNeed::Awaited && question.is_none(),
+            Some(E::CutoverStepBegan { why, .. }) => why.is_empty(),
+            Some(E::Kept { .. } | E::LeftUnchanged { .. } | E::NameFreed | E::Collected { .. }) => true,
+            Some(E::ExecutionBegan | E::BatchesDone { .. } | E::BatchesLost { .. }) => true,
+            Some(E::BatchRetried { .. } | E::WorkRetried { .. }) => true,
+            Some(E::TakenUp { .. } | E::Adopted { .. } | E::Stolen { .. } | E::TakenOver { .. }) => true,
+            _ => false,
+        }
     }
 }
 
