@@ -25,7 +25,7 @@ END = "<!-- /generated -->\n"
 def help_text(programs: Path, command: list[str]) -> str:
     # Help shows the values of environment variables, and fits itself to any terminal that it finds on a standard stream.
     result = subprocess.run(
-        [programs / command[0], *command[1:], "help" if command == ["skein"] else "--help"],
+        [programs / command[0], *(["--verbose", "help"] if command == ["skein"] else [*command[1:], "--help"])],
         env={"COLUMNS": "100"}, stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", check=True, timeout=60,
     )
     return "".join(line.rstrip() + "\n" for line in result.stdout.splitlines())

@@ -16,24 +16,49 @@ use crate::commands::{
 };
 use crate::exit::Exit;
 use crate::grammar::NameResolver;
-use crate::output::Format;
+use crate::local::state::{self, LedgerFolder};
+use crate::output::{self, Format};
 use crate::{demo, local, watch};
 
 /// Carries out what the arguments say.
 pub(crate) fn run(mut arguments: Arguments) -> Result<Exit> {
-    match arguments.ledger.take() {
-        None => call(arguments, |connection| Client::new(&sessions::resolve(connection)?)),
-        Some(_)
-            if matches!(
-                arguments.command,
-                Command::Copy(_) | Command::Compare(_) | Command::Init(_) | Command::Demo(_)
-            ) =>
-        {
-            bail!("this command does not take --ledger\nnext: leave it out; `skein copy` finds its ledger by --state")
+    let Some(ledger) = ledger_of(&mut arguments)? else {
+        output::repeat_options(arguments.repeated.clone());
+        return call(arguments, |connection| Client::new(&sessions::resolve(connection)?));
+    };
+    output::repeat_options(arguments.repeated.clone());
+    state::with_ledger(&ledger, |connection| call(Arguments { connection, ..arguments }, Client::of_own_node))
+}
+
+/// The ledger of `skein copy` that the command acts on, unless it is for a node.
+fn ledger_of(arguments: &mut Arguments) -> Result<Option<LedgerFolder>> {
+    if let Some(named) = &arguments.ledger {
+        if matches!(arguments.command, Command::Copy(_) | Command::Compare(_) | Command::Init(_) | Command::Demo(_)) {
+            bail!("this command does not take --ledger\nnext: leave it out; `skein copy` finds its ledger by --state");
         }
-        Some(folder) => {
-            local::with_ledger(&folder, |connection| call(Arguments { connection, ..arguments }, Client::of_own_node))
-        }
+        return state::find(Some(named), &arguments.subjects);
+    }
+    // No node would serve a caller who has neither a token nor a session.
+    let connection = &arguments.connection;
+    if !is_about_tables(&arguments.command) || connection.names_nodes || sessions::resolve(connection)?.has_token() {
+        return Ok(None);
+    }
+    let Some(ledger) = state::find(None, &arguments.subjects)? else { return Ok(None) };
+    let folder = ledger.path.to_string_lossy().into_owned();
+    output::note!("No node is named, so this uses the ledger of `skein copy` in {folder}.");
+    arguments.repeated.extend(["--ledger".to_owned(), folder]);
+    Ok(Some(ledger))
+}
+
+fn is_about_tables(command: &Command) -> bool {
+    use Command as C;
+    match command {
+        C::Status { watch, .. } => !watch,
+        C::Inbox { .. } | C::List { .. } | C::Show { .. } | C::Wait { .. } | C::Logs { .. } => true,
+        C::Report(_) | C::Bundle(_) | C::Rounds { .. } | C::Anomalies(_) | C::Lineage(_) | C::Verify(_) => true,
+        C::Sync { .. } | C::Approve { .. } | C::Reject { .. } | C::Rollback(_) | C::Detach { .. } => true,
+        C::Resume(_) | C::Retry(_) | C::Cancel(_) => true,
+        _ => false,
     }
 }
 
@@ -89,7 +114,7 @@ fn execute(
             let options = decide::Options { approve: false, plan: None, reason: &reason, yes, then: Then::List };
             decide::run(&client()?, &choice, &options, format)
         }
-        Command::Inbox { all } => inbox::run(&client()?, all, format),
+        Command::Inbox { name, all, .. } => inbox::run(&client()?, name.as_deref(), all, format),
         Command::Status { policy, watch: true, .. } => watch::run(&client()?, policy.as_deref(), format),
         Command::Status { policy, watch: false, .. } => status::run(&client()?, policy.as_deref(), format),
         Command::Connections(arguments) => connections::run(client, arguments, format),

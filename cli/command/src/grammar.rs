@@ -3,9 +3,12 @@
 
 use anyhow::{Result, bail};
 use skein_model::problem::Code;
-use skein_protocol::api::join_values;
+use skein_protocol::api::{DEFAULT_PAGE, join_values};
 
-use crate::args::{Choice, Command, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
+use crate::args::{
+    ApprovalArgs, Choice, Command, InboxFilter, PoliciesArgs, PoliciesCommand, PolicyFilterArgs, ProposalsArgs,
+    QuarantineCommand, QuarantineFilterArgs,
+};
 use crate::client::subjects::is_table;
 use crate::client::{Client, Refused};
 use crate::output::note;
@@ -64,6 +67,17 @@ impl<'a> NameResolver<'a> {
                         return Ok(Command::Show { migration, plan: false, script: false, diff: None, rows: None });
                     }
                     None => {}
+                }
+            }
+            Command::Inbox { name, only, all } => {
+                let mut policy = None;
+                self.move_policy(name, &mut policy)?;
+                *name = match name.take() {
+                    Some(table) => Some(self.policy_of(&table)?),
+                    None => policy,
+                };
+                if let Some(filter) = only {
+                    return Ok(filtered_inbox(*filter, name.take(), *all));
                 }
             }
             Command::Wait { policy, named, .. } => {
@@ -151,5 +165,17 @@ impl<'a> NameResolver<'a> {
         let policy = (self.connect)()?.policy_of(table)?;
         note!("This covers all tables of policy {policy}.");
         Ok(policy)
+    }
+}
+
+/// The command that lists one kind of the inbox's items.
+fn filtered_inbox(filter: InboxFilter, policy: Option<String>, all: bool) -> Command {
+    match filter {
+        InboxFilter::Approvals => Command::Approvals(ApprovalArgs { all, policy, limit: None }),
+        InboxFilter::Proposals => Command::Proposals(ProposalsArgs { policy, all: false, command: None }),
+        InboxFilter::Quarantine => {
+            let filter = QuarantineFilterArgs { policy, ..QuarantineFilterArgs::default() };
+            Command::Quarantine(QuarantineCommand::List { filter, limit: DEFAULT_PAGE })
+        }
     }
 }

@@ -40,7 +40,6 @@ fn main() -> ExitCode {
             return if error.use_stderr() { Exit::Usage } else { Exit::Success }.into();
         }
     };
-    output::repeat_options(arguments.repeated.clone());
     output::set_verbose(arguments.verbose);
     match dispatch::run(arguments) {
         Ok(exit) => exit,

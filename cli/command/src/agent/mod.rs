@@ -1,5 +1,6 @@
 //! `agent` and `proposals`: asks for changes of a policy, shows them, and accepts them or writes them into a file.
 
+pub(crate) mod fixes;
 pub(crate) mod mcp;
 
 use std::path::Path;
@@ -91,16 +92,17 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
             return list(&client.get::<Vec<ProposalRow>>("/v1/proposals", &query)?, format);
         }
         Some(ProposalsCommand::Show { number, sent }) => {
-            let detail = get(client, *number)?;
+            let detail = get(client, fixes::number_of(client, number)?)?;
             if !output::document(format, &detail)? {
                 output::print(&if *sent { exchanges(&detail) } else { render(&detail) })?;
                 suggest_next(&detail, "FILE");
             }
         }
         Some(ProposalsCommand::Accept { number, reason, yes }) => {
+            let number = fixes::number_to_accept(client, number, *yes)?;
             let mut decision = ProposalDecision { reason: reason.clone(), generation: None };
             if !yes {
-                let detail = get(client, *number)?;
+                let detail = get(client, number)?;
                 client.require_known_values("the proposal")?;
                 output::tell(&render(&detail));
                 if !confirm(
@@ -125,13 +127,18 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
             }
         }
         Some(ProposalsCommand::Dismiss { number, reason }) => {
+            let number = fixes::number_of(client, number)?;
             let decision = ProposalDecision { reason: reason.clone(), generation: None };
             let row: ProposalRow = client.post(&format!("/v1/proposals/{number}/dismiss"), &decision)?;
             if !output::document(format, &row)? {
                 output::say(&format!("proposal {number} is dismissed\n"))?;
             }
         }
-        Some(ProposalsCommand::Patch { number, file }) => output::patch(&patch(client, &get(client, *number)?, file)?)?,
+        Some(ProposalsCommand::Patch { number, file }) => {
+            let detail = get(client, fixes::number_of(client, number)?)?;
+            output::patch(&patch(client, &detail, file)?)?;
+            output::next("see what the file would do", &["plan", &file.to_string_lossy()]);
+        }
     }
     Ok(Exit::Success)
 }

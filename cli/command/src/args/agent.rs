@@ -41,16 +41,16 @@ pub(crate) struct ProposalsArgs {
 pub(crate) enum ProposalsCommand {
     /// Show a proposal: diff, rows before and after, and what was verified.
     Show {
-        /// Its number.
-        number: u64,
+        /// Its number, or the stuck table or policy that it is for.
+        number: String,
         /// Print what was sent to the model, and its replies.
         #[arg(long)]
         sent: bool,
     },
     /// Make a proposal the next generation of its policy. Its plans need approval as any others.
     Accept {
-        /// Its number.
-        number: u64,
+        /// Its number, or the stuck table or policy that it is for.
+        number: String,
         /// Why, for the audit log.
         #[arg(long, default_value = "")]
         reason: String,
@@ -60,16 +60,16 @@ pub(crate) enum ProposalsCommand {
     },
     /// Dismiss a proposal. The agent makes no other for its tables and cause.
     Dismiss {
-        /// Its number.
-        number: u64,
+        /// Its number, or the stuck table or policy that it is for.
+        number: String,
         /// Why, for the audit log.
         #[arg(long, default_value = "")]
         reason: String,
     },
     /// Write a proposal's change into a policy file, and keep its comments.
     Patch {
-        /// Its number.
-        number: u64,
+        /// Its number, or the stuck table or policy that it is for.
+        number: String,
         /// The file.
         file: PathBuf,
     },

@@ -1,6 +1,17 @@
 //! Arguments that choose tables or policies.
 
-use clap::Args;
+use clap::{Args, ValueEnum};
+
+/// A kind of item in the inbox.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum InboxFilter {
+    /// Plans, policy changes and cut-overs that wait for an approval.
+    Approvals,
+    /// Tables that have failed permanently.
+    Quarantine,
+    /// The agent's changes to policies.
+    Proposals,
+}
 
 /// Which waiting plans.
 #[derive(Debug, Clone, Args)]

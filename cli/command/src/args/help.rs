@@ -1,4 +1,4 @@
-//! The two lists of commands: the main ones for `skein --help`, and all of them in groups for `skein help`.
+//! The lists of commands: the main ones for `skein --help`, the common ones for `skein help`, and all of them with `--verbose`.
 
 use crate::output::{hanging_within, width};
 
@@ -30,15 +30,39 @@ const MAIN_COMMANDS: [(&str, &[(&str, &str)]); 2] = [
     ),
 ];
 
-const GROUPS: [(&str, &[&str]); 8] = [
-    ("Start", &["demo", "copy", "compare", "assess", "init"]),
-    ("Plan", &["lint", "plan", "preview", "agent", "proposals", "apply", "approvals", "approve", "reject"]),
-    ("Watch", &["inbox", "status", "list", "show", "policies", "wait", "events", "logs", "view"]),
-    ("Run", &["sync", "unfollow", "pause", "resume", "retry", "cancel", "rollback", "quarantine"]),
-    ("Prove", &["verify", "report", "rounds", "anomalies", "bundle", "lineage"]),
-    ("Finish", &["consumers", "usage", "detach", "cutover", "cutovers", "retire"]),
-    ("Administer", &["connections", "fleet", "node", "token", "login", "logout", "whoami", "audit", "messages", "mcp"]),
-    ("Look up", &["docs", "explain", "schema", "completions"]),
+/// A group of `skein help`.
+struct Group {
+    title: &'static str,
+    common: &'static [&'static str],
+    /// Commands that few people need, or that a common one has replaced.
+    further: &'static [&'static str],
+}
+
+const GROUPS: [Group; 8] = [
+    Group { title: "Start", common: &["demo", "copy", "compare", "assess", "init"], further: &[] },
+    Group {
+        title: "Plan",
+        common: &["plan", "apply", "approve", "reject", "proposals"],
+        further: &["lint", "preview", "agent", "approvals"],
+    },
+    Group {
+        title: "Watch",
+        common: &["inbox", "status", "list", "show", "wait"],
+        further: &["policies", "events", "logs", "view"],
+    },
+    Group {
+        title: "Run",
+        common: &["sync", "pause", "resume", "retry", "cancel", "rollback"],
+        further: &["unfollow", "quarantine"],
+    },
+    Group { title: "Prove", common: &["verify", "report"], further: &["rounds", "anomalies", "bundle", "lineage"] },
+    Group { title: "Finish", common: &["consumers", "cutover", "retire"], further: &["usage", "detach", "cutovers"] },
+    Group {
+        title: "Administer",
+        common: &["connections", "fleet", "node", "token"],
+        further: &["login", "logout", "whoami", "audit", "messages", "mcp"],
+    },
+    Group { title: "Look up", common: &["docs"], further: &["explain", "schema", "completions"] },
 ];
 
 pub(super) fn brief(command: clap::Command) -> clap::Command {
@@ -55,20 +79,24 @@ pub(super) fn brief(command: clap::Command) -> clap::Command {
 
 {{usage-heading}} {{usage}}
 {list}
-`skein help` lists all commands, the global options and the exit codes.
+`skein help` lists more commands, the global options and the exit codes.
 `skein COMMAND --help` explains one command, and `skein docs` is the manual."
     ))
 }
 
-pub(super) fn grouped(command: clap::Command) -> clap::Command {
+pub(super) fn grouped(command: clap::Command, lists_all: bool) -> clap::Command {
     let style = *command.get_styles().get_header();
     let mut list = String::new();
-    for (title, names) in GROUPS {
+    for Group { title, common, further } in GROUPS {
         list += &format!(" {style}{title}{style:#}\n");
-        for one in names.iter().filter_map(|name| command.find_subcommand(name)) {
+        let names = common.iter().chain(if lists_all { further } else { &[] });
+        for one in names.filter_map(|name| command.find_subcommand(name)) {
             let about = one.get_about().map(ToString::to_string).unwrap_or_default();
             list += &hanging_within(&format!("  {:<13}", one.get_name()), &about, width().min(MAX_WIDTH));
         }
+    }
+    if !lists_all {
+        list += "\n`skein --verbose help` also lists the rarer commands, such as login, logs, audit and lint.\n";
     }
     command.help_template(format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{style}Commands:{style:#}\n{list}\n{style}{}:{style:#}\n{{options}}{{after-help}}",
@@ -87,7 +115,7 @@ mod tests {
         let command = crate::args::Arguments::command();
         let mut all: Vec<&str> =
             command.get_subcommands().filter(|one| !one.is_hide_set()).map(|one| one.get_name()).collect();
-        let mut listed = GROUPS.map(|(_, names)| names).concat();
+        let mut listed = GROUPS.map(|group| [group.common, group.further].concat()).concat();
         all.sort_unstable();
         listed.sort_unstable();
         assert_eq!(listed, all);

@@ -131,6 +131,9 @@ pub(crate) struct InitArgs {
     /// A REST catalog (https://…), a Hive Metastore (thrift://…) or Glue (glue://REGION); by default the SQLite file catalog.db.
     #[arg(long, value_name = "URL")]
     pub(crate) catalog: Option<String>,
+    /// The --state of the `skein copy` whose tables the node takes over, if that command had one.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) state: Option<PathBuf>,
     /// The team that owns the first policy.
     #[arg(long)]
     pub(crate) team: Option<String>,

@@ -24,7 +24,7 @@ use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use crate::exit;
 pub(crate) use agent::{AgentArgs, ProposalsArgs, ProposalsCommand};
 pub(crate) use audit::{AuditCommand, AuditFilterArgs};
-pub(crate) use choice::{ActionArgs, ApprovalArgs, Choice, PolicyFilterArgs};
+pub(crate) use choice::{ActionArgs, ApprovalArgs, Choice, InboxFilter, PolicyFilterArgs};
 pub(crate) use connections::ConnectionsArgs;
 pub(crate) use consumers::{
     CodeArgs, CommitArgs, ConsumersCommand, EngineArgs, ForgeName, TablesArgs, UsageCommand, UsageFileArgs,
@@ -55,12 +55,16 @@ const GLOBAL: &str = "Global options";
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) connection: Connection,
-    /// Act on the tables of `skein copy` in place of a node's: the folder of its ledger, as that command prints it.
+    /// Act on the tables of `skein copy`: its TARGET or --state. If no node is named, a target in the working folder is found
+    /// by itself.
     #[arg(long, global = true, help_heading = GLOBAL, value_name = "FOLDER")]
     pub(crate) ledger: Option<PathBuf>,
     /// The options of the connection that were typed, without the token.
     #[arg(skip)]
     pub(crate) repeated: Vec<String>,
+    /// The tables and policies that the command names.
+    #[arg(skip)]
+    pub(crate) subjects: Vec<String>,
     /// Output format.
     #[arg(short, long, global = true, help_heading = GLOBAL, value_enum, default_value_t = Format::Table)]
     pub(crate) output: Format,
@@ -75,8 +79,13 @@ impl Arguments {
     /// Reads the process's arguments.
     pub(crate) fn read() -> Result<Self, clap::Error> {
         // clap prints the help while it parses, so the list must be chosen first.
-        let lists_all = std::env::args_os().any(|word| word == "help" || word == "--verbose" || word == "-v");
-        let mut command = if lists_all { help::grouped(Self::command()) } else { help::brief(Self::command()) };
+        let has_word = |wanted: &[&str]| std::env::args_os().any(|word| wanted.iter().any(|one| word == *one));
+        let lists_all = has_word(&["--verbose", "-v"]);
+        let mut command = if lists_all || has_word(&["help"]) {
+            help::grouped(Self::command(), lists_all)
+        } else {
+            help::brief(Self::command())
+        };
         if std::env::args_os().len() == 1 {
             // clap takes a variable for an argument, and would then print an error in place of the help.
             command = command.mut_args(|argument| argument.env(None));
@@ -89,6 +98,11 @@ impl Arguments {
                 let values: Vec<_> = matches.get_raw(id).into_iter().flatten().map(OsStr::to_string_lossy).collect();
                 arguments.repeated.extend([format!("--{}", id.replace('_', "-")), values.join(",")]);
             }
+        }
+        if let Some((_, own)) = matches.subcommand() {
+            // A command has at most one of these arguments, and clap reports the others as unknown.
+            let values = ["migration", "migrations", "name"].into_iter().filter_map(|id| own.try_get_raw(id).ok()?);
+            arguments.subjects = values.flatten().map(|word| word.to_string_lossy().into_owned()).collect();
         }
         Ok(arguments)
     }
@@ -145,7 +159,7 @@ pub(crate) enum Command {
     Compare(CompareArgs),
     /// Assess a warehouse: its size, what is ready, an estimate, and waves of policies. Writes nothing to source or target.
     Assess(AssessArgs),
-    /// Write a node's configuration and a first policy, and check the connections.
+    /// Write a node's configuration and a first policy. The node takes over the tables of `skein copy`.
     Init(InitArgs),
     /// Check a policy document: all errors at once, with line and column.
     Lint {
@@ -228,6 +242,11 @@ pub(crate) enum Command {
     },
     /// List everything that waits for you.
     Inbox {
+        /// Only this policy, or the policy of this table.
+        name: Option<String>,
+        /// Only one kind of item, with its details.
+        #[arg(long, value_enum)]
+        only: Option<InboxFilter>,
         /// Also what waits for others.
         #[arg(long)]
         all: bool,

@@ -367,7 +367,7 @@ impl Client {
         }
         let tried = self.servers.join(", ");
         anyhow::anyhow!(
-            "no node answers at {tried}: {error}\nnext: start one (skein-node --config FILE), or name others with --server or SKEIN_SERVER"
+            "no node answers at {tried}: {error}\nnext: start one (skein-node --config FILE), or name others with --server or SKEIN_SERVER. For the tables of `skein copy`, add --ledger TARGET"
         )
     }
 }

@@ -13,6 +13,7 @@ use skein_protocol::api::{BehindTable, DiffGroup, PlanDiff, PlanLine, PlanTotals
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
 use super::warnings;
+use crate::agent::fixes;
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::input::{again, read_policy};
@@ -38,7 +39,9 @@ pub(crate) struct PlanRemarks {
 }
 
 pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: Format) -> Result<Exit> {
-    let (planned, totals, remarks) = ask(client, &read_policy(file)?, dataset.is_none())?;
+    let document = read_policy(file)?;
+    let (planned, totals, remarks) = ask(client, &document, dataset.is_none())?;
+    let lacking = fixes::warn_of_lacking(client, &document, file);
     let PlanRemarks { revises, pending, mut warnings, unused_masks, published, behind, readiness } = remarks;
     let outdated = warnings::outdated(&published);
     let changes_published = revises && outdated > 0;
@@ -97,7 +100,9 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
     if !advice.is_empty() {
         output::print(&format!("\n{advice}"))?;
     }
-    if totals.ready > 0 {
+    if let Some(fix) = lacking.first() {
+        fix.suggest(file);
+    } else if totals.ready > 0 {
         let has_findings = totals.refused > 0 || readiness.iter().any(ReadinessItem::is_due_before_copy);
         let purpose = if has_findings { "edit the policy, or submit it as it is" } else { "submit the policy" };
         output::next(purpose, &["apply", &again(file), "--wait"]);

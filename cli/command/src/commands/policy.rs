@@ -11,6 +11,7 @@ use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow
 use super::migrations::act::Then;
 use super::migrations::{approvals, decide};
 use super::{wait, warnings};
+use crate::agent::fixes;
 use crate::args::{Choice, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
@@ -50,14 +51,21 @@ pub(crate) struct Options<'a> {
 }
 
 pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format: Format) -> Result<Exit> {
-    let text = read_policy(file)?;
+    let mut text = read_policy(file)?;
     let Options { wait, no_wait, key, reason } = *options;
+    // These options show a script, which must not be asked even if it runs on a terminal.
+    let asks = !wait && !no_wait && key.is_none() && is_dialogue(format);
+    let lacking = fixes::warn_of_lacking(client, &text, file);
+    if asks && !lacking.is_empty() && file.is_file() {
+        lacking.iter().try_for_each(|fix| fix.offer(client, file))?;
+        text = read_policy(file)?;
+    } else {
+        lacking.iter().for_each(|fix| fix.suggest(file));
+    }
     // With a key the request may go on to another node, whatever became of it at the first.
     let own = key.is_none().then(fresh_key).transpose()?;
     let answer: ApplyAnswer =
         client.post_policy("/v1/policies", &[("reason", reason)], &text, key.or(own.as_deref()))?;
-    // These options show a script, which must not be asked even if it runs on a terminal.
-    let asks = !wait && !no_wait && key.is_none() && is_dialogue(format);
     if wait || asks {
         show_applied(&answer, Format::Table)?;
         if asks {

@@ -10,7 +10,7 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
     let given = &problem.next;
     problem.next = match problem.code {
         Code::TargetExists => "Skein overwrites nothing. `skein compare SOURCE TARGET` tells whether that table equals the source. \
-            If an earlier copy published it, pass the --state of that copy. Otherwise leave it out with --include, or name another TARGET"
+            If an earlier copy published it, pass the --state of that copy, or use the node that has taken it over. Otherwise leave it out with --include, or name another TARGET"
             .to_owned(),
         Code::TargetModified | Code::TargetTaken => format!(
             "Skein overwrites nothing, and `skein explain {}` says how to continue. Drop that table from the catalog only if all of its \

@@ -3,15 +3,20 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use serde_json::{Value, json};
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
 use skein_model::glob::DatabaseScope;
+use skein_model::ids::TableName;
+use skein_policy::{Draft, Policy};
 
 use super::address::{CatalogAddress, is_catalog};
 use super::connections::{absolute, lake};
+use super::copy::POLICY;
 use super::source::{check_outside, is_iceberg, legacy, tell_assumption};
-use super::{OwnNode, copy, scratch, secrets, write};
+use super::state::Ledgers;
+use super::takeover::{self, NewNode, Search, Takeover};
+use super::{OwnNode, scratch, secrets, write};
 use crate::args::InitArgs;
 use crate::client::Client;
 use crate::commands::connections;
@@ -45,7 +50,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         );
     }
     let mut legacy = legacy(&source, &arguments.reading, &DatabaseScope::Readable)?;
-    let (wanted, new_policy) = match &arguments.policy {
+    let (wanted, mut new_policy) = match &arguments.policy {
         Some(file) => (check_policy(file)?, None),
         None => ask_for_policy(arguments, &source, &legacy).map(|(wanted, document)| (wanted, Some(document)))?,
     };
@@ -67,13 +72,28 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     let lake = lake(&target, arguments.catalog.as_deref(), folder, &arguments.reading)?;
     let mut connections = json!({ "legacy": legacy, "lake": lake });
 
+    let ledgers = Ledgers::of(&target, arguments.catalog.as_deref(), arguments.state.as_deref())?;
+    let mut data = folder.join("node");
+    let new_node = NewNode { source: &source, connections: &connections, config: &config_file, data: &data };
+    let Search { takeover, mut warnings } = takeover::search(&ledgers, &new_node)?;
+    if let Some(takeover) = &takeover {
+        connections = takeover.connections.clone();
+        if let Some(first) = &new_policy {
+            new_policy = Some(continuing(&takeover.policy, first)?);
+        }
+        warnings.extend(left_behind(takeover, new_policy.as_deref(), &policy_file)?);
+    }
+
     let checking = scratch()?;
     let node = OwnNode::start(checking.path(), &connections)?;
     std::fs::create_dir_all(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
     let steps = notable_steps(&node.client, &connections["legacy"])?;
     let secrets_folder = folder.join("secrets");
     let has_secrets = secrets::move_to_files(&mut connections, &secrets_folder)?;
-    write(&config_file, &configuration(arguments, &folder.join("node"), &connections)?)?;
+    if let Some(takeover) = &takeover {
+        data = takeover.hand_over(&config_file, &data)?;
+    }
+    write(&config_file, &configuration(arguments, &data, &connections)?)?;
     if let Some(policy) = &new_policy {
         write(&policy_file, policy)?;
     }
@@ -81,22 +101,19 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     let names: Vec<_> =
         new_files.iter().map(|file| file.strip_prefix(&here).unwrap_or(file).to_string_lossy()).collect();
     let written = format!("Wrote {}", names.join(" and "));
-    let copied: Vec<String> =
-        copy::published_in(&target, arguments.catalog.as_deref()).iter().map(ToString::to_string).collect();
     let (exit, purpose) = if connections::has_failed(&steps) {
         output::verdict(Tone::Bad, &format!("{written}, but the check of a connection failed."))?;
         (Exit::Failure, "correct the configuration, start the node, and plan the policy")
     } else {
-        if copied.is_empty() {
-            output::verdict(Tone::Good, &format!("{written}. Source and target passed their checks."))?;
-        } else {
-            output::verdict(
-                Tone::Attention,
-                &format!("{written}, but `skein copy` has already written to the target."),
-            )?;
-        }
+        let tone = if warnings.is_empty() { Tone::Good } else { Tone::Attention };
+        output::verdict(tone, &format!("{written}. Source and target passed their checks."))?;
         (Exit::Success, "start the node, and plan the policy")
     };
+    if let Some(Takeover { tables, .. }) = &takeover {
+        let names = output::some_of(&Vec::from_iter(tables.iter().map(ToString::to_string)));
+        let count = output::counted(tables.len() as u64, "copied table");
+        output::say(&format!("The node takes over {count} with the evidence, under the policy `{POLICY}`: {names}\n"))?;
+    }
     output::print(&connections::render_steps(&steps))?;
     if has_secrets {
         let note = format!(
@@ -105,23 +122,60 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         );
         output::tell(&output::hanging("note: ", &note));
     }
-    if !copied.is_empty() {
-        let warning = format!(
-            "the node will refuse the copied tables with TARGET_EXISTS: {}. To migrate them with the node, run `skein init` with \
-             another --target and --dir. To keep the copies, list them in the policy's source.exclude.",
-            output::some_of(&copied)
-        );
-        output::tell(&output::hanging("warning: ", &warning));
-    }
+    warnings.iter().for_each(|warning| output::tell(&output::hanging("warning: ", warning)));
     let shell = |path: &Path| quoted(&path.to_string_lossy()).into_owned();
     output::tell(&format!(
         "\nnext: {purpose}\n  skein-node --config {} &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",
         shell(&config_file),
         arguments.listen,
-        shell(&folder.join("node/token")),
+        shell(&data.join("token")),
         shell(&policy_file)
     ));
     Ok(exit)
+}
+
+/// The next version of the policy that has `copied` some tables. It keeps its rules, and gains the guards of a `first` policy.
+fn continuing(copied: &Policy, first: &str) -> Result<String> {
+    let first = skein_policy::parse(first).map_err(|_| anyhow!("the new policy is not valid"))?;
+    let mut policy = copied.clone();
+    policy.metadata.owner = first.metadata.owner;
+    policy.spec.source.include = first.spec.source.include;
+    policy.spec.cutover = first.spec.cutover;
+    let limit = policy.spec.approval.max_removed_percent;
+    policy.spec.approval = first.spec.approval;
+    policy.spec.approval.max_removed_percent = limit.or(policy.spec.approval.max_removed_percent);
+    Ok(format!(
+        "# What moves where. `skein docs policy` has every key, and `skein lint` checks this file.
+# Keep the name `{POLICY}`: the tables that `skein copy` has published belong to it.
+{}  # For tables that are still written:
+  # follow: {{ every: 1h }}
+",
+        Draft::of(&policy)?.write()
+    ))
+}
+
+/// Warns of the copied tables that the policy, which is `new` or in `file`, does not take over.
+fn left_behind(takeover: &Takeover, new: Option<&str>, file: &Path) -> Result<Vec<String>> {
+    let text = new.map_or_else(|| read_policy(file), |text| Ok(text.to_owned()))?;
+    let policy = skein_policy::parse(&text).map_err(|_| anyhow!("{} is not a valid policy", file.display()))?;
+    let names = |tables: Vec<&TableName>| output::some_of(&Vec::from_iter(tables.iter().map(ToString::to_string)));
+    let mut warnings = Vec::new();
+    let selected: Vec<_> = takeover.tables.iter().filter(|table| policy.spec.source.selects(table)).collect();
+    if policy.metadata.name.0 != POLICY && !selected.is_empty() {
+        warnings.push(format!(
+            "{} selects copied tables, which belong to the policy `{POLICY}`: {}. Give it that name, or exclude them.",
+            file.display(),
+            names(selected)
+        ));
+    }
+    if new.is_some() && !takeover.left.is_empty() {
+        warnings.push(format!(
+            "the policy excludes these copied tables, which have other rules or are outside of the source: {}. They stay \
+             published, and the node has their evidence.",
+            names(takeover.left.iter().collect())
+        ));
+    }
+    Ok(warnings)
 }
 
 /// Checks both connections, and returns the steps that are shown.

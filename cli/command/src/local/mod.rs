@@ -12,6 +12,8 @@ pub(crate) mod init;
 mod rules;
 mod secrets;
 mod source;
+pub(crate) mod state;
+mod takeover;
 mod understood;
 
 use std::collections::BTreeMap;
@@ -30,8 +32,6 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::args::Connection;
 use crate::client::Client;
-use crate::commands::migrations::rounds;
-use crate::exit::Exit;
 use crate::node_program;
 
 /// A node that listens on loopback, for the holder of its token alone. It ends with this process, however that ends.
@@ -105,22 +105,6 @@ impl Drop for OwnNode {
         // Its folder may be removed next. There is nothing to do about a failure to wait.
         let _ = self.child.wait();
     }
-}
-
-/// Runs a command against the ledger that `copy` has left in `folder`, and waits for the rounds that it has begun.
-pub(crate) fn with_ledger(folder: &Path, command: impl FnOnce(Connection) -> Result<Exit>) -> Result<Exit> {
-    let file = folder.join("node.yaml");
-    if !file.is_file() {
-        bail!(
-            "{} has no ledger of `skein copy`\nnext: name a subfolder of TARGET/.skein, or of --state",
-            folder.display()
-        );
-    }
-    let node = OwnNode::launch(&file, BTreeMap::new())?;
-    let before = node.client.migrations(&[], u32::MAX)?.items;
-    let exit = command(node.connection.clone())?;
-    let has_stopped = rounds::finish(&node.client, before)?;
-    node.stop().map(|()| if has_stopped && exit == Exit::Success { Exit::NotCommitted } else { exit })
 }
 
 /// Plans for an empty target, so that tables that are published already are planned, too.

@@ -3,15 +3,17 @@
 //! A connection reads either Iceberg tables or all other kinds. It is of kind `iceberg` if every wanted table is an Iceberg table.
 //! Otherwise the node refuses each Iceberg table by name.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use skein_model::connection::{CatalogTable, SourceLookup, is_hdfs, is_metadata_file, is_object};
 use skein_model::glob::DatabaseScope;
+use skein_model::ids::TableName;
 use skein_model::lifecycle::BACKUP_SUFFIX;
 
 use super::address::CatalogAddress;
@@ -209,27 +211,35 @@ impl NamedSource<'_> {
         }
     }
 
-    /// Asks `skein-node`, which has the clients of stores and catalogs.
     fn look_up(&self, connection: &Value) -> Result<SourceLookup> {
-        let node = json!({ "listen": "127.0.0.1:0", "tls": "off", "dataDir": format!("{UNUSED_FOLDER}-node") });
-        let legacy = with_storage(connection.clone(), self.arguments);
-        let config = yaml(&json!({ "node": node, "connections": { "legacy": legacy } }))?;
-        let question = serde_json::to_vec(&(config, self.wanted))?;
-        let mut child = Command::new(node_program::find()?)
-            .arg("look-up")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .context("skein-node cannot be started")?;
-        let sent = child.stdin.take().context("skein-node has no input")?.write_all(&question);
-        let output = child.wait_with_output()?;
-        if !output.status.success() {
-            bail!("{}", String::from_utf8_lossy(&output.stderr).trim().trim_start_matches("error: "));
-        }
-        sent.context("skein-node cannot be asked")?;
-        serde_json::from_slice(&output.stdout).context("the answer of skein-node is not understood")
+        ask_node(&with_storage(connection.clone(), self.arguments), Some(self.wanted))
     }
+}
+
+/// The file or folder of each table that a connection of kind `hive-files` lists.
+pub(super) fn list_paths(connection: &Value) -> Result<BTreeMap<TableName, String>> {
+    ask_node(connection, None)
+}
+
+/// Asks `skein-node`, which has the clients of stores and catalogs.
+fn ask_node<T: DeserializeOwned>(legacy: &Value, wanted: Option<&DatabaseScope>) -> Result<T> {
+    let node = json!({ "listen": "127.0.0.1:0", "tls": "off", "dataDir": format!("{UNUSED_FOLDER}-node") });
+    let config = yaml(&json!({ "node": node, "connections": { "legacy": legacy } }))?;
+    let question = serde_json::to_vec(&(config, wanted))?;
+    let mut child = Command::new(node_program::find()?)
+        .arg("look-up")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .context("skein-node cannot be started")?;
+    let sent = child.stdin.take().context("skein-node has no input")?.write_all(&question);
+    let output = child.wait_with_output()?;
+    if !output.status.success() {
+        bail!("{}", String::from_utf8_lossy(&output.stderr).trim().trim_start_matches("error: "));
+    }
+    sent.context("skein-node cannot be asked")?;
+    serde_json::from_slice(&output.stdout).context("the answer of skein-node is not understood")
 }
 
 /// Names the entries of a catalog that a connection of kind `iceberg` does not list.

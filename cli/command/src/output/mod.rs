@@ -147,7 +147,7 @@ pub(crate) fn phase(phase: Phase, text: &str) -> String {
 
 /// A migration's phase in its colour. A table that lacks rows is red in every phase.
 pub(crate) fn phase_of(row: &MigrationRow) -> String {
-    let name = row.phase.as_str();
+    let name = row.phase.label();
     if row.missing_rows().is_some() { paint_output("31", name) } else { phase(row.phase, name) }
 }
 

@@ -45,7 +45,7 @@ impl<T: Into<String>> From<T> for Cell {
 impl Cell {
     /// A phase in its colour.
     pub(crate) fn phase(of: Phase) -> Self {
-        Self(phase(of, of.as_str()))
+        Self(phase(of, of.label()))
     }
 
     /// A migration's phase in its colour.

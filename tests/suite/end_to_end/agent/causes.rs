@@ -211,15 +211,13 @@ fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_right
         cli.run_with(&["apply", "-"], &document).ended_with(0);
     }
     cli.rest();
-    let all = proposals(cli, CAUSES.len() * tables.len());
+    let mended = || CAUSES.iter().filter(|(.., expected)| !expected.is_empty());
+    let all = proposals(cli, mended().count() * tables.len());
     let of = |database: &str| all.iter().find(|row| row["policy"] == database).unwrap();
-    let found: Vec<_> =
-        CAUSES.iter().map(|(database, ..)| (*database, of(database)["effect"].as_str().unwrap_or_default())).collect();
-    assert_eq!(
-        (found, all.len()),
-        (CAUSES.map(|(database, _, _, effect, _)| (database, effect)).to_vec(), CAUSES.len()),
-        "{all:#?}"
-    );
+    assert_eq!(all.len(), mended().count(), "{all:#?}");
+    for (database, _, _, effect, _) in mended() {
+        assert_eq!(of(database)["effect"], *effect, "{database}");
+    }
 
     assert!(of("garbage")["summary"].as_str().unwrap().contains("loses 1 of 200 rows: "));
     assert!(act(cli, "show", of("garbage"))["body"]["doubts"][0].as_str().unwrap().contains("row 8 of part-0"));
@@ -228,18 +226,11 @@ fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_right
     let offender = large["rows"]["rows"].as_array().unwrap().iter().find(|row| row["row"] == 2991).unwrap();
     assert_eq!(offender["after"][1]["value"], "3000000000", "{large:#}");
     assert!(large["body"]["diff"].as_str().unwrap().contains("bigint"));
-    assert!(
-        act(cli, "show", of("damaged"))["body"]["next"]
-            .as_str()
-            .unwrap()
-            .starts_with("For the owner of the source table: ")
-    );
 
-    for row in all.iter().filter(|row| !row["effect"].is_null()) {
+    for row in &all {
         assert_eq!(act(cli, "accept", row)["created"], tables.len());
     }
     cli.rest();
-    let mended = || CAUSES.iter().filter(|(.., expected)| !expected.is_empty());
     let expected: Vec<_> = mended()
         .map(|(database, .., expected)| {
             (format!("expected.db/{database}/part-0"), query(expected).replace("NULL", "NULL::INT"))
@@ -256,7 +247,7 @@ fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_right
     for ((database, ..), table) in mended().flat_map(|cause| tables.iter().map(move |table| (cause, table))) {
         assert_eq!(sorted(format!("{database}.{table}")), sorted(format!("expected.{database}")), "{database}");
     }
-    assert_eq!(proposals(cli, tables.len())[0]["policy"], "damaged");
+    assert_eq!(cli.document(&["proposals", "--all", "--policy", "damaged"]), json!([]));
 
     // A lossless cast stays lossless: 01.125 would become equal to the published 1.125.
     world.write(&[("cents.db/t0/part-1", &query("'01.125' AS x FROM range(1) t(i)"))]);
@@ -376,7 +367,7 @@ fn what_the_data_cannot_decide_is_never_accepted_unattended() {
         let body = &act(&node.cli, "show", &row)["body"];
         assert!(json!([row["summary"], body["doubts"], body["next"]]).to_string().contains(told), "{name}: {body:#}");
         assert_ne!(row["effect"], LOSSLESS, "{name}");
-        assert_eq!(row["state"], "open", "{name}");
+        assert_eq!(row["state"], if row["effect"].is_null() { "answered" } else { "open" }, "{name}");
     }
 }
 

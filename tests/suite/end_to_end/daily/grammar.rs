@@ -78,3 +78,33 @@ fn a_script_names_a_policy_or_a_table_and_may_repeat_its_commands() {
     // The writers of shop.refunds must not be started on the new table.
     person.enter("skein cutover shop --confirm", 1).shows("no cut-over of these tables is under way");
 }
+
+#[test]
+fn plan_shows_the_format_of_a_failing_cast_and_a_file_that_lacks_the_accepted_fix_is_offered_it() {
+    let days = "SELECT strftime(DATE '2024-01-01' + i::INT, '%m/%d/%Y') AS day FROM range(40) t(i)";
+    let world = World::with(&[("shop.db/days/a", days)]);
+    let document =
+        policy("shop", "shop.*", "approval: { required: false }\nschema: { cast: [{ column: day, type: date }] }");
+    let file = world.root().join("policy.yaml");
+    std::fs::write(&file, &document).unwrap();
+    let node = world.start();
+    let mut person = Terminal::new(&node.cli, world.root());
+    person.enter("skein plan policy.yaml", 1).shows("`type: date, format: MM/dd/yyyy`");
+    person.enter("skein apply policy.yaml --wait", 3).enter("skein proposals accept shop.days --yes", 0);
+    person
+        .enter("skein wait shop", 0)
+        .enter("skein plan policy.yaml", 2)
+        .shows("policy.yaml lacks the accepted proposal");
+    person.follow("keep the fix", 0).shows("MM/dd/yyyy");
+    person.enter("skein plan policy.yaml", 0);
+    assert_eq!(person.count("lacks"), 0);
+
+    std::fs::write(&file, &document).unwrap();
+    answering(&world, &node, &["y"], "apply policy.yaml", 0);
+    assert!(std::fs::read_to_string(&file).unwrap().contains("MM/dd/yyyy"));
+
+    // The same cure in the general rules needs no patch.
+    std::fs::write(&file, document.replace("type: date", "type: date, format: MM/dd/yyyy")).unwrap();
+    person.enter("skein plan policy.yaml", 0);
+    assert_eq!(person.count("lacks"), 0);
+}

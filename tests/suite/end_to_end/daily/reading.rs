@@ -10,8 +10,8 @@ const ROWS: &str = "SELECT i AS id FROM range(50) t(i)";
 fn every_help_fits_and_has_the_global_options_apart() {
     let (cli, mut open) = (Cli::alone(), vec![String::new()]);
     while let Some(command) = open.pop() {
-        let asking = if command.is_empty() { "help" } else { "--help" };
-        let help = cli.run(&command.split_whitespace().chain([asking]).collect::<Vec<_>>()).ended_with(0).stdout;
+        let asking = if command.is_empty() { "--verbose help".to_owned() } else { format!("{command} --help") };
+        let help = cli.run(&asking.split_whitespace().collect::<Vec<_>>()).ended_with(0).stdout;
         assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
         let (own, global) = help.split_once("\nGlobal options:\n").unwrap_or_else(|| panic!("{help}"));
         for option in ["--server <", "--token-file <", "--ca-file <", "--token <", "--output <"] {
@@ -23,6 +23,14 @@ fn every_help_fits_and_has_the_global_options_apart() {
             .filter(|name| !["", "help"].contains(name));
         open.extend(names.map(|name| format!("{command} {name}")));
     }
+}
+
+#[test]
+fn the_help_lists_about_thirty_commands() {
+    let help = Cli::alone().run(&["help"]).ended_with(0).stdout;
+    let list = help.lines().skip_while(|line| *line != "Commands:").take_while(|line| !line.is_empty());
+    let commands = list.filter(|line| line.starts_with("  ") && !line.starts_with("   ")).count();
+    assert!((25..=33).contains(&commands), "{help}");
 }
 
 #[test]

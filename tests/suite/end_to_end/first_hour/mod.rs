@@ -57,7 +57,7 @@ fn the_commands_of_the_pages_about_comparing_and_csv_succeed() {
     }
 }
 
-/// The tutorial has tests of its own, in `lifecycle`.
+/// The tutorial has a test of its own, in `daily`.
 #[test]
 fn the_commands_of_the_start_pages_print_what_the_pages_show() {
     let pages = [

@@ -19,9 +19,6 @@ fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_i
         assert!(said.contains("1 already published") && !said.contains("TARGET_EXISTS"), "{said}");
     }
     copy("/a.db/first --dry-run --policy - <<<'filter: id > 0'", 3);
-    let init = format!("skein init --source legacy/warehouse --target '{}' --dir first", world.lake().display());
-    let warned = shell(world.root(), &init).ended_with(0).stderr;
-    assert!(warned.contains("will refuse the copied tables with TARGET_EXISTS: a.first."), "{warned}");
     world.write(&[("a.db/first/dt=2/x", FEW)]);
     let said = copy(" --verify", 0);
     assert!(said.contains("2 tables are published and equal their sources: 9 rows."), "{said}");
@@ -29,16 +26,66 @@ fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_i
     world.write(&[("a.db/second/dt=2/x", FEW)]);
     let said = copy("/a.db/second", 0);
     assert!(said.contains("a.second is published: 6 rows.") && !said.contains("a.first"), "{said}");
-    let said = copy("/a.db/second --policy - <<<'filter: id > 0'", 3);
+    let said = copy("/a.db/second --policy - <<<'filter: id > 0'", 1);
     assert!(said.contains("a.second was published with other rules"), "{said}");
 
     assert!(copy("", 0).contains("2 tables are published: 12 rows."));
 
-    // The warehouse's command copies both tables now, and the ledger of the first command is outdated.
     shell(&world.lake(), "rm -r a catalog.db*").ended_with(0);
     copy("", 0);
     copy("/a.db/first", 0);
     world.agrees(&["a.first", "a.second"], &["--catalog", world.lake().join("catalog.db").to_str().unwrap()]);
+}
+
+#[test]
+fn separate_ledgers_as_earlier_releases_made_them_keep_a_shared_table_in_sync_and_are_searched() {
+    let world = World::with(&[("a.db/first/dt=1/x", FEW), ("a.db/second/dt=1/x", FEW)]);
+    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    run("skein copy legacy/warehouse/a.db/first new; rm new/.skein/*/sources.json", 0);
+    world.write(&[("a.db/first/dt=2/x", FEW)]);
+    let said = run("skein copy legacy/warehouse new --verify", 0);
+    assert!(said.contains("2 tables are published and equal their sources: 9 rows."), "{said}");
+    assert_eq!(run("ls new/.skein | wc -l", 0).trim(), "2");
+    for table in ["a.first", "a.second"] {
+        assert!(run(&format!("skein verify {table}"), 0).contains("1 of 1 table equal"));
+    }
+    assert!(run("skein status", 1).contains("several ledgers"));
+    let said = run("skein init --source legacy/warehouse --target new", 0);
+    assert!(said.contains("takes over 1 copied table") && said.contains("does not take over a.first"), "{said}");
+}
+
+#[test]
+fn sources_share_a_ledger_whose_tables_keep_their_files_and_rules() {
+    let world = World::with(&[("a.db/first/x", FEW), ("a.db/second/x", FEW), ("b.db/gone/x", FEW)]);
+    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    for table in ["b.db/gone", "a.db/first", "a.db/second"] {
+        assert!(run(&format!("skein copy legacy/warehouse/{table} new"), 0).contains("its source: 3 rows"));
+    }
+    assert_eq!(run("ls new/.skein | wc -l", 0).trim(), "1");
+    std::fs::remove_dir_all(world.warehouse().join("b.db")).unwrap();
+    world.write(&[("a.db/first/y", FEW)]);
+    assert!(run("skein sync a.first --wait", 0).contains("1 of 1 table in sync"));
+    assert!(run("skein verify a.first a.second --ledger new", 0).contains("2 of 2 tables equal"));
+
+    run("skein copy legacy/warehouse/a.db/second new --anew --policy - <<<'filter: id > 0'", 0);
+    run("skein sync a.first --wait", 1);
+    assert!(run("skein copy legacy/warehouse/a.db/first new --verify", 0).contains("its source: 6 rows"));
+
+    let said = run("skein init --source legacy/warehouse --target new", 0);
+    assert!(said.contains("a.first") && said.contains("excludes these copied tables"), "{said}");
+    assert!(run("skein lint policy.yaml; grep exclude policy.yaml", 0).contains("a.second"));
+    assert!(run("skein copy legacy/warehouse/a.db/first new", 1).contains("has taken these tables over"));
+}
+
+#[test]
+fn a_file_that_makes_a_copied_folder_look_like_a_database_doubles_no_row() {
+    let world = World::empty();
+    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    run(r"mkdir shop; printf 'id,total\n1,5\n' > shop/orders.csv; skein copy shop new", 0);
+    let said = run(r"printf 'name,town\nBo,Lund\n' > shop/users.csv; skein copy shop new", 1);
+    assert!(said.contains("their rows would be in the target twice"), "{said}");
+    run("skein rollback default.shop --yes", 0);
+    assert!(run("skein copy shop new", 0).contains("2 tables are published and equal their sources: 2 rows."));
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn the_help_fits_on_one_screen_and_names_the_full_list() {
     for (line, code) in [("skein --help", 0), ("skein -h", 0), ("SKEIN_SERVER=https://127.0.0.1:1 skein", 64)] {
         let help = raw_screen(&Cli::alone(), folder.path(), line, code);
         assert!(help.lines().count() < 24 && help.lines().all(|line| line.len() <= 80), "{help}");
-        assert!(help.contains("`skein help` lists all"), "{help}");
+        assert!(help.contains("`skein help` lists more"), "{help}");
     }
 }
 

@@ -9,6 +9,7 @@ use super::lifecycle::outages::OutageNotices;
 use crate::args::FilterArgs;
 use crate::client::Client;
 use crate::client::names;
+use crate::client::subjects::is_table;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
@@ -50,6 +51,9 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
     OutageNotices::default().tell(client, &page.items, &mut Progress::new())?;
     let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
     output::end_of_page(&page, "migrations", filtered);
+    if let Some(name) = wanted.filter.text.as_deref().filter(|text| page.total == 0 && is_table(text)) {
+        client.correction(name)?.iter().for_each(|question| note!("{question}"));
+    }
     if page.total == 0 && !filtered {
         output::suggest_first();
     }
@@ -128,15 +132,15 @@ fn counts(facets: &Facets) -> String {
     format!("{}{} migrations\n", table.render(), output::number(facets.total))
 }
 
-/// The stage, rows and status of each table, none of which a narrow terminal leaves out.
+/// The state, rows and status of each table, none of which a narrow terminal leaves out.
 pub(super) fn brief_table(rows: &[MigrationRow]) -> String {
-    let mut table = Table::new(&["TABLE", "?POLICY", "STAGE", ">ROWS", "~STATUS"]);
+    let mut table = Table::new(&["TABLE", "?POLICY", "STATE", ">ROWS", "~STATUS"]);
     let has_one_policy = next_step::only_policy(rows).is_some();
     for row in rows {
         table.row(vec![
             row.dataset.to_string().into(),
             if has_one_policy { "" } else { row.policy.0.as_str() }.into(),
-            row.stage.map(TableStage::name).unwrap_or_default().into(),
+            row.state().into(),
             row.rows_cell().into(),
             status(row).into(),
         ]);
@@ -145,12 +149,11 @@ pub(super) fn brief_table(rows: &[MigrationRow]) -> String {
 }
 
 fn status(row: &MigrationRow) -> String {
-    let phase = (row.phase != Phase::Committed).then(|| row.phase.label().to_owned());
     let lag = match &row.follow {
         Some(follow) => Some(follow.question.as_ref().unwrap_or(&follow.summary).clone()),
         None => row.old_rules.clone(),
     };
-    let parts = [phase, row.problem.map(|code| code.to_string()), lag];
+    let parts = [row.problem.map(|code| code.to_string()), lag];
     Vec::from_iter(parts.into_iter().flatten()).join(", ")
 }
 

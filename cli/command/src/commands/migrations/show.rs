@@ -5,7 +5,7 @@ use skein_ledger::Phase;
 use skein_ledger::migration::HistoryItem;
 use skein_model::problem::Code;
 use skein_model::shown;
-use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset};
+use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset, StoryItem};
 use skein_protocol::readiness::ReadinessItem;
 use skein_protocol::stage::TableStage;
 
@@ -84,12 +84,7 @@ fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
 }
 
 pub(super) fn print_verdict(row: &MigrationRow) -> Result<()> {
-    let mut state =
-        Vec::from_iter(row.stage.filter(|stage| *stage > TableStage::Planned).map(|one| one.name().to_string()));
-    if row.phase != Phase::Committed || state.is_empty() {
-        state.push(row.phase.label().to_owned());
-    }
-    state.extend(row.missing_rows().map(|missing| missing.label().to_owned()));
+    let mut state = vec![row.state()];
     state.extend(row.old_rules.clone());
     let tone = if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
         Tone::Bad
@@ -146,7 +141,7 @@ fn text(detail: &MigrationDetail) -> String {
     text
 }
 
-/// The run, batches and history of a table, for operators.
+/// The node, batches and history of a table, for operators.
 fn details(detail: &MigrationDetail, names: &Names) -> String {
     let row = &detail.row;
     let mut text = String::new();
@@ -155,7 +150,7 @@ fn details(detail: &MigrationDetail, names: &Names) -> String {
     line("generation", &row.generation.to_string());
     let from = row.from.map(|from| format!(" (from {})", from.label())).unwrap_or_default();
     line("phase", &format!("{}{from}, since {}", output::phase_of(row), output::time(row.changed_at)));
-    line("run", &format!("{}, epoch {}, node {}", row.run, detail.epoch, names.label(detail.owner)));
+    line("node", &names.label(detail.owner));
     if let Some(plan) = &row.plan {
         line("plan", &format!("{} ({})", plan.short(), row.strategy.as_deref().unwrap_or_default()));
     }
@@ -212,15 +207,9 @@ fn took(batch: &BatchRow) -> Option<String> {
 
 /// What happened to a migration, a line each.
 pub(crate) fn history(items: &[HistoryItem]) -> String {
-    let mut history = Table::new(&["TIME", "?RUN", "PHASE", "WHO", "~WHAT"]);
-    for item in items {
-        history.row(vec![
-            output::time(item.at_millis).into(),
-            item.run.to_string().into(),
-            item.phase.label().into(),
-            item.actor.clone().into(),
-            item.shown().into(),
-        ]);
+    let mut history = Table::new(&["TIME", "WHO", "~WHAT"]);
+    for StoryItem { at_millis, actor, what } in StoryItem::all(items) {
+        history.row(vec![output::time(at_millis).into(), actor.into(), what.into()]);
     }
     history.render()
 }

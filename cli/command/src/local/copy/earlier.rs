@@ -1,12 +1,12 @@
 //! Holds a later `copy` to the way in which an earlier one read the source.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use skein_ledger::Phase;
+use skein_model::ids::TableName;
 use skein_model::pages::Page;
 use skein_model::plan::{PlanSource, Planned};
 use skein_model::source::{DescribedBy, LoadedPages, SourceFormat};
@@ -14,27 +14,44 @@ use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PlannedDataset};
 
 use crate::client::Client;
+use crate::local::source::list_paths;
+use crate::local::state::{LedgerFolder, are_nested, is_within};
 use crate::local::{advice, plan_afresh_with};
 use crate::output;
 
-/// The source's connection of the last command that kept its progress in `folder`; null if there was none.
-pub(super) fn connection_in(folder: &Path) -> Result<Value> {
-    let file = folder.join("node.yaml");
-    if !file.exists() {
-        return Ok(Value::Null);
-    }
-    let unreadable = || format!("{} cannot be read", file.display());
-    let text = std::fs::read_to_string(&file).with_context(unreadable)?;
-    let config: Value = skein_policy::read_yaml(&text).with_context(unreadable)?;
-    Ok(config["connections"]["legacy"].clone())
-}
-
 /// Keeps the detection by folders for a target that began with it, because its tables have their names from it.
-pub(super) fn keep_layout(folder: &Path, connection: &mut Value, is_told: bool) -> Result<()> {
-    if connection["kind"] == "hive-files" && connection_in(folder)?["detectLayout"] == true {
+pub(in crate::local) fn keep_layout(ledger: &LedgerFolder, connection: &mut Value, is_told: bool) -> Result<()> {
+    if connection["kind"] == "hive-files" && ledger.connections()?["legacy"]["detectLayout"] == true {
         connection["detectLayout"] = Value::Bool(true);
         if !is_told {
             connection["layout"] = Value::Null;
+        }
+    }
+    Ok(())
+}
+
+/// Refuses to copy the files of a `published` table again under another name. That would happen if a new file made the table's
+/// folder look like a database, or the reverse.
+pub(super) fn check_layout(
+    source: &str,
+    published: &BTreeMap<&TableName, &String>,
+    connection: &Value,
+    policy: &Policy,
+) -> Result<()> {
+    if published.is_empty() || connection["layout"] != "auto" {
+        return Ok(());
+    }
+    let listed = list_paths(connection)?;
+    for (table, path) in published.iter().filter(|(table, _)| !listed.contains_key(**table)) {
+        let again = listed.iter().filter(|(name, other)| policy.spec.source.selects(name) && are_nested(path, other));
+        let again: Vec<String> = again.map(|(name, _)| name.to_string()).collect();
+        if !again.is_empty() {
+            let layout = if is_within(source, path) { "table" } else { "database (or warehouse)" };
+            bail!(
+                "the files of the published table {table} now look like {}, so their rows would be in the target twice\n\
+                 next: add --layout {layout} to read the folder as before, or run `skein rollback {table}` and copy again",
+                output::some_of(&again)
+            );
         }
     }
     Ok(())
@@ -48,6 +65,25 @@ pub(super) fn check_reading(
     document: &str,
     policy: &Policy,
 ) -> Result<()> {
+    let changed = read_otherwise(client, published, connections, document, policy)?;
+    if !changed.is_empty() {
+        bail!(
+            "the published rows of {} were read with another encoding, header or other setting\nnext: pass the same --description, --header and --policy as then, or {}",
+            output::some_of(&changed),
+            advice::ANEW
+        );
+    }
+    Ok(())
+}
+
+/// The `published` tables whose text files would be read in another way now.
+pub(in crate::local) fn read_otherwise(
+    client: &Client,
+    published: &[MigrationRow],
+    connections: &Value,
+    document: &str,
+    policy: &Policy,
+) -> Result<Vec<String>> {
     let has_flags = ["description", "csvHeader"].iter().any(|key| !connections["legacy"][key].is_null());
     let mut before = BTreeMap::new();
     for row in published {
@@ -59,7 +95,7 @@ pub(super) fn check_reading(
         }
     }
     if before.is_empty() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     let mut changed = Vec::new();
     // Earlier releases have no pages, and refuse the parameter.
@@ -70,18 +106,11 @@ pub(super) fn check_reading(
             changed.push(now.dataset.to_string());
         }
     }
-    if !changed.is_empty() {
-        bail!(
-            "the published rows of {} were read with another encoding, header or other setting\nnext: pass the same --description, --header and --policy as then, or {}",
-            output::some_of(&changed),
-            advice::ANEW
-        );
-    }
-    Ok(())
+    Ok(changed)
 }
 
 /// The tables that a published table was copied from. A round that is still stopped hides them, and may have no plan.
-pub(super) fn published_sources(client: &Client, row: &MigrationRow) -> Result<Vec<PlanSource>> {
+pub(in crate::local) fn published_sources(client: &Client, row: &MigrationRow) -> Result<Vec<PlanSource>> {
     if row.phase != Phase::Committed {
         return Ok(Vec::new());
     }

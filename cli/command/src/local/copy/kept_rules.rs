@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
+use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
 use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PolicyDetail};
@@ -13,26 +14,43 @@ use super::file_types;
 use super::result::is_published;
 use crate::client::Client;
 use crate::commands::status;
+use crate::local::state::settings_of;
 use crate::local::{advice, write};
 use crate::output;
 
 const FILE_PREFIX: &str = "rules-";
 
 /// The parts of a policy that decide a table's rows and types.
-pub(super) struct KeptRules {
+pub(in crate::local) struct KeptRules {
     spec: Value,
+    /// The policy's `source.read`.
+    reading: String,
     has_file_types: bool,
 }
 
 impl KeptRules {
-    pub(super) fn of(policy: &Policy) -> Result<Self> {
+    pub(in crate::local) fn of(policy: &Policy) -> Result<Self> {
         let mut spec = policy.spec.clone();
         spec.approval.max_removed_percent = None;
         spec.validate.tolerances.changed_keys = false;
         let mut spec = serde_json::to_value(spec)?;
         spec["source"] = Value::Null;
         spec["run"] = Value::Null;
-        Ok(Self { spec, has_file_types: policy.spec.source.read.iter().any(|rule| rule.file_types == Some(true)) })
+        let read = &policy.spec.source.read;
+        let has_file_types = read.iter().any(|rule| rule.file_types == Some(true));
+        Ok(Self { spec, reading: serde_json::to_string(read)?, has_file_types })
+    }
+
+    /// The hash of these rules and of the options in `connections`.
+    pub(super) fn settings(&self, connections: &Value) -> Hash256 {
+        settings_of(connections, &format!("{}\n{}", self.spec, self.reading))
+    }
+
+    /// Whether the ledger in `folder` has recorded other rules for this table.
+    pub(in crate::local) fn differ_for(&self, folder: &Path, row: &MigrationRow) -> bool {
+        // A command that is killed just after it has applied the policy leaves no file.
+        std::fs::read_to_string(file(folder, row.generation))
+            .is_ok_and(|earlier| earlier != self.text(self.has_file_types))
     }
 
     pub(super) fn record(&self, folder: &Path, generation: Generation) -> Result<()> {

@@ -1,20 +1,18 @@
 //! `copy`: migrates tables with nothing else set up.
 
-mod earlier;
+pub(super) mod earlier;
 mod file_types;
-mod kept_rules;
+pub(super) mod kept_rules;
 mod overlap;
 mod recheck;
 mod result;
-mod table_paths;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
 use serde_json::{Value, json};
 use skein_ledger::Phase;
-use skein_model::connection::is_object;
 use skein_model::ids::TableName;
 use skein_model::plan::Planned;
 use skein_model::problem::Code;
@@ -24,7 +22,8 @@ use skein_protocol::api::{Action, ApplyAnswer, MigrationRow, PlanDiff};
 use super::connections::{absolute, lake, warehouse_below};
 use super::rules::{PolicyArguments, policy_of};
 use super::source::{check_outside, is_iceberg, legacy, table_of, tell_assumption};
-use super::{OwnNode, advice, anew, on_interrupt, scratch, understood};
+use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing, TablePaths};
+use super::{OwnNode, advice, anew, on_interrupt, scratch, secrets, understood};
 use crate::args::CopyArgs;
 use crate::client::Client;
 use crate::commands::{plan, wait};
@@ -32,12 +31,12 @@ use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, Tone, note};
 use kept_rules::KeptRules;
-use overlap::{Ledgers, Overlap};
+use overlap::Overlap;
 use recheck::Rechecks;
-use result::{CopiedTable, LISTED, is_published};
-use table_paths::TablePaths;
+pub(super) use result::is_published;
+use result::{CopiedTable, LISTED};
 
-const POLICY: &str = "copy";
+pub(super) const POLICY: &str = "copy";
 /// A policy that names so many tables stays within the size limit of documents.
 const TABLES_PER_POLICY: usize = 400;
 
@@ -45,8 +44,10 @@ const TABLES_PER_POLICY: usize = 400;
 #[derive(Clone, Copy)]
 struct CopyJob<'a> {
     arguments: &'a CopyArgs,
+    source: &'a str,
     connections: &'a Value,
     document: &'a str,
+    /// The same policy. It also excludes the tables of other sources in the ledger, which the document may still select.
     policy: &'a Policy,
 }
 
@@ -55,7 +56,7 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
     // All metadata files of a table share one ledger, so that a later one updates the copy.
     let source = table_of(&named).to_owned();
     let target = absolute(&arguments.target)?;
-    let (mut document, mut policy) = policy_of(&PolicyArguments {
+    let (document, policy) = policy_of(&PolicyArguments {
         command: POLICY,
         source: &arguments.source,
         reading: &arguments.reading,
@@ -63,11 +64,9 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         file_types: arguments.file_types,
     })?;
     let reading = &arguments.reading;
-    let state = match &arguments.state {
-        Some(state) => PathBuf::from(absolute(&state.to_string_lossy())?),
-        None => default_state(&target)?,
-    };
-    for (what, written) in [("target", Path::new(&target)), ("folder for progress", &state)] {
+    let ledgers = Ledgers::of(&target, arguments.catalog.as_deref(), arguments.state.as_deref())?;
+    let state = &ledgers.state;
+    for (what, written) in [("target", Path::new(&target)), ("folder for progress", state)] {
         if written.starts_with(&source) {
             bail!(
                 "the {what} {} is inside the source, which is never written to\nnext: name a folder beside it",
@@ -75,15 +74,14 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
             );
         }
     }
-    let ledgers = Ledgers { state: &state, target: &target, catalog: arguments.catalog.as_deref() };
-    let folder = ledgers.folder_of(&source);
+    let ledger = ledgers.of_source(&source)?;
     let legacy = legacy(&named, reading, &policy.spec.source.databases())?;
     check_outside(&legacy, Path::new(&target))?;
-    check_outside(&legacy, &state)?;
+    check_outside(&legacy, state)?;
     tell_assumption(&named, &legacy);
     if !reading.describes_folders()
         && !is_iceberg(&legacy)
-        && !folder.exists()
+        && !ledger.path.exists()
         && let Some(warehouse) = warehouse_below(Path::new(&source))
     {
         bail!(
@@ -91,19 +89,18 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
             warehouse.display()
         );
     }
-    let mut connections =
-        json!({ "legacy": legacy, "lake": lake(&target, arguments.catalog.as_deref(), &state, reading)? });
+    let mut plain = json!({ "legacy": legacy, "lake": lake(&target, arguments.catalog.as_deref(), state, reading)? });
     let is_layout_told = reading.layout.is_some() || !reading.folder_columns.is_empty();
-    earlier::keep_layout(&folder, &mut connections["legacy"], is_layout_told)?;
-    let mut paths = TablePaths::load(&folder, &connections["legacy"])?;
-    paths.add_to(&mut connections["legacy"])?;
+    earlier::keep_layout(&ledger, &mut plain["legacy"], is_layout_told)?;
+    let job = CopyJob { arguments, source: &source, connections: &plain, document: &document, policy: &policy };
     if let Some(file) = &arguments.save_description {
         if Path::new(&absolute(&file.to_string_lossy())?).starts_with(&source) {
             bail!("{} is inside the source, which is never written to\nnext: name a file beside it", file.display());
         }
-        super::description::save(file, &connections, &document)?;
+        super::description::save(file, &job.shared_in(&ledger)?.1, &document)?;
     }
     if arguments.dry_run {
+        let (_, connections) = job.shared_in(&ledger)?;
         // A node on the real state would go on with what it had begun.
         let folder = scratch()?;
         let published = ledgers.published_from(&source, &connections, &document, &KeptRules::of(&policy)?);
@@ -111,45 +108,8 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         let node = OwnNode::start(folder.path(), &connections)?;
         return dry_run(&node.client, &arguments.source, &document, &published, format);
     }
-    let mut node = OwnNode::start(&folder, &connections)?;
-    on_interrupt(if arguments.anew {
-        "interrupted: the same command without --anew goes on, and repeats no finished batch"
-    } else {
-        "interrupted: the same command goes on, and repeats no finished batch"
-    })?;
-    discard_stopped_rounds(&node.client, &policy)?;
-    let published: Vec<_> = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
-    // An earlier release, or a command that was interrupted, has not recorded the paths of its tables.
-    let unrecorded: Vec<_> = published.iter().filter(|row| !paths.has(&row.dataset)).collect();
-    if paths.record(&node.client, unrecorded.into_iter())? {
-        node.stop()?;
-        paths.add_to(&mut connections["legacy"])?;
-        node = OwnNode::start(&folder, &connections)?;
-    }
-    // A catalog describes its tables, and an interrupted command is already copying under its own rules.
-    let may_offer = connections["legacy"]["kind"] == "hive-files" && !overlap::is_unfinished(&folder);
-    if may_offer && file_types::offer(&node.client, &document, &policy, format)? {
-        document = file_types::set(&document, true)?;
-        policy = skein_policy::parse(&document).map_err(|_| anyhow!("the policy does not allow --file-types"))?;
-    }
-    let job = CopyJob { arguments, connections: &connections, document: &document, policy: &policy };
-    let (rechecks, unused_masks) = job.update(&node.client, &folder, published)?;
-    let rows = selected(&node.client, &policy)?;
-    paths.record(&node.client, rows.iter().filter(|row| !rechecks.contains_key(&row.id)))?;
-    let mut tables = result::gather(&node.client, &folder, &rows, rechecks)?;
-    node.stop()?;
-    job.update_overlaps(&ledgers, &source, &mut tables)?;
-    result::show(&arguments.source, &tables, &unused_masks, &folder, format)
-}
-
-fn default_state(target: &str) -> Result<PathBuf> {
-    Ok(if is_object(target) { PathBuf::from(absolute("skein-state")?) } else { Path::new(target).join(".skein") })
-}
-
-/// The source tables that `copy` has published in `target`, as far as its default folder for progress tells.
-pub(super) fn published_in(target: &str, catalog: Option<&str>) -> BTreeSet<TableName> {
-    let published = default_state(target).and_then(|state| Ledgers { state: &state, target, catalog }.published());
-    published.unwrap_or_else(|error| unchecked(&error))
+    let (ledger, lock) = job.enter(&ledgers, ledger)?;
+    job.record_in(&ledgers, &ledger, lock, format)
 }
 
 /// Warns that the records of earlier commands cannot be read, and goes on without them.
@@ -158,15 +118,106 @@ fn unchecked<T: Default>(error: &anyhow::Error) -> T {
     T::default()
 }
 
+/// Choosing and opening the ledger. Here the job has the connections that its arguments alone give.
 impl CopyJob<'_> {
-    /// Copies the selected tables that the ledger in `folder` has not `published`, and syncs and verifies the others.
+    /// Locks the source's `own` ledger, or else one that it can share, or else a new one.
+    fn enter(self, ledgers: &Ledgers, own: LedgerFolder) -> Result<(LedgerFolder, LedgerLock)> {
+        // Nothing is created for a command whose node could not start.
+        super::refuse_references(self.connections)?;
+        let settings = KeptRules::of(self.policy)?.settings(self.connections);
+        let shared =
+            if own.path.exists() { None } else { ledgers.join(self.source, &self.connections["legacy"], settings)? };
+        let (ledger, lock) = match shared {
+            Some(shared) => shared,
+            None => own.lock().map(|lock| (own, lock))?,
+        };
+        ledger.require_not_taken_over()?;
+        if let Some(other) = ledger.unfinished()?.filter(|other| !other.is_empty() && other != self.source) {
+            // This command's policy would cancel that work, and its connection could not plan it.
+            note!("finishing the interrupted copy of {other} first");
+            let node = OwnNode::launch(&ledger.config(), secrets::move_to_variables(&mut self.connections.clone()))?;
+            wait::until(&node.client, POLICY, wait::at_rest)?;
+            TablePaths::load(&ledger)?.record_missing(&node.client, &self.connections["legacy"])?;
+            node.stop()?;
+            ledger.mark_finished()?;
+        }
+        ledger.record_source(self.source, settings)?;
+        Ok((ledger, lock))
+    }
+
+    /// The ledger's tables as this source sees them, and the connections that know their names.
+    fn shared_in(self, ledger: &LedgerFolder) -> Result<(Sharing, Value)> {
+        let plain = &self.connections["legacy"];
+        let sharing = Sharing::of(ledger, self.source, plain)?;
+        let legacy = sharing.connection(ledger, self.source, plain)?;
+        Ok((sharing, json!({ "legacy": legacy, "lake": self.connections["lake"] })))
+    }
+
+    fn record_in(self, ledgers: &Ledgers, ledger: &LedgerFolder, lock: LedgerLock, format: Format) -> Result<Exit> {
+        let (mut sharing, mut connections) = self.shared_in(ledger)?;
+        let mut node = OwnNode::start(&ledger.path, &connections)?;
+        on_interrupt(if self.arguments.anew {
+            "interrupted: the same command without --anew goes on, and repeats no finished batch"
+        } else {
+            "interrupted: the same command goes on, and repeats no finished batch"
+        })?;
+        discard_stopped_rounds(&node.client, &without_foreign(self.document, &sharing)?)?;
+        let mut paths = TablePaths::load(ledger)?;
+        if paths.record_missing(&node.client, &connections["legacy"])? {
+            node.stop()?;
+            (sharing, connections) = self.shared_in(ledger)?;
+            node = OwnNode::start(&ledger.path, &connections)?;
+        }
+        let mut published = node.client.migrations(&[], u32::MAX)?.items;
+        published.retain(is_published);
+        let names: BTreeSet<&TableName> = published.iter().map(|row| &row.dataset).collect();
+        let own = sharing.own.iter().filter(|(table, _)| names.contains(table)).collect();
+        earlier::check_layout(self.source, &own, &connections["legacy"], self.policy)?;
+
+        let mut document = self.document.to_owned();
+        // A catalog describes its tables, and an interrupted command is already copying under its own rules.
+        let may_offer = connections["legacy"]["kind"] == "hive-files" && ledger.unfinished()?.is_none();
+        if may_offer && file_types::offer(&node.client, &document, self.policy, format)? {
+            document = file_types::set(&document, true)?;
+        }
+        let policy = without_foreign(&document, &sharing)?;
+        let settings = KeptRules::of(&policy)?.settings(self.connections);
+        ledger.record_source(self.source, settings)?;
+        let document = overlap::excluding(&document, &sharing.copied_otherwise(settings))?;
+        published.retain(|row| policy.spec.source.selects(&row.dataset));
+
+        let job = CopyJob { connections: &connections, document: &document, policy: &policy, ..self };
+        let (rechecks, unused_masks) = job.update(&node.client, ledger, published)?;
+        let rows = selected(&node.client, &policy)?;
+        let copied = rows.iter().filter(|row| !rechecks.contains_key(&row.id));
+        paths.record(&node.client, &connections["legacy"], copied)?;
+        let mut tables = result::gather(&node.client, &ledger.path, &rows, rechecks)?;
+        node.stop()?;
+        // Two commands that hold one ledger each must not wait for the other's.
+        drop(lock);
+        job.update_overlaps(ledgers, &mut tables)?;
+        result::show(&self.arguments.source, &tables, &unused_masks, &ledger.path, format)
+    }
+}
+
+/// The policy by which a command chooses its own tables among those of the ledger.
+fn without_foreign(document: &str, sharing: &Sharing) -> Result<Policy> {
+    let mut policy = skein_policy::parse(document).map_err(|_| anyhow!("the policy does not allow --file-types"))?;
+    for table in sharing.foreign.keys() {
+        policy.spec.source.exclude.push(table.to_string().parse()?);
+    }
+    Ok(policy)
+}
+
+impl CopyJob<'_> {
+    /// Copies the selected tables that the `ledger` has not `published`, and syncs and verifies the others.
     fn update(
         self,
         client: &Client,
-        folder: &Path,
+        ledger: &LedgerFolder,
         published: Vec<MigrationRow>,
     ) -> Result<(Rechecks, Vec<UnusedMask>)> {
-        let Self { arguments, connections, document, policy } = self;
+        let Self { arguments, connections, document, policy, .. } = self;
         if arguments.anew && !published.is_empty() {
             anew::check_sources(&published, connections, document)?;
             anew::roll_back(client, &published, "copying anew")?;
@@ -175,19 +226,19 @@ impl CopyJob<'_> {
             let kept: Vec<_> = selected(client, policy)?.into_iter().filter(is_published).collect();
             earlier::check_reading(client, &kept, connections, document, policy)?;
         }
-        let Copied { earlier, unused_masks } = copy(client, folder, self)?;
+        let Copied { earlier, unused_masks } = copy(client, ledger, self)?;
         let mut rechecks = recheck::run(client, earlier, arguments.verify)?;
         let gone = anew::gone(client, selected(client, policy)?)?;
         if !gone.is_empty() {
             anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
-            let kept: BTreeSet<_> = copy(client, folder, self)?.earlier.iter().map(|row| row.id).collect();
+            let kept: BTreeSet<_> = copy(client, ledger, self)?.earlier.iter().map(|row| row.id).collect();
             rechecks.retain(|id, _| kept.contains(id));
         }
         Ok((rechecks, unused_masks))
     }
 
     /// Updates the tables whose targets exist because a command with another SOURCE has published them, and replaces their results.
-    fn update_overlaps(self, ledgers: &Ledgers<'_>, source: &str, tables: &mut [CopiedTable]) -> Result<()> {
+    fn update_overlaps(self, ledgers: &Ledgers, tables: &mut [CopiedTable]) -> Result<()> {
         let mut refused: Vec<&mut CopiedTable> = tables.iter_mut().filter(|table| table.is_foreign()).collect();
         for part in refused.chunks_mut(TABLES_PER_POLICY) {
             let mut open: BTreeMap<TableName, &mut CopiedTable> =
@@ -195,7 +246,7 @@ impl CopyJob<'_> {
             let document = overlap::narrowed(self.document, open.keys())?;
             // The other tables are published by now, so no error may hide their result.
             let overlaps =
-                ledgers.overlaps(source, self.connections, &document).unwrap_or_else(|error| unchecked(&error));
+                ledgers.overlaps(self.source, self.connections, &document).unwrap_or_else(|error| unchecked(&error));
             for overlap in overlaps {
                 let shared = overlap.tables.iter().filter_map(|name| open.get(name)).filter(|table| table.is_foreign());
                 let targets = shared.map(|table| (table.row().dataset.clone(), table.row().target.clone())).collect();
@@ -228,7 +279,9 @@ impl CopyJob<'_> {
                 overlap.source
             );
         }
-        let node = OwnNode::start_as("overlap", &overlap.folder, self.connections)?;
+        let _lock = overlap.ledger.lock()?;
+        overlap.ledger.require_not_taken_over()?;
+        let node = OwnNode::start_as("overlap", &overlap.ledger.path, self.connections)?;
         let mut shared = selected(&node.client, self.policy)?;
         shared.retain(|row| targets.get(&row.dataset) == Some(&row.target));
         if shared.is_empty() {
@@ -238,9 +291,10 @@ impl CopyJob<'_> {
         let policy = skein_policy::parse(&document).map_err(|_| anyhow!("a policy cannot name these tables"))?;
         discard_stopped_rounds(&node.client, &policy)?;
         let published = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
-        let job = CopyJob { document: &document, policy: &policy, ..self };
-        let (rechecks, _) = job.update(&node.client, &overlap.folder, published)?;
-        let tables = result::gather(&node.client, &overlap.folder, &selected(&node.client, &policy)?, rechecks)?;
+        // The ledger's own command finishes this work if it is interrupted.
+        let job = CopyJob { source: &overlap.source, document: &document, policy: &policy, ..self };
+        let (rechecks, _) = job.update(&node.client, &overlap.ledger, published)?;
+        let tables = result::gather(&node.client, &overlap.ledger.path, &selected(&node.client, &policy)?, rechecks)?;
         node.stop().map(|()| tables)
     }
 }
@@ -334,15 +388,16 @@ struct Copied {
 }
 
 /// Copies the tables that are not published yet.
-fn copy(client: &Client, folder: &Path, job: CopyJob<'_>) -> Result<Copied> {
-    let CopyJob { connections, document, policy, .. } = job;
+fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copied> {
+    let CopyJob { source, connections, document, policy, .. } = job;
+    let folder = &ledger.path;
     let before = selected(client, policy)?;
     let rules = KeptRules::of(policy)?;
     rules.check(folder, &before, connections, document)?;
     let document = &kept_rules::with_earlier_limit(client, document)?;
     let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein copy")], document, None)?;
     rules.record(folder, applied.generation)?;
-    overlap::mark_unfinished(folder)?;
+    ledger.mark_unfinished(source)?;
     let done: u64 =
         before.iter().filter(|row| row.phase != Phase::RolledBack).map(|row| u64::from(row.batches_done)).sum();
     if done > 0 && before.iter().any(|row| row.phase.is_active()) {
@@ -355,6 +410,6 @@ fn copy(client: &Client, folder: &Path, job: CopyJob<'_>) -> Result<Copied> {
     // One that cannot be retried keeps its problem, which is shown at the end.
     anew::act(client, Action::Retry, &rows)?;
     wait::until(client, POLICY, wait::at_rest)?;
-    overlap::mark_finished(folder)?;
+    ledger.mark_finished()?;
     Ok(Copied { earlier: before.into_iter().filter(is_published).collect(), unused_masks: applied.unused_masks })
 }

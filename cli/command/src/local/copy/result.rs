@@ -92,7 +92,7 @@ impl CopiedTable {
     }
 }
 
-pub(super) fn is_published(row: &MigrationRow) -> bool {
+pub(in crate::local) fn is_published(row: &MigrationRow) -> bool {
     row.phase == Phase::Committed || (row.follow.is_some() && row.phase != Phase::RolledBack)
 }
 

@@ -1,7 +1,6 @@
 //! `inbox`: everything that waits for the caller.
 
 use anyhow::Result;
-use skein_protocol::api::NextKind;
 use skein_protocol::programme::{InboxItem, InboxKind};
 
 use crate::client::Client;
@@ -10,13 +9,13 @@ use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
-pub(crate) fn run(client: &Client, all: bool, format: Format) -> Result<Exit> {
-    let items: Vec<InboxItem> = client.get("/v1/inbox", &[])?;
+pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool, format: Format) -> Result<Exit> {
+    let mut items: Vec<InboxItem> = client.get("/v1/inbox", &[])?;
+    items.retain(|item| policy.is_none_or(|policy| item.policy.0 == policy));
     let (shown, others): (Vec<_>, Vec<_>) = items.into_iter().partition(|item| all || item.is_mine);
     if output::document(format, &shown)? {
         return Ok(Exit::Success);
     }
-    let shown = without_repeats(shown);
     let whom = if all { "a person" } else { "you" };
     if shown.is_empty() {
         note!("nothing waits for {whom}");
@@ -51,7 +50,7 @@ pub(crate) fn run(client: &Client, all: bool, format: Format) -> Result<Exit> {
             let label = if item.kind == InboxKind::Blocking { "see the details" } else { item.summary.as_str() };
             output::next(label, &Vec::from_iter(item.command.iter().map(String::as_str)));
         }
-        None if others.is_empty() => next_step::of_scope(client, None),
+        None if others.is_empty() => next_step::of_scope(client, policy),
         None => {}
     }
     Ok(Exit::Success)
@@ -66,16 +65,6 @@ fn urgency(item: &InboxItem) -> u8 {
         InboxKind::Approval => 3,
         _ => 4,
     }
-}
-
-/// A late write both pauses a table and leaves rows missing. One item is enough if both are about the same tables.
-fn without_repeats(mut items: Vec<InboxItem>) -> Vec<InboxItem> {
-    let only_lacks_rows = |item: &InboxItem| {
-        let step = item.next.as_ref();
-        step.is_some_and(|step| step.kind == NextKind::CopyLate && step.migrations.len() as u64 == item.tables)
-    };
-    items.retain(|item| item.kind != InboxKind::Paused || !only_lacks_rows(item));
-    items
 }
 
 fn table(items: &[InboxItem]) -> String {

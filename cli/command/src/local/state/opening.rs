@@ -1,0 +1,117 @@
+//! Runs other commands, such as `report` and `rollback`, on the ledger that `copy` has left.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use skein_model::ids::TableName;
+use skein_model::problem::Code;
+
+use super::{FOR_STORE, IN_TARGET, LedgerFolder, TablePaths};
+use crate::args::Connection;
+use crate::client::Refused;
+use crate::client::subjects::is_table;
+use crate::commands::migrations::rounds;
+use crate::exit::Exit;
+use crate::local::OwnNode;
+use crate::output::quoted;
+
+/// Finds the ledger for a command about these tables or policies. `named` is a target, a state folder or a ledger's own folder.
+/// Without it, the working folder and the folders in it are searched, and there may be no ledger.
+pub(crate) fn find(named: Option<&Path>, subjects: &[String]) -> Result<Option<LedgerFolder>> {
+    let all = match named {
+        Some(folder) => in_named(folder)?,
+        None => nearby()?,
+    };
+    let mut candidates = Vec::new();
+    for ledger in &all {
+        if ledger.taken_over_by()?.is_none() {
+            candidates.push(ledger.clone());
+        }
+    }
+    if let (Some(table), [_, _, ..]) = (subjects.iter().find(|word| is_table(word)), candidates.as_slice()) {
+        candidates = with_table(candidates, table)?;
+    }
+    match (candidates.as_slice(), all.first()) {
+        ([only], _) => Ok(Some(only.clone())),
+        ([], Some(taken)) if named.is_some() => taken.require_not_taken_over().map(|()| None),
+        ([], _) => Ok(None),
+        (several, _) => {
+            let mut options = String::new();
+            for ledger in several {
+                let sources = Vec::from_iter(ledger.sources()?.into_keys()).join(", ");
+                options += &format!("\n  --ledger {}  # from {sources}", quoted(&ledger.path.to_string_lossy()));
+            }
+            bail!("`skein copy` has left several ledgers that could be meant\nnext: add one of these options{options}")
+        }
+    }
+}
+
+fn in_named(folder: &Path) -> Result<Vec<LedgerFolder>> {
+    let itself = LedgerFolder { path: folder.to_owned() };
+    if itself.config().is_file() {
+        return Ok(vec![itself]);
+    }
+    let within = folder.join(IN_TARGET);
+    let all = LedgerFolder::all_in(if within.is_dir() { &within } else { folder })?;
+    if all.is_empty() {
+        bail!("{} has no ledger of `skein copy`\nnext: name its TARGET, or its --state", folder.display());
+    }
+    Ok(all)
+}
+
+fn nearby() -> Result<Vec<LedgerFolder>> {
+    let mut states = vec![PathBuf::from(IN_TARGET), PathBuf::from(FOR_STORE)];
+    // A working folder that cannot be listed has no ledger that this user could open.
+    let entries = Path::new(".").read_dir().into_iter().flatten().flatten();
+    states.extend(entries.map(|entry| Path::new(&entry.file_name()).join(IN_TARGET)));
+    states.sort();
+    let mut all = Vec::new();
+    for state in states.iter().filter(|state| state.read_dir().is_ok()) {
+        all.extend(LedgerFolder::all_in(state)?);
+    }
+    Ok(all)
+}
+
+/// The ledgers that have a table, or all of them if none has it.
+fn with_table(ledgers: Vec<LedgerFolder>, table: &str) -> Result<Vec<LedgerFolder>> {
+    let mut found = Vec::new();
+    if let Ok(name) = table.parse::<TableName>() {
+        for ledger in &ledgers {
+            if TablePaths::load(ledger)?.paths.contains_key(&name) {
+                found.push(ledger.clone());
+            }
+        }
+    }
+    if found.is_empty() {
+        // Only a ledger itself knows ids, the names of targets, and tables that are not published.
+        for ledger in &ledgers {
+            if knows(ledger, table).with_context(|| format!("{} cannot be searched", ledger.path.display()))? {
+                found.push(ledger.clone());
+            }
+        }
+    }
+    Ok(if found.is_empty() { ledgers } else { found })
+}
+
+fn knows(ledger: &LedgerFolder, table: &str) -> Result<bool> {
+    let _lock = ledger.lock()?;
+    let node = OwnNode::launch(&ledger.config(), BTreeMap::new())?;
+    let answer = node.client.policy_of(table);
+    node.stop()?;
+    match answer {
+        Err(error) if error.downcast_ref::<Refused>().is_some_and(|one| one.0.code == Code::NotFound) => Ok(false),
+        answer => answer.map(|_| true),
+    }
+}
+
+/// Runs a command against a ledger, and waits for the rounds that it has begun.
+pub(crate) fn with_ledger(ledger: &LedgerFolder, command: impl FnOnce(Connection) -> Result<Exit>) -> Result<Exit> {
+    let _lock = ledger.lock()?;
+    ledger.require_not_taken_over()?;
+    let node = OwnNode::launch(&ledger.config(), BTreeMap::new())?;
+    let before = node.client.migrations(&[], u32::MAX)?.items;
+    let exit = command(node.connection.clone())?;
+    let has_stopped = rounds::finish(&node.client, before)?;
+    node.stop().map(|()| if has_stopped && exit == Exit::Success { Exit::NotCommitted } else { exit })
+}

@@ -1,0 +1,168 @@
+//! Lets several sources share a ledger. They have one connection and one policy, so a table's name must mean one path in all of
+//! them.
+//!
+//! After `skein copy wh/shop.db/orders lake`, the command `skein copy wh lake` joins that ledger, because it finds `shop.orders` at
+//! the same path. `skein copy old/shop.db/orders lake` does not, and is then refused because the target exists.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use anyhow::Result;
+use serde_json::{Value, json};
+use skein_model::connection::is_object;
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+
+use super::{LedgerFolder, LedgerLock, Ledgers, TablePaths};
+use crate::local::secrets;
+use crate::local::source::list_paths;
+
+type Paths = BTreeMap<TableName, String>;
+
+pub(in crate::local) fn is_within(path: &str, folder: &str) -> bool {
+    Path::new(path).starts_with(folder)
+}
+
+pub(in crate::local) fn are_nested(one: &str, other: &str) -> bool {
+    is_within(one, other) || is_within(other, one)
+}
+
+/// The hash of a command's `rules`, and of all in its connections that decides how tables are read and written.
+pub(in crate::local) fn settings_of(connections: &Value, rules: &str) -> Hash256 {
+    let mut connections = connections.clone();
+    secrets::move_to_variables(&mut connections);
+    if let Some(source) = connections["legacy"].as_object_mut() {
+        source.retain(|key, _| !["warehouse", "layout", "tablePaths", "allowedRoots"].contains(&key.as_str()));
+    }
+    Hash256::of(format!("{connections}\n{rules}").as_bytes())
+}
+
+impl Ledgers {
+    /// Locks a ledger that a new `source` can share, if there is one.
+    pub(in crate::local) fn join(
+        &self,
+        source: &str,
+        connection: &Value,
+        settings: Hash256,
+    ) -> Result<Option<(LedgerFolder, LedgerLock)>> {
+        if connection["kind"] != "hive-files" {
+            return Ok(None);
+        }
+        let mut listed = None;
+        for ledger in self.all()? {
+            // Commands that run at the same time do not wait for each other.
+            let Some(lock) = ledger.try_lock()? else { continue };
+            let sources = ledger.sources()?;
+            let is_free = ledger.unfinished()?.is_none() && ledger.taken_over_by()?.is_none();
+            if !is_free || sources.values().any(|other| *other != Some(settings)) {
+                continue;
+            }
+            let listed = match &listed {
+                Some(listed) => listed,
+                None => listed.insert(list_paths(connection)?),
+            };
+            let kept = TablePaths::load(&ledger)?.paths;
+            // A link can lead a table out of its source, and then no path tells whose it is.
+            let has_owners = kept.values().all(|path| sources.keys().any(|other| is_within(path, other)));
+            if has_owners && names_agree(source, listed, &kept) {
+                return Ok(Some((ledger, lock)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Whether the tables that are `listed` in `source` are the same as the `kept` ones wherever their names or paths meet.
+fn names_agree(source: &str, listed: &Paths, kept: &Paths) -> bool {
+    kept.iter().all(|(table, path)| match listed.get(table) {
+        Some(found) => Path::new(found) == Path::new(path),
+        None => !are_nested(path, source),
+    })
+}
+
+/// The tables of a ledger, as one of its sources sees them.
+pub(in crate::local) struct Sharing {
+    /// The tables that are within the source.
+    pub(in crate::local) own: Paths,
+    /// The tables of the other sources.
+    pub(in crate::local) foreign: Paths,
+    other_sources: BTreeMap<String, Option<Hash256>>,
+}
+
+impl Sharing {
+    pub(in crate::local) fn of(ledger: &LedgerFolder, source: &str, connection: &Value) -> Result<Self> {
+        let mut sharing = Self { own: Paths::new(), foreign: Paths::new(), other_sources: BTreeMap::new() };
+        if connection["kind"] != "hive-files" {
+            return Ok(sharing);
+        }
+        sharing.other_sources = ledger.sources()?;
+        sharing.other_sources.remove(source);
+        let mut linked = Paths::new();
+        for (table, path) in TablePaths::load(ledger)?.paths {
+            if is_within(&path, source) {
+                sharing.own.insert(table, path);
+            } else if sharing.other_sources.keys().any(|other| is_within(&path, other)) {
+                sharing.foreign.insert(table, path);
+            } else {
+                linked.insert(table, path);
+            }
+        }
+        // A link or a description has led these out of their source, so only its listing tells whose they are.
+        if !linked.is_empty() && !sharing.other_sources.is_empty() {
+            let listed = list_paths(connection)?;
+            sharing.foreign.extend(linked.into_iter().filter(|(table, _)| !listed.contains_key(table)));
+        }
+        Ok(sharing)
+    }
+
+    /// The source's connection with the names of all these tables, and with the right to read them.
+    pub(in crate::local) fn connection(&self, ledger: &LedgerFolder, source: &str, plain: &Value) -> Result<Value> {
+        let mut connection = plain.clone();
+        let all: BTreeMap<_, _> = self.own.iter().chain(&self.foreign).collect();
+        if !all.is_empty() {
+            connection["tablePaths"] = json!(all);
+        }
+        if !self.foreign.is_empty() {
+            let earlier = ledger.connections()?;
+            let named = [&earlier["legacy"], plain].into_iter().filter_map(|one| one["allowedRoots"].as_array());
+            let mut roots: BTreeSet<&str> = named.flatten().filter_map(Value::as_str).collect();
+            roots.extend(self.other_sources.keys().map(String::as_str));
+            roots.retain(|root| is_object(root) || Path::new(root).exists());
+            roots.insert(source);
+            connection["allowedRoots"] = json!(roots);
+        }
+        Ok(connection)
+    }
+
+    /// The foreign tables whose sources were last copied with other `settings`. This command's rules must not reach them.
+    pub(in crate::local) fn copied_otherwise(&self, settings: Hash256) -> Vec<&TableName> {
+        let is_alike = |path: &str| {
+            let mut owners = self.other_sources.iter().filter(|(source, _)| is_within(path, source)).peekable();
+            owners.peek().is_some() && owners.all(|(_, other)| *other == Some(settings))
+        };
+        self.foreign.iter().filter(|(_, path)| !is_alike(path)).map(|(table, _)| table).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn paths(tables: &[(&str, &str)]) -> Paths {
+        tables.iter().map(|(name, path)| (name.parse().unwrap(), (*path).to_owned())).collect()
+    }
+
+    #[test]
+    fn a_source_shares_a_ledger_only_if_each_name_keeps_its_path() {
+        let kept = paths(&[("shop.orders", "/wh/shop.db/orders")]);
+        for (source, listed, expected) in [
+            ("/wh", ("shop.orders", "/wh/shop.db/orders"), true),
+            ("/wh/shop.db/refunds", ("shop.refunds", "/wh/shop.db/refunds"), true),
+            ("/old/shop.db/orders", ("shop.orders", "/old/shop.db/orders"), false),
+            ("/wh", ("default.wh", "/wh"), false),
+            ("/wh/shop.db/orders/a.csv", ("default.a", "/wh/shop.db/orders/a.csv"), false),
+        ] {
+            assert_eq!(names_agree(source, &paths(&[listed]), &kept), expected, "{source}");
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! Hands the ledger of `skein copy` to the node that `init` configures, so that its tables keep their evidence.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use serde_json::{Value, json};
+use skein_model::ids::TableName;
+use skein_policy::Policy;
+use skein_protocol::api::PolicyDetail;
+
+use super::OwnNode;
+use super::copy::earlier::{keep_layout, read_otherwise};
+use super::copy::kept_rules::KeptRules;
+use super::copy::{POLICY, is_published};
+use super::source::list_paths;
+use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing, TablePaths, are_nested, is_within};
+use crate::output;
+
+/// The options of a source that `init` repeats from the copy of the same source.
+const INHERITED: [&str; 4] = ["description", "csvHeader", "folderColumns", "subfolders"];
+
+/// A ledger that the new node can continue.
+pub(super) struct Takeover {
+    ledger: LedgerFolder,
+    _lock: LedgerLock,
+    /// The node's connections, which know the names of the copied tables.
+    pub(super) connections: Value,
+    /// The policy of the last copy. It excludes the tables that are `left`.
+    pub(super) policy: Policy,
+    pub(super) tables: Vec<TableName>,
+    /// Published tables that are outside of the source, or have other rules than the last copy.
+    pub(super) left: Vec<TableName>,
+}
+
+/// The places of a node that is being configured.
+pub(super) struct NewNode<'a> {
+    pub(super) source: &'a str,
+    pub(super) connections: &'a Value,
+    pub(super) config: &'a Path,
+    pub(super) data: &'a Path,
+}
+
+/// The result of searching a target's ledgers.
+#[derive(Default)]
+pub(super) struct Search {
+    pub(super) takeover: Option<Takeover>,
+    /// A sentence for each ledger of this source that stays with `skein copy`.
+    pub(super) warnings: Vec<String>,
+}
+
+pub(super) fn search(ledgers: &Ledgers, node: &NewNode<'_>) -> Result<Search> {
+    let own = ledgers.of_source(node.source)?;
+    let mut related = Vec::new();
+    for ledger in ledgers.all()?.into_iter().filter(|ledger| ledger.path != own.path) {
+        if ledger.sources()?.keys().any(|other| are_nested(other, node.source)) {
+            related.push((false, TablePaths::load(&ledger)?.paths, ledger));
+        }
+    }
+    if own.config().is_file() {
+        related.push((true, TablePaths::load(&own)?.paths, own));
+    }
+    related.sort_by_key(|(is_same, tables, _)| std::cmp::Reverse((*is_same, tables.len())));
+    let mut search = Search::default();
+    for (is_same_source, tables, ledger) in related {
+        let why = if search.takeover.is_some() {
+            "a node continues one ledger, and they are in another".to_owned()
+        } else {
+            match Takeover::open(ledger, node, is_same_source)? {
+                Opening::Ready(takeover) => {
+                    search.takeover = Some(*takeover);
+                    continue;
+                }
+                Opening::Empty => continue,
+                Opening::Refused(why) => why,
+            }
+        };
+        let names = Vec::from_iter(tables.keys().map(ToString::to_string));
+        let subject = if names.is_empty() { "the tables of a copy".to_owned() } else { output::some_of(&names) };
+        search.warnings.push(format!(
+            "the node does not take over {subject}: {why}. It will refuse them with TARGET_EXISTS, unless the policy's \
+             source.exclude lists them."
+        ));
+    }
+    Ok(search)
+}
+
+enum Opening {
+    Ready(Box<Takeover>),
+    /// Nothing is published.
+    Empty,
+    Refused(String),
+}
+
+impl Takeover {
+    fn open(ledger: LedgerFolder, node: &NewNode<'_>, is_same_source: bool) -> Result<Opening> {
+        let lock = ledger.lock()?;
+        match ledger.taken_over_by()? {
+            // This node's configuration is gone, or an earlier `init` was interrupted before it wrote that.
+            Some(config) if config == node.config && ledger.data().exists() => ledger.unmark_taken_over()?,
+            Some(config) if config == node.config && node.data.exists() => {
+                std::fs::rename(node.data, ledger.data())
+                    .with_context(|| format!("{} cannot be moved", node.data.display()))?;
+                ledger.unmark_taken_over()?;
+            }
+            Some(config) => return Ok(Opening::Refused(format!("the node of {} has them", config.display()))),
+            None => {}
+        }
+        if ledger.unfinished()?.is_some() {
+            bail!("a `skein copy` into this target has not finished\nnext: run that command to its end, then this one");
+        }
+        let (connections, sharing) = connections_for(&ledger, node)?;
+        if let Some(why) = obstacle(&ledger, is_same_source, &connections, &sharing)? {
+            return Ok(Opening::Refused(why));
+        }
+
+        let running = OwnNode::start_as("takeover", &ledger.path, &connections)?;
+        let mut published = running.client.migrations(&[], u32::MAX)?.items;
+        published.retain(is_published);
+        if published.is_empty() {
+            return running.stop().map(|()| Opening::Empty);
+        }
+        let detail: PolicyDetail = running.client.get(&format!("/v1/policies/{POLICY}"), &[])?;
+        let mut policy: Policy = serde_json::from_value(detail.document).context("the copy's policy cannot be read")?;
+        let rules = KeptRules::of(&policy)?;
+        let (left, taken): (Vec<_>, Vec<_>) = published
+            .into_iter()
+            .partition(|row| sharing.foreign.contains_key(&row.dataset) || rules.differ_for(&ledger.path, row));
+        policy.spec.source.include = vec!["*.*".parse()?];
+        let document = serde_json::to_string(&policy)?;
+        let changed = read_otherwise(&running.client, &taken, &connections, &document, &policy)?;
+        running.stop()?;
+        if !changed.is_empty() {
+            bail!(
+                "`skein copy` read the files of {} with other options\nnext: pass the same --description and --header as then, or \
+                 name another --target",
+                output::some_of(&changed)
+            );
+        }
+
+        let tables: Vec<TableName> = taken.into_iter().map(|row| row.dataset).collect();
+        let left: Vec<TableName> = left.into_iter().map(|row| row.dataset).collect();
+        for table in &left {
+            let pattern = table.to_string().parse()?;
+            if !policy.spec.source.exclude.contains(&pattern) {
+                policy.spec.source.exclude.push(pattern);
+            }
+        }
+        Ok(Opening::Ready(Box::new(Self { ledger, _lock: lock, connections, policy, tables, left })))
+    }
+
+    /// Moves the ledger to `data`, and returns where it is. On another file system it stays where it was.
+    pub(super) fn hand_over(&self, config: &Path, data: &Path) -> Result<PathBuf> {
+        if data.exists() {
+            bail!("{} exists already\nnext: move it away, or name another folder with --dir", data.display());
+        }
+        self.ledger.mark_taken_over(config)?;
+        match std::fs::rename(self.ledger.data(), data) {
+            Ok(()) => Ok(data.to_owned()),
+            Err(error) if error.kind() == ErrorKind::CrossesDevices => Ok(self.ledger.data()),
+            Err(error) => {
+                self.ledger.unmark_taken_over()?;
+                Err(error).with_context(|| format!("the ledger cannot be moved to {}", data.display()))
+            }
+        }
+    }
+}
+
+/// The node's connections, with the copy's catalog, options and table names.
+fn connections_for(ledger: &LedgerFolder, node: &NewNode<'_>) -> Result<(Value, Sharing)> {
+    let earlier = ledger.connections()?;
+    let mut connections = node.connections.clone();
+    // The SQLite catalog of a target in an object store is in the copy's state folder.
+    if earlier["lake"]["catalogFile"].is_string() {
+        connections["lake"]["catalogFile"] = earlier["lake"]["catalogFile"].clone();
+    }
+    let legacy = &mut connections["legacy"];
+    if earlier["legacy"]["warehouse"] == node.source && legacy["kind"] == "hive-files" {
+        let is_layout_told = legacy["layout"] != "auto";
+        keep_layout(ledger, legacy, is_layout_told)?;
+        if !is_layout_told && earlier["legacy"]["layout"].is_string() {
+            legacy["layout"] = earlier["legacy"]["layout"].clone();
+        }
+        for key in INHERITED.into_iter().chain(["allowedRoots"]) {
+            if legacy.get(key).is_none()
+                && let Some(value) = earlier["legacy"].get(key)
+            {
+                legacy[key] = value.clone();
+            }
+        }
+    }
+    let sharing = Sharing::of(ledger, node.source, legacy)?;
+    // A later file must not turn the folder of a published table into a database.
+    if legacy["layout"] == "auto" && sharing.own.values().any(|path| is_within(node.source, path)) {
+        legacy["layout"] = json!("table");
+    }
+    *legacy = sharing.connection(ledger, node.source, legacy)?;
+    Ok((connections, sharing))
+}
+
+/// Why the node would not find the copied tables in its source, if it would not.
+fn obstacle(
+    ledger: &LedgerFolder,
+    is_same_source: bool,
+    connections: &Value,
+    sharing: &Sharing,
+) -> Result<Option<String>> {
+    let legacy = &connections["legacy"];
+    if ledger.connections()?["legacy"]["kind"] != legacy["kind"] || legacy["kind"] != "hive-files" && !is_same_source {
+        return Ok(Some("they were copied from another source".to_owned()));
+    }
+    if legacy["kind"] != "hive-files" {
+        return Ok(None);
+    }
+    let listed = list_paths(legacy)?;
+    let mut kept = sharing.own.iter().chain(&sharing.foreign);
+    let hidden =
+        kept.find(|(table, path)| !listed.contains_key(table) && listed.values().any(|one| are_nested(one, path)));
+    if let Some((table, _)) = hidden {
+        return Ok(Some(format!("in this source, the files of {table} belong to other tables")));
+    }
+    let missed = sharing.own.iter().find(|(table, path)| !listed.contains_key(table) && Path::new(path).exists());
+    Ok(missed.map(|(_, path)| format!("{path} is not a table of this source")))
+}
