@@ -79,7 +79,8 @@ export async function findsLog(viewer, site) {
   );
   await viewer.press('jingles.plays', 'link');
   await viewer.inspect('log', async () => {
-    await viewer.press('Log', 'tab');
+    await viewer.press('History', 'tab');
+    await viewer.unfold('Log');
     await viewer.press('Only warnings and errors', 'checkbox');
     await viewer.seesRow('Recent log lines', new RegExp(`^${LAST_WEEK.wednesday}.* skein-d (warn|error) .*part-1.gz`));
   });

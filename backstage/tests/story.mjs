@@ -212,6 +212,8 @@ step('an approver is notified, approves on the entity page, rejects one, and app
   await paul.press('Inbox', 'link');
   await paul.inspect('inbox', () => paul.sees('1 table is paused'));
   await paul.sees('See the problem');
+  await paul.press('Quarantine', 'tab');
+  await paul.page.getByText('1 table is paused').waitFor({ state: 'detached' });
   assert.match(JSON.stringify(await site.call('GET', '/v1/audit?actor=user:default/paul')), /plans_approved.*read it/);
 });
 
@@ -232,16 +234,17 @@ step('the owner is told, finds the lineage and the evidence, and rolls a table b
   await olga.inspect('dataset', () => olga.sees('Comes from'));
   await olga.press('legacy:podcasts.episodes', 'link');
   await olga.inspect('evidence', () => olga.sees('target read back'));
-  for (const [tab, text] of [
-    ['Batches', 'Rows read'],
+  await olga.press('History', 'tab');
+  await olga.seesRow('Who did what', /paul/);
+  for (const [title, text] of [
+    ['Batches', 'Last failure'],
     ['Log', 'Recent log lines'],
-    ['History', 'paul'],
   ]) {
-    await olga.press(tab, 'tab');
+    await olga.unfold(title);
     await olga.sees(text);
   }
   await olga.inspect('verification', async () => {
-    await olga.press('Verification', 'tab');
+    await olga.press('Evidence', 'tab');
     await olga.press('Verify every row');
     await olga.sees('rows were read on each side');
   });
@@ -376,7 +379,8 @@ step('a task is shown only to its creator and to those who see all teams', async
 
 step('the owner asks the agent for a change, reads it and accepts it', async () => {
   const olga = await visit('olga', '/migrations');
-  await olga.press('Proposals', 'link');
+  await olga.press('Inbox', 'link');
+  await olga.press('Ask the agent', 'link');
   await olga.choose('Policy', 'ratings');
   await olga.type('What should change?', 'upper-case the name');
   await olga.press('Ask');
@@ -459,6 +463,13 @@ step('the primary buttons take a stuck table through its fix and a second approv
   await paul.confirm('guests.people');
   await paul.sees('Version 4 is in force, approved by paul.');
   await paul.press(/guests.people/, 'row');
+
+  const usage = `table,reader,count,last_read\nguests.people,<b>dashboard</b>,1200,${new Date().toISOString()}\n`;
+  await site.call('POST', '/v1/connections/legacy/usage?import=trino', usage);
+  await olga.inspect('usage', async () => {
+    await olga.press('Cut-over', 'tab');
+    await olga.seesRow('Readers of the old table', /<b>dashboard.*1,200.*trino/);
+  });
   for (const [person, button] of [
     [olga, 'Cut over'],
     [paul, 'Approve the cut-over'],
@@ -471,17 +482,9 @@ step('the primary buttons take a stuck table through its fix and a second approv
   await olga.seesPhase('Retired');
   // The site's catalog `vault` is locked, so Skein cannot rule out that it uses the old files.
   await olga.sees('No removal is advised');
+  await olga.page.getByRole('region', { name: 'Recent readers' }).getByText('<b>dashboard</b>').waitFor();
   await olga.sees(/^Rows\s*3\b/);
   await olga.screenshot('retired');
-
-  const usage = `table,reader,count,last_read\nguests.people,<b>dashboard</b>,1200,${new Date().toISOString()}\n`;
-  await site.call('POST', '/v1/connections/legacy/usage?import=trino', usage);
-  await olga.inspect('usage', async () => {
-    await olga.press('Consumers', 'tab');
-    await olga.seesRow('Readers of the old table', /<b>dashboard.*1,200.*trino/);
-  });
-  await olga.press('Cut-over', 'tab');
-  await olga.page.getByRole('region', { name: 'Recent readers' }).getByText('<b>dashboard</b>').waitFor();
 });
 
 step('the death of a node is not noticed; without Skein the page says so and the catalog stays', async () => {

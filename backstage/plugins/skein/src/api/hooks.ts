@@ -17,7 +17,9 @@ function useRequest(): (path: string, body?: string) => Promise<Response> {
   return useCallback(
     async (path, body) => {
       const post = body === undefined ? {} : { method: 'POST', headers: { 'content-type': 'application/json' }, body };
-      const response = await fetchApi.fetch((await discovery.getBaseUrl('skein')) + path, post);
+      // With its cache, a browser holds a request back while an earlier one for the same address is open.
+      const options: RequestInit = { ...post, cache: 'no-store' };
+      const response = await fetchApi.fetch((await discovery.getBaseUrl('skein')) + path, options);
       if (response.ok) return response;
       const problem: unknown = await response.json().catch(() => undefined);
       throw isProblemDocument(problem) ? new SkeinError(problem) : new Error(`status ${response.status}`);

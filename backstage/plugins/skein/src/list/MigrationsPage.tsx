@@ -62,7 +62,6 @@ export function MigrationsPage(): JSX.Element {
         title="From Hive to Iceberg"
         tags={[
           { label: 'Inbox', href: `${root}/inbox` },
-          { label: 'Proposals', href: `${root}/proposals` },
           {
             label: 'Reports',
             href: withQuery(`${root}/reports`, { policy: policies.length === 1 ? policies[0] : undefined }),

@@ -65,7 +65,8 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
           [row.compares ? 'Comparison' : 'First copy']:
             row.rowsIn > 0 &&
             `${number(row.rowsIn)} rows read${row.compares ? '' : `, ${number(row.rowsOut)} written`}`,
-          Lag: row.follow?.summary,
+          // The problem above already describes missing rows.
+          Lag: !(row.follow?.missingRows && detail.problem) && row.follow?.summary,
           Rounds: row.follow && number(row.follow.rounds),
           Verified: row.follow?.verified && `${time(row.follow.verified.atMillis)}: ${row.follow.verified.summary}`,
           'Under way': row.follow?.task,

@@ -64,10 +64,10 @@ type LabelProps = { phase: string; stage?: TableStage | null; lacksRows?: boolea
 
 export const ROWS_MISSING: Look = { label: 'Rows missing', tone: styles.failed, Icon: RiErrorWarningFill };
 
-/** A published table shows its stage, unless it lacks rows. */
+/** The one state of a table: that it lacks rows, its stage once it is published, or else its phase. */
 export function PhaseLabel({ phase, stage, lacksRows, count }: LabelProps): JSX.Element {
-  const published = lacksRows ? ROWS_MISSING : stage && STAGES[stage];
-  const { label, tone, Icon } = { ...lookOf(phase), ...(phase === 'committed' && published) };
+  const published = phase === 'committed' && stage && STAGES[stage];
+  const { label, tone, Icon } = lacksRows ? ROWS_MISSING : { ...lookOf(phase), ...published };
   return (
     <Text className={`${styles.phase} ${tone}`}>
       <Icon size={16} aria-hidden />

@@ -1,5 +1,5 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
-import { Container, Header, Link } from '@backstage/ui';
+import { Container, Header, Link, Tab, TabList, TabPanel, Tabs } from '@backstage/ui';
 import type { InboxItem } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
 import { pageOf } from '../next/kinds';
@@ -9,22 +9,52 @@ import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
 
+const FILTERS: Record<string, (item: InboxItem) => boolean> = {
+  All: () => true,
+  Approvals: ({ kind, next }) => kind === 'approval' || next?.kind === 'approveCutover',
+  Quarantine: ({ kind }) => kind === 'quarantined',
+  Proposals: ({ kind, next }) => kind === 'proposal' || Boolean(next?.proposal),
+};
+
 export function InboxPage(): JSX.Element {
   const root = useRouteRef(rootRouteRef)();
+  const tags = [
+    { label: 'All migrations', href: root },
+    { label: 'Ask the agent', href: `${root}/proposals` },
+  ];
   return (
     <>
-      <Header title="Inbox" tags={[{ label: 'All migrations', href: root }]} />
+      <Header title="Inbox" tags={tags} />
       <Container>
         <Await loaded={useRead<InboxItem[]>('/inbox', { live: true })}>
           {items => (
-            <Section title="Needs a person">
-              <InboxRows title="Waits for you" root={root} items={items.filter(item => item.isMine)} />
-              <InboxRows title="Waits for others" root={root} items={items.filter(item => !item.isMine)} />
-            </Section>
+            <Tabs>
+              <TabList aria-label="Filters">
+                {Object.keys(FILTERS).map(name => (
+                  <Tab key={name} id={name}>
+                    {name}
+                  </Tab>
+                ))}
+              </TabList>
+              {Object.entries(FILTERS).map(([name, matches]) => (
+                <TabPanel key={name} id={name} style={{ paddingInline: 0 }}>
+                  <Waiting root={root} items={items.filter(matches)} />
+                </TabPanel>
+              ))}
+            </Tabs>
           )}
         </Await>
       </Container>
     </>
+  );
+}
+
+function Waiting({ root, items }: { root: string; items: InboxItem[] }): JSX.Element {
+  return (
+    <Section title="Needs a person">
+      <InboxRows title="Waits for you" root={root} items={items.filter(item => item.isMine)} />
+      <InboxRows title="Waits for others" root={root} items={items.filter(item => !item.isMine)} />
+    </Section>
   );
 }
 
