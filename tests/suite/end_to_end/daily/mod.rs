@@ -8,3 +8,4 @@ mod reading;
 mod sessions;
 mod stories;
 mod terminal;
+mod tutorial;

@@ -140,19 +140,17 @@ fn a_policy_cannot_name_a_command_or_a_rename_that_its_connection_lacks() {
     }
 }
 
-/// The tutorial continues the quick start, in its folder.
-const TUTORIAL: &str =
-    concat!(include_str!("../../../../docs/start/copy.md"), include_str!("../../../../docs/start/tutorial.md"));
+const LIVE_DATABASE: &str = concat!(include_str!("../../../../docs/start/copy.md"), include_str!("live_database.md"));
 
 #[test]
-fn the_tutorial_works_word_for_word() {
-    let playbook = Playbook::new(TUTORIAL);
+fn a_script_moves_a_live_database_and_its_job() {
+    let playbook = Playbook::new(LIVE_DATABASE);
     playbook.is_shown_by(&playbook.run(.., &[]));
 }
 
 #[test]
-fn the_tutorial_reaches_its_end_after_a_rollback_and_a_repair() {
-    let (before, after) = TUTORIAL.split_once("## 6. Cut over").expect("the tutorial has this heading");
+fn that_script_reaches_its_end_after_a_rollback_and_a_repair() {
+    let (before, after) = LIVE_DATABASE.split_once("## 6. Cut over").expect("the page has this heading");
     let page: String = [before, include_str!("accidents.md"), after].concat();
     let playbook = Playbook::new(page.leak());
     playbook.is_shown_by(&playbook.run(.., &[]));
