@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 use skein_protocol::api::Action;
 
-use crate::args::{Arguments, Command, Connection};
+use crate::args::{Arguments, Choice, Command, Connection};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
 use crate::commands::migrations::act::Then;
@@ -24,10 +24,12 @@ use crate::{demo, local, watch};
 pub(crate) fn run(mut arguments: Arguments) -> Result<Exit> {
     let Some(ledger) = ledger_of(&mut arguments)? else {
         output::repeat_options(arguments.repeated.clone());
-        return call(arguments, |connection| Client::new(&sessions::resolve(connection)?));
+        return call(arguments, None, |connection| Client::new(&sessions::resolve(connection)?));
     };
     output::repeat_options(arguments.repeated.clone());
-    state::with_ledger(&ledger, |connection| call(Arguments { connection, ..arguments }, Client::of_own_node))
+    state::with_ledger(&ledger, |connection| {
+        call(Arguments { connection, ..arguments }, Some(&ledger), Client::of_own_node)
+    })
 }
 
 /// The ledger of `skein copy` that the command acts on, unless it is for a node.
@@ -57,16 +59,35 @@ fn is_about_tables(command: &Command) -> bool {
         C::Inbox { .. } | C::List { .. } | C::Show { .. } | C::Wait { .. } | C::Logs { .. } => true,
         C::Report(_) | C::Bundle(_) | C::Rounds { .. } | C::Anomalies(_) | C::Lineage(_) | C::Verify(_) => true,
         C::Sync { .. } | C::Approve { .. } | C::Reject { .. } | C::Rollback(_) | C::Detach { .. } => true,
-        C::Resume(_) | C::Retry(_) | C::Cancel(_) => true,
+        C::Resume(_) | C::Retry(_) | C::Cancel(_) | C::Cutover(_) | C::Cutovers { .. } | C::Retire(_) => true,
         _ => false,
     }
 }
 
-fn call(arguments: Arguments, connect: fn(&Connection) -> Result<Client>) -> Result<Exit> {
+/// The tables whose sources the command would read again.
+fn read_again(command: &Command) -> Option<&Choice> {
+    match command {
+        Command::Sync { choice, .. } => Some(choice),
+        Command::Verify(arguments) if !arguments.last => Some(&arguments.choice),
+        Command::Resume(arguments) | Command::Retry(arguments) => Some(&arguments.choice),
+        _ => None,
+    }
+}
+
+fn call(
+    arguments: Arguments,
+    ledger: Option<&LedgerFolder>,
+    connect: fn(&Connection) -> Result<Client>,
+) -> Result<Exit> {
     let Arguments { connection, output: format, command, .. } = arguments;
     let client = || connect(&connection);
     let mut resolver = NameResolver::new(&client);
-    let outcome = resolver.resolve(command).and_then(|command| execute(command, &connection, connect, format));
+    let outcome = resolver.resolve(command).and_then(|command| {
+        if let Some((ledger, choice)) = ledger.zip(read_again(&command)) {
+            state::require_own_settings(&client()?, ledger, choice)?;
+        }
+        execute(command, &connection, connect, format)
+    });
     outcome.map_err(|error| resolver.with_correction(error))
 }
 

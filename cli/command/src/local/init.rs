@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
-use skein_policy::{Draft, Policy};
+use skein_policy::{Draft, Policy, SchemaRules, Spec};
 
 use super::address::{CatalogAddress, is_catalog};
 use super::connections::{absolute, lake};
@@ -141,9 +141,11 @@ fn continuing(copied: &Policy, first: &str) -> Result<String> {
     policy.metadata.owner = first.metadata.owner;
     policy.spec.source.include = first.spec.source.include;
     policy.spec.cutover = first.spec.cutover;
-    let limit = policy.spec.approval.max_removed_percent;
+    // What a person has allowed for one copy is not allowed for every table and round.
+    let limits = [policy.spec.approval.max_removed_percent, first.spec.approval.max_removed_percent];
     policy.spec.approval = first.spec.approval;
-    policy.spec.approval.max_removed_percent = limit.or(policy.spec.approval.max_removed_percent);
+    policy.spec.approval.max_removed_percent = limits.into_iter().flatten().min();
+    policy.spec.validate.tolerances.changed_keys = false;
     Ok(format!(
         "# What moves where. `skein docs policy` has every key, and `skein lint` checks this file.
 # Keep the name `{POLICY}`: the tables that `skein copy` has published belong to it.
@@ -166,6 +168,13 @@ fn left_behind(takeover: &Takeover, new: Option<&str>, file: &Path) -> Result<Ve
             "{} selects copied tables, which belong to the policy `{POLICY}`: {}. Give it that name, or exclude them.",
             file.display(),
             names(selected)
+        ));
+    }
+    let Spec { schema, clean, filter, .. } = &policy.spec;
+    if new.is_some() && (filter.is_some() || !clean.is_empty() || *schema != SchemaRules::default()) {
+        warnings.push(format!(
+            "{} has the rules of the copy, which now apply to every table that it selects. Read it before you apply it.",
+            file.display()
         ));
     }
     if new.is_some() && !takeover.left.is_empty() {

@@ -144,7 +144,7 @@ fn write(file: &Path, text: &str) -> Result<()> {
 }
 
 /// From now on, Ctrl-C prints `message` before it ends the process.
-fn on_interrupt(message: &'static str) -> Result<()> {
+pub(crate) fn on_interrupt(message: &'static str) -> Result<()> {
     /// The exit code that shells give to a command that SIGINT ended.
     const INTERRUPTED: i32 = 130;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;

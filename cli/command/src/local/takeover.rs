@@ -53,7 +53,7 @@ pub(super) fn search(ledgers: &Ledgers, node: &NewNode<'_>) -> Result<Search> {
     let own = ledgers.of_source(node.source)?;
     let mut related = Vec::new();
     for ledger in ledgers.all()?.into_iter().filter(|ledger| ledger.path != own.path) {
-        if ledger.sources()?.keys().any(|other| are_nested(other, node.source)) {
+        if ledger.sources()?.iter().any(|other| are_nested(other, node.source)) {
             related.push((false, TablePaths::load(&ledger)?.paths, ledger));
         }
     }
@@ -95,16 +95,15 @@ enum Opening {
 impl Takeover {
     fn open(ledger: LedgerFolder, node: &NewNode<'_>, is_same_source: bool) -> Result<Opening> {
         let lock = ledger.lock()?;
-        match ledger.taken_over_by()? {
-            // This node's configuration is gone, or an earlier `init` was interrupted before it wrote that.
-            Some(config) if config == node.config && ledger.data().exists() => ledger.unmark_taken_over()?,
-            Some(config) if config == node.config && node.data.exists() => {
-                std::fs::rename(node.data, ledger.data())
-                    .with_context(|| format!("{} cannot be moved", node.data.display()))?;
-                ledger.unmark_taken_over()?;
+        if let Some(config) = ledger.taken_over_by()? {
+            // That node may be running, and its ledger has moved on since the copy.
+            if config == node.config && (node.data.exists() || ledger.data().exists()) {
+                bail!(
+                    "the node of {} has already taken the copied tables over\nnext: put that file back, and start the node with it",
+                    config.display()
+                );
             }
-            Some(config) => return Ok(Opening::Refused(format!("the node of {} has them", config.display()))),
-            None => {}
+            return Ok(Opening::Refused(format!("the node of {} has them", config.display())));
         }
         if ledger.unfinished()?.is_some() {
             bail!("a `skein copy` into this target has not finished\nnext: run that command to its end, then this one");

@@ -41,7 +41,7 @@ fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_i
 fn separate_ledgers_as_earlier_releases_made_them_keep_a_shared_table_in_sync_and_are_searched() {
     let world = World::with(&[("a.db/first/dt=1/x", FEW), ("a.db/second/dt=1/x", FEW)]);
     let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
-    run("skein copy legacy/warehouse/a.db/first new; rm new/.skein/*/sources.json", 0);
+    run("skein copy legacy/warehouse/a.db/first new; rm new/.skein/*/{sources,table-settings}.json", 0);
     world.write(&[("a.db/first/dt=2/x", FEW)]);
     let said = run("skein copy legacy/warehouse new --verify", 0);
     assert!(said.contains("2 tables are published and equal their sources: 9 rows."), "{said}");
@@ -68,13 +68,46 @@ fn sources_share_a_ledger_whose_tables_keep_their_files_and_rules() {
     assert!(run("skein verify a.first a.second --ledger new", 0).contains("2 of 2 tables equal"));
 
     run("skein copy legacy/warehouse/a.db/second new --anew --policy - <<<'filter: id > 0'", 0);
-    run("skein sync a.first --wait", 1);
+    assert!(run("skein sync a.first --wait", 1).contains("other rules or options than the copy of a.first"));
     assert!(run("skein copy legacy/warehouse/a.db/first new --verify", 0).contains("its source: 6 rows"));
 
     let said = run("skein init --source legacy/warehouse --target new", 0);
     assert!(said.contains("a.first") && said.contains("excludes these copied tables"), "{said}");
     assert!(run("skein lint policy.yaml; grep exclude policy.yaml", 0).contains("a.second"));
     assert!(run("skein copy legacy/warehouse/a.db/first new", 1).contains("has taken these tables over"));
+    let again = run("rm skein-node.yaml policy.yaml; skein init --source legacy/warehouse --target new", 1);
+    assert!(again.contains("put that file back") && world.root().join("node/token").exists(), "{again}");
+}
+
+#[test]
+fn the_rules_of_a_later_copy_never_unmask_an_earlier_table() {
+    let world = World::empty();
+    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    run(r"for t in a b c; do mkdir -p wh/s.db/$t; printf 'name,email\nAnn,ann@x.org\n' > wh/s.db/$t/1.csv; done", 0);
+    run("echo 'schema: { mask: [{ column: email, with: redact }] }' > mask.yaml", 0);
+    run("skein copy wh/s.db/a new --policy mask.yaml", 0);
+    run("skein copy wh/s.db/a new", 1);
+    run("skein copy wh/s.db/c new", 0);
+    assert_eq!(run("ls new/.skein | wc -l", 0).trim(), "2", "a refused copy does not open its ledger to other rules");
+
+    run("skein copy wh/s.db/b new --policy mask.yaml; skein copy wh/s.db/b new --anew", 0);
+    run("skein copy wh one --include s.a --policy mask.yaml; skein copy wh one --include s.b", 0);
+    for lake in ["new", "one"] {
+        for verb in ["sync", "verify --repair", "rollback s.a --yes --ledger LAKE; skein retry"] {
+            let said = run(&format!("skein {} s.a --ledger {lake}", verb.replace("LAKE", lake)), 1);
+            assert!(said.contains("other rules or options than the copy of s.a"), "{said}");
+        }
+    }
+}
+
+#[test]
+fn the_copy_of_another_source_does_not_hide_a_table_that_has_stopped() {
+    let world = World::with(&[("a.db/good/x", FEW)]);
+    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    run("mkdir legacy/warehouse/a.db/bad; echo PAR1 > legacy/warehouse/a.db/bad/x.parquet", 0);
+    run("skein copy legacy/warehouse/a.db/bad new", 3);
+    run("skein copy legacy/warehouse/a.db/good new", 0);
+    assert!(run("skein show a.bad", 0).contains("quarantined"));
 }
 
 #[test]

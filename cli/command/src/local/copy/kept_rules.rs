@@ -42,7 +42,7 @@ impl KeptRules {
     }
 
     /// The hash of these rules and of the options in `connections`.
-    pub(super) fn settings(&self, connections: &Value) -> Hash256 {
+    pub(in crate::local) fn settings(&self, connections: &Value) -> Hash256 {
         settings_of(connections, &format!("{}\n{}", self.spec, self.reading))
     }
 
@@ -51,6 +51,11 @@ impl KeptRules {
         // A command that is killed just after it has applied the policy leaves no file.
         std::fs::read_to_string(file(folder, row.generation))
             .is_ok_and(|earlier| earlier != self.text(self.has_file_types))
+    }
+
+    /// Whether `copy` has applied this version of the policy.
+    pub(in crate::local) fn are_recorded(folder: &Path, generation: Generation) -> bool {
+        file(folder, generation).exists()
     }
 
     pub(super) fn record(&self, folder: &Path, generation: Generation) -> Result<()> {

@@ -22,7 +22,7 @@ use skein_protocol::api::{Action, ApplyAnswer, MigrationRow, PlanDiff};
 use super::connections::{absolute, lake, warehouse_below};
 use super::rules::{PolicyArguments, policy_of};
 use super::source::{check_outside, is_iceberg, legacy, table_of, tell_assumption};
-use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing, TablePaths};
+use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing, TablePaths, TableSettings};
 use super::{OwnNode, advice, anew, on_interrupt, scratch, secrets, understood};
 use crate::args::CopyArgs;
 use crate::client::Client;
@@ -141,7 +141,7 @@ impl CopyJob<'_> {
             node.stop()?;
             ledger.mark_finished()?;
         }
-        ledger.record_source(self.source, settings)?;
+        ledger.record_source(self.source)?;
         Ok((ledger, lock))
     }
 
@@ -168,8 +168,8 @@ impl CopyJob<'_> {
             (sharing, connections) = self.shared_in(ledger)?;
             node = OwnNode::start(&ledger.path, &connections)?;
         }
-        let mut published = node.client.migrations(&[], u32::MAX)?.items;
-        published.retain(is_published);
+        let (mut published, unpublished): (Vec<_>, Vec<_>) =
+            node.client.migrations(&[], u32::MAX)?.items.into_iter().partition(is_published);
         let names: BTreeSet<&TableName> = published.iter().map(|row| &row.dataset).collect();
         let own = sharing.own.iter().filter(|(table, _)| names.contains(table)).collect();
         earlier::check_layout(self.source, &own, &connections["legacy"], self.policy)?;
@@ -182,13 +182,18 @@ impl CopyJob<'_> {
         }
         let policy = without_foreign(&document, &sharing)?;
         let settings = KeptRules::of(&policy)?.settings(self.connections);
-        ledger.record_source(self.source, settings)?;
-        let document = overlap::excluding(&document, &sharing.copied_otherwise(settings))?;
+        let recorded = TableSettings::load(ledger)?;
+        let otherwise: Vec<_> =
+            sharing.foreign.keys().filter(|table| !recorded.are_those_of(table, settings)).collect();
+        let document = overlap::excluding(&document, &otherwise)?;
         published.retain(|row| policy.spec.source.selects(&row.dataset));
 
         let job = CopyJob { connections: &connections, document: &document, policy: &policy, ..self };
         let (rechecks, unused_masks) = job.update(&node.client, ledger, published)?;
         let rows = selected(&node.client, &policy)?;
+        if sharing.has_other_sources() {
+            warn_of_dropped(&unpublished, &rows);
+        }
         let copied = rows.iter().filter(|row| !rechecks.contains_key(&row.id));
         paths.record(&node.client, &connections["legacy"], copied)?;
         let mut tables = result::gather(&node.client, &ledger.path, &rows, rechecks)?;
@@ -197,6 +202,17 @@ impl CopyJob<'_> {
         drop(lock);
         job.update_overlaps(ledgers, &mut tables)?;
         result::show(&self.arguments.source, &tables, &unused_masks, &ledger.path, format)
+    }
+}
+
+/// Names the stopped tables of other sources. This command's policy does not have them, so no status shows them any more.
+fn warn_of_dropped(unpublished: &[MigrationRow], own: &[MigrationRow]) {
+    let stopped = unpublished.iter().filter(|row| row.phase.is_stopped());
+    let dropped = stopped.filter(|row| own.iter().all(|one| one.dataset != row.dataset));
+    let names: Vec<String> = dropped.map(|row| row.dataset.to_string()).collect();
+    if !names.is_empty() {
+        let names = output::some_of(&names);
+        note!("warning: an earlier copy has not published {names}. Only repeating that copy shows the cause again.");
     }
 }
 
@@ -404,6 +420,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
         note!("resuming: {} done already", output::counted_as(done, "batch is", "batches are"));
     }
     let mut rows = selected(client, policy)?;
+    TableSettings::load(ledger)?.record(&rows, rules.settings(connections))?;
     let is_stopped = |row: &MigrationRow| matches!(row.phase, Phase::Paused | Phase::Quarantined | Phase::RolledBack);
     let stopped: BTreeSet<_> = before.iter().filter(|row| is_stopped(row)).map(|row| row.id).collect();
     rows.retain(|row| is_stopped(row) && stopped.contains(&row.id));

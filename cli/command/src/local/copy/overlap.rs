@@ -30,7 +30,7 @@ impl Ledgers {
         let reads_iceberg = is_iceberg(&connections["legacy"]);
         let mut others = Vec::new();
         for ledger in self.all()?.into_iter().filter(|ledger| ledger.path != own.path) {
-            let related = ledger.sources()?.into_keys().find(|other| reads_iceberg || are_nested(source, other));
+            let related = ledger.sources()?.into_iter().find(|other| reads_iceberg || are_nested(source, other));
             others.extend(related.map(|other| (other, ledger)));
         }
         if others.is_empty() {

@@ -4,10 +4,11 @@
 //! its own if it has other rules or options, or if its table names are taken. Releases up to 0.5 made one for each source.
 
 mod opening;
+mod settings;
 mod sharing;
 mod table_paths;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File, TryLockError};
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
@@ -21,7 +22,9 @@ use skein_model::hash::Hash256;
 use super::connections::absolute;
 use crate::output::note;
 pub(crate) use opening::{find, with_ledger};
-pub(super) use sharing::{Sharing, are_nested, is_within, settings_of};
+pub(crate) use settings::require_own_settings;
+pub(super) use settings::{TableSettings, settings_of};
+pub(super) use sharing::{Sharing, are_nested, is_within};
 pub(super) use table_paths::TablePaths;
 
 /// The state folder within a local target, and the one in the working folder for a target in an object store.
@@ -31,7 +34,6 @@ const FOR_STORE: &str = "skein-state";
 const CONFIG: &str = "node.yaml";
 const DATA: &str = "data";
 const LOCK: &str = "lock";
-/// Each source of the ledger, with the hash of its rules and options.
 const SOURCES: &str = "sources.json";
 /// Exists while a command has tables left to copy, and names its source.
 const UNFINISHED: &str = "unfinished";
@@ -67,7 +69,7 @@ impl Ledgers {
         let own = self.begun_by(source);
         if !own.path.exists() {
             for ledger in self.all()? {
-                if ledger.sources()?.contains_key(source) {
+                if ledger.sources()?.contains(source) {
                     return Ok(ledger);
                 }
             }
@@ -79,7 +81,7 @@ impl Ledgers {
     pub(super) fn all(&self) -> Result<Vec<LedgerFolder>> {
         let mut own = Vec::new();
         for ledger in LedgerFolder::all_in(&self.state)? {
-            if ledger.sources()?.keys().any(|source| self.begun_by(source).path == ledger.path) {
+            if ledger.sources()?.iter().any(|source| self.begun_by(source).path == ledger.path) {
                 own.push(ledger);
             }
         }
@@ -127,22 +129,19 @@ impl LedgerFolder {
         Ok(config["connections"].clone())
     }
 
-    /// Its sources, each with the [settings](settings_of) of its last copy. An earlier release has recorded no settings.
-    pub(super) fn sources(&self) -> Result<BTreeMap<String, Option<Hash256>>> {
+    /// Its sources. A ledger of an earlier release has one, which only its configuration names.
+    pub(super) fn sources(&self) -> Result<BTreeSet<String>> {
         let file = self.path.join(SOURCES);
         match read(&file)? {
             Some(text) => serde_json::from_str(&text).with_context(|| format!("{} cannot be read", file.display())),
-            None => {
-                let source = self.connections()?["legacy"]["warehouse"].as_str().map(str::to_owned);
-                Ok(source.into_iter().map(|source| (source, None)).collect())
-            }
+            None => Ok(self.connections()?["legacy"]["warehouse"].as_str().map(str::to_owned).into_iter().collect()),
         }
     }
 
-    pub(super) fn record_source(&self, source: &str, settings: Hash256) -> Result<()> {
+    pub(super) fn record_source(&self, source: &str) -> Result<()> {
         let file = self.path.join(SOURCES);
-        let mut sources = if file.exists() { self.sources()? } else { BTreeMap::new() };
-        sources.insert(source.to_owned(), Some(settings));
+        let mut sources = if file.exists() { self.sources()? } else { BTreeSet::new() };
+        sources.insert(source.to_owned());
         replace(&file, &serde_json::to_string(&sources)?)
     }
 

@@ -39,7 +39,7 @@ pub(crate) fn find(named: Option<&Path>, subjects: &[String]) -> Result<Option<L
         (several, _) => {
             let mut options = String::new();
             for ledger in several {
-                let sources = Vec::from_iter(ledger.sources()?.into_keys()).join(", ");
+                let sources = Vec::from_iter(ledger.sources()?).join(", ");
                 options += &format!("\n  --ledger {}  # from {sources}", quoted(&ledger.path.to_string_lossy()));
             }
             bail!("`skein copy` has left several ledgers that could be meant\nnext: add one of these options{options}")

@@ -13,8 +13,7 @@ use skein_model::connection::is_object;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 
-use super::{LedgerFolder, LedgerLock, Ledgers, TablePaths};
-use crate::local::secrets;
+use super::{LedgerFolder, LedgerLock, Ledgers, TablePaths, TableSettings};
 use crate::local::source::list_paths;
 
 type Paths = BTreeMap<TableName, String>;
@@ -25,16 +24,6 @@ pub(in crate::local) fn is_within(path: &str, folder: &str) -> bool {
 
 pub(in crate::local) fn are_nested(one: &str, other: &str) -> bool {
     is_within(one, other) || is_within(other, one)
-}
-
-/// The hash of a command's `rules`, and of all in its connections that decides how tables are read and written.
-pub(in crate::local) fn settings_of(connections: &Value, rules: &str) -> Hash256 {
-    let mut connections = connections.clone();
-    secrets::move_to_variables(&mut connections);
-    if let Some(source) = connections["legacy"].as_object_mut() {
-        source.retain(|key, _| !["warehouse", "layout", "tablePaths", "allowedRoots"].contains(&key.as_str()));
-    }
-    Hash256::of(format!("{connections}\n{rules}").as_bytes())
 }
 
 impl Ledgers {
@@ -54,16 +43,20 @@ impl Ledgers {
             let Some(lock) = ledger.try_lock()? else { continue };
             let sources = ledger.sources()?;
             let is_free = ledger.unfinished()?.is_none() && ledger.taken_over_by()?.is_none();
-            if !is_free || sources.values().any(|other| *other != Some(settings)) {
+            let kept = TablePaths::load(&ledger)?.paths;
+            let recorded = TableSettings::load(&ledger)?;
+            let is_alike = !kept.is_empty() && kept.keys().all(|table| recorded.are_those_of(table, settings));
+            // The next policy would drop a table that has stopped before it was published, and hide its problem.
+            let is_complete = recorded.by_table.keys().all(|table| kept.contains_key(table));
+            if !(is_free && is_alike && is_complete) {
                 continue;
             }
             let listed = match &listed {
                 Some(listed) => listed,
                 None => listed.insert(list_paths(connection)?),
             };
-            let kept = TablePaths::load(&ledger)?.paths;
             // A link can lead a table out of its source, and then no path tells whose it is.
-            let has_owners = kept.values().all(|path| sources.keys().any(|other| is_within(path, other)));
+            let has_owners = kept.values().all(|path| sources.iter().any(|other| is_within(path, other)));
             if has_owners && names_agree(source, listed, &kept) {
                 return Ok(Some((ledger, lock)));
             }
@@ -86,12 +79,12 @@ pub(in crate::local) struct Sharing {
     pub(in crate::local) own: Paths,
     /// The tables of the other sources.
     pub(in crate::local) foreign: Paths,
-    other_sources: BTreeMap<String, Option<Hash256>>,
+    other_sources: BTreeSet<String>,
 }
 
 impl Sharing {
     pub(in crate::local) fn of(ledger: &LedgerFolder, source: &str, connection: &Value) -> Result<Self> {
-        let mut sharing = Self { own: Paths::new(), foreign: Paths::new(), other_sources: BTreeMap::new() };
+        let mut sharing = Self { own: Paths::new(), foreign: Paths::new(), other_sources: BTreeSet::new() };
         if connection["kind"] != "hive-files" {
             return Ok(sharing);
         }
@@ -101,7 +94,7 @@ impl Sharing {
         for (table, path) in TablePaths::load(ledger)?.paths {
             if is_within(&path, source) {
                 sharing.own.insert(table, path);
-            } else if sharing.other_sources.keys().any(|other| is_within(&path, other)) {
+            } else if sharing.other_sources.iter().any(|other| is_within(&path, other)) {
                 sharing.foreign.insert(table, path);
             } else {
                 linked.insert(table, path);
@@ -126,7 +119,7 @@ impl Sharing {
             let earlier = ledger.connections()?;
             let named = [&earlier["legacy"], plain].into_iter().filter_map(|one| one["allowedRoots"].as_array());
             let mut roots: BTreeSet<&str> = named.flatten().filter_map(Value::as_str).collect();
-            roots.extend(self.other_sources.keys().map(String::as_str));
+            roots.extend(self.other_sources.iter().map(String::as_str));
             roots.retain(|root| is_object(root) || Path::new(root).exists());
             roots.insert(source);
             connection["allowedRoots"] = json!(roots);
@@ -134,13 +127,8 @@ impl Sharing {
         Ok(connection)
     }
 
-    /// The foreign tables whose sources were last copied with other `settings`. This command's rules must not reach them.
-    pub(in crate::local) fn copied_otherwise(&self, settings: Hash256) -> Vec<&TableName> {
-        let is_alike = |path: &str| {
-            let mut owners = self.other_sources.iter().filter(|(source, _)| is_within(path, source)).peekable();
-            owners.peek().is_some() && owners.all(|(_, other)| *other == Some(settings))
-        };
-        self.foreign.iter().filter(|(_, path)| !is_alike(path)).map(|(table, _)| table).collect()
+    pub(in crate::local) fn has_other_sources(&self) -> bool {
+        !self.other_sources.is_empty()
     }
 }
 
