@@ -18,8 +18,19 @@ const MAX_SEARCHED_BYTES: u64 = 64 << 20;
 /// How much of a file shows whether it is text.
 const HEAD_BYTES: u64 = 8192;
 /// Folders of tools and their output. `target` is Maven's, sbt's and dbt's, if such a project is beside it.
-const SKIPPED: [&str; 9] =
-    [".git", ".idea", ".ipynb_checkpoints", ".hg", ".svn", "node_modules", "__pycache__", "dbt_packages", ".tox"];
+const SKIPPED: [&str; 11] = [
+    ".skein",
+    "skein-state",
+    ".git",
+    ".idea",
+    ".ipynb_checkpoints",
+    ".hg",
+    ".svn",
+    "node_modules",
+    "__pycache__",
+    "dbt_packages",
+    ".tox",
+];
 const BUILDS: [&str; 3] = ["pom.xml", "build.sbt", "dbt_project.yml"];
 /// Endings of prose and of tools' output, which use no table.
 const NO_CODE: &str = "md rst adoc html css svg map lock log out sarif diff patch orig";
@@ -52,6 +63,8 @@ impl Language {
             .unwrap_or(&name);
         match name.rsplit('.').next().unwrap_or(name) {
             _ if NAMES.contains(&name) => Self::Prose,
+            // A node's configuration and Iceberg's metadata name the old folders, and are no jobs.
+            _ if name == "skein-node.yaml" || name.ends_with(".metadata.json") => Self::Prose,
             "sql" | "hql" | "q" | "ddl" | "hive" | "hiveql" | "sparksql" => Self::Sql,
             "py" => Self::Python,
             "scala" | "sc" | "java" => Self::Scala,
