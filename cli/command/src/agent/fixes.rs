@@ -106,6 +106,8 @@ fn lacking(client: &Client, document: &str) -> Result<Vec<LackingFix>> {
         return Ok(Vec::new());
     }
     let applied: PolicyDetail = client.get(&format!("/v1/policies/{name}"), &[])?;
+    // The newest version may wait for its approval, while the one in force still has the fix.
+    let is_pending = applied.pending.is_some();
     let applied: Policy = serde_json::from_value(applied.document)?;
     let applied_text = Draft::of(&applied)?.write();
     let mut lacking = Vec::new();
@@ -113,7 +115,7 @@ fn lacking(client: &Client, document: &str) -> Result<Vec<LackingFix>> {
     for row in accepted.iter().rev() {
         let detail = get(client, row.number)?;
         let Some(change) = &detail.body.change else { continue };
-        if is_in(change, row, &applied, &applied_text) == Some(true)
+        if (is_pending || is_in(change, row, &applied, &applied_text) == Some(true))
             && is_in(change, row, &own, document) == Some(false)
         {
             lacking.push(LackingFix(detail));

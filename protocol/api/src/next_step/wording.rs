@@ -195,7 +195,9 @@ impl StepSubject<'_> {
             }
             Some(OpenFix { effect: Some(ProposalEffect::Loses), number, .. }) => {
                 let mut step = self.help(scope);
-                step.summary += &format!(" The agent's proposal {number} would drop data or loosen a check.");
+                step.summary += &format!(
+                    " The agent's proposal would drop data or loosen a check (`skein proposals show {number}`)."
+                );
                 NextStep { proposal: Some(number), ..step }
             }
             Some(OpenFix { effect, number, summary }) => {
@@ -426,7 +428,7 @@ impl StepSubject<'_> {
             until = watched.map(|handover| handover.probation_until).filter(|end| *end > self.now).min();
         }
         if until.is_some() {
-            summary.push_str(" Another table is still on probation.");
+            summary.push_str(" At least one other table is still on probation.");
         }
         NextStep { until, ..self.action(NextKind::Retire, "Retire", summary, "retire", None) }
     }

@@ -104,7 +104,7 @@ fn journey(row: &PolicyRow, rule: Approval, stages: &StageCounts) -> Vec<Step> {
             stages.before_cutover(),
             "Your jobs stop, Skein copies the last changes, and the jobs move to the new tables.",
         ),
-        ("Retire", cut_over, "After a probation, each table's Retirement tab says how to remove its old data."),
+        ("Retire", cut_over, "After a probation, each table's Cut-over tab says how to remove its old data."),
     ];
     let first_open = all.iter().position(|(_, tables, _)| *tables > 0).unwrap_or(all.len());
     let mut journey = Vec::new();

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use skein_model::ids::TableName;
 use skein_model::note::Notes;
 
-/// The warning that goes with the statements of a table that is still on probation.
-pub const NOT_RETIRED: &str = "The table is still on probation. Retire it before you run these statements.";
+/// The warning that goes with the statements of a table that is not retired.
+pub const NOT_RETIRED: &str = "The table is not retired yet. Retire it before you run these statements.";
 
 /// The statements for one part of a source: a folder, a single file, or the table's entry in its catalog.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

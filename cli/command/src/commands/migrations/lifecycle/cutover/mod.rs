@@ -20,6 +20,7 @@ use crate::args::{Choice, CutoverArgs};
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue};
+use crate::local::on_interrupt;
 use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, note};
@@ -114,7 +115,12 @@ fn send(client: &Client, number: u64, decision: CutoverDecision, reason: &str) -
 
 /// Follows a cut-over. A person at a terminal is asked for each decision that is theirs to make.
 fn accompany(client: &Client, mut cutover: CutoverView, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
-    while is_dialogue(format) && !arguments.yes {
+    let asks = is_dialogue(format) && !arguments.yes;
+    if !asks {
+        return follow(client, cutover, format);
+    }
+    on_interrupt("interrupted: the cut-over is still open. The same command goes on with it, and --abort ends it")?;
+    loop {
         cutover = await_rest(client, cutover)?;
         let Some(decision) = cutover.waits_for.filter(|decision| cutover.allowed.contains(decision)) else { break };
         let question = match decision {
