@@ -81,6 +81,12 @@ export class Person {
     await this.page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: place }).click();
   }
 
+  /** Opens one filter of the inbox. */
+  async inbox(filter) {
+    await this.go('Inbox');
+    await this.page.getByRole('navigation', { name: 'Filters of the inbox' }).getByRole('link', { name: filter }).click();
+  }
+
   /** Keeps a picture of the page, or of the top of a very long one. */
   async picture(name) {
     const clip = { x: 0, y: 0, width: PICTURE_PIXELS, height: PICTURE_PIXELS };

@@ -35,9 +35,10 @@ export function glance(site) {
       await page.goBack();
     }
     await page.locator('.cells a.copied').first().click();
-    await page.getByRole('heading', { name: 'Who did what' }).waitFor();
     await page.getByText('writers moved').first().waitFor();
     await vera.picture('story-readiness');
+    await page.getByRole('link', { name: 'History' }).click();
+    await page.getByRole('heading', { name: 'Who did what' }).waitFor();
     assert.deepEqual(vera.faults, []);
     await vera.leave();
   });

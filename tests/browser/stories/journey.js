@@ -110,7 +110,8 @@ async function namesTheFix(page) {
   }
   assert.match(await page.locator('main .primary').innerText(), /Review.*fix/);
   assert.doesNotMatch(await page.getByRole('alert').innerText(), /What to do/);
-  for (const name of [/^Inbox \d+ waiting/, 'Proposals 1 waiting']) await page.getByRole('link', { name }).waitFor();
+  await page.getByRole('link', { name: /^Inbox \d+ waiting/ }).click();
+  await page.getByRole('link', { name: 'Proposals 1 waiting' }).waitFor();
 }
 
 async function countsDown(page) {

@@ -32,7 +32,7 @@ export function proposals(site) {
       assert.deepEqual(await look(olga, undefined, `story-${name}`), []);
       await page.setViewportSize(SCREENS.wide);
     };
-    await olga.go('Proposals');
+    await olga.inbox('Proposals');
     await page.getByRole('link', { name: 'skip the rule rename of <b>customer</b>' }).click();
     await page.getByRole('region', { name: 'Sample rows' }).waitFor();
     await inspect('proposal');

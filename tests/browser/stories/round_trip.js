@@ -19,7 +19,7 @@ export function roundTrip(site) {
       await reaches(olga, 'approval', scripts);
       assert.equal(await olga.page.getByRole('button', { name: 'Approve' }).count(), 0, 'operators approve nothing');
 
-      await paul.go('Approvals');
+      await paul.inbox('Approvals');
       await paul.page.getByRole('link', { name: dataset }).click();
       await paul.page.getByRole('heading', { name: 'From source to target' }).waitFor();
       await paul.page.getByRole('region', { name: 'Sample rows' }).waitFor();
