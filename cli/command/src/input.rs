@@ -1,4 +1,4 @@
-//! Input from the user: documents from files or standard input, and confirmations.
+//! Input from the user: documents from files or standard input, confirmations, and Ctrl-C.
 
 use std::io::{IsTerminal, Read};
 use std::path::Path;
@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail};
 use skein_model::text;
 use skein_policy::MAX_DOCUMENT_BYTES as MAX_POLICY_BYTES;
 use skein_terminal::Stream;
+use tokio::signal::unix::{SignalKind, signal};
 
 use crate::output::Format;
 
@@ -76,4 +77,18 @@ pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
 /// Whether a person reads the output and can answer, so that a command may go on to the next steps and ask about them.
 pub(crate) fn is_dialogue(format: Format) -> bool {
     format == Format::Table && std::io::stdin().is_terminal() && Stream::Out.is_terminal()
+}
+
+/// From now on, Ctrl-C prints `message` before it ends the process.
+pub(crate) fn on_interrupt(message: &'static str) -> Result<()> {
+    /// The exit code that shells give to a command that SIGINT ended.
+    const INTERRUPTED: i32 = 130;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
+    let mut interrupts = runtime.block_on(async { signal(SignalKind::interrupt()) })?;
+    std::thread::spawn(move || {
+        runtime.block_on(interrupts.recv());
+        crate::output::tell(&format!("\n{message}\n"));
+        std::process::exit(INTERRUPTED)
+    });
+    Ok(())
 }

@@ -1,12 +1,10 @@
 //! `agent` and `proposals`: asks for changes of a policy, shows them, and accepts them or writes them into a file.
 
-pub(crate) mod fixes;
 pub(crate) mod mcp;
 
-use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Result, bail};
 use skein_ledger::proposals::{ProposalEffect, ProposalKind, ProposalState};
 use skein_model::ids::PolicyName;
 use skein_protocol::api::{AgentRequest, ApplyAnswer, ProposalDecision, ProposalDetail, ProposalRow};
@@ -15,6 +13,7 @@ use crate::args::{AgentArgs, ProposalsArgs, ProposalsCommand};
 use crate::client::Client;
 use crate::commands::preview;
 use crate::exit::Exit;
+use crate::fixes::{self, get, patch};
 use crate::input::{confirm, read_policy};
 use crate::next_step;
 use crate::output::Format;
@@ -24,10 +23,6 @@ use crate::progress::Progress;
 const INTERVAL: Duration = Duration::from_millis(100);
 /// Sample rows that a terminal shows of one proposal.
 const SHOWN_ROWS: usize = 2;
-
-fn get(client: &Client, number: u64) -> Result<ProposalDetail> {
-    client.get(&format!("/v1/proposals/{number}"), &[])
-}
 
 pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Result<Exit> {
     let AgentArgs { wish, policy, dataset, write } = arguments;
@@ -141,28 +136,6 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
         }
     }
     Ok(Exit::Success)
-}
-
-/// Writes a change into a file, and returns the diff.
-fn patch(client: &Client, detail: &ProposalDetail, file: &Path) -> Result<String> {
-    client.require_known_values("the proposal")?;
-    let (ProposalRow { number, policy, .. }, name) = (&detail.row, file.display());
-    let change = detail.body.change.as_ref().with_context(|| format!("proposal {number} has no change"))?;
-    let bytes = std::fs::read(file).with_context(|| format!("{name} cannot be read"))?;
-    let text = String::from_utf8(bytes)
-        .map_err(|_| anyhow!("{name} is not UTF-8\nnext: save it as UTF-8, or copy the diff by hand"))?;
-    let changed = change.apply(&text).map_err(|errors| {
-        anyhow!("with the change, {name} has an error: {}\nnext: copy the diff by hand", errors[0])
-    })?;
-    if changed.policy.metadata.name != *policy {
-        bail!("{name} is the policy {}, and proposal {number} is about {policy}", changed.policy.metadata.name);
-    }
-    if !changed.keeps_layout {
-        bail!("the change reaches a YAML anchor of {name}, whose comments would be lost\nnext: make it by hand");
-    }
-    std::fs::write(file, &changed.text).with_context(|| format!("{name} cannot be written"))?;
-    output::tell(&format!("{name} is {}\n", if changed.diff.is_empty() { "up to date" } else { "changed" }));
-    Ok(changed.diff)
 }
 
 pub(crate) fn table(rows: &[ProposalRow]) -> String {

@@ -13,9 +13,9 @@ use skein_protocol::api::{BehindTable, DiffGroup, PlanDiff, PlanLine, PlanTotals
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
 use super::warnings;
-use crate::agent::fixes;
 use crate::client::Client;
 use crate::exit::Exit;
+use crate::fixes;
 use crate::input::{again, read_policy};
 use crate::output::Format;
 use crate::output::{self, Cell, Table, Tone};

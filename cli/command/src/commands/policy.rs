@@ -11,10 +11,10 @@ use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow
 use super::migrations::act::Then;
 use super::migrations::{approvals, decide};
 use super::{wait, warnings};
-use crate::agent::fixes;
 use crate::args::{Choice, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
+use crate::fixes;
 use crate::input::{again, is_dialogue, read_document, read_policy};
 use crate::next_step;
 use crate::output::Format;

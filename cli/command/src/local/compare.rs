@@ -18,12 +18,13 @@ use super::connections::{absolute, lake};
 use super::copy::{dry_run, selected};
 use super::rules::{PolicyArguments, policy_of};
 use super::source::{check_outside, legacy, tell_assumption};
-use super::{OwnNode, advice, anew, on_interrupt, scratch, understood};
+use super::{OwnNode, advice, anew, scratch, understood};
 use crate::args::{CompareArgs, SourceArgs};
 use crate::client::Client;
 use crate::commands::migrations::lifecycle::verify::findings;
 use crate::commands::{report, wait};
 use crate::exit::Exit;
+use crate::input::on_interrupt;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 

@@ -28,7 +28,6 @@ use anyhow::{Context, Result, bail};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use skein_protocol::api::PlannedDataset;
-use tokio::signal::unix::{SignalKind, signal};
 
 use crate::args::Connection;
 use crate::client::Client;
@@ -141,20 +140,6 @@ fn yaml(config: &Value) -> Result<String> {
 
 fn write(file: &Path, text: &str) -> Result<()> {
     std::fs::write(file, text).with_context(|| format!("{} cannot be written", file.display()))
-}
-
-/// From now on, Ctrl-C prints `message` before it ends the process.
-pub(crate) fn on_interrupt(message: &'static str) -> Result<()> {
-    /// The exit code that shells give to a command that SIGINT ended.
-    const INTERRUPTED: i32 = 130;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
-    let mut interrupts = runtime.block_on(async { signal(SignalKind::interrupt()) })?;
-    std::thread::spawn(move || {
-        runtime.block_on(interrupts.recv());
-        crate::output::tell(&format!("\n{message}\n"));
-        std::process::exit(INTERRUPTED)
-    });
-    Ok(())
 }
 
 fn scratch() -> Result<tempfile::TempDir> {

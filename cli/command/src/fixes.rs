@@ -3,12 +3,11 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use skein_ledger::proposals::{ProposalEffect, ProposalKind, ProposalState};
 use skein_policy::{Draft, Policy, PolicyChange, PolicyEdit, Revision};
 use skein_protocol::api::{MigrationDetail, PolicyDetail, ProposalDetail, ProposalRow};
 
-use super::{INTERVAL, get, patch};
 use crate::client::subjects::is_table;
 use crate::client::{Client, UnknownRoute};
 use crate::input::{again, confirm};
@@ -16,13 +15,18 @@ use crate::output::{self, note, one_line};
 
 /// The agent begins its work a moment after a table has stopped.
 const PATIENCE: Duration = Duration::from_secs(20);
+const INTERVAL: Duration = Duration::from_millis(100);
+
+pub(crate) fn get(client: &Client, number: u64) -> Result<ProposalDetail> {
+    client.get(&format!("/v1/proposals/{number}"), &[])
+}
 
 fn of_policy(client: &Client, policy: &str) -> Result<Vec<ProposalRow>> {
     client.get("/v1/proposals", &[("policy", policy.to_owned()), ("all", "true".to_owned())])
 }
 
 /// The proposal that `word` names: by its number, or by its stuck table or its policy.
-pub(super) fn number_of(client: &Client, word: &str) -> Result<u64> {
+pub(crate) fn number_of(client: &Client, word: &str) -> Result<u64> {
     match word.parse() {
         Ok(number) => Ok(number),
         Err(_) => Ok(of_subject(client, word)?.number),
@@ -30,7 +34,7 @@ pub(super) fn number_of(client: &Client, word: &str) -> Result<u64> {
 }
 
 /// The same for an acceptance. A caller who has not seen the proposal may accept only a lossless one by a name.
-pub(super) fn number_to_accept(client: &Client, word: &str, is_unasked: bool) -> Result<u64> {
+pub(crate) fn number_to_accept(client: &Client, word: &str, is_unasked: bool) -> Result<u64> {
     if !is_unasked || word.parse::<u64>().is_ok() {
         return number_of(client, word);
     }
@@ -70,6 +74,28 @@ fn of_subject(client: &Client, word: &str) -> Result<ProposalRow> {
             several => bail!("{several} proposals wait for {word}\nnext: name one of the numbers in `skein proposals`"),
         }
     }
+}
+
+/// Writes a change into a file, and returns the diff.
+pub(crate) fn patch(client: &Client, detail: &ProposalDetail, file: &Path) -> Result<String> {
+    client.require_known_values("the proposal")?;
+    let (ProposalRow { number, policy, .. }, name) = (&detail.row, file.display());
+    let change = detail.body.change.as_ref().with_context(|| format!("proposal {number} has no change"))?;
+    let bytes = std::fs::read(file).with_context(|| format!("{name} cannot be read"))?;
+    let text = String::from_utf8(bytes)
+        .map_err(|_| anyhow!("{name} is not UTF-8\nnext: save it as UTF-8, or copy the diff by hand"))?;
+    let changed = change.apply(&text).map_err(|errors| {
+        anyhow!("with the change, {name} has an error: {}\nnext: copy the diff by hand", errors[0])
+    })?;
+    if changed.policy.metadata.name != *policy {
+        bail!("{name} is the policy {}, and proposal {number} is about {policy}", changed.policy.metadata.name);
+    }
+    if !changed.keeps_layout {
+        bail!("the change reaches a YAML anchor of {name}, whose comments would be lost\nnext: make it by hand");
+    }
+    std::fs::write(file, &changed.text).with_context(|| format!("{name} cannot be written"))?;
+    output::tell(&format!("{name} is {}\n", if changed.diff.is_empty() { "up to date" } else { "changed" }));
+    Ok(changed.diff)
 }
 
 /// An accepted proposal that applying a file would undo.
