@@ -94,7 +94,7 @@ export function glance(site) {
     const local = new Date(Date.parse(utc) + 9 * 3600e3).toISOString().slice(11, 19);
     assert.match(await row.locator('time').getAttribute('title'), new RegExp(`${local} .*\n${utc.replace('T', ' ')}$`));
     await site.act('resume', [migration], '');
-    await page.goto(`/console/migrations/${migration.id}`);
+    await page.goto(`/console/migrations/${migration.id}/rounds`);
     assert.match(await page.getByRole('listitem').filter({ hasText: 'paused by request' }).first().innerText(), new RegExp(local));
     assert.deepEqual(adam.faults, []);
     await adam.leave();

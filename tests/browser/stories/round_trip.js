@@ -28,6 +28,7 @@ export function roundTrip(site) {
 
       await reaches(olga, 'published as', scripts);
       await olga.page.getByText('writers moved (required)').waitFor();
+      await olga.page.getByRole('link', { name: 'History' }).click();
       await olga.page.getByRole('listitem').filter({ hasText: 'the listeners wait for it' }).waitFor();
       await olga.page.getByRole('link', { name: 'Evidence' }).click();
       await olga.page.getByRole('heading', { name: 'The whole table' }).waitFor();

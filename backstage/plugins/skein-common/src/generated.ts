@@ -268,6 +268,7 @@ export type StageNo = number;
 export type StageTotal = { stage: TableStage; tables: number; current: number; percent: number; bytes: number; query: string };
 export type Statistic = "rows" | "nulls" | "zeros" | "empty" | "commonest" | "distinct" | "mean" | "spread" | "magnitude" | "length" | "nonAscii" | "garbled" | "meanTime" | "earliest" | "latest" | "negative" | "upperCase" | "lowerCase" | "usualValue" | "missing" | "repeated";
 export type Status = { node: NodeId; version: string; upMillis: number; appliedIndex: number; slots: number; slotsBusy: number; policies: number; phases: Record<string, number>; batchesDone: number; syncing: number; comparisons: number; lackingRows: number; held: number; cutOver: number; retired: number; batches: number; lake: LakeTotal | null; rowsPlanned: number; uncounted: number; rowsIn: number; rowsRemoved: number; rowsOut: number; bytesPlanned: number; bytesOut: number; endsInSeconds: number | null; trouble: string | null; waitingForOutages: number; pendingVersions: number; rejectedVersions: number; next?: NextStep | null };
+export type StoryItem = { atMillis: number; actor: string; what: string };
 export type Strategy = { kind: StrategyKind; reason: string; adoptingBatches?: number; spark?: PlannedSpark | null };
 export type StrategyKind = "copy" | "transform" | "merge" | "adopt" | "compare";
 export type Sum128 = string;
@@ -323,4 +324,3 @@ export const RULE_FORMS: { key: string; title: string; action: string; fields: F
 export const RECOMMENDED_GATES: ReadinessKey[] = ["consumersScanned","writersMoved","views","timestamps","external"];
 export const API_VERSION = "0.6";
 export const PLAN_FORMAT = 10;
-export type StoryItem = { atMillis: number; actor: string; what: string };

@@ -145,13 +145,12 @@ fn publish(person: &mut Person<'_>) {
     person.glances_at(
         "skein inbox",
         &expect![[r#"
-            3 items wait for you
+            2 items wait for you
 
             POLICY  TABLE         WHAT
             shop    shop.refunds  1 table is quarantined (CAST_FAILED); a fix is ready:
                                   proposal N
             shop    shop.orders   1 plan waits for an approval
-            shop                  1 proposal waits for a decision
 
             A fix is ready for shop.refunds (lossless): read day as a date in the format
               dd/MM/yyyy.
@@ -163,9 +162,9 @@ fn publish(person: &mut Person<'_>) {
         "skein list",
         &expect![[r#"
             2 tables listed, 1 with a problem
-            TABLE         STAGE    STATUS
-            shop.orders   planned  awaiting approval
-            shop.refunds  planned  quarantined, CAST_FAILED
+            TABLE         STATE              STATUS
+            shop.orders   awaiting approval
+            shop.refunds  quarantined        CAST_FAILED
 
             A fix is ready for shop.refunds (lossless): read day as a date in the format
               dd/MM/yyyy.
@@ -244,8 +243,8 @@ fn cut_over(person: &mut Person<'_>) {
         tables  shop.orders, shop.refunds
 
         2 tables are cut over. Start the writers on the new tables, if you have not done
-          so. From now on, your jobs must apply the policy's `cast`, `compute` rules.
-          Skein watches for late writes, and a retirement is possible from [TIME].
+          so. From now on, your jobs must apply the policy's `cast` rules. Skein watches
+          for late writes, and a retirement is possible from [TIME].
         next: check again after the probation
           skein status --policy shop
     "#]]);

@@ -30,7 +30,7 @@ fn twenty_commands_lead_from_a_copy_to_a_fleet_and_to_the_retirement() {
         .replace("127.0.0.1:7401", &fleet_address.to_string());
     let (work, stop) = pasted.rsplit_once("kill $NODE").unwrap();
     let pasted = format!("{work}{UNTIL_THREE_ARE_ACTIVE}\nkill $NODE{stop}");
-    let counting = "skein() { echo skein >> calls; command skein \"$@\"; }\nexport NO_COLOR=1";
+    let counting = "skein() { echo skein >> calls; command skein \"$@\"; }\nexport NO_COLOR=1\nunset SKEIN_SERVER";
     let script = format!("set -e\ntrap 'kill $NODE 2>/dev/null || true; wait' EXIT\n{counting}\n{pasted}");
     let folder = playbook.folder();
     std::fs::write(folder.join("tutorial.sh"), script).unwrap();

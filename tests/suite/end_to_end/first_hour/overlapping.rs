@@ -6,6 +6,11 @@ use super::shell;
 
 const FEW: &str = "SELECT i AS id FROM range(3) t(i)";
 
+/// Runs a line as a person who has named no node, and returns all that it prints.
+fn without_node(world: &World, line: &str, code: i32) -> String {
+    shell(world.root(), &format!("unset SKEIN_SERVER; exec 2>&1; {line}")).ended_with(code).stdout
+}
+
 #[test]
 fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_it_in_sync() {
     let world = World::with(&[("a.db/first/dt=1/x", FEW), ("a.db/second/dt=1/x", FEW)]);
@@ -40,7 +45,7 @@ fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_i
 #[test]
 fn separate_ledgers_as_earlier_releases_made_them_keep_a_shared_table_in_sync_and_are_searched() {
     let world = World::with(&[("a.db/first/dt=1/x", FEW), ("a.db/second/dt=1/x", FEW)]);
-    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    let run = |line: &str, code| without_node(&world, line, code);
     run("skein copy legacy/warehouse/a.db/first new; rm new/.skein/*/{sources,table-settings}.json", 0);
     world.write(&[("a.db/first/dt=2/x", FEW)]);
     let said = run("skein copy legacy/warehouse new --verify", 0);
@@ -57,7 +62,7 @@ fn separate_ledgers_as_earlier_releases_made_them_keep_a_shared_table_in_sync_an
 #[test]
 fn sources_share_a_ledger_whose_tables_keep_their_files_and_rules() {
     let world = World::with(&[("a.db/first/x", FEW), ("a.db/second/x", FEW), ("b.db/gone/x", FEW)]);
-    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    let run = |line: &str, code| without_node(&world, line, code);
     for table in ["b.db/gone", "a.db/first", "a.db/second"] {
         assert!(run(&format!("skein copy legacy/warehouse/{table} new"), 0).contains("its source: 3 rows"));
     }
@@ -73,7 +78,7 @@ fn sources_share_a_ledger_whose_tables_keep_their_files_and_rules() {
 
     let said = run("skein init --source legacy/warehouse --target new", 0);
     assert!(said.contains("a.first") && said.contains("excludes these copied tables"), "{said}");
-    assert!(run("skein lint policy.yaml; grep exclude policy.yaml", 0).contains("a.second"));
+    assert!(run("skein lint policy.yaml; grep -A1 exclude policy.yaml", 0).contains("a.second"));
     assert!(run("skein copy legacy/warehouse/a.db/first new", 1).contains("has taken these tables over"));
     let again = run("rm skein-node.yaml policy.yaml; skein init --source legacy/warehouse --target new", 1);
     assert!(again.contains("put that file back") && world.root().join("node/token").exists(), "{again}");
@@ -82,7 +87,7 @@ fn sources_share_a_ledger_whose_tables_keep_their_files_and_rules() {
 #[test]
 fn the_rules_of_a_later_copy_never_unmask_an_earlier_table() {
     let world = World::empty();
-    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    let run = |line: &str, code| without_node(&world, line, code);
     run(r"for t in a b c; do mkdir -p wh/s.db/$t; printf 'name,email\nAnn,ann@x.org\n' > wh/s.db/$t/1.csv; done", 0);
     run("echo 'schema: { mask: [{ column: email, with: redact }] }' > mask.yaml", 0);
     run("skein copy wh/s.db/a new --policy mask.yaml", 0);
@@ -103,7 +108,7 @@ fn the_rules_of_a_later_copy_never_unmask_an_earlier_table() {
 #[test]
 fn the_copy_of_another_source_does_not_hide_a_table_that_has_stopped() {
     let world = World::with(&[("a.db/good/x", FEW)]);
-    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    let run = |line: &str, code| without_node(&world, line, code);
     run("mkdir legacy/warehouse/a.db/bad; echo PAR1 > legacy/warehouse/a.db/bad/x.parquet", 0);
     run("skein copy legacy/warehouse/a.db/bad new", 3);
     run("skein copy legacy/warehouse/a.db/good new", 0);
@@ -113,7 +118,7 @@ fn the_copy_of_another_source_does_not_hide_a_table_that_has_stopped() {
 #[test]
 fn a_file_that_makes_a_copied_folder_look_like_a_database_doubles_no_row() {
     let world = World::empty();
-    let run = |line: &str, code| shell(world.root(), &format!("{line} 2>&1")).ended_with(code).stdout;
+    let run = |line: &str, code| without_node(&world, line, code);
     run(r"mkdir shop; printf 'id,total\n1,5\n' > shop/orders.csv; skein copy shop new", 0);
     let said = run(r"printf 'name,town\nBo,Lund\n' > shop/users.csv; skein copy shop new", 1);
     assert!(said.contains("their rows would be in the target twice"), "{said}");

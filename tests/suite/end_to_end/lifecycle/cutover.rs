@@ -140,7 +140,8 @@ fn a_policy_cannot_name_a_command_or_a_rename_that_its_connection_lacks() {
     }
 }
 
-const LIVE_DATABASE: &str = concat!(include_str!("../../../../docs/start/copy.md"), include_str!("live_database.md"));
+const LIVE_DATABASE: &str =
+    concat!(include_str!("../../../../docs/start/copy.md"), include_str!("pages/live_database.md"));
 
 #[test]
 fn a_script_moves_a_live_database_and_its_job() {
@@ -151,7 +152,7 @@ fn a_script_moves_a_live_database_and_its_job() {
 #[test]
 fn that_script_reaches_its_end_after_a_rollback_and_a_repair() {
     let (before, after) = LIVE_DATABASE.split_once("## 6. Cut over").expect("the page has this heading");
-    let page: String = [before, include_str!("accidents.md"), after].concat();
+    let page: String = [before, include_str!("pages/accidents.md"), after].concat();
     let playbook = Playbook::new(page.leak());
     playbook.is_shown_by(&playbook.run(.., &[]));
 }

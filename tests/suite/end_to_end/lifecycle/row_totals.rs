@@ -185,7 +185,7 @@ fn all_views_agree_with_pyiceberg_after_rounds_a_pause_and_rollbacks() {
     assert_eq!(cli.phase(PLAYS), "committed");
     let lines = cli.document(&["report"])["datasets"].clone();
     assert!(lines.as_array().unwrap().iter().all(|line| line["approvedBy"].is_string()), "{lines:#}");
-    assert!(web.page(&format!("/console/migrations/{PLAYS}")).contains("Run 1, first copy, published"));
+    assert!(web.page(&format!("/console/migrations/{PLAYS}")).contains("Earlier: first copy, published"));
 
     // An append records only its own rows. Its next round counts the table, which two migrations now share.
     let target = "target: { connection: lake, name: music.songs, ifExists: append }";

@@ -138,8 +138,10 @@ fn a_malformed_line_discloses_no_masked_value() {
         all += &node.cli.run_with(&["preview", "-", "--rows", "100", "-o", "json"], &unchecked).ended_with(0).stdout;
     }
     applied(&node.cli, &into("dropped", "crm.one", "name: lake.dropped", "schema: { drop: [ssn] }"), "committed", "");
-    let proposal =
-        until("the agent has answered", || node.cli.document(&["proposals", "--policy", "all"])[0]["number"].as_u64());
+    let proposal = until("the agent has answered", || {
+        let newest = &node.cli.document(&["proposals", "--policy", "all", "--all"])[0];
+        newest["number"].as_u64().filter(|_| newest["state"] == "answered")
+    });
     let proposal = said(&node.cli, &["proposals", "show", &proposal.to_string()], "");
     all += &(node.log() + &proposal + &world.outside(&["rows"]).to_string());
     all.extend(contents(&world.root().join("node")).values().map(|bytes| String::from_utf8_lossy(bytes)));
