@@ -55,7 +55,7 @@ fn separate_ledgers_as_earlier_releases_made_them_keep_a_shared_table_in_sync_an
         assert!(run(&format!("skein verify {table}"), 0).contains("1 of 1 table equal"));
     }
     assert!(run("skein status", 1).contains("several ledgers"));
-    let said = run("skein init --source legacy/warehouse --target new", 0);
+    let said = run("skein init --source legacy/warehouse --target new --dir own", 0);
     assert!(said.contains("takes over 1 copied table") && said.contains("does not take over a.first"), "{said}");
 }
 
@@ -76,12 +76,12 @@ fn sources_share_a_ledger_whose_tables_keep_their_files_and_rules() {
     assert!(run("skein sync a.first --wait", 1).contains("other rules or options than the copy of a.first"));
     assert!(run("skein copy legacy/warehouse/a.db/first new --verify", 0).contains("its source: 6 rows"));
 
-    let said = run("skein init --source legacy/warehouse --target new", 0);
+    let said = run("skein init --source legacy/warehouse --target new --dir own", 0);
     assert!(said.contains("a.first") && said.contains("excludes these copied tables"), "{said}");
-    assert!(run("skein lint policy.yaml; grep -A1 exclude policy.yaml", 0).contains("a.second"));
+    assert!(run("skein lint own/policy.yaml; grep -A1 exclude own/policy.yaml", 0).contains("a.second"));
     assert!(run("skein copy legacy/warehouse/a.db/first new", 1).contains("has taken these tables over"));
-    let again = run("rm skein-node.yaml policy.yaml; skein init --source legacy/warehouse --target new", 1);
-    assert!(again.contains("put that file back") && world.root().join("node/token").exists(), "{again}");
+    let again = run("rm own/*.yaml; skein init --source legacy/warehouse --target new --dir own", 1);
+    assert!(again.contains("put that file back") && world.root().join("own/node/token").exists(), "{again}");
 }
 
 #[test]
