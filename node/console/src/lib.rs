@@ -58,7 +58,7 @@ impl Visitor {
     /// The visitor as the API's handlers expect the caller of a route that needs `permission`: with the teams for which it holds.
     fn authorized(&self, permission: Permission, what: &str) -> Result<Self, ErrorPage> {
         let caller = self.caller.clone().authorized(permission, what);
-        let caller = caller.map_err(|problem| ErrorPage::new(self, ApiError::from(problem)))?;
+        let caller = caller?;
         Ok(Self { caller, ..self.clone() })
     }
 }
@@ -133,5 +133,5 @@ pub fn places() -> Vec<Place> {
 
 /// Refuses a page or form that the visitor's token does not allow.
 fn check(visitor: &Visitor, permission: Permission, what: &str) -> Result<(), ErrorPage> {
-    visitor.caller.check(permission, what).map_err(|problem| ErrorPage::new(visitor, ApiError::from(problem)))
+    visitor.caller.check(permission, what).map_err(ErrorPage::from)
 }

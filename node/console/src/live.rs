@@ -86,9 +86,8 @@ pub(super) async fn follow(
 ) -> Result<Response, ErrorPage> {
     let Following { after, policy, migration, kind } = following;
     let filter = EventFilter { policy, migration, kind, ..EventFilter::default() };
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let selection = events::selection(&api, &visitor.caller.rights, &filter).map_err(oops)?;
-    let after = streaming::last_event(&headers).map_err(oops)?.unwrap_or(after);
+    let selection = events::selection(&api, &visitor.caller.rights, &filter)?;
+    let after = streaming::last_event(&headers)?.unwrap_or(after);
     let standing = move |api: &Api| session::caller(api, &headers).map(|caller| caller.rights);
     let (tells, hangup) = (StreamContent::Changes, hangup.map(|Extension(hangup)| hangup));
     Ok(streaming::answer(&api, Wanted { tells, selection, after, standing: Box::new(standing), hangup }))

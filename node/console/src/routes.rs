@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use axum::Extension;
 use axum::extract::DefaultBodyLimit;
 use axum::http::{Method, Uri};
 use axum::response::Redirect;
@@ -24,7 +23,7 @@ use super::pages::{
 };
 use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
-use super::{Visitor, assets, live, session};
+use super::{assets, live, session};
 
 pub(super) type Handler = MethodRouter<Arc<Api>>;
 
@@ -51,11 +50,8 @@ fn open(method: Method, path: &'static str, what: &'static str, handler: Handler
 }
 
 /// A page for who mistyped an address.
-async fn nowhere(Extension(visitor): Extension<Visitor>, uri: Uri) -> ErrorPage {
-    ErrorPage::new(
-        &visitor,
-        ApiError::not_found(format!("the page {}", uri.path()), "choose a page from the navigation"),
-    )
+async fn nowhere(uri: Uri) -> ErrorPage {
+    ApiError::not_found(format!("the page {}", uri.path()), "choose a page from the navigation").into()
 }
 
 /// Everything that the console answers.

@@ -148,7 +148,7 @@ pub(crate) async fn of_migration(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Result<Response, ErrorPage> {
-    bundle::migration(&api.core, &visitor.caller, &name).map_err(|error| ErrorPage::new(&visitor, error))
+    bundle::migration(&api.core, &visitor.caller, &name).map_err(ErrorPage::from)
 }
 
 pub(crate) async fn of_policy(
@@ -156,5 +156,5 @@ pub(crate) async fn of_policy(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Result<Response, ErrorPage> {
-    bundle::policy(&api.core, &visitor.caller, &PolicyName(name)).map_err(|error| ErrorPage::new(&visitor, error))
+    bundle::policy(&api.core, &visitor.caller, &PolicyName(name)).map_err(ErrorPage::from)
 }

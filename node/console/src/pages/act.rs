@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
@@ -30,12 +29,10 @@ use crate::parts::confirm::{CONFIRMED, Question, lacks_comment};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::{Done, empty_until};
 use crate::parts::page::{ErrorPage, explained, inside};
-use crate::session::check_form;
 
 /// A form about migrations.
 #[derive(Debug, Default)]
 struct Asked {
-    csrf: String,
     verb: String,
     reason: String,
     /// The page that the form was on.
@@ -65,7 +62,6 @@ impl Asked {
         };
         let text = |name| fields.one(name).to_owned();
         Ok(Self {
-            csrf: text("csrf"),
             verb: text("verb"),
             reason: text("reason"),
             back: back::address(fields).unwrap_or("/console/migrations").to_owned(),
@@ -87,12 +83,9 @@ impl Asked {
 pub(crate) async fn act(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    let asked = Asked::read(&fields).map_err(oops)?;
-    check_form(&visitor, &asked.csrf)?;
+    let asked = Asked::read(&fields)?;
     let tables = match fields.one("policy") {
         "" => PolicyTables { chosen: asked.chosen.iter().map(|(id, _)| *id).collect(), skipped: Vec::new() },
         policy => PolicyTables::of(&api, &visitor, &PolicyName(policy.to_owned())),
@@ -106,7 +99,7 @@ pub(crate) async fn act(
         let acting = visitor.authorized(Permission::Operate, "Cut over")?;
         return cutovers::request(&api, &acting, &fields, migrations, tables.skipped_list(), &asked.back)
             .await
-            .map_err(oops);
+            .map_err(ErrorPage::from);
     }
     let consequence = consequence::of(&api, &visitor, &asked.verb, &migrations);
     let names = consequence::table_list(&api, &visitor, &migrations);
@@ -121,7 +114,7 @@ pub(crate) async fn act(
         if let Some(page) = question.and_then(|question| question.page_with(&visitor, &fields, names)) {
             return Ok(page.into_response());
         }
-        let answer = request_task(&api, &acting.caller, migrations, task, &asked.reason).await.map_err(oops)?;
+        let answer = request_task(&api, &acting.caller, migrations, task, &asked.reason).await?;
         let content = html! { (outcome(button, &asked, &answer)) (tables.skipped_list()) };
         let page = || inside(&visitor, "", button, content).into_response();
         let redirect = if tables.skipped.is_empty() { back::after(&fields, Done::Requested, &answer) } else { None };
@@ -130,14 +123,14 @@ pub(crate) async fn act(
     if asked.verb == "sync" {
         let acting = visitor.authorized(Permission::Operate, "Sync")?;
         let request = SyncRequest { migrations };
-        let answer = actions::sync_on(&api, &acting.caller, request).await.map_err(oops)?;
+        let answer = actions::sync_on(&api, &acting.caller, request).await?;
         let page = || inside(&visitor, "", "Sync", outcome("Sync", &asked, &answer)).into_response();
         return Ok(back::after(&fields, Done::Synced, &answer).unwrap_or_else(page));
     }
     // What is in quarantine is replayed from its own page.
     let verbs = BulkAction::ALL.into_iter().filter(|action| *action != BulkAction::Replay);
     let verb = verbs.into_iter().find(|action| action.as_str() == asked.verb).ok_or_else(|| {
-        oops(ApiError::invalid("the form", format!("{:?} is not a known action", asked.verb), "press a button"))
+        ApiError::invalid("the form", format!("{:?} is not a known action", asked.verb), "press a button")
     })?;
     let Words { button, does, ends } = words(verb);
     let acting = visitor.authorized(verb.permission(), button)?;
@@ -149,7 +142,7 @@ pub(crate) async fn act(
         let mut missing = Vec::new();
         if verb == BulkAction::Resume {
             let request = PreviewRequest { action: verb, migrations, filter: None };
-            missing = bulk::preview_of(&api, &acting.caller, request).map_err(oops)?.still_missing;
+            missing = bulk::preview_of(&api, &acting.caller, request)?.still_missing;
         }
         let does = consequence.as_deref().unwrap_or(does);
         let question = Question { at, address, title, does, button, ends, back: &asked.back };
@@ -158,7 +151,7 @@ pub(crate) async fn act(
             return Ok(page.into_response());
         }
     }
-    let answer = carry_out(&api, &acting, verb, &asked).await.map_err(oops)?;
+    let answer = carry_out(&api, &acting, verb, &asked).await?;
     let page = || inside(&visitor, "", button, outcome(button, &asked, &answer)).into_response();
     Ok(back::after(&fields, Done::Action(verb), &answer).unwrap_or_else(page))
 }
@@ -203,7 +196,7 @@ mod tests {
         let plan = Hash256::default();
         let body = format!("csrf=x&verb=approve&reason=all+good%21&chosen={id}%3A{plan}&chosen={id}&back=%2Fconsole");
         let asked = Asked::read(&Fields::read(body.as_bytes()).unwrap()).unwrap();
-        assert_eq!((asked.csrf.as_str(), asked.verb.as_str(), asked.reason.as_str()), ("x", "approve", "all good!"));
+        assert_eq!((asked.verb.as_str(), asked.reason.as_str()), ("approve", "all good!"));
         assert_eq!((asked.chosen, asked.back.as_str()), (vec![(id, Some(plan)), (id, None)], "/console"));
     }
 

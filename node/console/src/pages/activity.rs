@@ -69,7 +69,6 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Params(filter): Params<EventFilter>,
 ) -> Page {
-    let oops = |error| ErrorPage::new(&visitor, error);
     // A form sends its empty fields, too.
     let filter = EventFilter {
         limit: Some(filter.limit.unwrap_or(ON_A_PAGE)),
@@ -78,8 +77,8 @@ pub(crate) async fn show(
         kind: filter.kind.filter(|kind| !kind.is_empty()),
         ..filter
     };
-    let selection = events::selection(&api, &visitor.caller.rights, &filter).map_err(oops)?;
-    let page = events::page(&api, &visitor.caller.rights, &selection, &filter).map_err(oops)?;
+    let selection = events::selection(&api, &visitor.caller.rights, &filter)?;
+    let page = events::page(&api, &visitor.caller.rights, &selection, &filter)?;
     let list = lines(&filter, &page);
     // What is past does not change.
     let list = if filter.before.is_some() { list } else { live(&visitor, About::Events(&filter), list) };

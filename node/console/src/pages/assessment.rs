@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, REFRESH};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -20,7 +19,6 @@ use skein_protocol::usage::day;
 use crate::parts::chart::{self, Part};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::page::{ErrorPage, encoded, inside, local_time, progress, prose, time, warnings};
-use crate::session::check_form;
 use crate::{Page, Visitor, assets};
 
 const AT: &str = "/console/assessments";
@@ -55,16 +53,13 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extens
 pub(crate) async fn start(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "connection", "include"]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
+    fields.only(&["csrf", "connection", "include"])?;
     let include = fields.one("include").split([',', ' ']).filter(|pattern| !pattern.is_empty()).map(str::parse);
-    let include = include.collect::<Result<_, _>>().map_err(|error| oops(invalid(format!("{error}"))))?;
+    let include = include.collect::<Result<_, _>>().map_err(|error| invalid(format!("{error}")))?;
     let (connection, request) = (fields.one("connection"), AssessRequest { include, ..AssessRequest::default() });
-    assessments::start(&api, &visitor.caller, connection.into(), request).await.map_err(oops)?;
+    assessments::start(&api, &visitor.caller, connection.into(), request).await?;
     Ok(Redirect::to(&format!("{AT}/{}", encoded(connection))))
 }
 
@@ -81,8 +76,7 @@ pub(crate) async fn show(
         } };
         return Ok(([(REFRESH, "1")], inside(&visitor, AT, &title, content)).into_response());
     }
-    let assessment =
-        assessments::result(&api, &visitor.caller, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let assessment = assessments::result(&api, &visitor.caller, &name)?;
     let content = html! {
         (next_wave(&api, &assessment))
         p.screen-only { @for (file, label) in [("html", "As one HTML file"), ("csv", "All tables (CSV)"), ("json", "As JSON")] {
@@ -123,17 +117,16 @@ pub(crate) async fn download(
     Extension(visitor): Extension<Visitor>,
     Path((name, file)): Path<(String, String)>,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let assessment = assessments::result(&api, &visitor.caller, &name).map_err(oops)?;
+    let assessment = assessments::result(&api, &visitor.caller, &name)?;
     let mut policies = assessment.waves.iter().flat_map(|wave| &wave.policies);
     let body = match (file.as_str(), policies.find(|policy| file.strip_suffix(".yaml") == Some(&policy.name))) {
         ("assessment.html", _) => filed(&assessment).into_response(),
         ("assessment.csv", _) => {
-            ([(CONTENT_TYPE, "text/csv; charset=utf-8")], assessments::csv(&assessment).map_err(oops)?).into_response()
+            ([(CONTENT_TYPE, "text/csv; charset=utf-8")], assessments::csv(&assessment)?).into_response()
         }
         ("assessment.json", _) => axum::Json(&*assessment).into_response(),
         (_, Some(policy)) => policy.document.clone().into_response(),
-        _ => return Err(oops(ApiError::not_found(format!("the file {file}"), "choose one on the assessment's page"))),
+        _ => return Err(ApiError::not_found(format!("the file {file}"), "choose one on the assessment's page").into()),
     };
     Ok(([(CONTENT_DISPOSITION, format!("attachment; filename=\"{file}\""))], body).into_response())
 }

@@ -29,9 +29,8 @@ pub(crate) async fn list(
     Params(filter): Params<AuditFilter>,
 ) -> Page {
     let filter = AuditFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let wanted = Wanted::new(filter.clone()).map_err(oops)?;
-    let mut page = audit::page(&api.core, &visitor.caller.rights, &wanted).await.map_err(oops)?;
+    let wanted = Wanted::new(filter.clone())?;
+    let mut page = audit::page(&api.core, &visitor.caller.rights, &wanted).await?;
     for record in &mut page.items {
         record.subject = api.core.ledger.read(|state| state.with_node_names(&record.subject));
     }
@@ -47,7 +46,7 @@ pub(crate) async fn export(
     Params(filter): Params<AuditFilter>,
 ) -> Result<Response, ErrorPage> {
     let lines = audit::lines(&api, visitor.caller.rights.clone(), filter);
-    let mut response = lines.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let mut response = lines?;
     let file = HeaderValue::from_static("attachment; filename=\"audit.jsonl\"");
     response.headers_mut().insert(CONTENT_DISPOSITION, file);
     Ok(response)

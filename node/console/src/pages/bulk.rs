@@ -7,7 +7,6 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
@@ -28,7 +27,6 @@ use crate::parts::back::{self, BACK};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::notice::{Done, empty_until};
 use crate::parts::page::{ErrorPage, badge, code, encoded, inside};
-use crate::session::check_form;
 use crate::{Page, Visitor};
 
 /// Longest form: a hundred thousand migrations, each with its plan.
@@ -106,26 +104,27 @@ fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
 }
 
 /// The page that says what would be done.
-pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "query", "which", "chosen", "action", BACK]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let action = action(&fields).map_err(oops)?;
-    let (filter, query) = views::understood(&visitor.caller, fields.one("query")).map_err(oops)?;
+pub(crate) async fn preview(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    fields: Fields,
+) -> Page {
+    fields.only(&["csrf", "query", "which", "chosen", "action", BACK])?;
+    let action = action(&fields)?;
+    let (filter, query) = views::understood(&visitor.caller, fields.one("query"))?;
     let request = match fields.one("which") {
         "all" => PreviewRequest { action, migrations: Vec::new(), filter: Some(filter) },
         _ => {
             let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
-            let migrations = fields.all("chosen").map(id).collect::<Result<Vec<_>, _>>().map_err(oops)?;
+            let migrations = fields.all("chosen").map(id).collect::<Result<Vec<_>, _>>()?;
             if migrations.is_empty() {
                 let next = "go back and tick some, or choose all that match";
-                return Err(oops(ApiError::invalid("the form", "nothing is ticked", next)));
+                return Err(ApiError::invalid("the form", "nothing is ticked", next).into());
             }
             PreviewRequest { action, migrations, filter: None }
         }
     };
-    let preview = bulk::preview_of(&api, &visitor.caller, request).map_err(oops)?;
+    let preview = bulk::preview_of(&api, &visitor.caller, request)?;
     let (count, words) = (preview.seen.len() as u64, words(action));
     let title = match count {
         0 => format!("{}: nothing to do", words.button),
@@ -222,17 +221,14 @@ fn left_alone(refused: &[Refusals]) -> Markup {
 pub(crate) async fn confirm(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "query", "action", "seen", "reason", BACK]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let action = action(&fields).map_err(oops)?;
+    fields.only(&["csrf", "query", "action", "seen", "reason", BACK])?;
+    let action = action(&fields)?;
     let caller = visitor.authorized(action.permission(), words(action).button)?.caller;
-    let (_, query) = views::understood(&visitor.caller, fields.one("query")).map_err(oops)?;
-    let seen = read(fields.one("seen")).ok_or_else(|| oops(invalid("it names no migrations".to_owned())))?;
-    let answer = bulk::carry_out(&api, &caller, action, &seen, fields.one("reason")).await.map_err(oops)?;
+    let (_, query) = views::understood(&visitor.caller, fields.one("query"))?;
+    let seen = read(fields.one("seen")).ok_or_else(|| invalid("it names no migrations".to_owned()))?;
+    let answer = bulk::carry_out(&api, &caller, action, &seen, fields.one("reason")).await?;
     Ok(back::after(&fields, Done::Action(action), &answer).unwrap_or_else(|| {
         let content = outcome(&api, &answer, seen.len(), &origin(&fields, &query));
         inside(&visitor, AT, words(action).button, content).into_response()

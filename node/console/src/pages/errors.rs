@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
+use axum::response::{IntoResponse, Response};
 use maud::{Markup, PreEscaped, html};
 use pulldown_cmark::html::push_html;
 use pulldown_cmark::{Event, HeadingLevel, Parser, Tag, TagEnd};
@@ -12,7 +13,7 @@ use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 
 use crate::parts::page::{self, ErrorPage, inside, outside};
-use crate::{Page, session};
+use crate::session;
 
 /// Where the pages are.
 const AT: &str = "/console/errors";
@@ -28,19 +29,19 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, headers: HeaderMap) -> Mar
     framed(&api, &headers, "Error codes", content)
 }
 
-pub(crate) async fn show(State(api): State<Arc<Api>>, Path(name): Path<String>, headers: HeaderMap) -> Page {
+pub(crate) async fn show(State(api): State<Arc<Api>>, Path(name): Path<String>, headers: HeaderMap) -> Response {
     let Some(code) = Code::ALL.iter().copied().find(|code| code.as_str().eq_ignore_ascii_case(&name)) else {
-        let error = ApiError::not_found(format!("the code {name}"), "look at the list of codes");
-        return Err(match session::visitor(&api, &headers) {
-            Some(visitor) => ErrorPage::new(&visitor, error),
-            None => ErrorPage::outside(error),
-        });
+        let error = ErrorPage::from(ApiError::not_found(format!("the code {name}"), "look at the list of codes"));
+        return match session::visitor(&api, &headers) {
+            Some(visitor) => error.shown_to(&visitor),
+            None => error.into_response(),
+        };
     };
     let content = html! {
         div.card.prose { (rendered(page(code))) }
         p { a href=(AT) { "All codes" } }
     };
-    Ok(framed(&api, &headers, code.as_str(), content))
+    framed(&api, &headers, code.as_str(), content).into_response()
 }
 
 fn framed(api: &Api, headers: &HeaderMap, title: &str, content: Markup) -> Markup {

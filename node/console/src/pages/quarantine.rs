@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::Uri;
 use axum::response::{IntoResponse, Response};
@@ -30,7 +29,6 @@ use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, code, encoded, explained, inside, prose, time};
-use crate::session::check_form;
 use crate::{Page, Visitor, place};
 
 /// Where the page stands in the navigation.
@@ -75,7 +73,7 @@ pub(crate) async fn list(
         });
         Ok((number, count, shown.collect::<Vec<_>>()))
     });
-    let (causes, count, with_rows) = found.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
+    let (causes, count, with_rows) = found?;
     let (names, here) = (NodeNames::read(&api), uri.to_string());
     let content = html! {
         (search(&filter))
@@ -239,27 +237,24 @@ fn address(filter: &QuarantineFilter, cause: &str, cursor: Option<&str>) -> Stri
 pub(crate) async fn act(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
     let (request, name, all) = match fields.one("verb") {
         "replay" => (Request::Retry, "Retried", false),
         "discard" => (Request::Cancel, "Discarded", false),
         "replay-all" => (Request::Retry, "Retried", true),
         "discard-all" => (Request::Cancel, "Discarded", true),
-        other => return Err(oops(invalid(format!("{other:?} is not a known action")))),
+        other => return Err(invalid(format!("{other:?} is not a known action")).into()),
     };
     let acting = visitor.authorized(Permission::Operate, "work on the quarantine")?;
-    let asked = asked(&fields, all).map_err(oops)?;
+    let asked = asked(&fields, all)?;
     if let (Request::Cancel, Some(filter)) = (request, &asked.filter) {
-        still(&api, &visitor, filter, fields.one("count")).map_err(oops)?;
+        still(&api, &visitor, filter, fields.one("count"))?;
     }
     if let Some(page) = question(&fields, request, &asked).page(&visitor, &fields) {
         return Ok(page.into_response());
     }
-    let answer = quarantine::act_on(&api, &acting.caller, asked, request).await.map_err(oops)?;
+    let answer = quarantine::act_on(&api, &acting.caller, asked, request).await?;
     let done = if request == Request::Cancel { Done::Discarded } else { Done::Action(BulkAction::Replay) };
     let page = || inside(&visitor, AT, name, outcome(&answer, back::address(&fields).unwrap_or(AT))).into_response();
     Ok(back::after(&fields, done, &answer).unwrap_or_else(page))

@@ -34,7 +34,7 @@ pub(crate) async fn show(
     Params(query): Params<ReportQuery>,
 ) -> Page {
     let rights = &visitor.caller.rights;
-    let summary = reports::of(&api.core, rights, &query).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let summary = reports::of(&api.core, rights, &query).await?;
     let content = html! {
         (form(&query, &names(&api, rights)))
         p.screen-only {
@@ -54,8 +54,7 @@ pub(crate) async fn json(
     Extension(visitor): Extension<Visitor>,
     Params(query): Params<ReportQuery>,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let summary = reports::of(&api.core, &visitor.caller.rights, &query).await.map_err(oops)?;
+    let summary = reports::of(&api.core, &visitor.caller.rights, &query).await?;
     let headers =
         [(CONTENT_TYPE, "application/json"), (CONTENT_DISPOSITION, "attachment; filename=\"skein-report.json\"")];
     Ok((headers, axum::Json(summary)).into_response())
@@ -66,12 +65,11 @@ pub(crate) async fn csv(
     Extension(visitor): Extension<Visitor>,
     Params(query): Params<ReportQuery>,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error| ErrorPage::new(&visitor, error);
     let query = ReportQuery { details: Some(false), ..query };
-    let summary = reports::of(&api.core, &visitor.caller.rights, &query).await.map_err(oops)?;
+    let summary = reports::of(&api.core, &visitor.caller.rights, &query).await?;
     let headers =
         [(CONTENT_TYPE, "text/csv; charset=utf-8"), (CONTENT_DISPOSITION, "attachment; filename=\"skein-report.csv\"")];
-    Ok((headers, reports::csv(&summary.datasets).map_err(oops)?).into_response())
+    Ok((headers, reports::csv(&summary.datasets)?).into_response())
 }
 
 /// Policies and teams that the form offers: more than this nobody looks through.

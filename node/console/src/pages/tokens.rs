@@ -19,7 +19,6 @@ use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, explained, inside, time};
-use crate::session::check_form;
 use crate::{Page, Visitor, check};
 
 /// Where the page stands in the navigation.
@@ -38,12 +37,9 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extens
 pub(crate) async fn create(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "name", "role", "scope", "teams", "days", "reason"]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
+    fields.only(&["csrf", "name", "role", "scope", "teams", "days", "reason"])?;
     let visitor = visitor.authorized(Permission::Administer, "making an access token")?;
     Ok(match issue(&api, &visitor, &fields).await {
         Ok(token) => page(api, &visitor, issued(&token), &Fields::default()).await.into_response(),
@@ -84,15 +80,12 @@ pub(crate) async fn revoke(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(hash): Path<String>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "reason", CONFIRMED]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
+    fields.only(&["csrf", "reason", CONFIRMED])?;
     let caller = visitor.authorized(Permission::Administer, "revoking an access token")?.caller;
     let name = api.core.ledger.read(|state| Some(state.access().tokens().get(&hash.parse().ok()?)?.name.clone()));
-    let name = name.ok_or_else(|| oops(ApiError::not_found(format!("token {hash}"), "choose one from the list")))?;
+    let name = name.ok_or_else(|| ApiError::not_found(format!("token {hash}"), "choose one from the list"))?;
     let question = Question {
         at: AT,
         address: &format!("{AT}/{hash}/revoke"),
@@ -107,7 +100,7 @@ pub(crate) async fn revoke(
     }
     let query = RevokeQuery { reason: fields.one("reason").to_owned() };
     let revoked = tokens::revoke(State(api), Extension(caller), Path(hash), Params(query)).await;
-    revoked.map(|_| Done::Revoked.once().at(AT)).map_err(oops)
+    revoked.map(|_| Done::Revoked.once().at(AT)).map_err(ErrorPage::from)
 }
 
 /// `filled` is a form that was refused: it is shown again as it was.

@@ -98,14 +98,13 @@ pub(crate) async fn import(
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Redirect, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let body = body.map_err(|error| {
         let next = format!("send a file of at most {}", shown::bytes(MAX_FILE_BYTES as u64));
-        oops(ApiError::invalid("the usage file", error.body_text(), next))
+        ApiError::invalid("the usage file", error.body_text(), next)
     })?;
-    let Upload { fields, file } = Upload::read(&headers, &body).map_err(oops)?;
+    let Upload { fields, file } = Upload::read(&headers, &body)?;
     check_form(&visitor, fields.one("csrf"))?;
-    let days = fields.one("days").parse().map_err(|_| oops(invalid("the recent days are not a number".to_owned())))?;
+    let days = fields.one("days").parse().map_err(|_| invalid("the recent days are not a number".to_owned()))?;
     let query = UsageImportQuery {
         import: fields.one("import").to_owned(),
         dates: match fields.one("dates") {
@@ -116,18 +115,15 @@ pub(crate) async fn import(
         ignore_catalogs: Some(fields.one("ignored").to_owned()),
         recent_days: Some(days),
     };
-    usage::import(&api, &visitor.caller, fields.one("connection").into(), query, file.to_vec()).await.map_err(oops)?;
+    usage::import(&api, &visitor.caller, fields.one("connection").into(), query, file.to_vec()).await?;
     Ok(Redirect::to(AT))
 }
 
 pub(crate) async fn forget(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
     let name = fields.one("import");
     let question = Question {
         at: SECTION,
@@ -141,6 +137,6 @@ pub(crate) async fn forget(
     if let Some(page) = question.page(&visitor, &fields) {
         return Ok(page.into_response());
     }
-    usage::forget(&api, &visitor.caller, fields.one("connection").into(), name).await.map_err(oops)?;
+    usage::forget(&api, &visitor.caller, fields.one("connection").into(), name).await?;
     Ok(Redirect::to(AT).into_response())
 }

@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use axum::Extension;
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 use skein_ledger::Phase;
@@ -62,31 +64,35 @@ fn frame(title: &str, body: Markup) -> Markup {
     }
 }
 
-/// A refused or failed request, as a page.
-#[derive(Debug)]
-pub(crate) struct ErrorPage(Box<(ApiError, Option<Visitor>)>);
+/// A refused or failed request, as a page. The response keeps it as an extension, so that a visitor can get it within the navigation.
+#[derive(Debug, Clone)]
+pub(crate) struct ErrorPage {
+    status: StatusCode,
+    problem: Box<Problem>,
+}
+
+impl<E: Into<ApiError>> From<E> for ErrorPage {
+    fn from(error: E) -> Self {
+        let error = error.into();
+        Self { status: error.status, problem: Box::new(error.into_problem()) }
+    }
+}
 
 impl ErrorPage {
-    pub(crate) fn new(visitor: &Visitor, error: ApiError) -> Self {
-        Self(Box::new((error, Some(visitor.clone()))))
+    /// The page for a visitor who is signed in.
+    pub(crate) fn shown_to(&self, visitor: &Visitor) -> Response {
+        (self.status, inside(visitor, "", &self.title(), explained(&self.problem))).into_response()
     }
 
-    /// For somebody who is not signed in.
-    pub(crate) fn outside(error: ApiError) -> Self {
-        Self(Box::new((error, None)))
+    fn title(&self) -> String {
+        format!("{} {}", self.status.as_u16(), self.problem.code)
     }
 }
 
 impl IntoResponse for ErrorPage {
     fn into_response(self) -> Response {
-        let (error, visitor) = *self.0;
-        let (status, problem) = (error.status, error.into_problem());
-        let (title, content) = (format!("{} {}", status.as_u16(), problem.code), explained(&problem));
-        let page = match visitor {
-            Some(visitor) => inside(&visitor, "", &title, content),
-            None => outside(&title, content),
-        };
-        (status, page).into_response()
+        let page = outside(&self.title(), explained(&self.problem));
+        (self.status, Extension(self), page).into_response()
     }
 }
 

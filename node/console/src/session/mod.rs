@@ -10,11 +10,13 @@ mod sign_in;
 
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
+use axum::body::Bytes;
+use axum::extract::{FromRequest, Request, State};
 use axum::http::header::{ACCEPT, HOST, ORIGIN};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{Html, IntoResponse, Redirect, Response};
+use axum::{Extension, RequestExt};
 use skein_ledger::Phase;
 use skein_ledger::access::SessionKind;
 use skein_ledger::proposals::ProposalState;
@@ -29,6 +31,7 @@ use skein_node_api::request::visibility::sees;
 use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::encoded;
 
+use super::parts::form::Fields;
 use super::parts::page::{ErrorPage, MOST_COUNTED};
 use super::{Needs, Place, Visitor, Waiting};
 use cookie::SESSION;
@@ -43,7 +46,7 @@ const FETCH_SITE: &str = "sec-fetch-site";
 pub(super) async fn visit(State((api, place)): State<(Arc<Api>, Place)>, mut request: Request, next: Next) -> Response {
     // A stalled node would not learn that a session has ended.
     if let Err(problem) = source::require_recent(&api.core).await {
-        return ErrorPage::outside(problem.into()).into_response();
+        return ErrorPage::from(problem).into_response();
     }
     let Some(visitor) = visitor(&api, request.headers()) else {
         if SESSION.read(request.headers()).is_some() {
@@ -56,11 +59,15 @@ pub(super) async fn visit(State((api, place)): State<(Arc<Api>, Place)>, mut req
         && !others.iter().any(|permission| visitor.caller.rights.has(*permission))
         && let Err(problem) = visitor.caller.check(*first, place.what)
     {
-        return ErrorPage::new(&visitor, problem.into()).into_response();
+        return ErrorPage::from(problem).shown_to(&visitor);
     }
     request.extensions_mut().insert(visitor.caller.clone());
-    request.extensions_mut().insert(visitor);
-    next.run(request).await
+    request.extensions_mut().insert(visitor.clone());
+    let mut response = next.run(request).await;
+    match response.extensions_mut().remove::<ErrorPage>() {
+        Some(error) => error.shown_to(&visitor),
+        None => response,
+    }
 }
 
 /// The answer to a request without a session.
@@ -132,7 +139,7 @@ pub(super) async fn same_origin(request: Request, next: Next) -> Response {
     }
     let why = "it comes from a page of another site, or does not say where it comes from";
     let problem = Problem::new(Code::Forbidden, "the form", why, "use the console's own pages");
-    ErrorPage::outside(ApiError::from(problem)).into_response()
+    ErrorPage::from(problem).into_response()
 }
 
 /// Browsers compare themselves where they come over TLS or from this machine, whatever name a proxy calls this node by; elsewhere the
@@ -161,5 +168,18 @@ pub(super) fn check_form(visitor: &Visitor, given: &str) -> Result<(), ErrorPage
     }
     let why = "it was made for another session";
     let problem = Problem::new(Code::Forbidden, "the form", why, "load the page again, and send it from there");
-    Err(ErrorPage::new(visitor, ApiError::from(problem)))
+    Err(problem.into())
+}
+
+/// A handler gets a form only if the form was made for the visitor's session.
+impl<S: Send + Sync> FromRequest<S> for Fields {
+    type Rejection = Response;
+
+    async fn from_request(mut request: Request, state: &S) -> Result<Self, Response> {
+        let visitor = request.extract_parts::<Extension<Visitor>>().await.map_err(IntoResponse::into_response)?;
+        let body = Bytes::from_request(request, state).await.map_err(IntoResponse::into_response)?;
+        let fields = Self::read(&body).map_err(|error| ErrorPage::from(error).into_response())?;
+        check_form(&visitor, fields.one("csrf")).map_err(IntoResponse::into_response)?;
+        Ok(fields)
+    }
 }

@@ -132,7 +132,7 @@ pub(crate) async fn sign_in(
         expires_at,
     };
     if let Err(problem) = source::record(core, entry, &caller.name).await {
-        return ErrorPage::outside(ApiError::from(problem)).into_response();
+        return ErrorPage::from(problem).into_response();
     }
     // Behind a proxy, the page alone knows that it came over TLS.
     let safe = encrypted.is_some() || origin(&headers).is_some_and(|(scheme, _)| scheme == "https");
@@ -147,11 +147,11 @@ pub(crate) async fn sign_out(
 ) -> Result<Response, ErrorPage> {
     check_form(&visitor, &leaving.csrf)?;
     if visitor.caller.session.is_some() {
-        end_own(&api, &visitor.caller).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+        end_own(&api, &visitor.caller).await?;
     } else if let Some(secret) = SESSION.read(&headers) {
         let entry = Entry::SignedOut { session: Hash256::of(secret.as_bytes()) };
         let recorded = source::record(&api.core, entry, &visitor.caller.name).await;
-        recorded.map_err(|problem| ErrorPage::new(&visitor, ApiError::from(problem)))?;
+        recorded?;
     }
     let gone = [true, false].map(|safe| (SET_COOKIE, SESSION.set("", 0, safe)));
     Ok((AppendHeaders(gone), Redirect::to("/console/sign-in")).into_response())

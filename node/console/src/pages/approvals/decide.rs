@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
@@ -30,7 +29,6 @@ use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, encoded, explained, inside};
-use crate::session::check_form;
 
 /// Refusals that an outcome names.
 const SHOWN_REFUSALS: usize = 20;
@@ -142,16 +140,13 @@ pub(super) fn hash_of(items: &[PlanDecision]) -> Hash256 {
 pub(crate) async fn decide(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let decision = Decision::read(&fields).map_err(oops)?;
+    let decision = Decision::read(&fields)?;
     let caller = visitor.authorized(Permission::Decide, "decisions about plans")?.caller;
     let (approve, reason, policy) = (decision.approve, decision.reason.clone(), decision.policy.clone());
-    let version = decision.pending_version(&api, &visitor).map_err(oops)?;
-    let items = decision.items(&api, &visitor).map_err(oops)?;
+    let version = decision.pending_version(&api, &visitor)?;
+    let items = decision.items(&api, &visitor)?;
     let asked = items.len();
     let action = if approve { BulkAction::Approve } else { BulkAction::Reject };
     let (words, back) = (words(action), back::address(&fields).unwrap_or(AT));
@@ -184,12 +179,12 @@ pub(crate) async fn decide(
     for (part, versions) in parts {
         let request =
             DecisionRequest { approve, items: part.to_vec(), versions, seen: Vec::new(), reason: reason.clone() };
-        answer.add(actions::decide_on(&api, &caller, request).await.map_err(oops)?);
+        answer.add(actions::decide_on(&api, &caller, request).await?);
     }
     if let Some(back) = back::after(&fields, done, &answer) {
         return Ok(back);
     }
-    let next = next_plan(&api, &visitor, policy).map_err(oops)?;
+    let next = next_plan(&api, &visitor, policy)?;
     let title = match approve {
         _ if answer.versions.iter().any(|version| version.refused.is_some()) => "Decision refused",
         true => "Approved",

@@ -110,9 +110,9 @@ pub(crate) async fn list(
             })
             .collect::<Vec<Group>>())
     });
-    let mut groups = groups.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
+    let mut groups = groups?;
     let pending = api.core.ledger.read(|state| waiting_versions(state, &visitor.caller, &filter));
-    let pending = pending.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let pending = pending?;
     annotate(&api, &mut groups).await;
     // With one policy on the page, approving all of its plans is the next step.
     let only = match groups.as_slice() {
@@ -371,11 +371,10 @@ pub(crate) async fn review(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let Subject { detail, waiting, .. } = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
+    let Subject { detail, waiting, .. } = Subject::find(&api, &visitor, &name).await?;
     let row = &detail.row;
     // Whoever has just decided about this plan goes on with the next one.
-    let next = Notice::pending().map(|_| next_plan(&api, &visitor, row.policy.clone())).transpose().map_err(oops)?;
+    let next = Notice::pending().map(|_| next_plan(&api, &visitor, row.policy.clone())).transpose()?;
     let next = html! { @if let Some(next) = next { (next) } };
     let Some(waiting) = waiting else {
         let content = html! {
@@ -386,11 +385,9 @@ pub(crate) async fn review(
         return Ok(inside(&visitor, AT, &row.dataset.to_string(), content));
     };
     let present = row.plan.unwrap_or_default();
-    let plan: Plan = api.core.document("the plan", present).await.map_err(|error| oops(error.into()))?;
+    let plan: Plan = api.core.document("the plan", present).await?;
     let difference = match waiting.approved_before {
-        Some(before) => {
-            Some(diffs::since_approval(&api.core, before, present).await.map_err(|error| oops(error.into()))?)
-        }
+        Some(before) => Some(diffs::since_approval(&api.core, before, present).await?),
         None => None,
     };
     let advice = before_copy(&api, std::slice::from_ref(&waiting)).await;

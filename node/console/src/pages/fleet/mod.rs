@@ -39,7 +39,7 @@ pub(crate) async fn show(
     let (view, status) = (source::view(&api.core), overview::status_of(&api.core, None, &visitor.caller.rights));
     let past = source::history(&api.core, query.span);
     let names = NodeNames::read(&api);
-    let moved = moves(&api, &visitor.caller.rights, &names).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let moved = moves(&api, &visitor.caller.rights, &names)?;
     let demand = api.core.config.scaling.is_some().then(|| source::demand(&api.core));
     let content = html! {
         (attention::alarms(&api))

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
@@ -23,7 +22,6 @@ use crate::parts::form::{Fields, return_key_sends_nothing};
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, badge, facts, inside, progress, time};
-use crate::session::check_form;
 use crate::{Page, Visitor};
 
 /// Where a node stands, with a sign and a colour that mean the same.
@@ -60,7 +58,7 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let detail = fleet::detail(&api, &visitor.caller.rights, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let detail = fleet::detail(&api, &visitor.caller.rights, &name)?;
     let NodeDetail { row, phases, running } = &detail;
     let causes = source::view(&api.core).all_causes();
     let content = html! {
@@ -155,15 +153,12 @@ pub(crate) async fn drain(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "cancel", "reason", BACK, CONFIRMED]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
+    fields.only(&["csrf", "cancel", "reason", BACK, CONFIRMED])?;
     let caller = visitor.authorized(Permission::Administer, "draining a node")?.caller;
     let request = DrainRequest { cancel: fields.one("cancel") == "true", reason: fields.one("reason").to_owned() };
-    let node = fleet::detail(&api, &visitor.caller.rights, &name).map_err(oops)?.row.node;
+    let node = fleet::detail(&api, &visitor.caller.rights, &name)?.row.node;
     let own = format!("/console/nodes/{node}");
     let back = back::address(&fields).unwrap_or(&own);
     if !request.cancel {
@@ -181,6 +176,6 @@ pub(crate) async fn drain(
         }
     }
     let done = if request.cancel { Done::Restored } else { Done::Drained };
-    fleet::drain_node(&api, &caller, &name, request).await.map_err(oops)?;
+    fleet::drain_node(&api, &caller, &name, request).await?;
     Ok(done.once().at(back))
 }

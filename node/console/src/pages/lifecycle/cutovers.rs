@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
@@ -25,7 +24,6 @@ use crate::parts::page::{
     ErrorPage, countdown, dated, encoded, explained, inside, local_time, prose, readiness, stopwatch,
 };
 use crate::parts::steps::{Progress, Step, steps};
-use crate::session::check_form;
 use crate::{Page, Visitor, place};
 
 const AT: &str = place::CUTOVERS;
@@ -75,7 +73,7 @@ pub(crate) async fn show(
     Path(number): Path<String>,
 ) -> Page {
     let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number));
-    let cutover = cutover.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let cutover = cutover?;
     let here = format!("{AT}/{}", cutover.number);
     let next = cutover.next.as_ref();
     let next =
@@ -205,17 +203,13 @@ pub(crate) async fn decide(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(number): Path<String>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "decision", "reason", CONFIRMED]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let cutover =
-        cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number)).map_err(oops)?;
+    fields.only(&["csrf", "decision", "reason", CONFIRMED])?;
+    let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number))?;
     let all = [CutoverDecision::Approve, CutoverDecision::Confirm, CutoverDecision::Abort];
     let decision = all.into_iter().find(|one| words(&cutover, *one).0 == fields.one("decision"));
-    let decision = decision.ok_or_else(|| oops(invalid("it names no decision".to_owned())))?;
+    let decision = decision.ok_or_else(|| invalid("it names no decision".to_owned()))?;
     let ((_, button, does), address) = (words(&cutover, decision), format!("{AT}/{}", cutover.number));
     let awaited = if cutover.waits_for == Some(decision) { cutover.next.as_ref() } else { None };
     let does = awaited.and_then(|step| step.confirmation.as_deref()).unwrap_or(does);
@@ -226,7 +220,7 @@ pub(crate) async fn decide(
         return Ok(page.into_response());
     }
     let request = CutoverDecisionRequest { decision, reason: fields.one("reason").to_owned() };
-    cutovers::decide(&api, &visitor.caller, cutover.number, request).await.map_err(oops)?;
+    cutovers::decide(&api, &visitor.caller, cutover.number, request).await?;
     Ok(Done::Decided.once().at(&address))
 }
 

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::html;
@@ -20,7 +19,6 @@ use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
 use crate::parts::page::ErrorPage;
-use crate::session::check_form;
 
 /// The task of a button, its name, and what it does if that must be confirmed.
 pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static str>)> {
@@ -63,16 +61,13 @@ pub(crate) async fn roll_back(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "partitions", "remove", "round", "seen", "reason", CONFIRMED]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let row = Subject::find(&api, &visitor, &name).await.map_err(oops)?.detail.row;
+    fields.only(&["csrf", "partitions", "remove", "round", "seen", "reason", CONFIRMED])?;
+    let row = Subject::find(&api, &visitor, &name).await?.detail.row;
     let number = |name: &str| match fields.one(name) {
         "" => Ok(None),
-        text => text.parse().map(Some).map_err(|_| oops(invalid(format!("{text:?} is not a number")))),
+        text => text.parse().map(Some).map_err(|_| invalid(format!("{text:?} is not a number"))),
     };
     let request = RollbackRequest {
         partitions: fields
@@ -88,7 +83,7 @@ pub(crate) async fn roll_back(
         seen: number("seen")?,
         reason: fields.one("reason").to_owned(),
     };
-    let preview = tasks::rollback(&api, &visitor.caller, &name, request).await.map_err(oops)?;
+    let preview = tasks::rollback(&api, &visitor.caller, &name, request).await?;
     let (address, back) =
         (format!("/console/migrations/{}/rollback", row.id), format!("/console/migrations/{}/rounds", row.id));
     let question = Question {

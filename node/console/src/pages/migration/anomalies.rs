@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::Redirect;
 use maud::{Markup, html};
@@ -17,7 +16,6 @@ use super::{AT, Subject};
 use crate::Visitor;
 use crate::parts::form::{Fields, return_key_sends_nothing};
 use crate::parts::page::ErrorPage;
-use crate::session::check_form;
 
 /// The findings, with the buttons of a visitor who may mark them.
 pub(super) fn section(visitor: &Visitor, row: &MigrationRow, found: &Anomalies) -> Markup {
@@ -39,18 +37,15 @@ pub(crate) async fn expect(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "expect", "unexpect", "reason"]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let (row, expected) = (Subject::find(&api, &visitor, &name).await.map_err(oops)?.detail.row, fields.has("expect"));
+    fields.only(&["csrf", "expect", "unexpect", "reason"])?;
+    let (row, expected) = (Subject::find(&api, &visitor, &name).await?.detail.row, fields.has("expect"));
     let partitions = fields.all(if expected { "expect" } else { "unexpect" }).map(str::to_owned).collect();
     let request = ExpectRequest { partitions, expected, reason: fields.one("reason").to_owned() };
-    handlers::expect(&api, &visitor.caller, &name, request).await.map_err(oops)?;
+    handlers::expect(&api, &visitor.caller, &name, request).await?;
     // A table that goes on is validated again, and has no findings meanwhile. Its overview shows the progress.
-    let goes_on = Subject::find(&api, &visitor, &name).await.map_err(oops)?.detail.row.phase != row.phase;
+    let goes_on = Subject::find(&api, &visitor, &name).await?.detail.row.phase != row.phase;
     Ok(Redirect::to(&format!("{AT}/{}{}", row.id, if goes_on { "" } else { "/anomalies" })))
 }
 

@@ -21,10 +21,9 @@ pub(crate) async fn consumers(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let repositories = handlers::of_table(&api, &visitor.caller, &name).map_err(oops)?;
-    let usage = usage::of_table(&api, &visitor.caller, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
+    let repositories = handlers::of_table(&api, &visitor.caller, &name)?;
+    let usage = usage::of_table(&api, &visitor.caller, &name)?;
     let row = &subject.detail.row;
     let is_handed_over = row.follow.as_ref().is_some_and(|follow| follow.handover.is_some());
     let content = html! {

@@ -28,19 +28,17 @@ pub(crate) async fn report(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
     let migration = api.core.ledger.read(|state| state.migration(subject.detail.row.id).cloned());
-    let migration = migration.ok_or_else(|| oops(migrations::none(&name)))?;
-    let mut report =
-        report::report(&api.core, &visitor.caller, &migration).await.map_err(|error| oops(error.into()))?;
-    let verified = migrations::tasks::verification(&api, &visitor.caller, &name).await.map_err(oops)?;
+    let migration = migration.ok_or_else(|| migrations::none(&name))?;
+    let mut report = report::report(&api.core, &visitor.caller, &migration).await?;
+    let verified = migrations::tasks::verification(&api, &visitor.caller, &name).await?;
     if migration.compares {
         report.comparison = verified;
         return Ok(subject.fixed_page(&visitor, "/report", evidence(&report)));
     }
     let row = &subject.detail.row;
-    let anomalies = migrations::anomalies::of_table(&api, &visitor.caller, &name).await.map_err(oops)?;
+    let anomalies = migrations::anomalies::of_table(&api, &visitor.caller, &name).await?;
     let is_published = row.follow.is_some() || row.phase == Phase::Committed;
     let latest = html! {
         @if !anomalies.causes.is_empty() { (super::anomalies::section(&visitor, row, &anomalies)) }

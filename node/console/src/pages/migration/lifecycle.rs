@@ -76,9 +76,8 @@ pub(crate) async fn retirement(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let source = tasks::retirement(&api, &visitor.caller, &name, Default::default()).await.map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
+    let source = tasks::retirement(&api, &visitor.caller, &name, Default::default()).await?;
     let content = html! {
         p {
             "The source has " (counted(source.files, "file")) " with " strong { (shown::bytes(source.bytes)) } ". Skein deletes none of them."

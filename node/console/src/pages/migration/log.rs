@@ -21,7 +21,7 @@ pub(crate) async fn log(
     Path(name): Path<String>,
     RawQuery(query): RawQuery,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
     let id = subject.detail.row.id;
     let only_warnings = query.is_some_and(|query| query.split('&').any(|pair| pair == "warnings=true"));
     let log = fleet::log_of(&api.core, id, DEFAULT_LOG_LINES, only_warnings).await;

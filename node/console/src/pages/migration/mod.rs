@@ -107,12 +107,10 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
     let (detail, now) = (&subject.detail, api.core.now());
     let names = NodeNames::read(&api);
-    let ready = migrations::programme::readiness_of(&api, &visitor.caller, &name)
-        .await
-        .map_err(|error| ErrorPage::new(&visitor, error))?;
+    let ready = migrations::programme::readiness_of(&api, &visitor.caller, &name).await?;
     let content = html! {
         div.card { (head::facts_of(detail, &names)) }
         @if detail.row.stage >= Some(TableStage::Copied) && !detail.row.compares { (readiness(&ready)) }

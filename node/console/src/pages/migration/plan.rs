@@ -29,9 +29,8 @@ pub(crate) async fn plan(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let (plan, refusal) = documents(&api, &visitor.caller.rights, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
+    let (plan, refusal) = documents(&api, &visitor.caller.rights, &name)?;
     let planned = match (plan, refusal) {
         (Some(hash), _) => drift::plan_in_force(&api.core, hash).await.map(|plan| Planned::Ready(Box::new(plan))),
         (None, Some(hash)) => api.core.document::<Refusal>("the refusal", hash).await.map(Planned::Refused),
@@ -40,16 +39,14 @@ pub(crate) async fn plan(
             return Ok(subject.fixed_page(&visitor, "/plan", none));
         }
     };
-    let planned = planned.map_err(|error| oops(error.into()))?;
-    let content = match migrations::serve_plan(&api, &visitor.caller, &name, planned).await.map_err(oops)? {
+    let planned = planned?;
+    let content = match migrations::serve_plan(&api, &visitor.caller, &name, planned).await? {
         Planned::Ready(plan) => {
-            let (present, before) = approvals::plans(&api, &visitor.caller.rights, &name).map_err(oops)?;
+            let (present, before) = approvals::plans(&api, &visitor.caller.rights, &name)?;
             // Between rounds, the page shows the approved rules themselves.
             let is_new = plan.round().is_some() || subject.detail.row.follow.is_none() || subject.waiting.is_some();
             let difference = match before {
-                Some(before) if is_new => {
-                    Some(diffs::since_approval(&api.core, before, present).await.map_err(|error| oops(error.into()))?)
-                }
+                Some(before) if is_new => Some(diffs::since_approval(&api.core, before, present).await?),
                 _ => None,
             };
             let sample = match subject.waiting {

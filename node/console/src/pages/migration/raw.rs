@@ -28,9 +28,9 @@ pub(crate) async fn json(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
     let row = &subject.detail.row;
-    let text = pretty(&subject.detail).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let text = pretty(&subject.detail)?;
     let shown = &text[..text.floor_char_boundary(SHOWN_BYTES)];
     let content = html! {
         ul.links {
@@ -63,7 +63,7 @@ pub(crate) async fn document(
             Err(ApiError::not_found(format!("the document {other}"), "ask for migration, plan, report or lineage"))
         }
     };
-    let text = text.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let text = text?;
     Ok(([(header::CONTENT_TYPE, "application/json")], text).into_response())
 }
 
@@ -73,7 +73,7 @@ pub(crate) async fn blob(
     Extension(visitor): Extension<Visitor>,
     hash: Path<String>,
 ) -> Result<Response, ErrorPage> {
-    blobs::by_hash(&state.core, &visitor.caller, &hash).await.map_err(|error| ErrorPage::new(&visitor, error))
+    blobs::by_hash(&state.core, &visitor.caller, &hash).await.map_err(ErrorPage::from)
 }
 
 fn pretty(document: &impl Serialize) -> Result<String, ApiError> {

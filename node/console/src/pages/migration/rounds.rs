@@ -21,11 +21,10 @@ pub(crate) async fn rounds(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
     let row = &subject.detail.row;
     let is_published = row.follow.is_some() || row.phase == Phase::Committed;
-    let rounds = newest(&api, &visitor.caller, &name, usize::MAX).await.map_err(oops)?;
+    let rounds = newest(&api, &visitor.caller, &name, usize::MAX).await?;
     let may_undo = is_published
         && visitor.may_in(&row.team, Permission::Operate)
         && row.follow.as_ref().is_none_or(|follow| follow.handover.is_none());

@@ -33,7 +33,7 @@ pub(crate) async fn sample(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
     let preview = preview::of_migration(&api.core, &visitor.caller, &name, &SHOWN).await;
     Ok(subject.fixed_page(&visitor, "/preview", sample_rows(preview)))
 }

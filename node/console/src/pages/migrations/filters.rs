@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::Redirect;
 use maud::{Markup, html};
@@ -24,7 +23,6 @@ use crate::Visitor;
 use crate::parts::form::{Fields, invalid};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::ErrorPage;
-use crate::session::check_form;
 
 /// Values in a facet's menu: whoever looks for one of more than these types its name.
 const MAX_VALUES: usize = 60;
@@ -212,22 +210,19 @@ fn audience(audience: &Audience) -> String {
 pub(crate) async fn save(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "query", "name", "audience"]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
+    fields.only(&["csrf", "query", "name", "audience"])?;
     let audience = match fields.one("audience") {
         "own" => Audience::Own,
         "all" => Audience::All,
         other => match other.strip_prefix("team:") {
             Some(team) => Audience::Team(team.to_owned()),
-            None => return Err(oops(invalid(format!("a view cannot be shared with {other:?}")))),
+            None => return Err(invalid(format!("a view cannot be shared with {other:?}")).into()),
         },
     };
     let (name, query) = (fields.one("name").to_owned(), fields.one("query").to_owned());
-    let view = views::save_as(&api, &visitor.caller, ViewRequest { name, query, audience }).await.map_err(oops)?;
+    let view = views::save_as(&api, &visitor.caller, ViewRequest { name, query, audience }).await?;
     Ok(Redirect::to(&format!("/console/migrations?{}", view.query)))
 }
 
@@ -236,13 +231,10 @@ pub(crate) async fn delete(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(id): Path<u64>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "query"]).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let (_, query) = views::understood(&visitor.caller, fields.one("query")).map_err(oops)?;
-    views::delete_one(&api, &visitor.caller, id).await.map_err(oops)?;
+    fields.only(&["csrf", "query"])?;
+    let (_, query) = views::understood(&visitor.caller, fields.one("query"))?;
+    views::delete_one(&api, &visitor.caller, id).await?;
     Ok(Redirect::to(&format!("/console/migrations?{query}")))
 }

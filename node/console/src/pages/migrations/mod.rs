@@ -51,11 +51,9 @@ pub(crate) async fn list(
     Extension(visitor): Extension<Visitor>,
     Params(filter): Params<Filter>,
 ) -> Page {
-    let oops = |error| ErrorPage::new(&visitor, error);
     let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
-    let wanted = Wanted::new(filter.clone(), &visitor.caller.rights).map_err(oops)?;
-    let (mut rows, facets) =
-        wanted.page_with_facets(&api, |state, migration| line(&api, state, migration)).map_err(oops)?;
+    let wanted = Wanted::new(filter.clone(), &visitor.caller.rights)?;
+    let (mut rows, facets) = wanted.page_with_facets(&api, |state, migration| line(&api, state, migration))?;
     for line in &mut rows.items {
         drift::annotate(&api.core, &mut line.row).await;
     }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
@@ -31,7 +30,6 @@ use super::sheet::Sheet;
 use crate::parts::form::{Fields, invalid};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, explained, inside, warnings};
-use crate::session::check_form;
 use crate::{Page, Visitor};
 
 /// Rows for new columns: more are added by applying these, or in the policy itself.
@@ -165,7 +163,7 @@ pub(crate) async fn show(
     Path(name): Path<String>,
 ) -> Page {
     let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await?;
     Ok(page(&visitor, &subject, &Form::of(&subject), html! {}))
 }
 
@@ -173,19 +171,16 @@ pub(crate) async fn change(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
     let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let form = Form::read(&fields, &subject).map_err(oops)?;
-    let sheet = Sheet::new(subject.changed(&form, api.core.ledger.read(Fold::format)).map_err(oops)?);
+    let subject = Subject::find(&api, &visitor, &name).await?;
+    let form = Form::read(&fields, &subject)?;
+    let sheet = Sheet::new(subject.changed(&form, api.core.ledger.read(Fold::format))?);
     let seen = fields.one("generation") == subject.generation.to_string();
     let outcome = match &sheet.policy {
         Some(policy) if fields.one("go") == "apply" && seen => {
-            let why = reason(fields.one("reason")).map_err(oops)?;
+            let why = reason(fields.one("reason"))?;
             match policies::apply_for(&api, &visitor.caller, policy, None, why).await {
                 Ok(_) => {
                     let id = api.core.ledger.read(|state| newest(state, &subject.migration));

@@ -15,7 +15,6 @@ mod tables;
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
@@ -37,7 +36,6 @@ use crate::pages::policies::versions;
 use crate::parts::form::Fields;
 use crate::parts::notice::{Done, Notice};
 use crate::parts::page::{ErrorPage, encoded, explained, inside};
-use crate::session::check_form;
 use crate::{Page, Visitor};
 use rules::Known;
 use sheet::Sheet;
@@ -91,10 +89,9 @@ pub(crate) async fn open(
     Params(begin): Params<Begin>,
 ) -> Page {
     let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
-    let oops = |error| ErrorPage::new(&visitor, error);
     let (step, text) = match (begin.policy.map(PolicyName), begin.assessment) {
-        (Some(name), Some(connection)) => (WizardPage::Rules, wave(&api, &visitor, &connection, &name).map_err(oops)?),
-        (Some(name), None) => (WizardPage::Tables, document(&api, &visitor, &name).map_err(oops)?),
+        (Some(name), Some(connection)) => (WizardPage::Rules, wave(&api, &visitor, &connection, &name)?),
+        (Some(name), None) => (WizardPage::Tables, document(&api, &visitor, &name)?),
         (None, _) => (WizardPage::Tables, begun(&api, &visitor).write()),
     };
     let form = Turn { api: &api, visitor: &visitor, fields: Fields::default() };
@@ -162,13 +159,10 @@ pub(crate) async fn turn(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     headers: HeaderMap,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Response, ErrorPage> {
     let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    let mut sheet = Sheet::read(&fields).map_err(oops)?;
+    let mut sheet = Sheet::read(&fields)?;
     let step = WizardPage::read(fields.one("step")).unwrap_or(WizardPage::Tables);
     let turn = Turn { api: &api, visitor: &visitor, fields };
     if step == WizardPage::Tables {
@@ -221,7 +215,7 @@ impl Turn<'_> {
         let Some(policy) = &sheet.policy else {
             return self.page(WizardPage::Preview, sheet, None).await.map(IntoResponse::into_response);
         };
-        let why = reason(self.fields.one("reason")).map_err(|error| ErrorPage::new(self.visitor, error))?;
+        let why = reason(self.fields.one("reason"))?;
         match policies::apply_for(self.api, &self.visitor.caller, policy, None, why).await {
             Ok(answer) => {
                 let done = match answer.pending {

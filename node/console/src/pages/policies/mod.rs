@@ -40,7 +40,7 @@ pub(crate) async fn list(
 ) -> Page {
     let filter = PolicyFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let rows = policies::page(&api.core, &visitor.caller.rights, filter.clone());
-    let rows = rows.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let rows = rows?;
     let content = html! {
         form.filter method="get" action=(AT) role="search" {
             div { label for="text" { "Policy or team" } input #text name="text" type="search" value=[filter.text.as_deref()]; }
@@ -125,8 +125,7 @@ pub(crate) async fn show(
     Path(name): Path<String>,
 ) -> Page {
     let detail = policies::detail(&api.core, &visitor.caller.rights, &PolicyName(name));
-    let oops = |error| ErrorPage::new(&visitor, error);
-    let PolicyDetail { row, generations, next: step, rejection, approved_by, .. } = detail.map_err(oops)?;
+    let PolicyDetail { row, generations, next: step, rejection, approved_by, .. } = detail?;
     let pending = versions::pending(&api, &visitor, &row.name);
     let in_force = api.core.ledger.read(|state| {
         state.policies().get(&row.name).map(|record| (record.generation_in_force(), record.policy.document.clone()))
@@ -136,8 +135,8 @@ pub(crate) async fn show(
     // The next step tells of a rejection, unless something else is more urgent.
     let rejection = rejection.filter(|_| !step.as_ref().is_some_and(is_about_rejected_version));
     let stages = StageCounts::of(&api, &row.name);
-    let next = next::card(&api, &visitor, &row, step.as_ref(), &stages).map_err(|problem| oops(problem.into()))?;
-    let document = super::new::without_defaults(&row.name, &stored).map_err(oops)?;
+    let next = next::card(&api, &visitor, &row, step.as_ref(), &stages)?;
+    let document = super::new::without_defaults(&row.name, &stored)?;
     let content = html! {
         @if let Some(rejection) = &rejection { p.notice { (rejection) } }
         (next)

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use axum::Extension;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::header::REFRESH;
 use axum::response::{IntoResponse, Redirect, Response};
@@ -24,7 +23,6 @@ use crate::pages::migration::sample_rows;
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, encoded, explained, facts, inside, prose, time};
-use crate::session::check_form;
 use crate::{Page, Visitor, place};
 
 const AT: &str = place::PROPOSALS;
@@ -98,18 +96,15 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
 pub(crate) async fn ask(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    fields.only(&["csrf", "policy", "wish"]).map_err(oops)?;
+    fields.only(&["csrf", "policy", "wish"])?;
     let request = AgentRequest {
         wish: fields.one("wish").to_owned(),
         policy: Some(PolicyName(fields.one("policy").to_owned())),
         ..AgentRequest::default()
     };
-    Ok(Redirect::to(&match proposals::ask(&api, &visitor.caller, request).await.map_err(oops)?.as_slice() {
+    Ok(Redirect::to(&match proposals::ask(&api, &visitor.caller, request).await?.as_slice() {
         [row] => format!("{AT}/{}", row.number),
         _ => format!("{AT}?policy={}", encoded(fields.one("policy"))),
     }))
@@ -119,26 +114,23 @@ pub(crate) async fn decide(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(number): Path<String>,
-    body: Bytes,
+    fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let fields = Fields::read(&body).map_err(oops)?;
-    check_form(&visitor, fields.one("csrf"))?;
-    fields.only(&["csrf", "verb", "reason", "generation"]).map_err(oops)?;
+    fields.only(&["csrf", "verb", "reason", "generation"])?;
     let decision = ProposalDecision {
         reason: fields.one("reason").to_owned(),
         generation: fields.one("generation").parse().ok().map(Generation),
     };
     match fields.one("verb") {
         "accept" => {
-            let answer = proposals::accept_as(&api, &visitor.caller, &number, decision).await.map_err(oops)?;
+            let answer = proposals::accept_as(&api, &visitor.caller, &number, decision).await?;
             Ok(Redirect::to(&format!("{}/{}", super::AT, encoded(&answer.policy.0))))
         }
         "dismiss" => proposals::dismiss_as(&api, &visitor.caller, &number, decision)
             .await
             .map(|_| Redirect::to(AT))
-            .map_err(oops),
-        other => Err(oops(invalid(format!("{other:?} is not a known action")))),
+            .map_err(ErrorPage::from),
+        other => Err(invalid(format!("{other:?} is not a known action")).into()),
     }
 }
 
@@ -147,9 +139,7 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Path(number): Path<String>,
 ) -> Result<Response, ErrorPage> {
-    let detail = proposals::detail(&api.core, &visitor.caller, &number)
-        .await
-        .map_err(|error| ErrorPage::new(&visitor, error))?;
+    let detail = proposals::detail(&api.core, &visitor.caller, &number).await?;
     let title = format!("Proposal {}", detail.row.number);
     if detail.row.state == ProposalState::Working {
         let content = html! { p.card role="status" { "The agent is working on: " (detail.row.summary) } };
