@@ -14,7 +14,7 @@ use super::copy::earlier::{keep_layout, read_otherwise};
 use super::copy::kept_rules::KeptRules;
 use super::copy::{POLICY, is_published};
 use super::source::list_paths;
-use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing, TablePaths, are_nested, is_within};
+use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing, are_nested, is_within};
 use crate::output;
 
 /// The options of a source that `init` repeats from the copy of the same source.
@@ -54,11 +54,11 @@ pub(super) fn search(ledgers: &Ledgers, node: &NewNode<'_>) -> Result<Search> {
     let mut related = Vec::new();
     for ledger in ledgers.all()?.into_iter().filter(|ledger| ledger.path != own.path) {
         if ledger.sources()?.iter().any(|other| are_nested(other, node.source)) {
-            related.push((false, TablePaths::load(&ledger)?.paths, ledger));
+            related.push((false, ledger.table_paths()?, ledger));
         }
     }
     if own.config().is_file() {
-        related.push((true, TablePaths::load(&own)?.paths, own));
+        related.push((true, own.table_paths()?, own));
     }
     related.sort_by_key(|(is_same, tables, _)| std::cmp::Reverse((*is_same, tables.len())));
     let mut search = Search::default();

@@ -22,7 +22,7 @@ use skein_protocol::api::{Action, ApplyAnswer, MigrationRow, PlanDiff};
 use super::connections::{absolute, lake, warehouse_below};
 use super::rules::{PolicyArguments, policy_of};
 use super::source::{check_outside, is_iceberg, legacy, table_of, tell_assumption};
-use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing, TablePaths, TableSettings};
+use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing};
 use super::{OwnNode, advice, anew, scratch, secrets, understood};
 use crate::args::CopyArgs;
 use crate::client::Client;
@@ -138,7 +138,7 @@ impl CopyJob<'_> {
             note!("finishing the interrupted copy of {other} first");
             let node = OwnNode::launch(&ledger.config(), secrets::move_to_variables(&mut self.connections.clone()))?;
             wait::until(&node.client, POLICY, wait::at_rest)?;
-            TablePaths::load(&ledger)?.record_missing(&node.client, &self.connections["legacy"])?;
+            ledger.record_missing_paths(&node.client, &self.connections["legacy"])?;
             node.stop()?;
             ledger.mark_finished()?;
         }
@@ -163,8 +163,7 @@ impl CopyJob<'_> {
             "interrupted: the same command goes on, and repeats no finished batch"
         })?;
         discard_stopped_rounds(&node.client, &without_foreign(self.document, &sharing)?)?;
-        let mut paths = TablePaths::load(ledger)?;
-        if paths.record_missing(&node.client, &connections["legacy"])? {
+        if ledger.record_missing_paths(&node.client, &connections["legacy"])? {
             node.stop()?;
             (sharing, connections) = self.shared_in(ledger)?;
             node = OwnNode::start(&ledger.path, &connections)?;
@@ -183,9 +182,8 @@ impl CopyJob<'_> {
         }
         let policy = without_foreign(&document, &sharing)?;
         let settings = KeptRules::of(&policy)?.settings(self.connections);
-        let recorded = TableSettings::load(ledger)?;
-        let otherwise: Vec<_> =
-            sharing.foreign.keys().filter(|table| !recorded.are_those_of(table, settings)).collect();
+        let recorded = ledger.table_settings()?;
+        let otherwise: Vec<_> = sharing.foreign.keys().filter(|table| recorded.get(table) != Some(&settings)).collect();
         let document = overlap::excluding(&document, &otherwise)?;
         published.retain(|row| policy.spec.source.selects(&row.dataset));
 
@@ -196,7 +194,7 @@ impl CopyJob<'_> {
             warn_of_dropped(&unpublished, &rows);
         }
         let copied = rows.iter().filter(|row| !rechecks.contains_key(&row.id));
-        paths.record(&node.client, &connections["legacy"], copied)?;
+        ledger.record_paths(&node.client, &connections["legacy"], copied)?;
         let mut tables = result::gather(&node.client, &ledger.path, &rows, rechecks)?;
         node.stop()?;
         // Two commands that hold one ledger each must not wait for the other's.
@@ -421,7 +419,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
         note!("resuming: {} done already", output::counted_as(done, "batch is", "batches are"));
     }
     let mut rows = selected(client, policy)?;
-    TableSettings::load(ledger)?.record(&rows, rules.settings(connections))?;
+    ledger.record_settings(&rows, rules.settings(connections))?;
     let is_stopped = |row: &MigrationRow| matches!(row.phase, Phase::Paused | Phase::Quarantined | Phase::RolledBack);
     let stopped: BTreeSet<_> = before.iter().filter(|row| is_stopped(row)).map(|row| row.id).collect();
     rows.retain(|row| is_stopped(row) && stopped.contains(&row.id));

@@ -11,7 +11,7 @@ use skein_model::plan::Planned;
 use super::kept_rules::KeptRules;
 use crate::local::plan_afresh;
 use crate::local::source::is_iceberg;
-use crate::local::state::{LedgerFolder, Ledgers, TablePaths, are_nested, is_within};
+use crate::local::state::{LedgerFolder, Ledgers, are_nested, is_within};
 
 /// An earlier command, with the tables that it may have published from the same files as this one reads.
 pub(super) struct Overlap {
@@ -47,7 +47,7 @@ impl Ledgers {
         }
         let mut overlaps = Vec::new();
         for (other, ledger) in others {
-            let kept = TablePaths::load(&ledger)?.paths;
+            let kept = ledger.table_paths()?;
             let is_unfinished = ledger.unfinished()?.is_some();
             let shared = locations.iter().filter(|(table, location)| match kept.get(table) {
                 Some(path) => path == *location,
@@ -73,7 +73,7 @@ impl Ledgers {
         let mut tables = BTreeSet::new();
         let own = self.of_source(source)?;
         if own.path.exists() && rules.were_used_in(&own.path)? {
-            tables.extend(TablePaths::load(&own)?.paths.into_keys());
+            tables.extend(own.table_paths()?.into_keys());
         }
         for overlap in self.overlaps(source, connections, document)? {
             if !overlap.is_unfinished && rules.were_used_in(&overlap.ledger.path)? {

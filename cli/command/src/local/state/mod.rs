@@ -15,6 +15,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use skein_model::connection::is_object;
 use skein_model::hash::Hash256;
@@ -23,9 +24,8 @@ use super::connections::absolute;
 use crate::output::note;
 pub(crate) use opening::{find, with_ledger};
 pub(crate) use settings::require_own_settings;
-pub(super) use settings::{TableSettings, settings_of};
+pub(super) use settings::settings_of;
 pub(super) use sharing::{Sharing, are_nested, is_within};
-pub(super) use table_paths::TablePaths;
 
 /// The state folder within a local target, and the one in the working folder for a target in an object store.
 const IN_TARGET: &str = ".skein";
@@ -131,9 +131,8 @@ impl LedgerFolder {
 
     /// Its sources. A ledger of an earlier release has one, which only its configuration names.
     pub(super) fn sources(&self) -> Result<BTreeSet<String>> {
-        let file = self.path.join(SOURCES);
-        match read(&file)? {
-            Some(text) => serde_json::from_str(&text).with_context(|| format!("{} cannot be read", file.display())),
+        match read_json(&self.path.join(SOURCES))? {
+            Some(sources) => Ok(sources),
             None => Ok(self.connections()?["legacy"]["warehouse"].as_str().map(str::to_owned).into_iter().collect()),
         }
     }
@@ -219,6 +218,11 @@ fn read(file: &Path) -> Result<Option<String>> {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error).with_context(|| format!("{} cannot be read", file.display())),
     }
+}
+
+fn read_json<T: DeserializeOwned>(file: &Path) -> Result<Option<T>> {
+    let parsed = read(file)?.map(|text| serde_json::from_str(&text)).transpose();
+    parsed.with_context(|| format!("{} cannot be read", file.display()))
 }
 
 /// A command that is killed must not leave half of a file.

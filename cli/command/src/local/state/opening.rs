@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use skein_model::ids::TableName;
 use skein_model::problem::Code;
 
-use super::{FOR_STORE, IN_TARGET, LedgerFolder, TablePaths};
+use super::{FOR_STORE, IN_TARGET, LedgerFolder};
 use crate::args::Connection;
 use crate::client::Refused;
 use crate::client::subjects::is_table;
@@ -78,7 +78,7 @@ fn with_table(ledgers: Vec<LedgerFolder>, table: &str) -> Result<Vec<LedgerFolde
     let mut found = Vec::new();
     if let Ok(name) = table.parse::<TableName>() {
         for ledger in &ledgers {
-            if TablePaths::load(ledger)?.paths.contains_key(&name) {
+            if ledger.table_paths()?.contains_key(&name) {
                 found.push(ledger.clone());
             }
         }

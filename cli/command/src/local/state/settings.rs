@@ -4,7 +4,6 @@
 //! others: a round would remove its masks, or apply another table's filter.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
@@ -13,7 +12,7 @@ use skein_model::ids::TableName;
 use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PolicyDetail};
 
-use super::{LedgerFolder, read, replace};
+use super::{LedgerFolder, read_json, replace};
 use crate::args::Choice;
 use crate::client::Client;
 use crate::commands::migrations::selection::{Selection, filter_of};
@@ -21,6 +20,8 @@ use crate::local::copy::POLICY;
 use crate::local::copy::kept_rules::KeptRules;
 use crate::local::secrets;
 use crate::output;
+
+const FILE: &str = "table-settings.json";
 
 /// The hash of a command's `rules`, and of all in its connections that decides how tables are read and written.
 pub(in crate::local) fn settings_of(connections: &Value, rules: &str) -> Hash256 {
@@ -35,28 +36,17 @@ pub(in crate::local) fn settings_of(connections: &Value, rules: &str) -> Hash256
     Hash256::of(format!("{connections}\n{description}\n{rules}").as_bytes())
 }
 
-/// The [settings](settings_of) of the tables of one ledger. Releases up to 0.5 have recorded none.
-pub(in crate::local) struct TableSettings {
-    file: PathBuf,
-    pub(super) by_table: BTreeMap<TableName, Hash256>,
-}
-
-impl TableSettings {
-    pub(in crate::local) fn load(ledger: &LedgerFolder) -> Result<Self> {
-        let file = ledger.path.join("table-settings.json");
-        let by_table = read(&file)?.map(|text| serde_json::from_str(&text)).transpose();
-        let by_table = by_table.with_context(|| format!("{} cannot be read", file.display()))?.unwrap_or_default();
-        Ok(Self { file, by_table })
+impl LedgerFolder {
+    /// The [settings](settings_of) of each table. Releases up to 0.5 have recorded none.
+    pub(in crate::local) fn table_settings(&self) -> Result<BTreeMap<TableName, Hash256>> {
+        Ok(read_json(&self.path.join(FILE))?.unwrap_or_default())
     }
 
     /// Call it only after the policy with these `settings` has been applied to `rows`.
-    pub(in crate::local) fn record(mut self, rows: &[MigrationRow], settings: Hash256) -> Result<()> {
-        self.by_table.extend(rows.iter().map(|row| (row.dataset.clone(), settings)));
-        replace(&self.file, &serde_json::to_string(&self.by_table)?)
-    }
-
-    pub(in crate::local) fn are_those_of(&self, table: &TableName, settings: Hash256) -> bool {
-        self.by_table.get(table) == Some(&settings)
+    pub(in crate::local) fn record_settings(&self, rows: &[MigrationRow], settings: Hash256) -> Result<()> {
+        let mut by_table = self.table_settings()?;
+        by_table.extend(rows.iter().map(|row| (row.dataset.clone(), settings)));
+        replace(&self.path.join(FILE), &serde_json::to_string(&by_table)?)
     }
 }
 
@@ -79,7 +69,7 @@ pub(crate) fn require_own_settings(client: &Client, ledger: &LedgerFolder, choic
     let policy: Policy = serde_json::from_value(detail.document).context("the copy's policy cannot be read")?;
     let rules = KeptRules::of(&policy)?;
     let present = rules.settings(&ledger.connections()?);
-    let recorded = TableSettings::load(ledger)?.by_table;
+    let recorded = ledger.table_settings()?;
     let differs = |row: &MigrationRow| match recorded.get(&row.dataset) {
         Some(settings) => *settings != present,
         None => rules.differ_for(&ledger.path, row),

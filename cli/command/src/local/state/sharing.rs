@@ -13,7 +13,7 @@ use skein_model::connection::is_object;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 
-use super::{LedgerFolder, LedgerLock, Ledgers, TablePaths, TableSettings};
+use super::{LedgerFolder, LedgerLock, Ledgers};
 use crate::local::source::list_paths;
 
 type Paths = BTreeMap<TableName, String>;
@@ -43,11 +43,11 @@ impl Ledgers {
             let Some(lock) = ledger.try_lock()? else { continue };
             let sources = ledger.sources()?;
             let is_free = ledger.unfinished()?.is_none() && ledger.taken_over_by()?.is_none();
-            let kept = TablePaths::load(&ledger)?.paths;
-            let recorded = TableSettings::load(&ledger)?;
-            let is_alike = !kept.is_empty() && kept.keys().all(|table| recorded.are_those_of(table, settings));
+            let kept = ledger.table_paths()?;
+            let recorded = ledger.table_settings()?;
+            let is_alike = !kept.is_empty() && kept.keys().all(|table| recorded.get(table) == Some(&settings));
             // The next policy would drop a table that has stopped before it was published, and hide its problem.
-            let is_complete = recorded.by_table.keys().all(|table| kept.contains_key(table));
+            let is_complete = recorded.keys().all(|table| kept.contains_key(table));
             if !(is_free && is_alike && is_complete) {
                 continue;
             }
@@ -91,7 +91,7 @@ impl Sharing {
         sharing.other_sources = ledger.sources()?;
         sharing.other_sources.remove(source);
         let mut linked = Paths::new();
-        for (table, path) in TablePaths::load(ledger)?.paths {
+        for (table, path) in ledger.table_paths()? {
             if is_within(&path, source) {
                 sharing.own.insert(table, path);
             } else if sharing.other_sources.iter().any(|other| is_within(&path, other)) {
