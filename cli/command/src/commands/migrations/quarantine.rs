@@ -8,10 +8,9 @@ use skein_protocol::api::{ActionAnswer, CauseRow, MAX_PAGE, Page, QuarantineFilt
 
 use super::act::{Then, finish};
 use super::outcome::await_ends;
-use super::show::{history, print_verdict};
+use super::show;
 use crate::args::{QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
 use crate::client::Client;
-use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::input::confirm;
 use crate::next_step;
@@ -27,18 +26,10 @@ pub(crate) fn run(client: &Client, command: &QuarantineCommand, format: Format) 
         QuarantineCommand::Causes { filter } => causes(client, filter, format),
         QuarantineCommand::Show { migration } => {
             let row: QuarantineRow = client.get(&format!("/v1/quarantine/{migration}"), &[])?;
-            if !output::document(format, &row)? {
-                let step = next_step::read_of_table(client, &row.row.id.to_string());
-                let problem = next_step::with_fix(&row.problem, step.as_ref());
-                print_verdict(&row.row)?;
-                output::print(&output::field("problem", 10, &problem.code.to_string()))?;
-                output::print(&output::explained(&problem, false))?;
-                if output::is_verbose() {
-                    output::print(&details(&row, &Names::get(client)))?;
-                }
-                next_step::print(step.as_ref(), Some(&row.row.policy.0));
+            if output::document(format, &row)? {
+                return Ok(Exit::Success);
             }
-            Ok(Exit::Success)
+            show::run(client, &row.row.id.to_string(), false, false, format)
         }
         QuarantineCommand::Replay(action) => act(client, "replay", action, format),
         QuarantineCommand::Discard(action) => act(client, "discard", action, format),
@@ -188,37 +179,4 @@ fn table(rows: &[QuarantineRow]) -> String {
         ]);
     }
     table.render()
-}
-
-fn details(row: &QuarantineRow, names: &Names) -> String {
-    let about = &row.row;
-    let mut text = output::field("target", 10, &about.target.to_string());
-    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
-    line("id", &about.id.to_string());
-    line("policy", &format!("{}, generation {}", about.policy, about.generation));
-    let from = about.from.map_or_else(|| "?".to_owned(), |phase| phase.to_string());
-    line("failed in", &format!("{from}, run {}, at {}", about.run, output::time(row.since)));
-    line("node", &format!("{}, epoch {}", names.label(about.owner), row.epoch));
-    line("attempts", &format!("{} allowed", row.attempts));
-    if row.work_failures > 0 {
-        line("failures", &format!("{} in phase {from}", row.work_failures));
-    }
-    for blob in &row.evidence {
-        line(&blob.what, &format!("/v1/blobs/{}", blob.hash));
-    }
-    if !row.batches.is_empty() {
-        let mut batches = Table::new(&["BATCH", ">FAILURES", "~DIED ON", "PROBLEM", "~WHY"]);
-        for batch in &row.batches {
-            let problem = batch.problem.as_ref();
-            batches.row(vec![
-                batch.id.clone().into(),
-                batch.failures.to_string().into(),
-                names.labels(&batch.deaths).into(),
-                problem.map(|problem| problem.code.to_string()).unwrap_or_default().into(),
-                problem.map(|problem| problem.why.clone()).unwrap_or_default().into(),
-            ]);
-        }
-        text.push_str(&format!("\n{}", batches.render()));
-    }
-    format!("{text}\n{}", history(&row.history))
 }

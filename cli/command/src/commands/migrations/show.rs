@@ -83,7 +83,7 @@ fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
     Ok(text)
 }
 
-pub(super) fn print_verdict(row: &MigrationRow) -> Result<()> {
+fn print_verdict(row: &MigrationRow) -> Result<()> {
     let mut state = vec![row.state()];
     state.extend(row.old_rules.clone());
     let tone = if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
@@ -206,7 +206,7 @@ fn took(batch: &BatchRow) -> Option<String> {
 }
 
 /// What happened to a migration, a line each.
-pub(crate) fn history(items: &[HistoryItem]) -> String {
+fn history(items: &[HistoryItem]) -> String {
     let mut history = Table::new(&["TIME", "WHO", "~WHAT"]);
     for StoryItem { at_millis, actor, what } in StoryItem::all(items) {
         history.row(vec![output::time(at_millis).into(), actor.into(), what.into()]);
