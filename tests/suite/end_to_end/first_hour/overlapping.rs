@@ -31,7 +31,7 @@ fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_i
     world.write(&[("a.db/second/dt=2/x", FEW)]);
     let said = copy("/a.db/second", 0);
     assert!(said.contains("a.second is published: 6 rows.") && !said.contains("a.first"), "{said}");
-    let said = copy("/a.db/second --policy - <<<'filter: id > 0'", 1);
+    let said = copy("/a.db/second --policy - <<<'filter: id > 0'", 3);
     assert!(said.contains("a.second was published with other rules"), "{said}");
 
     assert!(copy("", 0).contains("2 tables are published: 12 rows."));

@@ -13,6 +13,7 @@ use skein_model::source::{DescribedBy, LoadedPages, SourceFormat};
 use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PlannedDataset};
 
+use super::kept_rules::OtherRules;
 use crate::client::Client;
 use crate::local::source::list_paths;
 use crate::local::state::{LedgerFolder, are_nested, is_within};
@@ -67,11 +68,11 @@ pub(super) fn check_reading(
 ) -> Result<()> {
     let changed = read_otherwise(client, published, connections, document, policy)?;
     if !changed.is_empty() {
-        bail!(
+        bail!(OtherRules(format!(
             "the published rows of {} were read with another encoding, header or other setting\nnext: pass the same --description, --header and --policy as then, or {}",
             output::some_of(&changed),
             advice::ANEW
-        );
+        )));
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! Records the rules of each `copy`. A published table keeps its rules, so a later command with other ones is refused.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
@@ -19,6 +20,16 @@ use crate::local::{advice, write};
 use crate::output;
 
 const FILE_PREFIX: &str = "rules-";
+
+/// The refusal to update a published table with other rules or options than those of its copy.
+#[derive(Debug)]
+pub(super) struct OtherRules(pub(super) String);
+
+impl fmt::Display for OtherRules {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.0)
+    }
+}
 
 /// The parts of a policy that decide a table's rows and types.
 pub(in crate::local) struct KeptRules {
@@ -81,10 +92,10 @@ impl KeptRules {
             if earlier == self.text(!self.has_file_types) {
                 with_other_flag.extend(rows);
             } else if earlier != self.text(self.has_file_types) {
-                bail!(
+                bail!(OtherRules(format!(
                     "{} was published with other rules\nnext: pass the same --policy and --file-types as then, or add --anew to copy it from the beginning",
                     rows[0].target
-                );
+                )));
             }
         }
         if with_other_flag.is_empty() {
@@ -97,11 +108,11 @@ impl KeptRules {
         }
         let names: Vec<String> = with_other_flag.iter().map(|row| row.target.to_string()).collect();
         let (then, cure) = if self.has_file_types { ("without", "leave out") } else { ("with", "add") };
-        bail!(
+        bail!(OtherRules(format!(
             "an earlier copy published {} {then} --file-types, so the types may differ now\nnext: {cure} --file-types, or {}",
             output::some_of(&names),
             advice::ANEW
-        )
+        )))
     }
 
     /// Whether a command that kept its progress in `folder` had these rules, with or without `--file-types`.

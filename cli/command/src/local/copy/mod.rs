@@ -31,7 +31,7 @@ use crate::exit::Exit;
 use crate::input::on_interrupt;
 use crate::output::Format;
 use crate::output::{self, Tone, note};
-use kept_rules::KeptRules;
+use kept_rules::{KeptRules, OtherRules};
 use overlap::Overlap;
 use recheck::Rechecks;
 pub(super) use result::is_published;
@@ -110,7 +110,14 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         return dry_run(&node.client, &arguments.source, &document, &published, format);
     }
     let (ledger, lock) = job.enter(&ledgers, ledger)?;
-    job.record_in(&ledgers, &ledger, lock, format)
+    match job.record_in(&ledgers, &ledger, lock, format) {
+        // Scripts get this exit code for every table that the copy of another source has published under other rules.
+        Err(error) if error.is::<OtherRules>() && ledger.path != ledgers.begun_by(&source).path => {
+            output::error(&error);
+            Ok(Exit::NotCommitted)
+        }
+        outcome => outcome,
+    }
 }
 
 /// Warns that the records of earlier commands cannot be read, and goes on without them.

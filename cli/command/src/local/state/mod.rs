@@ -59,7 +59,7 @@ impl Ledgers {
     }
 
     /// A ledger's folder is named after the source that it began with.
-    fn begun_by(&self, source: &str) -> LedgerFolder {
+    pub(super) fn begun_by(&self, source: &str) -> LedgerFolder {
         let key = format!("{source}\n{}\n{}", self.target, self.catalog);
         LedgerFolder { path: self.state.join(Hash256::of(key.as_bytes()).short()) }
     }
