@@ -15,7 +15,7 @@ use crate::args::{Choice, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::fixes;
-use crate::input::{again, is_dialogue, read_document, read_policy};
+use crate::input::{again, is_dialogue, on_interrupt, read_document, read_policy};
 use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Cell, Table, note};
@@ -69,6 +69,9 @@ pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format:
     if wait || asks {
         show_applied(&answer, Format::Table)?;
         if asks {
+            on_interrupt(
+                "interrupted: the policy is applied, and its tables go on. The same command follows them again",
+            )?;
             offer_approval(client, &answer.policy.0, reason)?;
         }
         return wait::run(client, &answer.policy.0, None, format);
