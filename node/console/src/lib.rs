@@ -18,7 +18,6 @@ use axum::middleware::{from_fn, from_fn_with_state};
 use axum::routing::get;
 use maud::Markup;
 use skein_ledger::access::{Permission, Rights};
-use skein_node_api::error::ApiError;
 use skein_node_api::request::auth::Caller;
 use skein_node_api::routes::{Media, Route};
 use skein_node_api::{Api, Frontend};

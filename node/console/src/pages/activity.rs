@@ -12,7 +12,7 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{Event, EventFilter, EventKind, EventPage};
 
 use crate::live::{About, live};
-use crate::parts::page::{ErrorPage, badge, encoded, inside, time};
+use crate::parts::page::{badge, encoded, inside, time};
 use crate::{Page, Visitor};
 
 /// Where it stands in the navigation.

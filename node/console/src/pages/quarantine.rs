@@ -71,7 +71,7 @@ pub(crate) async fn list(
             let fix = page.items.iter().find_map(|item| fixes.ready_for(state.migration(item.row.id)?));
             (cause, page, fix.map(proposal_address))
         });
-        Ok((number, count, shown.collect::<Vec<_>>()))
+        Ok::<_, ApiError>((number, count, shown.collect::<Vec<_>>()))
     });
     let (causes, count, with_rows) = found?;
     let (names, here) = (NodeNames::read(&api), uri.to_string());

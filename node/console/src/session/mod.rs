@@ -23,7 +23,6 @@ use skein_ledger::proposals::ProposalState;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_node_api::Api;
-use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{approvals, programme};
 use skein_node_api::refusals;
 use skein_node_api::request::auth::Caller;

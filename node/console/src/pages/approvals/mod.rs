@@ -32,7 +32,7 @@ use super::policies::versions;
 use crate::parts::confirm::ask_for_comment;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::notice::Notice;
-use crate::parts::page::{ErrorPage, encoded, inside, prose, time, warnings};
+use crate::parts::page::{encoded, inside, prose, time, warnings};
 use crate::parts::{back, diff};
 use crate::{Page, Visitor, place};
 pub(crate) use decide::decide;
@@ -79,7 +79,7 @@ pub(crate) async fn list(
     let policy = filter.policy.filter(|policy| !policy.0.is_empty());
     let most = if policy.is_some() { SHOWN_ALONE } else { SHOWN_TOGETHER };
     let filter = ApprovalFilter { policy, mine: Some(mine), ..filter };
-    let groups = api.core.ledger.read(|state| {
+    let groups: Result<_, ApiError> = api.core.ledger.read(|state| {
         let all = waiting(state, &visitor.caller, &filter)?;
         Ok(all
             .iter()

@@ -24,7 +24,7 @@ use skein_protocol::api::{FleetHistory, FleetView, HistoryQuery, HistorySpan, No
 use crate::live::{About, live};
 use crate::parts::chart::{self, Axes, Line};
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{ErrorPage, badge, inside, local_time, progress};
+use crate::parts::page::{badge, inside, local_time, progress};
 use crate::{Page, Visitor};
 use moves::moves;
 

@@ -9,7 +9,6 @@ use maud::html;
 use skein_ledger::tasks::{Depth, Task};
 use skein_model::shown::partitions;
 use skein_node_api::Api;
-use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::tasks;
 use skein_protocol::api::RollbackRequest;
 

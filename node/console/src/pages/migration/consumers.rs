@@ -13,7 +13,7 @@ use skein_node_api::handlers::migrations::{consumers as handlers, usage};
 use skein_protocol::usage::{TableUsage, day};
 
 use super::Subject;
-use crate::parts::page::{ErrorPage, local_time, prose};
+use crate::parts::page::{local_time, prose};
 use crate::{Page, Visitor};
 
 pub(crate) async fn consumers(

@@ -12,7 +12,6 @@ use skein_model::hash::Hash256;
 use skein_model::shown;
 use skein_model::sums::RowSum;
 use skein_model::witness::{Pair, Testimony, pairs};
-use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations;
 use skein_node_api::{Api, report};
 use skein_protocol::api::{MigrationDetail, Report, SkippedComparisons};
@@ -20,7 +19,6 @@ use skein_protocol::report as sentences;
 
 use super::Subject;
 use crate::parts::highlight;
-use crate::parts::page::ErrorPage;
 use crate::{Page, Visitor};
 
 pub(crate) async fn report(

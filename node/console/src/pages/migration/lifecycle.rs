@@ -15,7 +15,7 @@ use skein_protocol::api::{NextKind, RemovalStep};
 
 use super::Subject;
 use crate::parts::back;
-use crate::parts::page::{ErrorPage, local_time, prose};
+use crate::parts::page::{local_time, prose};
 use crate::{Page, Visitor};
 
 /// The last verification of a published table, with the buttons that begin another.

@@ -12,7 +12,7 @@ use skein_protocol::api::DEFAULT_LOG_LINES;
 
 use super::{AT, Subject};
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{ErrorPage, local_time};
+use crate::parts::page::local_time;
 use crate::{Page, Visitor};
 
 pub(crate) async fn log(

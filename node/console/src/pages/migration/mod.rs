@@ -30,7 +30,7 @@ use skein_protocol::stage::TableStage;
 use crate::live::{About, live};
 use crate::pages::policies::versions;
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{ErrorPage, code, inside, local_time, readiness};
+use crate::parts::page::{code, inside, local_time, readiness};
 use crate::{Page, Visitor};
 pub(crate) use plan::{changes, whole};
 pub(crate) use raw::{blob, document};

@@ -9,7 +9,6 @@ use skein_ledger::access::Permission;
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::shown;
 use skein_node_api::Api;
-use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{self, approvals, documents};
 use skein_node_api::handlers::plans::diffs;
 use skein_node_runtime::lifecycle::drift;
@@ -17,7 +16,7 @@ use skein_planner::difference::{Fate, PlanDifference, PlanPart, PlanSize, Script
 use skein_protocol::api::{DiffGroup, PlanDiff};
 
 use super::{Subject, sample_beside_plan, schema};
-use crate::parts::page::{ErrorPage, explained, facts, prose};
+use crate::parts::page::{explained, facts, prose};
 use crate::parts::{diff, highlight};
 use crate::{Page, Visitor};
 

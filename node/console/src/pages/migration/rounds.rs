@@ -13,7 +13,7 @@ use skein_node_api::Api;
 use skein_node_api::handlers::migrations::rounds::newest;
 
 use super::Subject;
-use crate::parts::page::{ErrorPage, local_time};
+use crate::parts::page::local_time;
 use crate::{Page, Visitor};
 
 pub(crate) async fn rounds(

@@ -17,7 +17,7 @@ use skein_protocol::api::{PreviewColumn, PreviewQuery, RowsPreview};
 use tokio::time::timeout;
 
 use super::Subject;
-use crate::parts::page::{ErrorPage, explained};
+use crate::parts::page::explained;
 use crate::{Page, Visitor};
 
 /// As many as fit beside each other.

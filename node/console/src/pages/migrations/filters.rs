@@ -13,7 +13,6 @@ use skein_ledger::Phase;
 use skein_ledger::views::Audience;
 use skein_model::shown;
 use skein_node_api::Api;
-use skein_node_api::error::ApiError;
 use skein_node_api::handlers::views;
 use skein_protocol::api::{Facet, FacetName, FacetValue, Facets, Filter, ViewRequest, ViewRow, split_values};
 use skein_protocol::stage::TableStage;

@@ -29,7 +29,7 @@ use crate::parts::back;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{ErrorPage, code, dated, encoded, inside, table_badge, time};
+use crate::parts::page::{code, dated, encoded, inside, table_badge, time};
 use crate::{Page, Visitor};
 
 /// Migrations on a page of the console: a few screens.
@@ -151,7 +151,7 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
                 div.scrolls tabindex="0" role="region" aria-label="Migrations" { table.migrations {
                     thead { tr {
                         @if chooses { th.tick scope="col" { span.unseen { "Tick" } input #tick-page.scripted type="checkbox" data-tick-all aria-label="Tick all on this page"; } }
-                        (head("Table", SortKey::Dataset, false)) (head("Stage or phase", SortKey::Phase, false))
+                        (head("Table", SortKey::Dataset, false)) (head("State", SortKey::Phase, false))
                         (head("Problem or lag", SortKey::Code, false)) (head("Batches", SortKey::Progress, true))
                         (head("Rows", SortKey::Rows, true)) (head("Size", SortKey::Size, true))
                         (head("Policy", SortKey::Policy, false))

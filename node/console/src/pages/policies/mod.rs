@@ -23,7 +23,7 @@ use skein_protocol::api::{
 use crate::live::{About, live};
 use crate::parts::confirm::ask_for_comment;
 use crate::parts::next_step::is_about_rejected_version;
-use crate::parts::page::{ErrorPage, badge, encoded, facts, inside, stage_badge, time};
+use crate::parts::page::{badge, encoded, facts, inside, stage_badge, time};
 use crate::parts::{back, chart, highlight};
 use crate::{Page, Visitor, place};
 use next::StageCounts;

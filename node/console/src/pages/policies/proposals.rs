@@ -12,7 +12,6 @@ use skein_ledger::proposals::{ProposalEffect, ProposalState};
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::shown::{counted, counted_as};
 use skein_node_api::Api;
-use skein_node_api::error::ApiError;
 use skein_node_api::handlers::proposals;
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
