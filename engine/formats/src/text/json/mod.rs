@@ -7,9 +7,9 @@
 //! line: nothing is guessed.
 
 pub(super) mod extent;
-mod flat;
 pub(super) mod keys;
 mod numbers;
+pub(super) mod quick;
 pub(super) mod tree;
 
 use std::borrow::Cow;

@@ -10,7 +10,7 @@ use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::extent::{Extent, extent};
-use super::flat;
+use super::quick;
 use crate::text::lines::MAX_VALUES;
 
 /// Deepest nesting; a type's text may nest 24 levels.
@@ -57,7 +57,7 @@ pub(in crate::text) fn check_size(line: &str) -> Result<(), String> {
 /// The members of the object that `line` begins with, and the text after it, which Hive ignores. An error says what is wrong,
 /// and where.
 pub(in crate::text) fn parse_first(line: &str) -> Result<(Members<'_>, &str), String> {
-    flat::members_and_rest(line).map_or_else(|| parse_any(line), Ok)
+    quick::members_and_rest(line).map_or_else(|| parse_any(line), Ok)
 }
 
 /// [`parse_first`] by `serde_json` alone.
@@ -76,7 +76,7 @@ pub(in crate::text) fn parse_any(line: &str) -> Result<(Members<'_>, &str), Stri
 
 /// [`parse_first`] without Hive's leniency: text behind the object and unpaired surrogates are errors.
 pub(in crate::text) fn parse_whole(line: &str) -> Result<Members<'_>, String> {
-    if let Some((members, "")) = flat::members_and_rest(line) {
+    if let Some((members, "")) = quick::members_and_rest(line) {
         return Ok(members);
     }
     let has_escapes = line.contains('\\');

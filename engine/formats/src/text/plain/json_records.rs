@@ -6,7 +6,9 @@ use std::cell::Cell;
 use super::decoded::DecodedText;
 use super::invalid;
 use crate::text::json::extent::{Extent, extent};
+use crate::text::json::quick;
 use crate::text::json::tree::{self, Members};
+use crate::text::lines::{MAX_LINE_BYTES, MAX_VALUES};
 use crate::text::{TextAccount, TextError};
 
 const HINT: &str = "Each row must be one JSON object; NaN and comments are not JSON";
@@ -135,9 +137,16 @@ fn take_line(
     account: &mut TextAccount,
     take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
 ) -> Result<Option<usize>, TextError> {
-    let Some(length) = text.row_length(object_end)? else { return Ok(None) };
-    let json = &text.unread()[..length];
-    let Ok(members) = parse(json) else { return Ok(None) };
+    let (json, members) = match whole_line(text.unread()) {
+        Some(found) => found,
+        None => {
+            let Some(length) = text.row_length(object_end)? else { return Ok(None) };
+            let json = &text.unread()[..length];
+            let Ok(members) = parse(json) else { return Ok(None) };
+            (json, members)
+        }
+    };
+    let length = json.len();
     let rows = rows_taken(take(text.line(), &members), json, account)?;
     if text.unread().as_bytes().get(length) == Some(&b'{') {
         text.advance(length);
@@ -146,6 +155,17 @@ fn take_line(
         account.lines.used += 1;
     }
     Ok(Some(rows))
+}
+
+/// An object that fills the first line of `text`, if that line is complete. Nothing searches for its end beforehand.
+#[inline]
+fn whole_line(text: &str) -> Option<(&str, Members<'_>)> {
+    // No limit on the length or the values of a row is reached within a text of this size.
+    let text = &text[..text.floor_char_boundary(MAX_VALUES.min(MAX_LINE_BYTES))];
+    let (members, rest) = quick::members_and_rest(text)?;
+    // A CR at the end of the text may be half of a line break.
+    let is_complete = matches!(rest.as_bytes(), [b'\n', ..] | [b'\r', _, ..]);
+    is_complete.then(|| (&text[..text.len() - rest.len()], members))
 }
 
 /// The offset of the first line break, or of an earlier `{` that begins a second object. Within one valid object, `{` follows `}`
