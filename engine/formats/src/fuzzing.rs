@@ -181,7 +181,7 @@ fn read_as_surveyed(bytes: &[u8], settings: PlainSettings, rejects_lines: bool) 
     let Ok(found) = plain::survey(&|| Ok(stream()), "f", &settings, u64::MAX) else { return };
     let file = file_of(bytes);
     if text::is_seekable(&file, "f").expect("it can be read") {
-        let split = TextFile { file: &file, name: "f", settings: &settings, piece_bytes: 16 }.survey();
+        let split = TextFile { file: &file, name: "f", settings: &settings, piece_bytes: 16, threads: 1 }.survey();
         let split = split.expect("one pass over the file has succeeded");
         assert_eq!(split.format, found.format);
         assert!(split.rows == found.rows || split.has_doubtful_blanks, "{} and {} rows", split.rows, found.rows);

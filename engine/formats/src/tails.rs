@@ -18,9 +18,11 @@ use super::{avro, orc, parquet};
 use crate::schema::decoding::{DecodeFailure, guarded};
 
 /// Threads that read tails of one table. Tables are inspected beside each other, too, so few are enough.
-const TAIL_THREADS: usize = 4;
+pub const TAIL_THREADS: usize = 4;
 /// Below this many files a thread is not worth its start.
 const FILES_A_THREAD: usize = 16;
+/// The same in bytes, for files that are read to their end.
+const BYTES_A_THREAD: u64 = 1 << 20;
 
 /// The tails of all files at `paths`, in their order. `lengths` are theirs, or empty: Avro is read whole to count its rows.
 pub fn tails(
@@ -88,7 +90,11 @@ pub fn read_each<S: Default, T: Send>(
 ) -> Vec<Result<T, DecodeFailure>> {
     let threads = match paths.first().and_then(|path| places::object(path)) {
         Some(_) => paths.len().clamp(1, WAITING_THREADS),
-        None => (paths.len() / FILES_A_THREAD).clamp(1, TAIL_THREADS),
+        None => {
+            let bytes: u64 = (0..paths.len()).filter_map(&whole).sum();
+            let for_bytes = usize::try_from(bytes / BYTES_A_THREAD).unwrap_or(usize::MAX).min(paths.len());
+            (paths.len() / FILES_A_THREAD).max(for_bytes).clamp(1, TAIL_THREADS)
+        }
     };
     let places = places.reading(paths.iter().zip((0..).map(whole)));
     let next = AtomicUsize::new(0);

@@ -17,5 +17,6 @@ pub mod progress;
 pub mod refusal;
 pub mod scheduler;
 pub mod sockets;
+pub mod threads;
 mod traffic;
 pub mod transport;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use futures::future::BoxFuture;
@@ -12,8 +11,8 @@ use skein_model::data_plane::activity::ActivityGauge;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 
-use crate::blocking::work_for;
 use crate::io_runtime::IoRuntime;
+use crate::threads::map_on_threads;
 
 /// The requests that a process may have open to one bucket. Buckets count separately, so that one that hangs delays no other.
 pub const OPEN_REQUESTS: usize = 64;
@@ -141,28 +140,5 @@ impl Drop for Reservation {
 
 /// The results of `work` for each item, in order. If `location` is in a store, several are under way at once.
 pub fn side_by_side<T: Sync, R: Send>(location: &str, items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    if !is_object(location) || items.len() < 2 {
-        return items.iter().map(work).collect();
-    }
-    let next = AtomicUsize::new(0);
-    let results = Mutex::new(BTreeMap::new());
-    on_threads(items.len().min(WAITING_THREADS), &|| {
-        loop {
-            let position = next.fetch_add(1, Ordering::Relaxed);
-            let Some(item) = items.get(position) else { return };
-            let result = work(item);
-            results.lock().unwrap_or_else(PoisonError::into_inner).insert(position, result);
-        }
-    });
-    results.into_inner().unwrap_or_else(PoisonError::into_inner).into_values().collect()
-}
-
-fn on_threads(count: usize, work: &(dyn Fn() + Sync)) {
-    let gauge = ActivityGauge::current();
-    std::thread::scope(|scope| {
-        let threads: Vec<_> = (0..count).map(|_| scope.spawn(|| work_for(&gauge, work))).collect();
-        for thread in threads {
-            thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        }
-    });
+    map_on_threads(if is_object(location) { WAITING_THREADS } else { 1 }, items, work)
 }

@@ -39,6 +39,17 @@ impl Unsynced {
         std::iter::from_fn(|| self.uploads.pop_front_if(|upload| upload.is_finished())).try_for_each(Transfer::wait)
     }
 
+    /// Takes over the files of another writer.
+    ///
+    /// # Errors
+    /// When the disk or the store refuses.
+    pub fn absorb(&mut self, mut other: Self) -> io::Result<()> {
+        other.await_uploads()?;
+        self.waiting.append(&mut other.waiting);
+        self.folders.append(&mut other.folders);
+        if self.waiting.len() < MAX_WAITING { Ok(()) } else { self.sync_files() }
+    }
+
     /// Waits until all objects can be read.
     ///
     /// # Errors

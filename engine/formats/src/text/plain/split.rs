@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use encoding_rs::{UTF_8, WINDOWS_1252};
 use skein_engine_storage::files::Opened;
+use skein_engine_storage::threads::map_on_threads;
 use skein_model::source::{PlainFormat, even_borders};
 
 use super::decoded::encoding;
@@ -16,6 +17,9 @@ use super::survey::{BadLines, LEGACY_ENCODING, detect_named, is_legacy_encoded, 
 use super::{FileSurvey, PlainSettings, SurveyError, open, survey};
 use crate::text::pieces::line_start;
 use crate::text::{TextError, TextPiece, is_seekable};
+
+/// The surveys of so many pieces for each thread are held at once.
+const PIECES_PER_THREAD: usize = 2;
 
 /// A file of CSV or JSON lines that is to be surveyed.
 pub struct TextFile<'a> {
@@ -27,6 +31,8 @@ pub struct TextFile<'a> {
     pub settings: &'a PlainSettings,
     /// The approximate size of its pieces.
     pub piece_bytes: u64,
+    /// How many pieces may be read at once.
+    pub threads: usize,
 }
 
 impl TextFile<'_> {
@@ -80,16 +86,22 @@ impl TextFile<'_> {
             None => Ok(self.file.length()),
         };
         let mut start = numbers.start.checked_sub(1).map_or(Ok(0), end_of)?;
-        for number in numbers {
-            let end = end_of(number)?;
-            // JSON without line breaks has nowhere to be split.
-            if format.csv.is_none() && number == 0 && end == self.file.length() {
-                return Ok(None);
+        let numbers: Vec<usize> = numbers.collect();
+        for numbers in numbers.chunks(self.threads * PIECES_PER_THREAD) {
+            let mut pieces = Vec::new();
+            for number in numbers {
+                let end = end_of(*number)?;
+                // JSON without line breaks has nowhere to be split.
+                if format.csv.is_none() && *number == 0 && end == self.file.length() {
+                    return Ok(None);
+                }
+                pieces.push(start..end);
+                start = end;
             }
-            let piece = self.survey_piece(start..end, &format)?;
-            let Some(longer) = piece.and_then(|piece| all.followed_by(piece)) else { return Ok(None) };
-            all = longer;
-            start = end;
+            for piece in map_on_threads(self.threads, &pieces, |bytes| self.survey_piece(bytes.clone(), &format)) {
+                let Some(longer) = piece?.and_then(|piece| all.followed_by(piece)) else { return Ok(None) };
+                all = longer;
+            }
         }
         Ok(Some(all))
     }

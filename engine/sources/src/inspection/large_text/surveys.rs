@@ -154,7 +154,13 @@ impl SurveyBatch<'_> {
         let path = place_of(&source.location, &file.path);
         let outcome = open(places, &path, file, &source.dataset).and_then(|opened| {
             let name = &path.to_string_lossy();
-            let text = TextFile { file: &opened, name, settings: &settings.plain, piece_bytes: settings.piece_bytes };
+            let text = TextFile {
+                file: &opened,
+                name,
+                settings: &settings.plain,
+                piece_bytes: settings.piece_bytes,
+                threads: 1,
+            };
             let found = guarded(|| survey(&text))
                 .map_err(|failure| decode_failure(failure, places, &path, file, &source.dataset))?;
             verify(places, &path, file, &source.dataset).map(|()| found)

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use skein_engine_formats::schema::decoding::DecodeFailure;
-use skein_engine_formats::tails::read_each;
+use skein_engine_formats::tails::{TAIL_THREADS, read_each};
 use skein_engine_formats::text::TextError;
 use skein_engine_formats::text::plain::{
     self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError, TextFile,
@@ -196,9 +196,11 @@ impl Inspector<'_> {
             let is_read_whole = most_rows == u64::MAX && !matches!(known[index], KnownSurvey::Pieces(_));
             is_read_whole.then(|| files[index].identity.bytes)
         };
+        let threads = (TAIL_THREADS / paths.len().max(1)).max(1);
         read_each(self.roots.places(), &paths, whole, findings.progress(), |index, file, (): &mut ()| {
             let name = &paths[index].to_string_lossy();
-            let text = TextFile { file: &file, name, settings: &settings.plain, piece_bytes: settings.piece_bytes };
+            let text =
+                TextFile { file: &file, name, settings: &settings.plain, piece_bytes: settings.piece_bytes, threads };
             let has_key = |sample: &FileSurvey| settings.partition_keys.iter().any(|key| sample.fields.has(key));
             unless_unreadable(match known[index] {
                 KnownSurvey::Pieces(pieces) => text.conclude(pieces.clone()),
