@@ -13,6 +13,8 @@ use skein_model::ids::ConnectionName;
 pub struct EngineSettings {
     /// Rows of the record batches that work goes on in.
     pub batch_rows: usize,
+    /// The node's `slots`. The last batches of a stage use the idle ones for threads.
+    pub slots: usize,
     /// The node's `batchMemory`, for inspections. A batch gets its own limit with its request.
     pub batch_memory_bytes: u64,
     /// A folder in which an engine and its workers count their calls to name nodes; without one each counts alone.
@@ -29,6 +31,7 @@ impl Default for EngineSettings {
     fn default() -> Self {
         Self {
             batch_rows: BATCH_ROWS,
+            slots: 1,
             batch_memory_bytes: 256 << 20,
             shared_folder: None,
             masking_keys: MaskingKeys::new(),

@@ -111,6 +111,11 @@ impl<R: ChunkReader + Clone + 'static> ParquetBatches<R> {
         Self { file, selection, groups_begun: 0, rows_to_skip, reader: None }
     }
 
+    /// The part of the file that it decodes.
+    pub fn selection(&self) -> &ParquetSelection {
+        &self.selection
+    }
+
     /// The next batch; `None` at the end.
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, ArrowError> {
         loop {

@@ -197,6 +197,9 @@ impl Warehouse {
             counters,
             progress,
             batch_rows,
+            // Tests on whole nodes have small batches, which get one thread.
+            threads: 3,
+            codecs: &Default::default(),
             legacy_engine: None,
             staging: None,
             keys: &Default::default(),

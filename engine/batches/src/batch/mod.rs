@@ -33,7 +33,8 @@ use skein_model::plan::BatchKind;
 
 use dedup::{identify, matching, resolve, shuffle};
 pub use trial::try_plan;
-pub use work::{Counters, Work};
+pub use work::{Counters, Work, threads_for};
+pub use write::codecs::IdleCodecs;
 
 /// Rows of a record batch, where nothing else is asked for: its columns stay in a processor's cache from decoding to
 /// encoding, and the work round each batch does not show yet.

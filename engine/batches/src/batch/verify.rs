@@ -161,24 +161,21 @@ fn decode(
 ) -> Result<RowSum, Failure> {
     let location = spelt(work.files, &file.location);
     let files = work.files.with_open_file(&location, opened);
-    let mut rows = RowSum::default();
-    let add = |batch: Result<RecordBatch, Failure>| {
-        work.cancel.check()?;
-        match tally.probe {
-            Some(_) => tally.add(None, &file.partition, &batch?),
-            None => tally.rows.add(&batch?, &mut rows).map_err(|error| refused(work, error)),
-        }
-    };
+    let reading = Work { files: &files, ..*work };
     // Only Skein's own files are known to have every column by its name, which lets strings stay in their dictionaries.
-    if file.content.is_some() && work.plan().target.evolved_ids.is_empty() {
-        let work = Work { files: &files, ..*work };
-        let mut reading = Reading::at(&work, &location)?;
-        opened.hash_while_reading();
-        reading.try_for_each(add)?;
-    } else {
-        Scan::of_files(&files, reader.metadata, vec![location], None)?.hashing_bytes().try_for_each(add)?;
+    if file.content.is_none() || !work.plan().target.evolved_ids.is_empty() {
+        return tally.sum(file, Scan::of_files(&files, reader.metadata, vec![location], None)?.hashing_bytes());
     }
-    Ok(rows)
+    let own = Reading::at(&reading, &location)?;
+    if tally.probe.is_none() && own.is_divisible() {
+        let mut rows = RowSum::default();
+        for group in own.map_row_groups(|group| Tally::new(work, None)?.sum(file, group))? {
+            rows.merge(&group);
+        }
+        return Ok(rows);
+    }
+    opened.hash_while_reading();
+    tally.sum(file, own)
 }
 
 /// The sums of a batch, and the details that a probe asks for.
@@ -202,6 +199,23 @@ impl<'a> Tally<'a> {
 
     fn wants(&self, partition: &str) -> bool {
         self.probe.is_none_or(|probe| probe.partitions.contains(partition))
+    }
+
+    /// The sum of some rows of a data file. If there is a probe, that gets the rows instead.
+    fn sum(
+        &mut self,
+        file: &TargetFile,
+        batches: impl Iterator<Item = Result<RecordBatch, Failure>>,
+    ) -> Result<RowSum, Failure> {
+        let mut rows = RowSum::default();
+        for batch in batches {
+            self.work.cancel.check()?;
+            match self.probe {
+                Some(_) => self.add(None, &file.partition, &batch?)?,
+                None => self.rows.add(&batch?, &mut rows).map_err(|error| refused(self.work, error))?,
+            }
+        }
+        Ok(rows)
     }
 
     fn add(&mut self, source: Option<&'a Partition>, target: &str, batch: &RecordBatch) -> Result<(), Failure> {

@@ -14,6 +14,7 @@ use skein_model::connection::LegacyEngine;
 use skein_model::data_plane::{BatchRequest, Failure, FileReadings};
 use skein_model::plan::{Batch, BatchKind, Plan};
 
+use super::write::codecs::IdleCodecs;
 use crate::metrics::EngineMetrics;
 
 /// What the engine has done since it was made.
@@ -85,6 +86,32 @@ impl Counters {
     }
 }
 
+/// A smaller batch is not worth a second thread.
+const LEAST_SHARED_BYTES: u64 = 1 << 20;
+/// A step over less than this part of a batch is not worth one either.
+const SMALL_STEP_SHARE: u64 = 64;
+/// Each thread of a batch needs this much of its memory.
+const THREAD_MEMORY_BYTES: u64 = 32 << 20;
+
+/// How many threads a batch may use on a node with so many `slots`.
+///
+/// A stage's batches are handed out in order, so cores fall idle only at its end. A batch therefore gets its share of the work that
+/// is left. With two slots and equal batches, only the last one gets two threads.
+#[must_use]
+pub fn threads_for(request: &BatchRequest, slots: usize) -> usize {
+    let id = request.batch;
+    // The excerpt of a large plan lists no batches.
+    let left = request.plan.stage(id.stage).and_then(|stage| stage.batches.get(id.batch.0 as usize..));
+    let Some(left @ [own, ..]) = left else { return 1 };
+    if own.bytes < LEAST_SHARED_BYTES {
+        return 1;
+    }
+    let bytes_left: u64 = left.iter().take(slots).map(|batch| batch.bytes).sum();
+    let share =
+        (own.bytes.saturating_mul(slots as u64) / bytes_left.max(1)).min(request.memory_bytes / THREAD_MEMORY_BYTES);
+    usize::try_from(share).unwrap_or(slots).max(1)
+}
+
 /// A hand-out of a batch.
 #[derive(Debug, Clone, Copy)]
 pub struct Work<'a> {
@@ -96,10 +123,14 @@ pub struct Work<'a> {
     pub cancel: &'a Cancel,
     /// What is counted.
     pub counters: &'a Counters,
+    /// The compressors that earlier batches have left.
+    pub codecs: &'a IdleCodecs,
     /// Who is told which files are read.
     pub progress: &'a ReadProgress,
     /// Rows of a record batch.
     pub batch_rows: usize,
+    /// The threads that may share its work, and its memory. See [`threads_for`].
+    pub threads: usize,
     /// The engine that is the plan's witness, where that is known.
     pub legacy_engine: Option<LegacyEngine>,
     /// The keys of keyed hashes.
@@ -149,6 +180,15 @@ impl<'a> Work<'a> {
     #[must_use]
     pub fn memory(&self) -> usize {
         usize::try_from(self.request.memory_bytes).unwrap_or(usize::MAX)
+    }
+
+    /// Its threads for a step over so many bytes. A batch can have thousands of tiny files, which are not worth a thread each.
+    pub(super) fn threads_for_bytes(&self, bytes: u64) -> usize {
+        if bytes.saturating_mul(SMALL_STEP_SHARE) < self.batch().map_or(0, |batch| batch.bytes) {
+            1
+        } else {
+            self.threads
+        }
     }
 
     /// The plan's rules, ready for batches.

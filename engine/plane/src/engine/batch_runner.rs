@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use skein_engine_batches::batch::{self, Counters, Work};
+use skein_engine_batches::batch::{self, Counters, IdleCodecs, Work};
 use skein_engine_batches::checks;
 use skein_engine_batches::hiveserver2::LegacyServer;
 use skein_engine_batches::spark::{self, StagingFolder};
@@ -95,6 +95,8 @@ impl BatchRunner for Engine {
         }
         let (counters, batch_rows) = (Arc::clone(&counted), self.settings.batch_rows);
         let target = self.target(&request.plan.target.connection)?;
+        let codecs = Arc::clone(&self.codecs);
+        let threads = batch::threads_for(&request, self.settings.slots);
         let progress = self.progress.clone();
         let witness = request.plan.checks.witness.as_ref();
         let legacy = witness.and_then(|witness| self.legacy.get(&witness.connection)).cloned();
@@ -111,6 +113,8 @@ impl BatchRunner for Engine {
                 counters,
                 progress,
                 batch_rows,
+                threads,
+                codecs: &codecs,
                 legacy_engine,
                 keys: &keys,
                 quotes_values,
@@ -193,6 +197,8 @@ impl BatchRunner for Engine {
                     counters,
                     progress,
                     batch_rows,
+                    threads: 1,
+                    codecs: &IdleCodecs::default(),
                     legacy_engine: None,
                     keys,
                     quotes_values: settings.quotes_values,

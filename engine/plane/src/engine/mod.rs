@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use async_trait::async_trait;
-use skein_engine_batches::batch::Counters;
+use skein_engine_batches::batch::{Counters, IdleCodecs};
 use skein_engine_batches::checks;
 use skein_engine_batches::hiveserver2::{LegacyServer, no_server};
 use skein_engine_batches::metrics::EngineMetrics;
@@ -70,6 +70,7 @@ pub struct Engine {
     files: Files,
     fsyncs: Arc<AtomicU64>,
     counters: Arc<Counters>,
+    codecs: Arc<IdleCodecs>,
     settings: EngineSettings,
     progress: ReadProgress,
     /// Processes that decode foreign files; none: this one does.
@@ -147,6 +148,7 @@ impl Engine {
             counters,
             settings,
             progress,
+            codecs: Arc::default(),
             workers: None,
         }
     }

@@ -60,6 +60,12 @@ impl WorkerProcess {
         command.args(&program.arguments).process_group(0).kill_on_drop(true);
         // glibc would give each thread that fetches ahead an arena, which keeps the blocks that were freed.
         command.env("MALLOC_ARENA_MAX", "1");
+        // glibc would raise these limits only step by step, and until then return each row group's buffers to the kernel.
+        for (name, bytes) in [("MALLOC_MMAP_THRESHOLD_", 32 << 20), ("MALLOC_TRIM_THRESHOLD_", 64 << 20)] {
+            if std::env::var_os(name).is_none() {
+                command.env(name, u32::to_string(&bytes));
+            }
+        }
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         let (Some(orders), Some(reports), Some(errors)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())

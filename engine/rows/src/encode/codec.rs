@@ -2,7 +2,7 @@
 //!
 //! A trial compresses one whole page both ways, since a sample would miss distant repeats. Its result applies to the column's next
 //! pages. A search that makes pages larger is used only as far as other pages have left room for it, so files stay about as small as
-//! the level makes them. Only sizes decide, never times: the same rows give the same bytes.
+//! the level makes them. Only sizes decide, never times.
 
 use parquet::basic::{Compression, ZstdLevel};
 use parquet::errors::Result;

@@ -5,7 +5,8 @@ use std::io::Write;
 
 use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::{ParquetError, Result};
-use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataOptions, ParquetMetaDataReader};
+use parquet::file::metadata::{PageIndexPolicy, ParquetMetaData, ParquetMetaDataOptions, ParquetMetaDataReader};
+use parquet::file::page_index::column_index::ColumnIndexMetaData;
 use parquet::file::reader::ChunkReader;
 use parquet::file::writer::SerializedFileWriter;
 
@@ -18,7 +19,8 @@ use super::nans::{entry_of, nan_value_counts};
 /// It cannot be read.
 pub fn footer_to_copy(file: &impl ChunkReader) -> Result<ParquetMetaData> {
     let options = ParquetMetaDataOptions::new().with_encoding_stats_as_mask(false);
-    ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file)
+    let reader = ParquetMetaDataReader::new().with_metadata_options(Some(options));
+    reader.with_page_index_policy(PageIndexPolicy::Optional).parse_and_finish(file)
 }
 
 /// Copies row groups as they are encoded.
@@ -43,16 +45,18 @@ impl<W: Write + Send> JoinedFile<W> {
     pub fn append(&mut self, piece: &impl ChunkReader, footer: &ParquetMetaData) -> Result<()> {
         let unsigned =
             |number: i64| u64::try_from(number).map_err(|_| ParquetError::General("a count is negative".to_owned()));
-        for group in footer.row_groups() {
+        for (number, group) in footer.row_groups().iter().enumerate() {
             let mut copy = self.file.next_row_group()?;
-            for chunk in group.columns() {
+            for (leaf, chunk) in group.columns().iter().enumerate() {
+                let bounds = footer.column_index().and_then(|index| index.get(number)?.get(leaf));
+                let offsets = footer.offset_index().and_then(|index| index.get(number)?.get(leaf));
                 let close = ColumnCloseResult {
                     bytes_written: unsigned(chunk.compressed_size())?,
                     rows_written: unsigned(group.num_rows())?,
                     metadata: chunk.clone(),
                     bloom_filter: None,
-                    column_index: None,
-                    offset_index: None,
+                    column_index: bounds.filter(|bounds| !matches!(bounds, ColumnIndexMetaData::NONE)).cloned(),
+                    offset_index: offsets.cloned(),
                 };
                 copy.append_column(piece, close)?;
             }

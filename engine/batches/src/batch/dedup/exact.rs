@@ -54,6 +54,7 @@ pub(crate) struct Duplicates {
     kept: u64,
     distinct: u64,
     most_hashes: usize,
+    threads: usize,
     /// Rows that the partition's footers promise, and rows of it that have passed.
     promised_rows: usize,
     passed_rows: usize,
@@ -115,6 +116,7 @@ impl Duplicates {
             kept: 0,
             distinct: 0,
             most_hashes: hashes_in_memory(work),
+            threads: work.threads,
             promised_rows: 0,
             passed_rows: 0,
             second_pass: None,
@@ -138,12 +140,12 @@ impl Duplicates {
         if self.second_pass.is_some() || self.promised_rows.max(self.hashes.len() + rows) <= self.most_hashes {
             return Ok(None);
         }
-        Ok(Some(FirstPass { hashes: SpilledHashes::new()?, rows: 0, from: self.passed_rows, digest: 0 }))
+        Ok(Some(FirstPass { hashes: SpilledHashes::new(self.threads)?, rows: 0, from: self.passed_rows, digest: 0 }))
     }
 
     /// From here to the partition's end, the `first` pass says which rows are repeated.
     pub(crate) fn begin_second_pass(&mut self, first: FirstPass) -> Result<(), Failure> {
-        let mut kept = SpilledHashes::new()?;
+        let mut kept = SpilledHashes::new(self.threads)?;
         kept.extend(&self.hashes)?;
         self.kept += self.hashes.len() as u64;
         (self.hashes, self.places, self.held) = Default::default();

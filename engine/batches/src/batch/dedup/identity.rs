@@ -130,6 +130,7 @@ impl Identities {
     }
 
     /// Adds a row; `key` with its order is there if the question has a key.
+    #[inline]
     pub(crate) fn push(&mut self, row128: u128, file: u32, row: u64, key: Option<(u128, &[u8])>) {
         self.row128.extend_from_slice(&row128.to_be_bytes());
         self.file.push(file);
@@ -143,7 +144,17 @@ impl Identities {
 
     /// All of them as a batch of `schema`; none are left.
     pub(crate) fn take(&mut self, schema: &SchemaRef) -> Result<RecordBatch, ArrowError> {
-        let all = std::mem::take(self);
+        // The next identities will be about as many, and growing would copy them several times.
+        let more = |length: usize| length + length / 8;
+        let room = Self {
+            row128: Vec::with_capacity(more(self.row128.len())),
+            file: Vec::with_capacity(more(self.file.len())),
+            row: Vec::with_capacity(more(self.row.len())),
+            key: Vec::with_capacity(more(self.key.len())),
+            order: Vec::with_capacity(more(self.order.len())),
+            order_ends: Vec::with_capacity(more(self.order_ends.len())),
+        };
+        let all = std::mem::replace(self, room);
         let hashes = |bytes: Vec<u8>| FixedSizeBinaryArray::try_new(HASH_BYTES as i32, Buffer::from_vec(bytes), None);
         let mut columns: Vec<ArrayRef> = vec![
             Arc::new(hashes(all.row128)?),

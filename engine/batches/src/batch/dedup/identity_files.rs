@@ -32,6 +32,7 @@ impl IdentityFiles {
     }
 
     /// Adds a row; `keyed` is its key with its order, if the rule has a key.
+    #[inline]
     pub(super) fn add(
         &mut self,
         row128: u128,

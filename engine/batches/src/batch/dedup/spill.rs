@@ -3,12 +3,14 @@
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
+use std::sync::{Mutex, PoisonError};
 
 use arrow::array::BooleanBufferBuilder;
 use arrow::buffer::BooleanBuffer;
 use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
 use skein_engine_storage::failure::of_temporary_file;
+use skein_engine_storage::threads::map_on_threads;
 use skein_model::data_plane::Failure;
 
 use super::distinct::distinct;
@@ -17,7 +19,10 @@ use crate::batch::work::Work;
 /// A hash and its row's number.
 const ENTRY_BYTES: usize = 20;
 /// Each of the 256 ranges holds at most one block in memory.
-const BLOCK_BYTES: usize = 512 * ENTRY_BYTES;
+const BLOCK_HASHES: usize = 512;
+const BLOCK_BYTES: usize = BLOCK_HASHES * ENTRY_BYTES;
+/// The set of a range begins with room for at most so many hashes, because most of a larger range may be repeats.
+const FIRST_SET_HASHES: usize = 1 << 15;
 /// Bytes of a batch's memory for each hash that stays in it: a hash takes up to 48 while its set grows.
 const MEMORY_PER_HASH: usize = 128;
 /// A larger set is slower than the file, because it misses the processor's caches.
@@ -35,11 +40,14 @@ pub(crate) struct SpilledHashes {
     file_bytes: u64,
     /// By the highest byte of the hash: where its blocks begin in the file, and the block that is being filled.
     ranges: Vec<(Vec<u64>, Vec<u8>)>,
+    /// How many ranges may be read at once.
+    threads: usize,
 }
 
 impl SpilledHashes {
-    pub(crate) fn new() -> Result<Self, Failure> {
-        Ok(Self { file: tempfile::tempfile().map_err(failed)?, file_bytes: 0, ranges: vec![Default::default(); 256] })
+    pub(crate) fn new(threads: usize) -> Result<Self, Failure> {
+        let file = tempfile::tempfile().map_err(failed)?;
+        Ok(Self { file, file_bytes: 0, ranges: vec![Default::default(); 256], threads })
     }
 
     /// Rows must come in the order of their numbers.
@@ -64,27 +72,44 @@ impl SpilledHashes {
 
     /// For each of `rows` rows, whether an earlier one has its hash.
     pub(crate) fn repeats(self, rows: usize) -> Result<BooleanBuffer, Failure> {
-        let (mut repeats, mut seen) = (BooleanBufferBuilder::new(rows), HashTable::new());
+        let mut repeats = BooleanBufferBuilder::new(rows);
         repeats.append_n(rows, false);
-        for range in 0..self.ranges.len() {
-            seen.clear();
-            self.read(range, |hash, row| match seen.entry(hash as u64, |one| *one == hash, |one| *one as u64) {
-                Entry::Occupied(_) => repeats.set_bit(row as usize, true),
-                Entry::Vacant(entry) => drop(entry.insert(hash)),
+        let repeats = Mutex::new(repeats);
+        self.map_ranges(|range| {
+            let mut seen = HashTable::with_capacity((self.ranges[range].0.len() * BLOCK_HASHES).min(FIRST_SET_HASHES));
+            let mut repeated = Vec::new();
+            let mark = |repeated: &mut Vec<u32>| {
+                let mut repeats = repeats.lock().unwrap_or_else(PoisonError::into_inner);
+                repeated.drain(..).for_each(|row| repeats.set_bit(row as usize, true));
+            };
+            self.read(range, |hash, row| {
+                match seen.entry(hash as u64, |one| *one == hash, |one| *one as u64) {
+                    Entry::Occupied(_) => repeated.push(row),
+                    Entry::Vacant(entry) => drop(entry.insert(hash)),
+                }
+                if repeated.len() == BLOCK_HASHES {
+                    mark(&mut repeated);
+                }
             })?;
-        }
-        Ok(repeats.finish())
+            mark(&mut repeated);
+            Ok(())
+        })?;
+        Ok(repeats.into_inner().unwrap_or_else(PoisonError::into_inner).finish())
     }
 
     /// How many different hashes there are. This checks [`Self::repeats`], so it counts in another way.
     pub(crate) fn distinct(self) -> Result<u64, Failure> {
-        let (mut count, mut hashes) = (0, Vec::new());
-        for range in 0..self.ranges.len() {
-            hashes.clear();
+        let counts = self.map_ranges(|range| {
+            let mut hashes = Vec::with_capacity((self.ranges[range].0.len() + 1) * BLOCK_HASHES);
             self.read(range, |hash, _| hashes.push(hash))?;
-            count += distinct(&hashes);
-        }
-        Ok(count)
+            Ok(distinct(&hashes))
+        })?;
+        Ok(counts.into_iter().sum())
+    }
+
+    fn map_ranges<T: Send>(&self, work: impl Fn(usize) -> Result<T, Failure> + Sync) -> Result<Vec<T>, Failure> {
+        let ranges: Vec<usize> = (0..self.ranges.len()).collect();
+        map_on_threads(self.threads, &ranges, |range| work(*range)).into_iter().collect()
     }
 
     fn read(&self, range: usize, mut take: impl FnMut(u128, u32)) -> Result<(), Failure> {
@@ -113,7 +138,7 @@ pub(crate) struct DistinctHashes {
 impl DistinctHashes {
     pub(crate) fn extend(&mut self, work: &Work<'_>, hashes: &[u128]) -> Result<(), Failure> {
         if self.spilled.is_none() && self.hashes.len() + hashes.len() > hashes_in_memory(work) {
-            self.spilled.insert(SpilledHashes::new()?).extend(&std::mem::take(&mut self.hashes))?;
+            self.spilled.insert(SpilledHashes::new(work.threads)?).extend(&std::mem::take(&mut self.hashes))?;
         }
         match &mut self.spilled {
             Some(spilled) => spilled.extend(hashes)?,

@@ -13,6 +13,7 @@ use skein_model::problem::Code;
 
 use crate::batch::failures::changed;
 use crate::batch::work::{Counters, Work};
+use crate::batch::write::FileNumbers;
 
 /// This part's share of the unit's files.
 pub(super) fn concatenate(
@@ -21,22 +22,39 @@ pub(super) fn concatenate(
     staged: &[&StagedFile],
 ) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
     let target = &work.plan().target;
+    let all = pieces_by_file(staged, target.file_bytes);
+    let count = all.len();
+    let own = all
+        .into_iter()
+        .enumerate()
+        .filter(|(position, _)| position * pack.parts as usize / count == pack.part as usize);
+    let own: Vec<Vec<&StagedFile>> = own.map(|(_, pieces)| pieces).collect();
+    let mut unsynced = Unsynced::new(work.files);
+    let files = join_each(work, &own, FileNumbers::ALL, &mut unsynced)?;
+    Ok((files, unsynced))
+}
+
+/// One file for each list of pieces. A single piece stays as it is.
+pub(super) fn join_each(
+    work: &Work<'_>,
+    all_pieces: &[Vec<&StagedFile>],
+    mut numbers: FileNumbers,
+    unsynced: &mut Unsynced,
+) -> Result<Vec<StagedFile>, Failure> {
+    let target = &work.plan().target;
     let format =
         Codec::new(target.zstd_level).and_then(|codec| FileFormat::new(&stored_schema(work.plan(), target), &codec, 0));
-    let format = format.map_err(|error| internal("preparing data files", error.to_string()))?;
-    let all = pieces_by_file(staged, target.file_bytes);
-    let own =
-        all.iter().enumerate().filter(|(position, _)| position * pack.parts as usize / all.len() == pack.part as usize);
-    let mut unsynced = Unsynced::new(work.files);
+    let format = format.map_err(|error| internal("preparing data files", error.to_string()))?.of_table(target);
     let mut files = Vec::new();
-    for (number, (_, pieces)) in (0..).zip(own) {
+    for pieces in all_pieces {
+        let number = numbers.take();
         files.push(match pieces.as_slice() {
             [only] => (*only).clone(),
-            _ => join(work, &format, pieces, work.path(number)?, &mut unsynced)?,
+            _ => join(work, &format, pieces, work.path(number)?, unsynced)?,
         });
     }
     unsynced.await_uploads().map_err(|error| of_io("writing a data file", &target.location, &error))?;
-    Ok((files, unsynced))
+    Ok(files)
 }
 
 /// The pieces of each file: for each partition, as many files of about equal size as come nearest to `file_bytes`.

@@ -39,6 +39,28 @@ pub(super) struct Share {
     pub(super) end: Option<Cut>,
 }
 
+impl Share {
+    /// Up to `count` consecutive shares with about equally many of its blocks.
+    pub(super) fn divided(&self, runs: &[&[Block]], count: usize) -> Vec<Self> {
+        let blocks = blocks_within(runs, &Bounds { start: self.start.clone(), end: self.end.clone() });
+        let mut firsts: Vec<usize> = (1..count).map(|part| blocks.len() * part / count).filter(|at| *at > 0).collect();
+        firsts.dedup();
+        let cuts = firsts.into_iter().map(|at| {
+            let (block, run, position) = blocks[at];
+            Cut { key: block.first_key.clone(), run, position }
+        });
+        let mut shares = Vec::new();
+        let mut start = self.start.clone();
+        for end in cuts.map(Some).chain([self.end.clone()]) {
+            let is_within = |cut: &&Cut| start < **cut && end.as_ref().is_none_or(|end| *cut < end);
+            let file_ends = self.file_ends.iter().filter(is_within).cloned().collect();
+            let start = std::mem::replace(&mut start, end.clone().unwrap_or_default());
+            shares.push(Self { start, file_ends, end });
+        }
+        shares
+    }
+}
+
 /// A place at which a file may begin.
 struct Boundary {
     cut: Cut,
@@ -64,10 +86,9 @@ pub(super) fn share(runs: &[&[Block]], bounds: &Bounds, file_rows: u64, part: u3
     })
 }
 
-/// The beginning of each partition in which a block begins, and even steps within those that fill several files. The first is
-/// before all rows within `bounds`. Also returns the rows of the blocks that begin there.
-fn boundaries(runs: &[&[Block]], bounds: &Bounds, file_rows: u64) -> (Vec<Boundary>, u64) {
-    let mut blocks: Vec<(&Block, usize, u64)> = Vec::new();
+/// The blocks that begin within `bounds`, each with its run and its position there, in the order of their first rows.
+fn blocks_within<'a>(runs: &[&'a [Block]], bounds: &Bounds) -> Vec<(&'a Block, usize, u64)> {
+    let mut blocks = Vec::new();
     for (number, run) in runs.iter().enumerate() {
         let mut position = 0;
         for block in *run {
@@ -78,6 +99,13 @@ fn boundaries(runs: &[&[Block]], bounds: &Bounds, file_rows: u64) -> (Vec<Bounda
         }
     }
     blocks.sort_unstable_by_key(|(block, run, position)| (block.first_key.as_slice(), *run, *position));
+    blocks
+}
+
+/// The beginning of each partition in which a block begins, and even steps within those that fill several files. The first is
+/// before all rows within `bounds`. Also returns the rows of the blocks that begin there.
+fn boundaries(runs: &[&[Block]], bounds: &Bounds, file_rows: u64) -> (Vec<Boundary>, u64) {
+    let blocks = blocks_within(runs, bounds);
     let mut boundaries = Vec::new();
     let mut rows_before = 0;
     for blocks in blocks.chunk_by(|one, other| partition_of(one.0) == partition_of(other.0)) {

@@ -7,28 +7,35 @@ use std::rc::Rc;
 
 use arrow::array::RecordBatch;
 use bytes::Bytes;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::files::Unsynced;
-use skein_model::data_plane::{Failure, StagedFile};
+use skein_engine_storage::threads::map_on_threads;
+use skein_model::connection::is_object;
+use skein_model::data_plane::{BatchRequest, Failure, StagedFile};
+use skein_model::plan::PlanTarget;
 use skein_model::plan::pack::Pack;
+use skein_model::plan::write_properties::WriteProperties;
 
 use super::block::{BlockDecoder, StoredBlock};
+use super::concatenate::join_each;
 use super::cuts::{Cut, Share};
 use super::gather::{BlockRows, gather};
 use super::input::UnitRuns;
 use super::run_file::{Block, RunFile, block_decoder};
 use super::strings::{HEAD_BYTES, head_of};
 use crate::batch::work::Work;
-use crate::batch::write::Sink;
+use crate::batch::write::{FileNumbers, Sink};
 
 /// Blocks that are fetched ahead take this part of the batch's memory.
 const FETCHED_SHARE: u64 = 8;
 /// Most bytes of one request.
 const MAX_FETCH_BYTES: u64 = 2 << 20;
+/// A decoded block is usually less than so many times as large as the stored one.
+const DECODED_FACTOR: u64 = 4;
 /// Bytes of merged rows that are encoded at once.
 const OUTPUT_BYTES: usize = 8 << 20;
 
-/// This part's share of the unit's files.
+/// This part's share of the unit's files. Several threads each merge a range of keys, and the pieces of a file are then joined.
 pub(super) fn merge(
     work: &Work<'_>,
     pack: Pack,
@@ -38,12 +45,64 @@ pub(super) fn merge(
     let input = UnitRuns::open(work, pack, staged)?;
     let (sample_rows, sample_bytes) = input.sample();
     let file_rows = (target.file_bytes.saturating_mul(sample_rows) / sample_bytes.max(1)).max(1);
+    let Some(share) = input.share(file_rows) else { return Ok((Vec::new(), Unsynced::new(work.files))) };
     // The size of rows is known only from a sample.
-    let mut sink = Sink::of_ordered_rows(work, input.rows() / input.partitions_about(), target.file_bytes / 4 * 7)?;
-    if let Some(share) = input.share(file_rows) {
-        merge_share(work, input.runs(), &share, &mut sink)?;
+    let most_bytes = target.file_bytes / 4 * 7;
+    let write = |work: &Work<'_>, share: &Share, numbers: FileNumbers| {
+        let sink = Sink::of_ordered_rows(work, input.rows() / input.partitions_about(), most_bytes)?;
+        let mut sink = sink.numbered(numbers);
+        merge_share(work, input.runs(), share, &mut sink)?;
+        sink.finish()
+    };
+    let runs: Vec<&[Block]> = input.runs().into_iter().map(|(_, blocks)| blocks).collect();
+    let threads = work.threads.min(threads_within(work.request.memory_bytes, &runs));
+    if threads < 2 || !can_join_cheaply(target) {
+        return write(work, &share, FileNumbers::ALL);
     }
-    sink.finish()
+    let shares: Vec<(u32, Share)> = (1..).zip(share.divided(&runs, threads)).collect();
+    // The joined files have the first number of each step.
+    let step = u32::try_from(shares.len() + 1).expect("a batch has few threads");
+    let request =
+        BatchRequest { memory_bytes: work.request.memory_bytes / shares.len() as u64, ..work.request.clone() };
+    let within = Work { request: &request, ..*work };
+    let written =
+        map_on_threads(threads, &shares, |(first, own)| write(&within, own, FileNumbers { first: *first, step }));
+
+    let mut unsynced = Unsynced::new(work.files);
+    let mut all_pieces: Vec<Vec<StagedFile>> = Vec::new();
+    for ((_, own), written) in shares.iter().zip(written) {
+        let (files, own_unsynced) = written?;
+        unsynced.absorb(own_unsynced).map_err(|error| of_io("writing a data file", &target.location, &error))?;
+        let mut may_continue = !share.file_ends.contains(&own.start);
+        for file in files {
+            let continues = |pieces: &&mut Vec<StagedFile>| {
+                let bytes: u64 = pieces.iter().map(|piece| piece.bytes).sum();
+                may_continue && pieces[0].partition == file.partition && bytes + file.bytes <= most_bytes
+            };
+            match all_pieces.last_mut().filter(continues) {
+                Some(pieces) => pieces.push(file),
+                None => all_pieces.push(vec![file]),
+            }
+            may_continue = false;
+        }
+    }
+    let all_pieces: Vec<Vec<&StagedFile>> = all_pieces.iter().map(|pieces| pieces.iter().collect()).collect();
+    let files = join_each(work, &all_pieces, FileNumbers { first: 0, step }, &mut unsynced)?;
+    Ok((files, unsynced))
+}
+
+/// Each thread holds its output and a block of every run. Together they may take half of the batch's memory.
+fn threads_within(memory_bytes: u64, runs: &[&[Block]]) -> usize {
+    let largest = |blocks: &&[Block]| blocks.iter().map(|block| block.bytes.end - block.bytes.start).max();
+    let blocks_bytes: u64 = runs.iter().filter_map(largest).map(|bytes| bytes * DECODED_FACTOR).sum();
+    let output_bytes = (OUTPUT_BYTES as u64)
+        .min(runs.iter().copied().flatten().map(|block| block.bytes.end - block.bytes.start).sum());
+    usize::try_from(memory_bytes / 2 / (blocks_bytes + output_bytes).max(1)).unwrap_or(usize::MAX)
+}
+
+/// Bloom filters are not copied with row groups, and joining files in a store would move every byte twice more.
+fn can_join_cheaply(target: &PlanTarget) -> bool {
+    !is_object(&target.location) && WriteProperties(&target.properties).bloom_filters().next().is_none()
 }
 
 /// Writes all rows of one scratch file in their order.

@@ -8,13 +8,14 @@ use parquet::bloom_filter::Sbbf;
 use parquet::file::metadata::{PageIndexPolicy, ParquetMetaDataReader};
 use parquet::file::page_index::column_index::ColumnIndexMetaData;
 use skein_decisions::packing;
-use skein_model::data_plane::StagedFile;
+use skein_model::data_plane::{BatchRequest, StagedFile};
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::plan::pack::{Pack, PackMode};
 use skein_model::plan::{Batch, BatchInput, Plan, Stage, StageKind};
 use skein_model::problem::Code;
 
-use crate::batch::fixture::{Ran, Warehouse, hashes, rows_of, table};
+use crate::batch::fixture::{Ran, Warehouse, hashes, request, rows_of, table};
+use crate::batch::threads_for;
 
 const FILES: i64 = 4;
 const ROWS: i64 = 3_000;
@@ -42,6 +43,10 @@ fn warehouse() -> Warehouse {
         warehouse.add(&format!("f{file}"), &rows(file));
     }
     warehouse
+}
+
+fn with_memory_for_threads() -> Warehouse {
+    Warehouse { memory_bytes: 64 << 20, ..warehouse() }
 }
 
 /// The plan with a writing batch for each file, all in one unit.
@@ -187,4 +192,60 @@ fn row_groups_keep_their_size_where_one_record_batch_is_larger() {
         warehouse.run(warehouse.plan("#target, tableProperties: { write.parquet.row-group-size-bytes: '65536' }"));
     let footer = ParquetMetaDataReader::new().parse_and_finish(&std::fs::File::open(&ran.files[0].location).unwrap());
     assert!(footer.unwrap().row_groups().iter().all(|group| group.compressed_size() < 65_536 / 4 * 5));
+}
+
+#[test]
+fn threads_make_the_same_files_as_one_that_has_no_memory_for_more() {
+    let rules = "#target, partitioning: [{ column: kind }], sortBy: [{ column: score }, { column: name }]";
+    for (parts, file_bytes) in [(1, 1 << 20), (2, 40_000), (3, 1 << 20)] {
+        let [alone, shared] = [warehouse(), with_memory_for_threads()].map(|warehouse| {
+            let mut plan = warehouse.plan(rules);
+            plan.target.file_bytes = file_bytes;
+            let files = run(&warehouse, &plan, PackMode::Regroup, parts).files;
+            let rows = rows_of(&files).unwrap();
+            let keys = Vec::from_iter(rows.column(2).as_string::<i32>().iter().map(|name| name.map(str::to_owned)));
+            (Vec::from_iter(files.into_iter().map(|file| file.partition)), keys)
+        });
+        assert_eq!(alone, shared, "{parts} parts");
+    }
+}
+
+#[test]
+fn a_file_that_threads_have_merged_in_pieces_is_sorted_and_keeps_its_page_indexes() {
+    let warehouse = with_memory_for_threads();
+    let ran = run(&warehouse, &warehouse.plan("#target, sortBy: [{ column: id }]"), PackMode::Regroup, 1);
+    let [file] = ran.files.as_slice() else { panic!("{:?}", ran.files) };
+    let options = ArrowReaderOptions::new().with_page_index_policy(PageIndexPolicy::Required);
+    let open = || {
+        let file = std::fs::File::open(&file.location).unwrap();
+        ParquetRecordBatchReaderBuilder::try_new_with_options(file, options.clone()).unwrap()
+    };
+    let footer = Arc::clone(open().metadata());
+    assert_eq!(footer.num_row_groups(), 3);
+    let mut first_row = 0;
+    for (group, bounds) in footer.row_groups().iter().zip(footer.column_index().unwrap()) {
+        let ColumnIndexMetaData::INT64(bounds) = &bounds[0] else { panic!("no bounds") };
+        assert_eq!(bounds.min_values()[0], first_row);
+        first_row += group.num_rows();
+    }
+    let selection = vec![RowSelector::skip(11_111), RowSelector::select(1)];
+    let row = open().with_row_selection(selection.into()).build().unwrap().next().unwrap().unwrap();
+    assert_eq!(row.column(0).as_primitive::<Int64Type>().value(0), 11_111);
+    assert!(row.column(2).as_string::<i32>().value(0).ends_with("611"));
+}
+
+#[test]
+fn only_the_last_batches_of_a_stage_get_threads_and_only_as_many_as_their_memory_allows() {
+    let mut plan = packed(warehouse().plan(""), PackMode::Concatenate, 1);
+    plan.stages[0].batches.iter_mut().for_each(|batch| batch.bytes = 8 << 20);
+    let plan = Arc::new(plan);
+    let threads = |stage, batch, slots, memory_bytes| {
+        let id = BatchId { stage: StageNo(stage), batch: BatchNo(batch) };
+        threads_for(&BatchRequest { memory_bytes, ..request(&plan, id, &Arc::default()) }, slots)
+    };
+    assert_eq!([0, 1, 2, 3].map(|batch| threads(0, batch, 2, 256 << 20)), [1, 1, 1, 2]);
+    assert_eq!([0, 1, 2, 3].map(|batch| threads(0, batch, 64, 256 << 20)), [8; 4]);
+    assert_eq!(threads(0, 3, 1, 256 << 20), 1);
+    assert_eq!(threads(0, 3, 8, 16 << 20), 1);
+    assert_eq!(threads(1, 0, 8, 256 << 20), 1, "it is tiny");
 }

@@ -4,6 +4,7 @@
 //! them. `proof` then decodes the files again, and puts both sums into the batch's evidence.
 
 mod changed_keys;
+pub(super) mod codecs;
 pub(super) mod expected;
 pub(super) mod layout;
 pub(super) mod profile;
@@ -19,6 +20,7 @@ pub(super) mod witness;
 use arrow::array::RecordBatch;
 use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::files::Unsynced;
+use skein_engine_storage::threads::pipeline;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::lifecycle::{FileShare, Partition};
 use skein_model::plan::SparkRole;
@@ -33,7 +35,7 @@ use proof::is_summed;
 pub(super) use proof::{evidence_of_files, prove};
 pub(super) use rows::transformed;
 use rows::{RowPass, RowPassTotals};
-pub(super) use sink::{Sink, is_uniform};
+pub(super) use sink::{FileNumbers, Sink, is_uniform};
 pub(super) use sorter::Sorter;
 
 /// Runs a writing batch.
@@ -116,22 +118,27 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let (pass, mut profiler) = (RowPass::new(work, summed)?, profile::Profiler::of(plan));
     let mut partitions = plan.follow.as_ref().map(|_| Vec::new());
     let mut open = None::<&Partition>;
-    let take = |kept: &rows::Kept<'_>| {
+    let read = |send: &mut dyn FnMut((&'a Partition, RecordBatch)) -> Result<(), Failure>| {
+        let take = |kept: &rows::Kept<'_>| {
+            let partition = plan.source.files.partition_at(kept.file as usize);
+            expecting.add(work, kept)?;
+            let profiled = profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target));
+            profiled.map_err(|error| internal("profiling rows", error.to_string()))?;
+            send((partition, kept.target.clone()))
+        };
+        pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))
+    };
+    let write = |(partition, rows): (&'a Partition, RecordBatch)| {
         // Rows come partition by partition.
-        let partition = plan.source.files.partition_at(kept.file as usize);
         if let Some(partitions) = &mut partitions
             && let Some(ended) = open.replace(partition).filter(|open| *open != partition)
             && let Destination::Files(sink) = &mut sink
         {
             partitions.resize(sink.close_all()?, ended.clone());
         }
-        expecting.add(work, kept)?;
-        let profiled = profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target));
-        profiled.map_err(|error| internal("profiling rows", error.to_string()))?;
-        Counters::time(&work.counters.write_micros, || sink.write(partition, kept.target))
+        Counters::time(&work.counters.write_micros, || sink.write(partition, &rows))
     };
-    let mut passed =
-        pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))?;
+    let mut passed = pipeline(work.threads, read, write)?;
     let rejected = passed.removed.last().map_or(0, |removed| removed.rows.rows);
     let (rejects, check) = rejects.map(|writer| writer.finish(rejected)).transpose()?.unzip();
     passed.checks.extend(check);

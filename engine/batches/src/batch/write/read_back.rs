@@ -16,6 +16,7 @@ use skein_engine_rows::extremes::Columns;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Opened, WantedFile};
 use skein_engine_storage::fingerprint::Identity;
+use skein_engine_storage::threads::{map_on_threads, pipeline};
 use skein_model::data_plane::{Failure, FileReading, StagedFile, StagedKind};
 use skein_model::evidence::{Difference, DifferenceKind};
 use skein_model::sums::{RowSum, Sum128};
@@ -67,6 +68,60 @@ fn rows_of<'a>(work: &'a Work<'a>, file: &'a StagedFile) -> Result<Batches<'a>, 
     })
 }
 
+/// Adds rows of one data file to what was found.
+struct FileSummer<'a> {
+    layout: &'a Layout,
+    summed: bool,
+    lossless: RowHasher,
+    target: RowHasher,
+    /// Present if the table has gained columns, which a file's own sum leaves out while they are null.
+    evolved: Option<EvolvedHasher>,
+    /// Those of the lossless columns, for the rows that were added last.
+    hashes: Vec<u128>,
+}
+
+impl<'a> FileSummer<'a> {
+    fn new(work: &Work<'_>, layout: &'a Layout, summed: bool) -> Result<Self, Failure> {
+        let target = &work.plan().target;
+        let schema = writer_schema(target);
+        let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).map_err(|error| refused(work, error));
+        let evolved = EvolvedHasher::new(&schema, &target.field_ids()).map_err(|error| refused(work, error))?;
+        Ok(Self {
+            layout,
+            summed,
+            lossless: hasher(&layout.lossless_target)?,
+            target: hasher(&layout.target)?,
+            evolved: Some(evolved).filter(EvolvedHasher::has_added),
+            hashes: Vec::new(),
+        })
+    }
+
+    /// Returns what the rows add to their file's own sum.
+    fn add(&mut self, work: &Work<'_>, batch: &RecordBatch, found: &mut Found<'_>) -> Result<u128, Failure> {
+        let rows = batch.num_rows();
+        found.columns.add(batch.columns()).map_err(|error| internal("looking at columns", error.to_string()))?;
+        if !self.summed {
+            found.lossless.rows += rows as u64;
+            found.rows.rows += rows as u64;
+            return Ok(0);
+        }
+        let mut sum = RowSum::default();
+        let hashed = if self.layout.target_begins_with_lossless() {
+            self.target.add_and_hash_first(batch, &mut sum, self.layout.lossless_target.len(), &mut self.hashes)
+        } else {
+            self.lossless.hash(batch, &mut self.hashes).and_then(|()| self.target.add(batch, &mut sum))
+        };
+        hashed.map_err(|error| refused(work, error))?;
+        add(&mut found.lossless, &self.hashes, rows);
+        found.rows.merge(&sum);
+        if let Some(evolved) = &mut self.evolved {
+            sum = RowSum::default();
+            evolved.add(batch, &mut sum).map_err(|error| refused(work, error))?;
+        }
+        Ok(sum.sum.0)
+    }
+}
+
 /// Decodes all files. `telling_apart`: counts how many rows are different, too.
 pub(crate) fn read_back<'a>(
     work: &Work<'a>,
@@ -76,52 +131,38 @@ pub(crate) fn read_back<'a>(
     telling_apart: bool,
 ) -> Result<Found<'a>, Failure> {
     let plan = work.plan();
-    let schema = writer_schema(&plan.target);
-    let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).map_err(|error| refused(work, error));
-    let mut lossless = hasher(&layout.lossless_target)?;
-    let mut target = hasher(&layout.target)?;
+    let mut summer = FileSummer::new(work, layout, summed)?;
     let mut found = Found { distinct: telling_apart.then_some(0), ..Found::nothing(work) };
-    let mut hashes = Vec::new();
+    let needs_only_sums = !telling_apart && !plan.checks.min_max && found.witness.is_none();
     // Equal rows have equal partitions: what is told apart is held for one partition at a time.
     let mut ordered: Vec<&StagedFile> = files.iter().collect();
     ordered.sort_by_cached_key(|file| serde_json::Value::Array(file.partition.clone()).to_string());
     let mut told_apart = DistinctHashes::default();
-    let evolved = EvolvedHasher::new(&schema, &plan.target.field_ids()).map_err(|error| refused(work, error))?;
-    let mut evolved = Some(evolved).filter(EvolvedHasher::has_added);
     let ahead = work.files.reading(ordered.iter().map(|file| WantedFile::whole(&file.location, file.bytes)));
     let reading = Work { files: &ahead, ..*work };
     for (at, file) in ordered.iter().enumerate() {
-        let (before, mut own) = (found.rows.sum.0, RowSum::default());
-        for batch in rows_of(&reading, file)? {
-            let batch = batch?;
-            let rows = batch.num_rows();
-            found.columns.add(batch.columns()).map_err(|error| internal("looking at columns", error.to_string()))?;
+        let mut own = 0_u128;
+        let mut batches: Batches<'_> = match file.kind {
+            StagedKind::Runs => rows_of(&reading, file)?,
+            _ => match Reading::at(&reading, &file.location)? {
+                opened if needs_only_sums && opened.is_divisible() => {
+                    own = sum_row_groups(&opened, layout, summed, &mut found)?;
+                    Box::new(std::iter::empty())
+                }
+                opened => Box::new(opened.comparing_with(file)),
+            },
+        };
+        let decode =
+            |send: &mut dyn FnMut(RecordBatch) -> Result<(), Failure>| batches.try_for_each(|batch| send(batch?));
+        pipeline(work.threads_for_bytes(file.bytes), decode, |batch| {
             if let Some(witness) = &mut found.witness {
                 witness.add(work, &batch)?;
             }
-            if !summed {
-                found.lossless.rows += rows as u64;
-                found.rows.rows += rows as u64;
-                continue;
-            }
-            let hashed = if layout.target_begins_with_lossless() {
-                target.add_and_hash_first(&batch, &mut found.rows, layout.lossless_target.len(), &mut hashes)
-            } else {
-                lossless.hash(&batch, &mut hashes).and_then(|()| target.add(&batch, &mut found.rows))
-            };
-            hashed.map_err(|error| refused(work, error))?;
-            add(&mut found.lossless, &hashes, rows);
-            evolved
-                .iter_mut()
-                .try_for_each(|hasher| hasher.add(&batch, &mut own))
-                .map_err(|error| refused(work, error))?;
-            if telling_apart {
-                told_apart.extend(work, &hashes)?;
-            }
-        }
+            own = own.wrapping_add(summer.add(work, &batch, &mut found)?);
+            if telling_apart { told_apart.extend(work, &summer.hashes) } else { Ok(()) }
+        })?;
         if plan.follow.is_some() {
-            let sum = if evolved.is_some() { own.sum } else { Sum128(found.rows.sum.0.wrapping_sub(before)) };
-            found.file_sums.insert(file.location.clone(), sum);
+            found.file_sums.insert(file.location.clone(), Sum128(own));
         }
         if ordered.get(at + 1).is_none_or(|next| next.partition != file.partition) {
             let distinct = told_apart.take()?;
@@ -130,6 +171,28 @@ pub(crate) fn read_back<'a>(
     }
     Counters::add(&work.counters.rows_read_back, found.rows.rows);
     Ok(found)
+}
+
+/// Adds the sums and nulls of a file to `found`, with the batch's threads. Returns the file's own sum.
+fn sum_row_groups(file: &Reading<'_>, layout: &Layout, summed: bool, found: &mut Found<'_>) -> Result<u128, Failure> {
+    let work = file.work;
+    let groups = file.map_row_groups(|group| {
+        let mut summer = FileSummer::new(work, layout, summed)?;
+        let mut found = Found::nothing(work);
+        let mut own = 0_u128;
+        for batch in group {
+            own = own.wrapping_add(summer.add(work, &batch?, &mut found)?);
+        }
+        Ok((found.rows, found.lossless, found.columns.nulls, own))
+    })?;
+    let mut sum = 0_u128;
+    for (rows, lossless, nulls, own) in groups {
+        found.rows.merge(&rows);
+        found.lossless.merge(&lossless);
+        found.columns.nulls.iter_mut().zip(nulls).for_each(|(all, nulls)| *all += nulls);
+        sum = sum.wrapping_add(own);
+    }
+    Ok(sum)
 }
 
 /// Counts the rows by the files' footers, for plans that want no more.
@@ -242,6 +305,26 @@ impl<'a> Reading<'a> {
         opened.will_decode(metadata.row_groups(), &ProjectionMask::all());
         let reader = ParquetBatches::new(opened.clone(), selection, 0);
         Ok(Self { work, place, reader, opened, footer_rows, written: None })
+    }
+
+    /// Whether several threads can read it. An object is downloaded and hashed in one pass from its start to its end.
+    pub(crate) fn is_divisible(&self) -> bool {
+        self.work.threads > 1 && self.opened.stat().is_none() && self.reader.selection().groups.len() > 1
+    }
+
+    /// What `read` makes of each row group, with the batch's threads.
+    pub(crate) fn map_row_groups<T: Send>(
+        &self,
+        read: impl Fn(Self) -> Result<T, Failure> + Sync,
+    ) -> Result<Vec<T>, Failure> {
+        let Self { work, place, ref opened, footer_rows, .. } = *self;
+        let selection = self.reader.selection();
+        let outcomes = map_on_threads(work.threads, &selection.groups, |group| {
+            let own = ParquetSelection { groups: vec![*group], ..selection.clone() };
+            let reader = ParquetBatches::new(opened.clone(), own, 0);
+            read(Self { work, place, reader, opened: opened.clone(), footer_rows, written: None })
+        });
+        outcomes.into_iter().collect()
     }
 
     /// Also hashes the bytes of an object that has a dependable version. The validation then needs only to see that version again.

@@ -14,6 +14,7 @@ use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_rows::transform::{BrokenRows, Transform, unbroken};
 use skein_engine_sources::BadLine;
 use skein_engine_storage::failure::internal;
+use skein_engine_storage::threads::pipeline;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::{ChangedKey, Removed, RuleCheck, SourceEvidence, SparkSum};
 use skein_model::lifecycle::{Partition, overlap_key};
@@ -206,12 +207,17 @@ impl<'a> RowPass<'a> {
         // Progress counts each row once.
         let uncounted = Work { counters: &Counters::default(), ..*work };
         let mut sources = Sources::of(&uncounted, inputs.cloned().collect(), texts);
-        while let Some((batch, place)) = sources.next()? {
+        let decode = |send: &mut dyn FnMut((RecordBatch, Option<BooleanArray>)) -> Result<(), Failure>| {
+            while let Some((batch, place)) = sources.next()? {
+                let mask = self.transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
+                send((batch, mask.map_err(|error| placed(work, error, place, None))?))?;
+            }
+            Ok(())
+        };
+        pipeline(work.threads, decode, |(batch, mask)| {
             self.hasher.hash(&batch, &mut self.hashes).map_err(|error| refused(work, error))?;
-            let mask = self.transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
-            let mask = mask.map_err(|error| placed(work, error, place, None))?;
-            first.add(&self.hashes, |row| mask.as_ref().is_none_or(|mask| mask.values().value(row)))?;
-        }
+            first.add(&self.hashes, |row| mask.as_ref().is_none_or(|mask| mask.values().value(row)))
+        })?;
         files.get(place.file as usize).into_iter().for_each(|file| work.progress.reading(0, &file.path));
         duplicates.begin_second_pass(first)
     }

@@ -42,6 +42,24 @@ const MAX_SORTED_BYTES: usize = 1024 * 1024 * 1024;
 /// below it, row groups would be too small for readers.
 const LEAST_GROUP_BYTES: usize = 1024 * 1024;
 
+/// The numbers in the names of one writer's files. The writers of a batch must not share any.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FileNumbers {
+    pub(crate) first: u32,
+    pub(crate) step: u32,
+}
+
+impl FileNumbers {
+    /// For a batch's only writer.
+    pub(crate) const ALL: Self = Self { first: 0, step: 1 };
+
+    pub(crate) fn take(&mut self) -> u32 {
+        let number = self.first;
+        self.first += self.step;
+        number
+    }
+}
+
 /// Writes the data files of a batch.
 pub(crate) struct Sink<'a> {
     work: &'a Work<'a>,
@@ -61,7 +79,7 @@ pub(crate) struct Sink<'a> {
     open: Vec<OpenFile>,
     waiting: BTreeMap<String, Waiting>,
     waiting_bytes: usize,
-    next: u32,
+    numbers: FileNumbers,
     done: Vec<(u32, StagedFile)>,
     unsynced: Unsynced,
 }
@@ -107,10 +125,16 @@ impl<'a> Sink<'a> {
         Ok(Self { sorter: None, uniform: false, is_ordered: true, file_bytes, rows_left: None, ..sink })
     }
 
+    pub(crate) fn numbered(self, numbers: FileNumbers) -> Self {
+        Self { numbers, ..self }
+    }
+
     fn for_files_of(work: &'a Work<'a>, target: &'a PlanTarget, expected_rows: u64) -> Result<Self, Failure> {
         let schema: SchemaRef = stored_schema(work.plan(), target);
         let broken = |error: ParquetError| internal("preparing data files", error.to_string());
-        let codec = Codec::with_effort(target.zstd_level, work.request.effort).map_err(broken)?;
+        let idle = if is_main_table(work, target) { work.codecs.take(work.request) } else { None };
+        let codec =
+            idle.map_or_else(|| Codec::with_effort(target.zstd_level, work.request.effort), Ok).map_err(broken)?;
         let format = FileFormat::new(&schema, &codec, expected_rows).map_err(broken)?.of_table(target);
         Ok(Self {
             work,
@@ -126,7 +150,7 @@ impl<'a> Sink<'a> {
             open: Vec::new(),
             waiting: BTreeMap::new(),
             waiting_bytes: 0,
-            next: 0,
+            numbers: FileNumbers::ALL,
             done: Vec::new(),
             unsynced: Unsynced::new(work.files),
         })
@@ -192,6 +216,9 @@ impl<'a> Sink<'a> {
         self.close_all()?;
         self.unsynced.await_uploads().map_err(|error| of_io("writing a data file", &self.target.location, &error))?;
         self.done.sort_by_key(|(number, _)| *number);
+        if is_main_table(self.work, self.target) {
+            self.work.codecs.give_back(self.work.request, self.codec);
+        }
         Ok((self.done.into_iter().map(|(_, file)| file).collect(), self.unsynced))
     }
 
@@ -281,11 +308,10 @@ impl<'a> Sink<'a> {
     }
 
     fn create(&mut self, name: String, partition: Vec<Value>) -> Result<OpenFile, Failure> {
-        let place = self.work.path_in(&self.target.location, self.next)?;
+        let number = self.numbers.take();
+        let place = self.work.path_in(&self.target.location, number)?;
         let sink = self.work.files.create_new(&place).map_err(|error| of_io("writing a data file", &place, &error))?;
         let encoder = FileEncoder::new(sink, &self.format).map_err(|error| broken(&place, &error))?;
-        let number = self.next;
-        self.next += 1;
         Ok(OpenFile { number, name, partition, encoder, place })
     }
 
@@ -312,6 +338,11 @@ impl<'a> Sink<'a> {
         ));
         Ok(())
     }
+}
+
+/// A table of rejects has other columns.
+fn is_main_table(work: &Work<'_>, target: &PlanTarget) -> bool {
+    target.name == work.plan().target.name
 }
 
 fn broken(place: &str, error: &ParquetError) -> Failure {

@@ -1,5 +1,6 @@
 //! Finds the duplicates among identities that fit into memory. Each row meets the best earlier row of its key, and one of them loses.
 
+use std::hint::black_box;
 use std::ops::Range;
 
 use hashbrown::HashTable;
@@ -17,6 +18,14 @@ const NO_RULE: u32 = u32::MAX;
 const ROW_BYTES: usize = 24 + 2 * 16;
 /// Memory of a key beside its order: its leader, and its share of the table.
 const LEADER_BYTES: usize = size_of::<Leader>() + 12;
+
+/// Rows whose places in the table are fetched before any of them is entered, so that the processor's cache misses overlap.
+const FETCHED_TOGETHER: usize = 64;
+
+/// Ranges are cut by the highest bits of a key, and parts by the lowest.
+fn hash(key: u128) -> u64 {
+    (key >> 32) as u64
+}
 
 /// The best row of a key so far.
 struct Leader {
@@ -85,8 +94,6 @@ impl Leaders {
         if self.all.last().is_some_and(|last| last.key == key) {
             return Some(self.all.len() - 1);
         }
-        // Ranges are cut by the highest bits of a key, and parts by the lowest.
-        let hash = |key: u128| (key >> 32) as u64;
         let key_of = |leader: &u32| self.all[*leader as usize].key;
         match self.table.entry(hash(key), |leader| key_of(leader) == key, |leader| hash(key_of(leader))) {
             Entry::Occupied(entry) => Some(*entry.get() as usize),
@@ -112,6 +119,8 @@ pub(super) struct Contest {
     by_row: Option<Leaders>,
     /// For the check, which does not rely on the table. A key that repeats the one before is left out.
     keys: Vec<u128>,
+    /// Rows without an order that are not entered yet.
+    waiting: Vec<Identity<'static>>,
     row_bytes: usize,
 }
 
@@ -129,16 +138,39 @@ impl Contest {
             by_key: Leaders::new(rule, rows),
             by_row: earlier_rule(question).map(|rule| Leaders::new(rule, rows)),
             keys: Vec::with_capacity(rows),
+            waiting: Vec::with_capacity(FETCHED_TOGETHER),
             row_bytes: Self::row_bytes(question),
         }
     }
 
     pub(super) fn fits_into(&self, memory: usize) -> bool {
-        self.rows.len() * self.row_bytes + self.by_key.orders.len() <= memory && self.rows.len() < u32::MAX as usize
+        let rows = self.rows.len() + self.waiting.len();
+        rows * self.row_bytes + self.by_key.orders.len() <= memory && rows < u32::MAX as usize
     }
 
     #[inline]
     pub(super) fn add(&mut self, identity: &Identity<'_>) {
+        if !identity.order.is_empty() {
+            return self.enter(identity);
+        }
+        self.waiting.push(Identity { order: &[], ..*identity });
+        if self.waiting.len() == FETCHED_TOGETHER {
+            self.enter_waiting();
+        }
+    }
+
+    /// The order in which rows are entered does not change which of them wins.
+    fn enter_waiting(&mut self) {
+        let mut waiting = std::mem::take(&mut self.waiting);
+        for identity in &waiting {
+            black_box(self.by_key.table.find(hash(identity.key), |_| true));
+        }
+        waiting.drain(..).for_each(|identity| self.enter(&identity));
+        self.waiting = waiting;
+    }
+
+    #[inline]
+    fn enter(&mut self, identity: &Identity<'_>) {
         self.rows.push((identity.writer, Loser { file: identity.file, row: identity.row, rule: NO_RULE }));
         if self.keys.last() != Some(&identity.key) {
             self.keys.push(identity.key);
@@ -156,7 +188,8 @@ impl Contest {
         }
     }
 
-    pub(super) fn finish(self) -> (Keys, FoundDuplicates) {
+    pub(super) fn finish(mut self) -> (Keys, FoundDuplicates) {
+        self.enter_waiting();
         let Self { mut rows, by_key, mut keys, .. } = self;
         let mut counts = Keys { rows: rows.len(), keys: distinct(&keys), ..Keys::default() };
         let winners = by_key.all.iter().filter(|leader| rows[leader.position as usize].1.rule == NO_RULE);

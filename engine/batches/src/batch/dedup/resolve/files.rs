@@ -13,7 +13,7 @@ use crate::batch::dedup::shuffle::{Section, SectionWriter, malformed};
 use crate::batch::work::Work;
 
 /// Duplicates in a row group. A writing batch skips the groups that have none of its rows.
-const GROUP_ROWS: usize = 64 << 10;
+const GROUP_ROWS: usize = 16 << 10;
 
 /// The identities of one range.
 pub(super) enum RangeInput<'a> {
