@@ -178,6 +178,8 @@ impl Format {
     pub const WHOLE_INPUT: Self = Self(10);
     /// A late write, and its copy, begin a table's probation again.
     pub const NEW_PROBATIONS: Self = Self(10);
+    /// Small tables are planned in more batches.
+    pub const FINER_BATCHES: Self = Self(10);
 }
 
 impl Format {

@@ -60,7 +60,8 @@ struct NodeSection {
     /// The folder of the ledger, the certificates and the administrator's `token`. It is required.
     #[serde(default)]
     data_dir: Option<String>,
-    /// How many batches and validations run at once, from 1 to 1024; by default one for each core.
+    /// How many batches and validations run at once, from 1 to 1024; by default one for each core. The last batches of a
+    /// stage may use as many threads.
     #[serde(default)]
     slots: Option<usize>,
     /// How many steps of tables up to 4 MiB run beside the slots, from 0 to 255. By default it is eight for each core,

@@ -14,7 +14,11 @@ const STORED_AT_ONCE_BYTES: usize = 3 << 20;
 impl Core {
     /// The sizes for new plans and documents; `None` while some node of the fleet knows no pages.
     pub fn granularity(&self) -> Option<Granularity> {
-        (self.ledger.read(Fold::format) >= Format::PAGES).then_some(self.config.granularity)
+        let format = self.ledger.read(Fold::format);
+        if format >= Format::FINER_BATCHES {
+            return Some(self.config.granularity);
+        }
+        (format >= Format::PAGES).then(|| self.config.granularity.with_coarse_batches())
     }
 
     /// Stores pages durably. The document that names them must be stored next, because the sweep removes pages that none names.

@@ -35,6 +35,10 @@ pub struct Granularity {
     pub shuffle_fan_in: u32,
     /// The most rows in a range of keys that is resolved after a shuffle.
     pub range_rows: u64,
+    /// A small table is cut into batches of at least so many bytes of source, so that several cores can work on it.
+    pub least_batch_bytes: u64,
+    /// A small table's keys are divided into ranges of at least so many rows, for the same reason.
+    pub least_range_rows: u64,
 }
 
 impl Granularity {
@@ -56,6 +60,8 @@ impl Granularity {
         unshuffled_batches: 32,
         shuffle_fan_in: 512,
         range_rows: 8 << 20,
+        least_batch_bytes: 4 << 20,
+        least_range_rows: 450_000,
     };
 
     /// The sizes for tests.
@@ -76,7 +82,16 @@ impl Granularity {
         unshuffled_batches: 0,
         shuffle_fan_in: 2,
         range_rows: 128,
+        // Tests count batches, and ask for finer ones where they want them.
+        least_batch_bytes: u64::MAX,
+        least_range_rows: u64::MAX,
     };
+
+    /// The same with the batches that nodes of format 9 plan. Old and new nodes must make the same plan of a table.
+    #[must_use]
+    pub const fn with_coarse_batches(self) -> Self {
+        Self { least_batch_bytes: u64::MAX, least_range_rows: u64::MAX, ..self }
+    }
 }
 
 impl Default for Granularity {

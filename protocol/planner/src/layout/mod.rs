@@ -4,6 +4,7 @@
 //! enough batches for all cores. Otherwise several batches stage its rows, and the packing stage makes the files.
 
 mod classes;
+mod finer;
 mod merges;
 pub mod prediction;
 mod shuffles;
@@ -11,8 +12,6 @@ mod spark_ranges;
 #[cfg(test)]
 mod tests;
 
-use skein_model::connection::is_object;
-use skein_model::data_plane::is_placed;
 use skein_model::note::{NoteKind, WorkNote};
 use skein_model::pages::Granularity;
 use skein_model::plan::pack::{Pack, PackMode};
@@ -20,7 +19,6 @@ use skein_model::plan::write_properties::WriteProperties;
 use skein_model::plan::{Batch, ESCAPED_DOTS_FORMAT, Plan, SparkRole, Stage, StageKind};
 use skein_model::source::SourceFormat;
 
-use super::stages::batch_bytes;
 use classes::{AsPiece, Classes, Piece};
 use merges::MergeStages;
 pub(super) use spark_ranges::cut_ranges;
@@ -56,6 +54,9 @@ pub fn arrange(plan: &mut Plan, sizes: Option<&Granularity>) {
     let is_written = plan.stages.last().is_some_and(|stage| stage.kind == StageKind::Write);
     let makes_all_files = plan.strategy.adopting_batches == 0 && plan.strategy.spark_role() != Some(SparkRole::Writes);
     if is_written && !shuffles::is_shuffled(plan) {
+        if let Some(sizes) = sizes {
+            finer::divide(plan, sizes);
+        }
         let is_recut = !plan.kind().is_read_only() && makes_all_files;
         let mut units = Vec::new();
         if is_recut {
@@ -85,14 +86,14 @@ fn units(plan: &Plan, sizes: Option<&Granularity>) -> Vec<Unit> {
         plan.writing_batches().iter().partition(|batch| plan.reads_target(batch));
     let classes = Classes::of(plan, &copies);
     let range_bytes = plan.strategy.spark.as_ref().map_or(u64::MAX, |spark| spark.range_bytes);
-    let most = batch_bytes(&plan.source.files).min(range_bytes);
+    let most = finer::batch_bytes(plan, sizes).min(range_bytes);
     let most_direct = (2 * most).max(plan.source_bytes() / LEAST_DIRECT_BATCHES).min(range_bytes);
     // Bloom filters are not copied with row groups.
     let may_concatenate = WriteProperties(&plan.target.properties).bloom_filters().next().is_none();
     let mut units = Vec::new();
     let mut small = Vec::new();
     // Joining files in a store would move every byte twice more, so each batch there publishes its own.
-    let is_remote = is_object(&plan.target.location) || is_placed(&plan.target.location);
+    let is_remote = finer::is_remote(plan);
     for pieces in classes.pieces(plan) {
         let bytes = bytes_of(&pieces);
         // A file may be a half larger than wanted, and only a quarter smaller, so the aim is above its size.

@@ -10,7 +10,7 @@ use skein_model::plan::{Batch, Plan, Reads, Sends, Stage, StageKind};
 
 use super::number;
 use super::spark_ranges::exported_ranges;
-use crate::stages::{BYTES_PER_UNCOUNTED_ROW, ranges_for};
+use crate::stages::{self, ranges_for};
 
 pub(super) fn is_shuffled(plan: &Plan) -> bool {
     plan.stages.first().and_then(|stage| stage.batches.first()).is_some_and(|batch| batch.sends.is_some())
@@ -99,8 +99,7 @@ fn matching(plan: &Plan, writing: &[Batch]) -> Vec<Sender> {
 }
 
 fn rows_of(senders: &[Sender]) -> u64 {
-    let rows = |batch: &Batch| batch.rows.unwrap_or_else(|| batch.bytes.div_ceil(BYTES_PER_UNCOUNTED_ROW));
-    senders.iter().map(|sender| rows(&sender.batch)).sum()
+    senders.iter().map(|sender| stages::rows_of(&sender.batch)).sum()
 }
 
 /// The latest stage of a shuffle. Each of its files has the records of one group of senders for one range of receivers. From stage

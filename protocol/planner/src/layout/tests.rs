@@ -169,3 +169,84 @@ fn no_batch_of_fifty_terabytes_reads_more_than_some_hundred_files() {
     crate::format::declare(&mut plan);
     assert_eq!(plan.format, 9);
 }
+
+/// The sample plan with `rules`, over partitions with so many files. Each file has 8 MiB, in four row groups of `group_rows`.
+fn small_table(partitions: &[usize], group_rows: u64, rules: &str) -> Plan {
+    let mut plan = followed(plan_of(partitions));
+    plan.source.files.update(|file| {
+        file.bytes = 8 << 20;
+        file.rows = Some(4 * group_rows);
+        file.row_groups = vec![group_rows; 4];
+    });
+    plan.rules = crate::samples::ready(rules).rules;
+    plan.stages = stages::stages(&plan.source.files, &plan.source.columns, &plan.rules).0;
+    plan
+}
+
+const EXACT: &str = "  clean: [{ dropDuplicates: exact }]\n";
+
+fn row_groups(plan: &Plan, batches: &[Batch]) -> Vec<(u32, u32)> {
+    let mut groups = Vec::new();
+    for input in batches.iter().flat_map(|batch| &batch.inputs) {
+        let all = number(plan.source.files.at(input.file as usize).row_groups.len());
+        let (first, count) = input.row_groups.unwrap_or((0, all));
+        groups.extend((first..first + count).map(|group| (input.file, group)));
+    }
+    groups.sort_unstable();
+    groups
+}
+
+/// The batches of each stage. Every stage that has inputs must have each row group once.
+fn batch_counts(mut plan: Plan, sizes: &Granularity) -> Vec<usize> {
+    let before = row_groups(&plan, plan.writing_batches());
+    arrange(&mut plan, Some(sizes));
+    let once = plan.clone();
+    arrange(&mut plan, Some(sizes));
+    assert_eq!(plan, once);
+    for stage in plan.stages.iter().filter(|stage| stage.kind != StageKind::Resolve) {
+        assert_eq!(row_groups(&plan, &stage.batches), before);
+    }
+    plan.stages.iter().map(|stage| stage.batches.len()).collect()
+}
+
+#[test]
+fn a_small_table_gets_finer_batches_unless_that_would_make_smaller_files_or_a_node_is_older() {
+    let sizes = &Granularity::NORMAL;
+    assert_eq!(batch_counts(small_table(&[16], 1_000, ""), sizes), [16, 1]);
+    assert_eq!(batch_counts(small_table(&[2], 1_000, ""), sizes), [4, 1]);
+    assert_eq!(batch_counts(small_table(&[1], 1_000, ""), sizes), [1]);
+    assert_eq!(batch_counts(small_table(&[1; 16], 1_000, ""), sizes), [16]);
+    assert_eq!(batch_counts(small_table(&[16], 1_000, ""), &sizes.with_coarse_batches()), [4, 1]);
+    let mut remote = small_table(&[16], 1_000, "");
+    remote.target.location = "s3://lake/table".to_owned();
+    assert_eq!(batch_counts(remote, sizes), [2]);
+}
+
+#[test]
+fn a_partition_that_loses_its_exact_duplicates_stays_in_one_batch_and_keys_get_more_ranges() {
+    let sizes = &Granularity::NORMAL;
+    assert_eq!(batch_counts(small_table(&[16], 50_000, EXACT), sizes), [1]);
+    assert_eq!(batch_counts(small_table(&[2; 8], 1_000, EXACT), sizes), [8]);
+    let mut keyed = small_table(&[16], 50_000, EXACT);
+    keyed.rules[0].rule = Rule::KeepOne { key: vec![keyed.source.columns[0].name.clone()], order: Vec::new() };
+    keyed.stages = stages::stages(&keyed.source.files, &keyed.source.columns, &keyed.rules).0;
+    assert_eq!(batch_counts(keyed.clone(), sizes), [16, 7, 16, 1]);
+    assert_eq!(batch_counts(keyed, &sizes.with_coarse_batches()), [4, 2, 4, 1]);
+}
+
+#[test]
+fn the_finer_batches_of_a_new_plan_leave_out_the_partition_that_was_kept() {
+    let sizes = Granularity::NORMAL;
+    let mut earlier = small_table(&[4, 4], 1_000, "");
+    arrange(&mut earlier, Some(&sizes.with_coarse_batches()));
+    let mut plan = small_table(&[4, 4], 1_000, "");
+    arrange(&mut plan, Some(&sizes));
+    let done = Some((Hash256::default(), BatchTotals::default()));
+    assert_eq!(carry::keep_batches(&mut plan, &earlier, &[done, None], true, Some(&sizes)).len(), 1);
+    assert_eq!(plan.writing_batches().len(), 8);
+    assert_eq!(row_groups(&plan, plan.writing_batches()), row_groups(&earlier, &earlier.writing_batches()[1..]));
+    assert_eq!(
+        row_groups(&plan, &plan.stages.last().unwrap().batches),
+        row_groups(&earlier, earlier.writing_batches())
+    );
+}

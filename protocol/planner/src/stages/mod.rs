@@ -24,7 +24,7 @@ const MOST_REMEMBERED_ROWS: u64 = 8 << 20;
 /// Rows of identities in one range, sorted in memory: about 50 bytes each.
 const ROWS_PER_RANGE: u64 = 2 << 20;
 /// Bytes of a row in formats that do not tell their rows; low, so that rows are over-estimated.
-pub(super) const BYTES_PER_UNCOUNTED_ROW: u64 = 24;
+const BYTES_PER_UNCOUNTED_ROW: u64 = 24;
 /// Most ranges: each is an open file of every identifying batch.
 const MOST_RANGES: u64 = 256;
 
@@ -48,14 +48,18 @@ pub(super) fn stages(
     }
     let all_rows: u64 = files.iter().map(|file| rows(&file)).sum();
     let ranges = ranges_for(all_rows);
-    let resolve = (0..ranges).map(|range| Batch { range: Some(range), ..Batch::default() }).collect::<Vec<_>>();
     let batches = cut(files);
     let stages = vec![
         Stage { kind: StageKind::Identify { ranges }, batches: batches.clone() },
-        Stage { kind: StageKind::Resolve, batches: if files.is_empty() { Vec::new() } else { resolve } },
+        Stage { kind: StageKind::Resolve, batches: if files.is_empty() { Vec::new() } else { resolving(ranges) } },
         write(batches),
     ];
     (stages, Some(WorkNote::DeduplicationStages { has_keys: keyed }))
+}
+
+/// A batch for each range of keys.
+pub(super) fn resolving(ranges: u32) -> Vec<Batch> {
+    (0..ranges).map(|range| Batch { range: Some(range), ..Batch::default() }).collect()
 }
 
 /// The number of key ranges for so many rows, unless they are shuffled.
@@ -78,6 +82,11 @@ pub(super) fn add_target(stages: &mut Vec<Stage>, first: usize, files: &SourceFi
 
 fn rows(file: &SourceFile) -> u64 {
     file.rows.unwrap_or_else(|| file.bytes.div_ceil(BYTES_PER_UNCOUNTED_ROW))
+}
+
+/// The rows of a batch, or an estimate that is rather too high.
+pub(super) fn rows_of(batch: &Batch) -> u64 {
+    batch.rows.unwrap_or_else(|| batch.bytes.div_ceil(BYTES_PER_UNCOUNTED_ROW))
 }
 
 fn index(position: usize) -> u32 {

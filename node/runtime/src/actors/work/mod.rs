@@ -69,6 +69,7 @@ impl Worker {
     /// Does the work of `job`, up to the record of its outcome.
     pub(super) async fn run(self, job: Job) -> Result<End, JobError> {
         let span = self.span(job);
+        let began = self.core.env.clock.monotonic();
         let work = pin!(self.perform(job).instrument(span.clone()));
         let end = match self.runner {
             // The runner counts the time of a lent batch.
@@ -85,6 +86,8 @@ impl Worker {
                 Err(_) => "error",
             },
         );
+        let micros = self.core.env.clock.monotonic().saturating_sub(began).as_micros();
+        tracing::debug!(run = self.context.fence.run.0, ?job, micros, "job ended");
         if matches!(end, Ok(End::Done)) && job != Job::Collect {
             self.trace_run();
         }
