@@ -17,7 +17,7 @@ use crate::output::{self, note};
 use crate::progress::Progress;
 
 /// The node is asked often at first, because small tables take a moment.
-const FIRST_INTERVAL: Duration = Duration::from_millis(20);
+const FIRST_INTERVAL: Duration = Duration::from_millis(8);
 const LAST_INTERVAL: Duration = Duration::from_millis(250);
 /// A status costs the node time for each table of the policy, so a large policy is polled less often.
 const INTERVAL_PER_TABLE: Duration = Duration::from_micros(200);
@@ -115,13 +115,18 @@ fn watch(
             progress.end(status.next.as_ref().map_or("", |step| step.summary.as_str()));
         }
         progress.show_status(&status);
-        let for_size = (INTERVAL_PER_TABLE * status.phases.values().sum()).min(LONGEST_INTERVAL);
-        let usual = (began.elapsed() / 20).clamp(FIRST_INTERVAL, LAST_INTERVAL).max(for_size);
+        let usual = poll_interval(began, status.phases.values().sum());
         let active = status.phases.iter().filter(|(phase, _)| phase.is_active()).map(|(_, count)| count).sum();
         interval = next_interval(interval, were_active, active).min(usual);
         were_active = active;
         std::thread::sleep(interval);
     }
+}
+
+/// The pause between two polls for so many tables. It grows with the wait, so the end is noticed about 1 % late.
+pub(crate) fn poll_interval(began: Instant, tables: u32) -> Duration {
+    let for_size = (INTERVAL_PER_TABLE * tables).min(LONGEST_INTERVAL);
+    (began.elapsed() / 50).clamp(FIRST_INTERVAL, LAST_INTERVAL).max(for_size)
 }
 
 /// Half the time that the active migrations need at the last interval's rate, so the end is seen when it comes.

@@ -1,7 +1,7 @@
 //! `sync` and `rounds`: published tables whose sources are still written.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::time::Instant;
 
 use anyhow::Result;
 use skein_ledger::Phase;
@@ -16,6 +16,7 @@ use super::list::brief_table;
 use super::selection::{Selection, WithSkipped, unless_published};
 use crate::args::Choice;
 use crate::client::Client;
+use crate::commands::wait::poll_interval;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
@@ -23,7 +24,6 @@ use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 use crate::progress::Progress;
 
-pub(super) const INTERVAL: Duration = Duration::from_millis(100);
 /// More tables are read from their policies' lists.
 const READ_SINGLY: usize = 10;
 
@@ -204,6 +204,7 @@ pub(super) fn await_tables(
 ) -> Result<Vec<MigrationRow>> {
     let (mut progress, mut done) = (Progress::new(), Vec::new());
     let mut outages = OutageNotices::default();
+    let began = Instant::now();
     while !open.is_empty() {
         for row in read_again(client, &std::mem::take(&mut open))? {
             let is_open =
@@ -214,7 +215,7 @@ pub(super) fn await_tables(
             outages.tell(client, &open, &mut progress)?;
             let all = done.len() + open.len();
             progress.show_share(done.len() as u64, all as u64, &format!("{} of {all} tables done", done.len()));
-            std::thread::sleep(INTERVAL);
+            std::thread::sleep(poll_interval(began, u32::try_from(open.len()).unwrap_or(u32::MAX)));
         }
     }
     progress.end("");

@@ -20,16 +20,13 @@ use crate::progress::Progress;
 
 /// Offers the flag if a table that is not published yet would lose a time zone. Returns whether a person has accepted.
 pub(super) fn offer(client: &Client, document: &str, policy: &Policy, format: Format) -> Result<bool> {
-    if policy.spec.source.read.iter().any(|rule| rule.file_types.is_some()) {
+    // Without a person to ask, the tables are planned only once. The result of the copy names the flag too.
+    let can_ask = format == Format::Table && std::io::stdin().is_terminal() && Stream::Err.is_terminal();
+    if !can_ask || policy.spec.source.read.iter().any(|rule| rule.file_types.is_some()) {
         return Ok(false);
     }
     let tables = losing_zones(client, document)?;
     if tables.is_empty() {
-        return Ok(false);
-    }
-    if format != Format::Table || !std::io::stdin().is_terminal() || !Stream::Err.is_terminal() {
-        // Some tables may be published by the time this is read.
-        note!("note: UTC timestamps will lose their time zone; --file-types --anew keeps it.");
         return Ok(false);
     }
     let question = format!(

@@ -3,6 +3,7 @@
 mod view;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use anyhow::{Result, bail};
 use skein_ledger::Phase;
@@ -13,7 +14,6 @@ use skein_protocol::api::{
 };
 use skein_protocol::readiness::ReadinessState;
 
-use super::super::rounds::INTERVAL;
 use super::super::selection::{Selection, SkippedTable};
 use super::{ask, handover, run_tasks, select};
 use crate::args::{Choice, CutoverArgs};
@@ -26,6 +26,8 @@ use crate::output::{self, note};
 use crate::progress::Progress;
 pub(crate) use view::{list, readiness};
 use view::{print, suggest, text, verdict};
+
+const INTERVAL: Duration = Duration::from_millis(100);
 
 pub(crate) fn run(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
     match arguments {
