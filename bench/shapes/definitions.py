@@ -10,8 +10,8 @@ from typing import Any
 class Shape:
     description: str
     table: str
-    # The most CPU time that Skein should take, as a share of DuckDB's.
-    goal: float = 0.9
+    # The most elapsed time that Skein should take, as a share of DuckDB's.
+    goal: float = 1.0
     rules: dict[str, Any] = field(default_factory=dict)
     # A column `p` is DuckDB's partition.
     duckdb_query: str = "FROM t"
@@ -23,15 +23,15 @@ def partitioned(column: str, transform: str) -> dict[str, Any]:
     return {"target": {"partitioning": [{"column": column, "transform": transform}]}}
 
 
-def by_day(description: str, table: str, goal: float) -> Shape:
-    return Shape(description, table, goal, partitioned("l_shipdate", "day"), "SELECT *, l_shipdate p FROM t ORDER BY p",
-                 "PARTITIONED BY (days(l_shipdate)) AS SELECT * FROM t")
+def by_day(description: str, table: str) -> Shape:
+    return Shape(description, table, rules=partitioned("l_shipdate", "day"), duckdb_query="SELECT *, l_shipdate p FROM t ORDER BY p",
+                 spark_clause="PARTITIONED BY (days(l_shipdate)) AS SELECT * FROM t")
 
 
 RANK = "row_number() OVER (PARTITION BY l_orderkey ORDER BY l_linenumber DESC)"
 COPIES = {
     "plain": Shape("TPC-H's `lineitem` in 16 Parquet files, copied unchanged", "lineitem", goal=0.85),
-    "by-day": by_day("`lineitem`, partitioned by day", "lineitem", goal=0.85),
+    "by-day": by_day("`lineitem`, partitioned by day", "lineitem"),
     "by-month": Shape(
         "`lineitem`, partitioned by month", "lineitem",
         rules=partitioned("l_shipdate", "month"),
@@ -44,7 +44,7 @@ COPIES = {
         duckdb_query="SELECT *, hash(l_partkey) % 64 p FROM t",
         spark_clause="PARTITIONED BY (bucket(64, l_partkey)) AS SELECT * FROM t",
     ),
-    "skewed": by_day("`lineitem`, partitioned by day, with 90 % of the rows on one day", "skewed", goal=0.9),
+    "skewed": by_day("`lineitem`, partitioned by day, with 90 % of the rows on one day", "skewed"),
     "sorted": Shape(
         "`lineitem`, sorted by `l_partkey`", "lineitem", goal=0.85,
         rules={"target": {"sortBy": [{"column": "l_partkey"}]}},
@@ -58,22 +58,24 @@ COPIES = {
         spark_clause=f"AS SELECT r.* FROM (SELECT struct(*) r, {RANK} n FROM t) WHERE n = 1",
     ),
     "distinct": Shape(
-        "`lineitem`, searched for exact duplicates", "lineitem",
+        "`lineitem`, searched for exact duplicates", "lineitem", goal=0.8,
         rules={"clean": [{"dropDuplicates": "exact"}]},
         duckdb_query="SELECT DISTINCT * FROM t",
         spark_clause="AS SELECT DISTINCT * FROM t",
     ),
-    "orc": Shape("`lineitem` in 16 ORC files, which pyarrow reads for DuckDB and polars", "orc", goal=0.85, spark_clause=None),
-    "csv": Shape("`lineitem` in one CSV file, with inferred types", "csv", spark_clause=None),
+    "orc": Shape("`lineitem` in 16 ORC files, which pyarrow reads for DuckDB and polars", "orc", spark_clause=None),
+    "csv": Shape("`lineitem` in one CSV file, with inferred types", "csv", goal=0.95, spark_clause=None),
     "csv-gz": Shape("`lineitem` in one CSV file compressed with gzip", "csv_gz", spark_clause=None),
-    "nested": Shape("generated events with structs, a list and a map", "nested"),
+    "nested": Shape("generated events with structs, a list and a map", "nested", goal=0.85),
+    "json": Shape("the nested events in one file of JSON lines", "json", goal=1.2, spark_clause=None),
+    "json-flat": Shape("a generated log of eight columns in one file of JSON lines, some with escapes", "json_flat", goal=1.2, spark_clause=None),
     "hits": Shape("a generated web log like ClickBench's, with 105 columns and long URLs", "hits"),
     "wide": Shape("a generated table of 2,000 columns", "wide"),
     "documents": Shape("generated, highly repetitive strings of 128 kB each", "documents"),
 }
 # These write no table: they check a copy of `plain` against its source.
 PROOFS = {
-    "compare": Shape("`skein compare` of `lineitem` and its copy", "lineitem", goal=0.6, spark_clause=None),
-    "verify": Shape("`skein copy --verify` of a copy of `lineitem`", "lineitem", goal=0.6, spark_clause=None),
+    "compare": Shape("`skein compare` of `lineitem` and its copy", "lineitem", goal=0.9, spark_clause=None),
+    "verify": Shape("`skein copy --verify` of a copy of `lineitem`", "lineitem", goal=0.9, spark_clause=None),
 }
 SHAPES = COPIES | PROOFS

@@ -25,11 +25,13 @@ OF_LINEITEM = [
     "SELECT sum(l_extendedprice * l_discount) FROM t WHERE l_shipdate BETWEEN '1994-03-01' AND '1994-03-31'",
     "SELECT l_returnflag, l_shipmode, sum(l_quantity), sum(l_tax), count(*) FROM t GROUP BY ALL ORDER BY ALL",
 ]
+OF_EVENTS = ["FROM t WHERE id = 4711", "SELECT sum(len(items)) FROM t WHERE device.place.lat < 9",
+             "SELECT device.os, max(tags['page']) FROM t GROUP BY 1 ORDER BY 1"]
 QUERIES = {
     **dict.fromkeys(["lineitem", "skewed", "orc", "csv", "csv_gz"], OF_LINEITEM),
     "wide": ["SELECT max(c1999) FROM t WHERE c0 = 47", "SELECT count(c5) FROM t WHERE c3 < 100", "SELECT c1, sum(c6) FROM t GROUP BY 1 ORDER BY 1"],
-    "nested": ["FROM t WHERE id = 4711", "SELECT sum(len(items)) FROM t WHERE device.place.lat < 9",
-               "SELECT device.os, max(tags['page']) FROM t GROUP BY 1 ORDER BY 1"],
+    **dict.fromkeys(["nested", "json"], OF_EVENTS),
+    "json_flat": ["FROM t WHERE id = 4711", "SELECT sum(amount) FROM t WHERE status < 100", "SELECT remark, max(url) FROM t GROUP BY 1 ORDER BY 1"],
     "documents": ["SELECT md5(body) FROM t WHERE id = 47", "SELECT sum(strlen(body)) FROM t WHERE id < 500", "SELECT max(left(body, 9)) FROM t"],
     "hits": ["SELECT count(*), max(title) FROM t WHERE i4 = 47",
              "SELECT count(*) FROM t WHERE event_time < '2013-07-01 12:00:00' AND url LIKE '%shop%'",

@@ -16,7 +16,11 @@ GENERATED = {
         [{sku: 's' || hash(i, n) % 9000, amount: (hash(n, i) % 9)::int} for n in range(i % 6)] items,
         map {'page': '/p/' || hash(i, 3) % 5000, 'test': 't' || hash(i, 4) % 4} tags""", 2_000_000),
     "documents": ("i id, repeat(md5(i::text), 4000) body", 20_000),
+    "logs": ("""i id, timestamp '2024-01-01' + to_seconds(i) AS "at", 'user' || hash(i) % 90000 AS "user", hash(i, 1) % 100000 / 100 amount,
+        hash(i, 2) % 9 = 0 failed, if(hash(i, 3) % 4 = 0, NULL, hash(i, 4) % 600) status, '/p/' || hash(i, 5) % 5000 || '?s=' || md5((i // 8)::text) url,
+        ['ok', 'said "no"', 'Zürich', 'line' || chr(10) || 'break'][1 + (hash(i, 6) % 4)::int] remark""", 2_000_000),
 }
+JSON_SOURCES = {"json": "nested", "json_flat": "logs"}
 
 
 def hits_query(rows: int) -> str:
@@ -69,6 +73,8 @@ def write(table: str, folder: Path, data: Path, scale: float) -> None:
     elif table == "csv_gz":
         with open(folder / "all.csv.gz", "wb") as compressed:
             subprocess.run(["gzip", "-3", "-c", generate("csv", data, scale) / "all.csv"], stdout=compressed, check=True)
+    elif table in JSON_SOURCES:
+        duckdb.sql(f"COPY (FROM '{generate(JSON_SOURCES[table], data, scale)}/*.parquet') TO '{folder}/all.json'")
     elif table == "hits":
         duckdb.sql(hits_query(int(1_000_000 * scale))).write_parquet(str(folder / "0.parquet"))
     else:

@@ -62,7 +62,7 @@ def names(trials: list[Trial]) -> str:
 
 
 def meets_goal(trial: Trial) -> bool:
-    return trial.cpu_ratio(DUCKDB) <= SHAPES[trial.shape].goal
+    return trial.wall_ratio(DUCKDB) <= SHAPES[trial.shape].goal
 
 
 def summary(run: ShapeRun) -> str:
@@ -70,8 +70,9 @@ def summary(run: ShapeRun) -> str:
     for peer in (DUCKDB, POLARS):
         if peer in run.repeats:
             cheaper = sum(trial.cpu_ratio(peer) < 1 for trial in run.timed)
-            lines.append(f"Skein took less CPU time than {LABELS[peer]} in {cheaper} of {len(run.timed)} shapes.")
-    lines.append(f"Shapes that missed their goal for CPU time: {names([trial for trial in run.timed if not meets_goal(trial)])}.")
+            sooner = sum(trial.wall_ratio(peer) < 1 for trial in run.timed)
+            lines.append(f"Of {len(run.timed)} shapes, Skein finished before {LABELS[peer]} in {sooner}, and took less CPU time in {cheaper}.")
+    lines.append(f"Shapes that missed their goal for elapsed time: {names([trial for trial in run.timed if not meets_goal(trial)])}.")
     if EARLIER in run.repeats:
         larger = [trial for trial in run.timed if trial.peak_mib(SKEIN) > NOISE * trial.peak_mib(EARLIER)]
         slower = [trial for trial in run.timed if trial.outputs and max(trial.query_ratios(EARLIER)) > NOISE]
@@ -83,39 +84,50 @@ def summary(run: ShapeRun) -> str:
     return "\n".join(f"* {line}" for line in lines + (failed or [passed]))
 
 
-def cpu_section(run: ShapeRun) -> list[str]:
+def elapsed_section(run: ShapeRun) -> list[str]:
     programs = list(run.repeats)
     others = [program for program in programs if program not in (SKEIN, DUCKDB)]
     head = ["shape", *(f"{LABELS[program]}, s" for program in programs), "Skein ÷ DuckDB", "range", "goal"]
     head += [f"Skein ÷ {LABELS[program]}" for program in others]
     rows = []
     for trial in run.timed:
-        ratios = [ours.cpu_seconds / theirs.cpu_seconds for ours, theirs in zip(trial.runs[SKEIN], trial.runs[DUCKDB])]
+        ratios = [ours.wall_seconds / theirs.wall_seconds for ours, theirs in zip(trial.runs[SKEIN], trial.runs[DUCKDB])]
         rows.append([
             trial.shape,
-            *cells(trial, programs, trial.cpu_seconds, 2),
-            f"**{trial.cpu_ratio(DUCKDB):.2f}**",
+            *cells(trial, programs, trial.wall_seconds, 2),
+            f"**{trial.wall_ratio(DUCKDB):.2f}**",
             f"{min(ratios):.2f} to {max(ratios):.2f}",
             f"{SHAPES[trial.shape].goal:g}, {'met' if meets_goal(trial) else 'missed'}",
-            *cells(trial, others, trial.cpu_ratio, 2),
+            *cells(trial, others, trial.wall_ratio, 2),
         ])
     return [
-        "## CPU time",
-        "CPU time is the user and system time of all of a program's processes. A ratio below 1 means that Skein took less.\n"
-        "The range gives the lowest and the highest ratio to DuckDB in a single round.",
+        "## Elapsed time",
+        "A ratio below 1 means that Skein finished first. The range gives the lowest and the highest ratio to DuckDB in a single round.",
         table(head, rows),
     ]
 
 
-def memory_section(run: ShapeRun) -> list[str]:
+def cost_section(run: ShapeRun) -> list[str]:
     programs = list(run.repeats)
     head = ["shape", *(f"{LABELS[program]}, {unit}" for unit in ("s", "MiB") for program in programs)]
-    rows = [[trial.shape, *cells(trial, programs, trial.wall_seconds, 1), *cells(trial, programs, trial.peak_mib, 0)] for trial in run.timed]
+    rows = [[trial.shape, *cells(trial, programs, trial.cpu_seconds, 2), *cells(trial, programs, trial.peak_mib, 0)] for trial in run.timed]
     return [
-        "## Elapsed time and memory",
-        "Memory is the peak resident memory of all of a program's processes together, sampled ten times a second.",
+        "## CPU time and memory",
+        "CPU time is the user and system time of all of a program's processes. Memory is their peak resident memory together, sampled ten\n"
+        "times a second.",
         table(head, rows),
     ]
+
+
+def timeline_section(run: ShapeRun) -> list[str]:
+    parts = [
+        "## Timelines",
+        "Each line is a step of Skein's last run, from the command's start to its end. A digit counts the step's jobs that run at that time.\n"
+        "The *chain* is the time outside of stages, plus the longest batch of each stage. It is given as a share of the CPU time.",
+    ]
+    for trial in run.timed:
+        parts += [f"`{trial.shape}` has a chain of {100 * trial.chain_share():.0f} %.", f"```text\n{trial.timelines[-1].drawing()}\n```"]
+    return parts
 
 
 def size_section(run: ShapeRun, copies: list[Trial]) -> list[str]:
@@ -169,8 +181,9 @@ def markdown(run: ShapeRun) -> str:
         "A [shape](#the-shapes) is a source table and the work to do with it. All figures come from one run of the benchmark\n"
         f"({run.machine}), at scale {run.timed[0].scale:g} unless a column names another.",
         summary(run),
-        *cpu_section(run),
-        *memory_section(run),
+        *elapsed_section(run),
+        *cost_section(run),
+        *timeline_section(run),
     ]
     copies = [trial for trial in run.timed if trial.outputs]
     if copies:

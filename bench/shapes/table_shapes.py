@@ -80,7 +80,7 @@ def run(args: argparse.Namespace, shapes: list[str], *, python: str, programs: P
                 trial = bench.trial(shape, scale, {SKEIN: 1, DUCKDB: 1}, with_queries=False)
                 found.sized.append(trial)
             size = f", {trial.size_ratio():.3f} of its bytes" if trial.outputs else ""
-            print(f"{shape} at scale {scale:g}: {trial.cpu_ratio(DUCKDB):.2f} of DuckDB's CPU time{size}", file=sys.stderr)
+            print(f"{shape} at scale {scale:g}: {trial.wall_ratio(DUCKDB):.2f} of DuckDB's elapsed time{size}", file=sys.stderr)
         except RuntimeError as error:
             found.errors.append(f"`{shape}` at scale {scale:g}: {error}")
             print(found.errors[-1], file=sys.stderr)

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import statistics
 import tempfile
+import time
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import measure
+import timeline
 from definitions import COPIES, PROOFS, SHAPES
 
 SKEIN = "skein"
@@ -38,6 +41,8 @@ class Trial:
     scale: float
     runs: dict[str, list[measure.FamilyCost]] = field(default_factory=dict)
     outputs: dict[str, Output] = field(default_factory=dict)
+    # One for each of SKEIN's runs.
+    timelines: list[timeline.Timeline] = field(default_factory=list)
     rewritten_by_spark: int = 0
 
     def cpu_seconds(self, program: str) -> float:
@@ -51,6 +56,12 @@ class Trial:
 
     def cpu_ratio(self, program: str) -> float:
         return self.cpu_seconds(SKEIN) / self.cpu_seconds(program)
+
+    def wall_ratio(self, program: str) -> float:
+        return self.wall_seconds(SKEIN) / self.wall_seconds(program)
+
+    def chain_share(self) -> float:
+        return statistics.median(line.chain_seconds() / run.cpu_seconds for line, run in zip(self.timelines, self.runs[SKEIN]))
 
     def size_ratio(self) -> float:
         return self.outputs[SKEIN].bytes / self.outputs[DUCKDB].bytes
@@ -74,7 +85,7 @@ class ShapeBench:
         """The last line of the command's output, and its cost."""
         log = self.scratch / "log"
         log.unlink(missing_ok=True)
-        output, cost = measure.run_family(command, log, cwd=self.scratch)
+        output, cost = measure.run_family(command, log, cwd=self.scratch, env=os.environ | {"SKEIN_LOG": timeline.LOG_FILTER})
         return output.rstrip().rpartition("\n")[2], cost
 
     def source(self, shape: str, scale: float) -> Path:
@@ -89,17 +100,24 @@ class ShapeBench:
         command = [str(self.builds[program] / "skein"), "compare" if shape == "compare" else "copy", str(source), str(out / program)]
         if shape == "verify":
             command.append("--verify")
+        if shape == "compare":
+            command += ["--state", str(self.scratch / "compared")]
         if SHAPES[shape].rules:
             (out / "rules.json").write_text(json.dumps(SHAPES[shape].rules))
             command += ["--policy", str(out / "rules.json")]
         return command
 
-    def run_once(self, program: str, shape: str, source: Path, out: Path) -> measure.FamilyCost:
-        if shape in COPIES and (out / program).exists():
-            shutil.rmtree(out / program)
+    def run_once(self, program: str, trial: Trial, source: Path, out: Path) -> None:
+        state = self.scratch / "compared" if trial.shape == "compare" else out / program / ".skein"
+        stale = out / program if trial.shape in COPIES else self.scratch / "compared"
+        if stale.exists():
+            shutil.rmtree(stale)
         measure.settle(source)
-        printed, cost = self.execute(self.command(program, shape, source, out))
-        return replace(cost, cpu_seconds=float(printed)) if program == SPARK else cost
+        began = time.time()
+        printed, cost = self.execute(self.command(program, trial.shape, source, out))
+        trial.runs[program].append(replace(cost, cpu_seconds=float(printed)) if program == SPARK else cost)
+        if program == SKEIN:
+            trial.timelines.append(timeline.read(next(state.glob("*/node.log")), began, cost.wall_seconds))
 
     def trial(self, shape: str, scale: float, repeats: dict[str, int], *, with_queries: bool) -> Trial:
         """Runs each program as often as `repeats` says. Raises RuntimeError if one fails."""
@@ -115,7 +133,7 @@ class ShapeBench:
             for number in range(max(repeats.values())):
                 for program in reversed(programs) if number % 2 else programs:
                     if number < repeats[program]:
-                        trial.runs[program].append(self.run_once(program, shape, source, out))
+                        self.run_once(program, trial, source, out)
             if shape in COPIES:
                 queried = [program for program in programs if with_queries and program != POLARS]
                 printed, _ = self.execute(self.script("examine", source.name, out, *queried))

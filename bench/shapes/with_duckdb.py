@@ -17,6 +17,8 @@ def read(source: Path) -> duckdb.DuckDBPyRelation:
         from pyarrow import dataset
 
         return duckdb.from_arrow(dataset.dataset(source, format="orc"))
+    if file.suffix == ".json":
+        return duckdb.read_json(str(file))
     return duckdb.read_csv(str(file))
 
 

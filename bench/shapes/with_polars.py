@@ -24,6 +24,8 @@ def read(source: Path) -> pl.LazyFrame:
         from pyarrow import dataset
 
         return pl.scan_pyarrow_dataset(dataset.dataset(source, format="orc"))
+    if file.suffix == ".json":
+        return pl.scan_ndjson(file)
     return pl.scan_csv(file, try_parse_dates=True)
 
 
