@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
+use std::path::Path;
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -18,15 +19,29 @@ use crate::local::{plan_afresh, understood};
 use crate::output::{self, Format, note};
 use crate::progress::Progress;
 
+const TEXT_ENDINGS: [&str; 5] = ["csv", "tsv", "json", "jsonl", "ndjson"];
+
+/// Whether a local source is a CSV or JSON file, or a folder with nothing else. Text has no types to keep, and is slow to plan an extra time.
+pub(super) fn is_only_text(source: &Path) -> bool {
+    let is_text = |path: &Path| {
+        path.is_file() && path.extension().is_some_and(|ending| TEXT_ENDINGS.iter().any(|text| ending == *text))
+    };
+    is_text(source)
+        || source.read_dir().is_ok_and(|mut entries| entries.all(|entry| entry.is_ok_and(|file| is_text(&file.path()))))
+}
+
 /// Offers the flag if a table that is not published yet would lose a time zone. Returns whether a person has accepted.
 pub(super) fn offer(client: &Client, document: &str, policy: &Policy, format: Format) -> Result<bool> {
-    // Without a person to ask, the tables are planned only once. The result of the copy names the flag too.
-    let can_ask = format == Format::Table && std::io::stdin().is_terminal() && Stream::Err.is_terminal();
-    if !can_ask || policy.spec.source.read.iter().any(|rule| rule.file_types.is_some()) {
+    if policy.spec.source.read.iter().any(|rule| rule.file_types.is_some()) {
         return Ok(false);
     }
     let tables = losing_zones(client, document)?;
     if tables.is_empty() {
+        return Ok(false);
+    }
+    if format != Format::Table || !std::io::stdin().is_terminal() || !Stream::Err.is_terminal() {
+        // Some tables may be published by the time this is read.
+        note!("note: UTC timestamps will lose their time zone; --file-types --anew keeps it.");
         return Ok(false);
     }
     let question = format!(

@@ -183,7 +183,9 @@ impl CopyJob<'_> {
 
         let mut document = self.document.to_owned();
         // A catalog describes its tables, and an interrupted command is already copying under its own rules.
-        let may_offer = connections["legacy"]["kind"] == "hive-files" && ledger.unfinished()?.is_none();
+        let may_offer = connections["legacy"]["kind"] == "hive-files"
+            && ledger.unfinished()?.is_none()
+            && !file_types::is_only_text(Path::new(self.source));
         if may_offer && file_types::offer(&node.client, &document, self.policy, format)? {
             document = file_types::set(&document, true)?;
         }
