@@ -58,7 +58,9 @@ fn a_full_disk_holds_up_the_table_that_does_not_fit_until_there_is_room() {
     let noise = node.cli.show("music.noise");
     assert_eq!(noise["problem"]["code"], "CONNECTION_RESTING", "{noise:#}");
     assert!(noise["problem"].to_string().contains("DISK_FULL"), "{noise:#}");
-    assert_eq!(noise["batches"][0]["problem"]["code"], "DISK_FULL", "{noise:#}");
+    // The first batches fit.
+    let first_open = noise["batches"].as_array().unwrap().iter().find(|batch| batch["state"] != "done").unwrap();
+    assert_eq!(first_open["problem"]["code"], "DISK_FULL", "{noise:#}");
     assert_eq!(world.names(), ["music.albums", "music.artists", "music.songs"]);
     let listed = node.cli.run(&["list", "--code", "CONNECTION_RESTING"]).ended_with(0);
     assert!(listed.stdout.contains("music.noise") && !listed.stdout.contains("music.songs"), "{listed:?}");

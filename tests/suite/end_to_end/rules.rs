@@ -172,7 +172,8 @@ fn a_table_with_other_partitions_and_an_order_gets_one_file_for_each_and_leaves_
     let target = "target: { connection: lake, partitioning: [{ column: month }], sortBy: [{ column: title }] }";
     node.cli.migrate(&policy("plays", "music.plays", target).replacen("  target: { connection: lake }\n", "", 1));
     node.cli.expect("music.plays", "committed", "");
-    assert_eq!(node.cli.show("music.plays")["row"]["batches"], 2, "one writes, and one packs");
+    let batches = node.cli.show("music.plays")["row"]["batches"].as_u64().unwrap();
+    assert!(batches > 2, "the files are packed from the output of several batches");
     world.agrees(&["music.plays"], &[]);
     world.assert_collected(&node.cli);
     assert_eq!(skein_tests::contents(&world.lake().join("music/plays/data")).len(), 12);

@@ -37,6 +37,8 @@ pub(crate) struct Warehouse {
     pub(crate) batch_rows: usize,
     /// Working memory of batches, bytes.
     pub(crate) memory_bytes: u64,
+    /// More than one by default, because tests on whole nodes have small batches, which get one thread.
+    pub(crate) threads: usize,
 }
 
 /// What all stages of a plan have made.
@@ -70,6 +72,7 @@ impl Warehouse {
             counters: Counters::default(),
             batch_rows: 16,
             memory_bytes: MEMORY,
+            threads: 3,
         }
     }
 
@@ -197,8 +200,7 @@ impl Warehouse {
             counters,
             progress,
             batch_rows,
-            // Tests on whole nodes have small batches, which get one thread.
-            threads: 3,
+            threads: self.threads,
             codecs: &Default::default(),
             legacy_engine: None,
             staging: None,

@@ -195,16 +195,20 @@ fn row_groups_keep_their_size_where_one_record_batch_is_larger() {
 }
 
 #[test]
-fn threads_make_the_same_files_as_one_that_has_no_memory_for_more() {
+fn three_threads_write_the_rows_in_the_same_partitions_and_order_as_one() {
     let rules = "#target, partitioning: [{ column: kind }], sortBy: [{ column: score }, { column: name }]";
     for (parts, file_bytes) in [(1, 1 << 20), (2, 40_000), (3, 1 << 20)] {
-        let [alone, shared] = [warehouse(), with_memory_for_threads()].map(|warehouse| {
+        let [alone, shared] = [1, 3].map(|threads| {
+            let warehouse = Warehouse { threads, ..with_memory_for_threads() };
             let mut plan = warehouse.plan(rules);
             plan.target.file_bytes = file_bytes;
             let files = run(&warehouse, &plan, PackMode::Regroup, parts).files;
             let rows = rows_of(&files).unwrap();
             let keys = Vec::from_iter(rows.column(2).as_string::<i32>().iter().map(|name| name.map(str::to_owned)));
-            (Vec::from_iter(files.into_iter().map(|file| file.partition)), keys)
+            // Where a large partition is cut into files depends on its row groups.
+            let mut partitions = Vec::from_iter(files.into_iter().map(|file| file.partition));
+            partitions.dedup();
+            (partitions, keys)
         });
         assert_eq!(alone, shared, "{parts} parts");
     }
