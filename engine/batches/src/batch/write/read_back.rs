@@ -312,7 +312,7 @@ impl<'a> Reading<'a> {
         self.work.threads > 1 && self.opened.stat().is_none() && self.reader.selection().groups.len() > 1
     }
 
-    /// What `read` makes of each row group, with the batch's threads.
+    /// Calls `read` for each row group on the batch's threads, and returns the results in the file's order.
     pub(crate) fn map_row_groups<T: Send>(
         &self,
         read: impl Fn(Self) -> Result<T, Failure> + Sync,
