@@ -7,6 +7,8 @@ mod effect;
 mod mend;
 mod model;
 mod suggest;
+#[cfg(test)]
+mod testing;
 mod values;
 mod verify;
 mod wish;

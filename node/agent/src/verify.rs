@@ -121,6 +121,20 @@ impl Sample {
         self.result.rows.iter().filter(|row| row.reason.is_some())
     }
 
+    /// The positions of the source columns from which a target column is made.
+    pub(crate) fn inputs_of(&self, target: &str) -> Vec<usize> {
+        let position = |name: &str| self.plan.source.columns.iter().position(|column| same_name(&column.name, name));
+        let origin = self.plan.target.columns.iter().find(|column| column.name == target).map(|column| &column.origin);
+        match origin {
+            Some(Origin::Source { column }) => position(column).into_iter().collect(),
+            Some(Origin::Computed { sql, .. }) => {
+                let sql = Expression::of_plan(sql, Kind::Row).expect("the planner has parsed it");
+                sql.columns().iter().filter_map(|input| position(&input.name)).collect()
+            }
+            Some(Origin::Constant { .. } | Origin::Table) | None => Vec::new(),
+        }
+    }
+
     /// The share of rows that break a rule, in percent.
     #[expect(clippy::cast_precision_loss, reason = "it is compared with limits that people write")]
     pub(crate) fn broken_percent(&self) -> f64 {
@@ -130,13 +144,12 @@ impl Sample {
     /// Each computed column that is null in rows where all its inputs have values, and whether it is so in all of these.
     fn nulled(&self) -> Vec<(&str, bool)> {
         let written: Vec<&TrialRow> = self.result.rows.iter().filter(|row| row.fate == RowFate::Written).collect();
-        let position = |name: &str| self.plan.source.columns.iter().position(|column| same_name(&column.name, name));
         let columns = self.plan.target.columns.iter().enumerate().filter_map(|(at, column)| {
-            let Origin::Computed { sql, replaces } = &column.origin else { return None };
-            let sql = Expression::of_plan(sql, Kind::Row)
-                .ok()
-                .filter(|_| !replaces.as_ref().is_some_and(|name| self.plan.masking.hides(name)))?;
-            let inputs: Vec<usize> = sql.columns().iter().filter_map(|input| position(&input.name)).collect();
+            let Origin::Computed { replaces, .. } = &column.origin else { return None };
+            if replaces.as_ref().is_some_and(|name| self.plan.masking.hides(name)) {
+                return None;
+            }
+            let inputs = self.inputs_of(&column.name);
             let filled = || written.iter().filter(|row| inputs.iter().all(|input| row.before[*input].is_some()));
             let nulls = filled().filter(|row| row.after[at].value.is_none()).count();
             (nulls > 0).then(|| (column.name.as_str(), nulls == filled().count()))

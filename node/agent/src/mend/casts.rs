@@ -9,7 +9,8 @@ use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 use skein_policy::PolicyEdit;
 
-use super::rules::{Evidence, Fix};
+use super::rules::{Evidence, FEW_PERCENT, Fix};
+use super::shared;
 use crate::values::ambiguity::Ambiguity;
 use crate::values::{self, Reading, find, same_name};
 use crate::verify::Sample;
@@ -46,11 +47,9 @@ fn name_in_cast<'a>(name: &'a str, fixes: &'a BTreeMap<String, Fix>) -> &'a str 
     moved.unwrap_or(name)
 }
 
-fn uncast(column: &SourceColumn, wanted: &DataType, finding: String) -> Fix {
+fn uncast(column: &SourceColumn, finding: String) -> Fix {
     let name = &column.name;
-    let doubt =
-        format!("{finding}. Readers get {name} as {}, and not as the {wanted} that the policy wants", column.data_type);
-    Fix { subject: name.clone(), ..Fix::new(PolicyEdit::Uncast { column: name.clone() }, finding) }.unless(doubt)
+    Fix { subject: name.clone(), ..Fix::new(PolicyEdit::Uncast { column: name.clone() }, finding) }
 }
 
 impl Evidence<'_> {
@@ -74,9 +73,13 @@ impl Evidence<'_> {
                 (None, None) => continue,
             };
             let fix = self.read(sample, source, rule.map_or(wanted, |rule| &rule.data_type)).await?;
-            if fix.as_ref().is_some_and(|fix| fix.edit != present) {
-                return Ok(fix);
+            let Some(mut fix) = fix.filter(|fix| fix.edit != present) else { continue };
+            if sample.broken_percent() <= FEW_PERCENT
+                && let Some(shared) = shared::find(sample)
+            {
+                fix.finding += &format!("; {}", shared.finding);
             }
+            return Ok(Some(fix));
         }
         Ok(None)
     }
@@ -87,7 +90,11 @@ impl Evidence<'_> {
         let rules = self.rules();
         let wanted = &rules.cast.iter().find(|rule| same_name(&rule.column, &source.name))?.data_type;
         let counts = format!("{} of {} rows", number(sample.result.broken), number(sample.result.read));
-        Some(uncast(source, wanted, format!("{counts} have no {wanted} in {}", source.name)))
+        let fix = uncast(source, format!("{counts} have no {wanted} in {}", source.name));
+        Some(match shared::find(sample) {
+            Some(shared) => fix.unless(format!("{}, so they may be valid, and this keeps them", shared.finding)),
+            None => fix,
+        })
     }
 
     /// The fix by the best reading of all values of a column that any sample has had.
@@ -105,7 +112,7 @@ impl Evidence<'_> {
         let all = seen.values(name);
         let Some(mut reading) = values::read(column, &all, wanted, stated) else { return Ok(None) };
         if let Some(notations) = &reading.two_notations {
-            return Ok(Some(uncast(column, wanted, format!("column {name} has two notations: {notations}"))));
+            return Ok(Some(uncast(column, format!("column {name} has two notations: {notations}"))));
         }
         // Rewriting the separators of a file that does not show its notation could change its values a thousandfold.
         if reading.ambiguity == Some(Ambiguity::Separator)
@@ -116,14 +123,14 @@ impl Evidence<'_> {
             let meanings = Ambiguity::Separator.meanings();
             let finding =
                 format!("column {name} may have another notation in {file} than in other files, so {meanings}");
-            return Ok(Some(uncast(column, wanted, finding)));
+            return Ok(Some(uncast(column, finding)));
         }
         if let Some(ambiguity) = reading.ambiguity
             && reading.is_contested
         {
             let Some(parted) = by_partition(&seen, column, &reading, wanted) else {
                 let finding = format!("column {name} has two opposite notations, so {}", ambiguity.meanings());
-                return Ok(Some(uncast(column, wanted, finding)));
+                return Ok(Some(uncast(column, finding)));
             };
             reading = parted;
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use skein_ledger::proposals::ProposalEffect;
 use skein_model::plan::trial::{RowFate, TrialRow};
+use skein_model::source::SourceColumn;
 use skein_policy::{CleanRule, KeepOne, Policy, PolicyEdit};
 
 use super::risks::{places, some_of};
@@ -18,13 +19,24 @@ const PAIRED_COLUMNS: usize = 8;
 /// The agent never proposes to lose this share of rows that differ.
 const MOST_PERCENT: f64 = 50.0;
 
+/// The rows of the whole table that count as duplicates.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct RemovedRows {
+    pub(super) count: u64,
+    pub(super) percent: f64,
+}
+
 struct Rows<'a>(Vec<&'a TrialRow>);
 
 fn key_of<'a>(row: &'a TrialRow, columns: &[usize]) -> Vec<Option<&'a str>> {
     columns.iter().map(|at| row.before[*at].as_deref()).collect()
 }
 
-impl Rows<'_> {
+impl<'a> Rows<'a> {
+    fn of(sample: &'a Sample) -> Self {
+        Self(sample.result.rows.iter().filter(|row| row.fate != RowFate::Filtered).collect())
+    }
+
     fn distinct(&self, columns: &[usize]) -> usize {
         self.0.iter().map(|row| key_of(row, columns)).collect::<BTreeSet<_>>().len()
     }
@@ -39,12 +51,12 @@ impl Rows<'_> {
 }
 
 /// A longer key, a question, or else `tolerate`, which then says which rows go.
-pub(super) fn examine(policy: &Policy, sample: &Sample, percent: f64, tolerate: Fix) -> Cure {
+pub(super) fn examine(policy: &Policy, sample: &Sample, removed: RemovedRows, tolerate: Fix) -> Cure {
     let mut cure = tolerate.into();
     for rule in &policy.spec.clean {
         cure = match (rule, cure) {
             (CleanRule::KeepOne(rule), Cure::Edit(fix)) if fix.loss.is_some() => {
-                examine_rule(rule, sample, percent, *fix)
+                examine_rule(rule, sample, removed, *fix)
             }
             (_, cure) => cure,
         };
@@ -52,18 +64,105 @@ pub(super) fn examine(policy: &Policy, sample: &Sample, percent: f64, tolerate: 
     cure
 }
 
-fn examine_rule(rule: &KeepOne, sample: &Sample, percent: f64, mut tolerate: Fix) -> Cure {
+fn is_named_as_key(column: &SourceColumn) -> bool {
+    words(&column.name).iter().any(|word| is_among(KEY_WORDS, word))
+}
+
+fn has_all_rows(sample: &Sample) -> bool {
+    sample.result.is_whole && sample.result.read == sample.result.rows.len() as u64
+}
+
+/// Adds the columns `more` to the rule's key, which has the columns `key`.
+fn longer_key(rule: &KeepOne, sample: &Sample, key: &[usize], more: &[usize]) -> Fix {
+    let columns = &sample.plan.source.columns;
+    let rows = Rows::of(sample);
+    let with: Vec<String> = more.iter().map(|at| columns[*at].name.clone()).collect();
+    let added = with.join(", ");
+    let longer = rows.distinct(&[key, more].concat());
+    let finding = format!(
+        "{} sampled rows have {} values of the key {}, and {longer} with {added}",
+        rows.0.len(),
+        rows.distinct(key),
+        rule.key.join(", ")
+    );
+    let mut fix = Fix::new(PolicyEdit::ExtendKey { key: rule.key.clone(), with }, finding);
+    let all: Vec<usize> = (0..columns.len()).collect();
+    if !has_all_rows(sample) || longer < rows.distinct(&all) || !sample.plan.masking.is_empty() {
+        fix = fix.unless("keepOne still removes rows that share the longer key, even if they differ in other columns");
+        fix.least_effect = Some(ProposalEffect::Loses);
+    }
+    fix.unless(format!("the key holds for all tables of the policy, so each needs {added}"))
+}
+
+/// `keepOne` treats nulls in a key as equal, although such rows are rarely versions of one row. If they are all that it removes,
+/// returns a cure that keeps them. If it removes others too, adds a doubt to `tolerate`.
+fn null_keys(rule: &KeepOne, sample: &Sample, key: &[usize], removed: RemovedRows, tolerate: &mut Fix) -> Option<Cure> {
+    let columns = &sample.plan.source.columns;
+    let is_masked = |at: &usize| sample.plan.masking.hides(&columns[*at].name);
+    let has_null_key = |row: &&TrialRow| {
+        let is_null = |at: &usize| row.before[*at].is_none();
+        // All values of a masked column look equal in a sample.
+        key.iter().any(is_null) && key.iter().filter(|at| is_masked(at)).all(is_null)
+    };
+    let rows = Rows::of(sample);
+    let nulls = Rows(rows.0.iter().copied().filter(has_null_key).collect());
+    let repeated = nulls.0.len() - nulls.distinct(key);
+    let all: Vec<usize> = (0..columns.len()).collect();
+    let different = nulls.distinct(&all);
+    if different == nulls.distinct(key) {
+        return None;
+    }
+    let key_name = rule.key.join(", ");
+    let sampled = if has_all_rows(sample) { "" } else { "sampled " };
+    let are_all = if key.iter().any(is_masked) {
+        repeated as u64 == removed.count
+    } else {
+        repeated == rows.0.len() - rows.distinct(key)
+    };
+    if !are_all {
+        tolerate.doubts.push(format!(
+            "{} {sampled}rows have null in the key {key_name} and count as duplicates of each other, although they differ. To keep them, dismiss this and add a column to the key",
+            nulls.0.len()
+        ));
+        return None;
+    }
+    let cause = format!(
+        "all {sampled}rows that keepOne would remove have null in the key {key_name}, and it treats nulls as equal"
+    );
+    // A policy cannot have a column both in the key and in `orderBy`.
+    let is_ordered = |at: usize| rule.order_by.iter().any(|term| same_name(&term.column, &columns[at].name));
+    let mut candidates: Vec<usize> = all.iter().copied().filter(|at| !key.contains(at) && !is_ordered(*at)).collect();
+    candidates.sort_by_key(|at| !is_named_as_key(&columns[*at]));
+    let Some(more) = nulls.completion(key, &candidates, different) else {
+        let next = "to keep these rows, add the columns in which they differ to the key, and take those out of orderBy"
+            .to_owned();
+        return Some(Cure::Ask { cause, next });
+    };
+    let added = more.iter().map(|at| columns[*at].name.as_str()).collect::<Vec<_>>().join(", ");
+    let mut fix = longer_key(rule, sample, key, &more);
+    let offer = format!(
+        "{cause}. The longer key keeps them, but also keeps rows that share the key {key_name} and differ in {added}"
+    );
+    fix.doubts.insert(0, offer);
+    Some(fix.into())
+}
+
+fn examine_rule(rule: &KeepOne, sample: &Sample, removed: RemovedRows, mut tolerate: Fix) -> Cure {
+    let percent = removed.percent;
     let columns = &sample.plan.source.columns;
     let position = |name: &String| columns.iter().position(|column| same_name(&column.name, name));
     let names = |some: &[usize]| some.iter().map(|at| columns[*at].name.clone()).collect::<Vec<_>>();
     let Some(key) = rule.key.iter().map(position).collect::<Option<Vec<usize>>>() else { return tolerate.into() };
+    if let Some(cure) = null_keys(rule, sample, &key, removed, &mut tolerate) {
+        return cure;
+    }
     let key_name = rule.key.join(", ");
     let ask = |why: &str| Cure::Ask {
         cause: format!("keepOne would remove {}, and its key {key_name} may be too short: {why}", tolerate.finding),
         next: "add the missing column to the key. If the rows are versions of one row, raise removedRowsPercent"
             .to_owned(),
     };
-    let rows = Rows(sample.result.rows.iter().filter(|row| row.fate != RowFate::Filtered).collect());
+    let rows = Rows::of(sample);
     let keys = rows.distinct(&key);
     if keys == rows.0.len() || key.iter().any(|at| sample.plan.masking.hides(&columns[*at].name)) {
         return if percent <= FEW_PERCENT {
@@ -85,8 +184,7 @@ fn examine_rule(rule: &KeepOne, sample: &Sample, percent: f64, mut tolerate: Fix
     let mut candidates: Vec<usize> = differing.iter().copied().filter(|at| !ordered.contains(at)).collect();
     // A part of a key repeats under other keys, and an amount or a comment hardly does.
     candidates.sort_by_cached_key(|at| rows.distinct(&[*at]));
-    let is_named_as_key = |at: &usize| words(&columns[*at].name).iter().any(|word| is_among(KEY_WORDS, word));
-    let named: Vec<usize> = candidates.iter().copied().filter(is_named_as_key).collect();
+    let named: Vec<usize> = candidates.iter().copied().filter(|at| is_named_as_key(&columns[*at])).collect();
     // A few true duplicates must not hide the column.
     let nearly_all = different - (different - keys) / 10;
     let mut more = rows.completion(base, &named, different).or_else(|| rows.completion(base, &named, nearly_all));
@@ -94,27 +192,14 @@ fn examine_rule(rule: &KeepOne, sample: &Sample, percent: f64, mut tolerate: Fix
         more = rows.completion(base, &candidates, nearly_all);
     }
     if let Some(more) = more {
-        let longer = rows.distinct(&[&key[..], &more].concat());
-        let added = names(&more).join(", ");
-        let finding = format!(
-            "{} sampled rows have {keys} values of the key {key_name}, and {longer} with {added}",
-            rows.0.len()
-        );
         let meaning = format!(
-            "the key {key_name} would remove {}. Rows that differ in {added} are taken for different rows; if they are versions of one, dismiss this and raise the tolerance",
-            tolerate.finding
+            "the key {key_name} would remove {}. Rows that differ in {} are taken for different rows; if they are versions of one, dismiss this and raise the tolerance",
+            tolerate.finding,
+            names(&more).join(", ")
         );
-        let mut fix = Fix::new(PolicyEdit::ExtendKey { key: rule.key.clone(), with: names(&more) }, finding);
-        let has_all_rows = sample.result.is_whole && sample.result.read == sample.result.rows.len() as u64;
-        if !has_all_rows || longer < different || !sample.plan.masking.is_empty() {
-            fix = fix
-                .unless("keepOne still removes rows that share the longer key, even if they differ in other columns");
-            fix.least_effect = Some(ProposalEffect::Loses);
-        }
-        return fix
-            .unless(meaning)
-            .unless(format!("the key holds for all tables of the policy, so each needs {added}"))
-            .into();
+        let mut fix = longer_key(rule, sample, &key, &more);
+        fix.doubts.insert(0, meaning);
+        return fix.into();
     }
     let how = if differing.is_empty() {
         "sampled rows with the same key are equal in all unmasked columns".to_owned()

@@ -1,4 +1,4 @@
-//! Proves on all rows of a table that a proposal's casts keep different source values different.
+//! Proves on all rows of a table that a proposal's casts to dates and times keep different source values different.
 //!
 //! Each cast is replaced by its [strict form](crate::values::spelling), and the whole table is read under the changed policy. If no
 //! row is refused, the strict forms are proposed, so the migration enforces the same condition on rows that arrive later. A time
@@ -47,9 +47,7 @@ pub(super) async fn prove(
     let (mut change, mut strict_casts) = (change.clone(), Vec::new());
     for edit in change.edits.iter_mut().filter(|edit| casts.contains(edit)) {
         let Some(strict) = strict_form(edit, sample) else {
-            let why = format!(
-                "\"{edit}\" can merge different values or remove leading zeros: the values have no uniform, plain spelling"
-            );
+            let why = format!("\"{edit}\" can merge different values: they have no uniform spelling");
             return Ok(CastProof::Fails(why));
         };
         strict_casts.push(strict.clone());
@@ -79,7 +77,7 @@ pub(super) async fn prove(
     if scanned.result.broken > 0 {
         let rows = places(&scanned, scanned.offenders());
         return unproved(&format!(
-            "these rows break a rule or spell a value differently, for example with a leading zero: {rows}"
+            "these rows break a rule or spell a value differently, for example without a leading zero: {rows}"
         ));
     }
     if !scanned.result.is_whole {

@@ -9,6 +9,10 @@ mod names;
 mod personal;
 mod risks;
 mod rules;
+mod shared;
+mod stated;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,11 +21,12 @@ use skein_ledger::proposals::ProposalEffect;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
-use skein_policy::{ChangedPolicy, EditScope, Policy, PolicyChange, PolicyEdit};
+use skein_model::types::DataType;
+use skein_policy::{EditScope, Policy, PolicyChange, PolicyEdit, Tolerance};
 
 use crate::model::{Question, without_values};
 use crate::values::{same_name, spelling};
-use crate::verify::{self, Focus, Obstacle, Sample, Setback};
+use crate::verify::{self, Focus, Sample, Setback};
 use crate::{Advice, Model, PolicyText, Workbench, effect};
 pub(crate) use formats::infer_format;
 use lossless::{CastProof, TriedChange};
@@ -84,8 +89,9 @@ fn finish(mut advice: Advice, stuck: &Stuck, focus: Focus) -> Advice {
     advice
 }
 
-/// Adds the fixes' reasons to a verified change. Its losses come first, in the summary and among the questions.
-fn explain(advice: &mut Advice, fixes: impl IntoIterator<Item = Fix>, sample: &Sample) {
+/// Adds the fixes' reasons to a verified change. Its losses come first, in the summary and among the questions, and then its
+/// `differences` from the policy. Every fix of a stuck table passes here, whether a rule or a model has made it.
+fn explain(advice: &mut Advice, fixes: impl IntoIterator<Item = Fix>, differences: &[String], sample: &Sample) {
     let table = &sample.plan.source.dataset;
     let mut losses = Vec::new();
     for fix in fixes {
@@ -94,6 +100,16 @@ fn explain(advice: &mut Advice, fixes: impl IntoIterator<Item = Fix>, sample: &S
         advice.body.findings.insert(0, format!("{table}: {}.", fix.finding));
         advice.body.doubts.extend(fix.doubts.iter().map(|doubt| sentence(doubt)));
         losses.extend(fix.loss);
+    }
+    if !differences.is_empty() {
+        let differences = differences.join("; ");
+        advice.summary = format!("overrules the policy ({differences}): {}", advice.summary);
+        advice.effect = advice.effect.max(Some(ProposalEffect::ChangesValues));
+        advice.body.doubts.insert(0, format!("The table would differ from the policy: {differences}."));
+    }
+    if let Some(shared) = shared::find(sample) {
+        let offer = "so they may be valid. To keep them, dismiss this and let the rule allow such values";
+        advice.body.doubts.push(sentence(&format!("{}, {offer}", shared.finding)));
     }
     losses.extend(risks::rejected(sample));
     if !losses.is_empty() {
@@ -143,8 +159,21 @@ pub async fn cure_of_cast(
         }
         _ => return Ok(None),
     };
+    let difference =
+        other_type(&policy, table, &fix.edit).map(|clause| format!(". That overrules the policy: {clause}"));
     let doubts = fix.doubts.iter().map(|doubt| format!(". Please confirm: {doubt}"));
-    Ok(Some(cure + &doubts.collect::<String>()))
+    Ok(Some(cure + &difference.into_iter().chain(doubts).collect::<String>()))
+}
+
+/// How the type that an edit gives its column differs from the one that the policy states.
+fn other_type(policy: &Policy, table: &TableName, edit: &PolicyEdit) -> Option<String> {
+    let (PolicyEdit::Cast { column, data_type, .. } | PolicyEdit::Compute { column, data_type, .. }) = edit else {
+        return None;
+    };
+    let rules = policy.spec.schema_of(table);
+    let stated = stated::stated_type(&rules, column)?;
+    let found = data_type.parse::<DataType>().ok()?;
+    (found != *stated).then(|| stated::other_type(column, &found, stated))
 }
 
 /// A format as it can be pasted between the braces of a rule.
@@ -188,8 +217,12 @@ pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> 
                     let next = "if the folder is a copy, move it out of the table; if not, set subfolders in source.read of the policy";
                     return Ok(without_change(cause, Problem { next: next.to_owned(), ..problem }));
                 }
-                let fixes = std::mem::take(&mut fixes).into_values().collect();
-                match conclude(bench, policy, &focus, change, changed, fixes, sample).await? {
+                let mut fixes = std::mem::take(&mut fixes).into_values().collect();
+                let mut tried = TriedChange { change, changed, strict_casts: Vec::new(), sample };
+                if let Some(keeping) = keep_shared_rows(&evidence, policy, stuck, &focus, &mut fixes, &tried).await? {
+                    tried = keeping;
+                }
+                match conclude(bench, policy, &focus, tried, fixes).await? {
                     Some(advice) => return Ok(finish(advice, stuck, focus)),
                     None => break,
                 }
@@ -216,6 +249,37 @@ pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> 
     Ok(Advice { wants_model: is_about_rules(problem.code), ..without_change(cause, problem.clone()) })
 }
 
+/// If the rows that `rejecting` sends to the rejects share a value or a form, gives up their cast instead, and changes `fixes` so.
+/// `None` if the table does not pass without that cast.
+async fn keep_shared_rows(
+    evidence: &Evidence<'_>,
+    policy: &PolicyText,
+    stuck: &Stuck,
+    focus: &Focus,
+    fixes: &mut Vec<Fix>,
+    rejecting: &TriedChange,
+) -> Result<Option<TriedChange>, Failure> {
+    let is_rejecting = |fix: &Fix| matches!(fix.edit, PolicyEdit::Tolerate { of: Tolerance::Rejected, .. });
+    let (Some(shared), Some(uncast)) = (shared::find(&rejecting.sample), evidence.give_up(&rejecting.sample)) else {
+        return Ok(None);
+    };
+    if !fixes.iter().any(is_rejecting) {
+        return Ok(None);
+    }
+    let stays = |fix: &Fix| !is_rejecting(fix) && fix.subject != shared.column;
+    let staying = fixes.iter().filter(|fix| stays(fix));
+    let change = stuck.change(staying.chain([&uncast]).map(|fix| fix.edit.clone()).collect());
+    let Ok(changed) = verify::lint(policy, &change) else { return Ok(None) };
+    let sample = match verify::check(evidence.bench, Arc::new(changed.policy.clone()), focus).await {
+        Ok(sample) if sample.result.broken == 0 => sample,
+        Ok(_) | Err(Setback::Obstacle(_)) => return Ok(None),
+        Err(Setback::Away(failure)) => return Err(failure),
+    };
+    fixes.retain(stays);
+    fixes.push(uncast.unless(format!("if they are invalid, dismiss this and {}", rejecting.change.summary())));
+    Ok(Some(TriedChange { change, changed, strict_casts: Vec::new(), sample }))
+}
+
 /// The casts that only a proof on the rows can make lossless. Empty if the change would not be lossless with that proof either.
 fn casts_to_prove(policy: &PolicyText, fixes: &[Fix], sample: &Sample) -> Vec<PolicyEdit> {
     let source = &sample.plan.source;
@@ -238,16 +302,14 @@ async fn conclude(
     bench: &dyn Workbench,
     policy: &PolicyText,
     focus: &Focus,
-    change: PolicyChange,
-    changed: ChangedPolicy,
+    mut proposed: TriedChange,
     fixes: Vec<Fix>,
-    sample: Sample,
 ) -> Result<Option<Advice>, Failure> {
-    let mut summary = change.summary();
-    let mut risks = risks::of(&change.edits, &sample);
-    let casts = casts_to_prove(policy, &fixes, &sample);
-    let mut proposed = TriedChange { change, changed, strict_casts: Vec::new(), sample };
-    if !casts.is_empty() {
+    let mut summary = proposed.change.summary();
+    let mut risks = risks::of(&proposed.change.edits, &proposed.sample);
+    let differences = stated::differences(&policy.policy, &proposed.changed.policy, &proposed.sample.plan);
+    let casts = casts_to_prove(policy, &fixes, &proposed.sample);
+    if differences.is_empty() && !casts.is_empty() {
         match lossless::prove(bench, policy, focus, &proposed.change, &casts, &proposed.sample).await? {
             CastProof::Holds(proved) => {
                 // A strict form is a long expression, so the summary names the plain cast.
@@ -266,7 +328,7 @@ async fn conclude(
     if !strict_casts.is_empty() {
         advice.body.verified.push(format!("Different values stay different in all rows of {}.", focus.table));
     }
-    explain(&mut advice, fixes, &sample);
+    explain(&mut advice, fixes, &differences, &sample);
     advice.body.doubts.extend(risks);
     Ok(Some(advice))
 }
@@ -287,7 +349,7 @@ async fn verified(
     let changed = verify::lint(policy, &change)?;
     let sample = verify::check(bench, Arc::new(changed.policy.clone()), focus).await?;
     let mut advice = verify::passed(&policy.policy, change, &changed, std::slice::from_ref(&sample), &[])?;
-    explain(&mut advice, [], &sample);
+    explain(&mut advice, [], &stated::differences(&policy.policy, &changed.policy, &sample.plan), &sample);
     Ok(finish(advice, stuck, focus.clone()))
 }
 
@@ -316,12 +378,12 @@ pub async fn mend_with_model(
     let Err(Setback::Obstacle(obstacle)) = verify::check(bench, policy.policy.clone(), &focus).await else {
         return Advice::default();
     };
-    let Obstacle { problem, columns, sample } = *obstacle;
-    remember(&mut focus, sample.as_ref());
+    remember(&mut focus, obstacle.sample.as_ref());
     let task = format!(
-        "A table is stuck: {}. Change as little as possible, and lose no value if you can.",
-        without_values(&problem, &columns)
+        "A table is stuck: {}. Change as little as possible: keep the names and types, and lose no row or value if you can.",
+        without_values(&obstacle, &policy.policy)
     );
-    let question = Question { task, policy: &policy.policy, columns, sample: sample.as_ref() };
+    let question =
+        Question { task, policy: &policy.policy, columns: obstacle.columns, sample: obstacle.sample.as_ref() };
     crate::model::consult(model, &question, |edits| verified(bench, policy, stuck, &focus, edits)).await
 }

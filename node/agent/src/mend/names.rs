@@ -106,7 +106,6 @@ impl Evidence<'_> {
                     finding: format!("it has no column from which to compute {column}"),
                     ..skip("compute", column)
                 };
-                let fix = fix.unless(format!("the new table has no computed column {column}"));
                 skip_or_ask(fix, &problem.what, &inputs(&rule.sql), columns)
             }),
             "rename" | "cast" | "describe" | "order" => Some(self.plain(rule, column, columns)),

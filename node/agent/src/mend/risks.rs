@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use skein_model::plan::trial::TrialRow;
-use skein_model::shown::{form, number};
+use skein_model::shown::number;
 use skein_policy::PolicyEdit;
 
 use super::casts::failing;
-use crate::values::{is_among, words};
+use crate::values::{is_among, visible_form, words};
 use crate::verify::{Sample, folder_of};
 
 /// Items of a list that a message names.
@@ -44,7 +44,7 @@ pub(super) fn rejected(sample: &Sample) -> Option<Loss> {
     let mut which = format!("the rejects get {}", places(sample, sample.offenders()));
     let columns = failing(sample);
     for column in &columns {
-        let forms: BTreeSet<String> = column.values.iter().map(|value| format!("{:?}", form(value))).collect();
+        let forms: BTreeSet<String> = column.values.iter().map(|value| visible_form(value)).collect();
         which += &format!(
             "; {} is no {} there, but of the form {}",
             column.source.name,

@@ -14,7 +14,7 @@ use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 use skein_policy::{IfMissing, Policy, PolicyEdit, RowCheck, SchemaRules, Tolerance};
 
-use super::keys;
+use super::keys::{self, RemovedRows};
 use super::risks::Loss;
 use crate::Workbench;
 use crate::values::{find, free_name, is_time, same_name};
@@ -178,7 +178,14 @@ impl<'a> Evidence<'a> {
             free_name(columns, &format!("{column}_source")),
             format!("it has a column {column}, and a rule gives that name to another"),
         );
-        Some(Fix::new(PolicyEdit::Rename { column, to }, finding))
+        let rules = self.rules();
+        let doubt = rules.rename.iter().find(|rule| same_name(&rule.to, &column)).map(|rule| {
+            let old = &rule.from;
+            format!(
+                "{column} gets only the values of {old}. If the source has renamed {old} to {column}, dismiss this, compute {column} as coalesce({column}, {old}), and drop {old}"
+            )
+        });
+        Some(Fix { doubts: Vec::from_iter(doubt), ..Fix::new(PolicyEdit::Rename { column, to }, finding) })
     }
 
     /// The fix for a tolerance that the whole table exceeds.
@@ -214,7 +221,10 @@ impl<'a> Evidence<'a> {
         let tolerate = Fix::tolerate(of, percent, format!("{lost} that {what}"));
         let tolerate = Fix { loss: Some(Loss { what: lost, which }), ..tolerate };
         Ok(Some(match of {
-            Tolerance::Removed => keys::examine(self.policy, &sample.widened(self.bench).await?, percent, tolerate),
+            Tolerance::Removed => {
+                let removed = RemovedRows { count, percent };
+                keys::examine(self.policy, &sample.widened(self.bench).await?, removed, tolerate)
+            }
             _ => tolerate.into(),
         }))
     }

@@ -2,7 +2,10 @@
 
 mod client;
 mod consumers;
+mod obstacle;
 mod prompt;
+#[cfg(test)]
+mod tests;
 
 use skein_model::expr::{Expression, Kind};
 use skein_model::problem::{Code, Problem};
@@ -12,9 +15,10 @@ use skein_protocol::api::ModelExchange;
 
 use crate::Advice;
 use crate::values::same_name;
-use crate::verify::Setback;
+use crate::verify::{Sample, Setback};
 pub use client::{Endpoint, HttpAnswer, HttpRequest, Model, ModelApi, ModelSettings};
-pub(crate) use prompt::{Question, without_values};
+pub(crate) use obstacle::without_values;
+pub(crate) use prompt::Question;
 
 /// Most edits of one reply.
 const MAX_EDITS: usize = 20;
@@ -53,6 +57,19 @@ fn withheld(policy: &Policy) -> Vec<&str> {
     let named = all_rules(policy)
         .flat_map(|rules| rules.mask.iter().map(|rule| &rule.column).chain(rules.drop.iter().map(|rule| &rule.column)));
     named.flat_map(|path| [path.as_str(), path.split('.').next().unwrap_or(path)]).collect()
+}
+
+/// Whether a policy masks or drops a column, or computes a masked one from it.
+fn is_withheld(policy: &Policy, column: &str) -> bool {
+    let withheld = withheld(policy);
+    let has = |name: &str| withheld.iter().any(|one| same_name(one, name));
+    let masked = all_rules(policy).flat_map(|rules| &rules.compute).filter(|rule| has(&rule.name));
+    has(column) || masked.flat_map(|rule| rule.sql.columns()).any(|input| same_name(&input.name, column))
+}
+
+/// Whether a wrong separator could move a withheld value into another column.
+fn may_shift_withheld_values(sample: &Sample, policy: &Policy) -> bool {
+    sample.plan.can_shift_masked_values() || sample.plan.source.can_shift_values() && !withheld(policy).is_empty()
 }
 
 /// Refuses edits that a model may not make: those that loosen a check or uncover a value, openly or by a detour.
@@ -156,7 +173,7 @@ pub(crate) async fn consult<F: Future<Output = Result<Advice, Setback>>>(
                     }
                     Err(Setback::Away(failure)) => (format!("it could not be verified: {}", failure.problem.why), None),
                     Err(Setback::Obstacle(obstacle)) => {
-                        let objection = without_values(&obstacle.problem, &question.columns);
+                        let objection = without_values(&obstacle, question.policy);
                         (objection.clone(), Some(objection))
                     }
                 },

@@ -1,13 +1,12 @@
 //! Everything that is sent to a model. Names and values are sent as JSON, and comments of tables not at all.
 
 use serde_json::{Map, Value, json};
-use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::shown::shortened;
+use skein_model::shown::{truncated, visible};
 use skein_model::source::SourceColumn;
 use skein_policy::Policy;
 
+use super::{is_withheld, may_shift_withheld_values};
 use crate::values::personal::personal_sign;
-use crate::values::same_name;
 use crate::verify::Sample;
 
 /// Most columns that are sent; those that the task names go first.
@@ -24,7 +23,7 @@ pub(super) fn instructions() -> String {
      rename, drop: a column. mask: hash, redact, or keepLast characters. filter: keeps the rows for which the SQL is true. \
      keepOne: keeps one row of each key. dropDuplicates, partitionBy, sortBy, checkRows.\n\
      Functions: lower upper trim initcap substr concat concat_ws replace regexp_extract regexp_replace split split_part lpad length coalesce nullif if round floor abs \
-     to_date to_timestamp date_format make_date year month day timestamp_seconds get_json_object; also case, cast, in, like."
+     to_date to_timestamp date_format make_date date_add year month day timestamp_seconds timestamp_millis get_json_object; also case, cast, in, like."
         .to_owned()
 }
 
@@ -36,28 +35,18 @@ pub(crate) struct Question<'a> {
     pub(crate) sample: Option<&'a Sample>,
 }
 
-/// A problem in words that hold no value of any row. Messages about rows are rebuilt from names, and never filtered.
-pub(crate) fn without_values(problem: &Problem, columns: &[SourceColumn]) -> String {
-    let kind = problem.kind();
-    let named = match &kind {
-        Some(ProblemKind::ColumnFails { column } | ProblemKind::ExampleFails { column: Some(column), .. }) => {
-            columns.iter().find(|known| known.name == *column)
+/// JSON in which no character is invisible. The serialiser escapes only the control characters below the blank.
+fn with_visible_characters(value: &Value) -> String {
+    let mut text = String::new();
+    for character in value.to_string().chars() {
+        let plain = character.to_string();
+        if character <= '~' || visible(&plain) == plain {
+            text.push(character);
+        } else {
+            text.extend(plain.encode_utf16().map(|unit| format!("\\u{unit:04x}")));
         }
-        _ => None,
-    };
-    let column = named.map_or_else(|| "a column".to_owned(), |column| format!("column {}", column.name));
-    match problem.code {
-        Code::PolicyInvalid | Code::ColumnMissing | Code::ColumnExists | Code::RuleInapplicable => {
-            shortened(&format!("{}: {}", problem.what, problem.why), 600)
-        }
-        Code::CastFailed => format!("some values of {column} do not fit the type that it is cast to"),
-        Code::ExpressionFailed => format!("the expression of {column} fails on some rows"),
-        Code::CheckFailed if matches!(kind, Some(ProblemKind::ExampleFails { .. })) => {
-            format!("the result contradicts the owner's example row in {column}")
-        }
-        Code::CheckFailed => "a row check is false for some rows".to_owned(),
-        code => format!("the table has the problem {code}"),
     }
+    text
 }
 
 impl Question<'_> {
@@ -72,30 +61,21 @@ impl Question<'_> {
 
     /// A few rows, offending ones first, without the columns that are masked, dropped, computed and masked, or look personal.
     fn rows(&self, sample: &Sample) -> Vec<Value> {
-        if sample.plan.can_shift_masked_values()
-            || sample.plan.source.can_shift_values() && !super::withheld(self.policy).is_empty()
-        {
+        if may_shift_withheld_values(sample, self.policy) {
             return Vec::new();
         }
-        let (withheld, sent) = (super::withheld(self.policy), self.sent_columns());
-        let feeds_a_mask = |name: &str| {
-            let masked = super::all_rules(self.policy)
-                .flat_map(|rules| &rules.compute)
-                .filter(|rule| withheld.iter().any(|one| same_name(one, &rule.name)));
-            masked.flat_map(|rule| rule.sql.columns()).any(|input| same_name(&input.name, name))
-        };
+        let sent = self.sent_columns();
         let is_sent = |column: &SourceColumn| {
             let name = &column.name;
             sent.contains(&column)
-                && !withheld.iter().any(|one| same_name(one, name))
-                && !feeds_a_mask(name)
+                && !is_withheld(self.policy, name)
                 && personal_sign(name, &sample.values(name)).is_none()
         };
         let columns: Vec<(usize, &SourceColumn)> =
             sample.plan.source.columns.iter().enumerate().filter(|(_, column)| is_sent(column)).collect();
         let rows =
             sample.offenders().chain(sample.result.rows.iter().filter(|row| row.reason.is_none())).take(SENT_ROWS);
-        let cell = |value: &Option<String>| json!(value.as_deref().map(|value| shortened(value, MAX_VALUE_CHARS)));
+        let cell = |value: &Option<String>| json!(value.as_deref().map(|value| truncated(value, MAX_VALUE_CHARS)));
         rows.map(|row| {
             Value::Object(columns.iter().map(|(at, column)| (column.name.clone(), cell(&row.before[*at]))).collect())
         })
@@ -140,7 +120,7 @@ impl Question<'_> {
             own["rows"] = self.rows(sample).into();
         }
         own["task"] = json!(self.task);
-        turns.chain([("user", own.to_string())]).collect()
+        turns.chain([("user", with_visible_characters(&own))]).collect()
     }
 
     /// The reply's JSON Schema, in the subset that OpenAI's strict mode, Anthropic and llama.cpp all enforce.

@@ -11,6 +11,7 @@ mod times;
 use std::collections::BTreeSet;
 
 use skein_model::expr::{quote_identifier, quote_text};
+use skein_model::shown::{form, truncated};
 use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 use skein_policy::PolicyEdit;
@@ -24,6 +25,8 @@ const MARKERS: &str = "na nan nat nd ka null nul none nil unknown unk undefined 
 const BOOLEANS: [&str; 10] = ["true", "false", "t", "f", "yes", "no", "y", "n", "1", "0"];
 const OTHER_TRUE: [&str; 7] = ["on", "j", "ja", "oui", "si", "sí", "wahr"];
 const OTHER_FALSE: [&str; 5] = ["off", "nein", "nej", "non", "falsch"];
+/// Characters of a form that a message shows.
+const MAX_FORM_CHARS: usize = 60;
 
 pub(crate) fn same_name(one: &str, other: &str) -> bool {
     one.to_lowercase() == other.to_lowercase()
@@ -70,6 +73,12 @@ pub(crate) fn words(name: &str) -> Vec<String> {
 /// Whether a list with spaces between its words has this one.
 pub(crate) fn is_among(list: &str, word: &str) -> bool {
     list.split(' ').any(|one| one == word)
+}
+
+/// The [`form`] of a value in quotes. Its control characters are escaped, where `form` shows a blank.
+pub(crate) fn visible_form(value: &str) -> String {
+    let of_character = |c: char| if c.is_control() { c.to_string() } else { form(&c.to_string()) };
+    format!("{:?}", truncated(value, MAX_FORM_CHARS).chars().map(of_character).collect::<String>())
 }
 
 fn sql_list<'a>(values: impl IntoIterator<Item = &'a str>) -> String {
@@ -128,6 +137,10 @@ impl Reading {
         }
     }
 
+    fn add_doubt(&mut self, doubt: &str) {
+        self.doubt = Some(self.doubt.take().map_or_else(|| doubt.to_owned(), |earlier| format!("{earlier}; {doubt}")));
+    }
+
     pub(crate) fn edit(&self, column: &str) -> PolicyEdit {
         let column = column.to_owned();
         let data_type = self.data_type.to_string();
@@ -175,7 +188,7 @@ pub(crate) fn read(column: &SourceColumn, values: &[&str], wanted: &DataType, st
         };
         reading.what += &format!(", with \"{}\" for a missing value", markers.join("\" or \""));
         if *wanted == DataType::Boolean && markers.contains(&"") {
-            reading.doubt = Some("an empty string is read as null, and could also mean false".to_owned());
+            reading.add_doubt("an empty string is read as null, and could also mean false");
         }
     }
     Some(reading)
@@ -217,6 +230,12 @@ fn booleans(text: &str, values: &[&str]) -> Option<Reading> {
     let is_in = |words: &[&str], value: &str| words.contains(&value.to_lowercase().as_str());
     let mut misfits: Vec<&str> = values.iter().copied().filter(|value| !is_in(&BOOLEANS, value)).collect();
     let mut sql = text.to_owned();
+    // Beside 1 and 0, it is a third state such as "unknown".
+    let is_minus_one_true = values.contains(&"-1") && !values.contains(&"1");
+    if is_minus_one_true {
+        misfits.retain(|value| *value != "-1");
+        sql = format!("if({text} = '-1', 'true', {sql})");
+    }
     for (words, meaning) in [(&OTHER_FALSE[..], false), (&OTHER_TRUE[..], true)] {
         let found = sql_list(misfits.iter().copied().filter(|value| is_in(words, value)));
         misfits.retain(|value| !is_in(words, value));
@@ -225,6 +244,9 @@ fn booleans(text: &str, values: &[&str]) -> Option<Reading> {
         }
     }
     let format = (sql == text).then(String::new);
-    let reading = Reading { format, ..Reading::new(sql, DataType::Boolean, "booleans".to_owned(), &misfits) };
+    let doubt = is_minus_one_true.then(|| {
+        "the rows with -1 are kept as true, as in Access and Visual Basic, but -1 could also mean unknown".to_owned()
+    });
+    let reading = Reading { format, doubt, ..Reading::new(sql, DataType::Boolean, "booleans".to_owned(), &misfits) };
     (misfits.len() < values.len()).then_some(reading)
 }

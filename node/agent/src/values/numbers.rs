@@ -19,6 +19,8 @@ struct Separators {
     point: char,
 }
 
+const PLAIN: Separators = Separators { thousands: None, point: '.' };
+
 fn is_digits(part: &str) -> bool {
     part.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -142,6 +144,21 @@ impl Stripped {
         });
     }
 
+    /// pandas writes the integers of a column with nulls as `1001.0`. Three zeros stay, because `1.000` may be a thousand.
+    fn zero_decimals(&mut self) {
+        let without = |value: &str| {
+            let (whole, zeros) = value.split_once('.')?;
+            let digits = whole.strip_prefix(['-', '+']).unwrap_or(whole);
+            let are_zeros = !matches!(zeros.len(), 0 | 3) && zeros.bytes().all(|byte| byte == b'0');
+            (are_zeros && !digits.is_empty() && is_digits(digits)).then(|| whole.to_owned())
+        };
+        let is_fraction =
+            |value: &String| without(value).is_none() && PLAIN.digits(value).is_some_and(|(_, scale)| scale > 0);
+        if !self.values.iter().any(is_fraction) {
+            self.step("only zeros after the point", "^([-+]?[0-9]+)[.](00?|0{4,})$", "$1", without);
+        }
+    }
+
     /// A comma before one or two digits is a decimal one, also among values with points.
     fn stray_commas(&mut self) {
         self.step("some decimal commas", "^(-?[0-9]+),([0-9]{1,2})$", "$1.$2", |value| {
@@ -208,9 +225,11 @@ pub(super) fn read(text: &str, values: &[&str], wanted: &DataType) -> Option<Rea
             .then(|| format!("values with and without {unit} are taken for the same currency"))
     };
     bare.signs();
+    if matches!(wanted, DataType::Int | DataType::BigInt) {
+        bare.zero_decimals();
+    }
     let has_two_meanings = bare.values.iter().any(|value| Ambiguity::Separator.clue(value) == Clue::TwoMeanings);
-    let plain = Separators { thousands: None, point: '.' };
-    if !has_two_meanings && bare.numbers(plain).iter().any(|(_, scale)| *scale > 0) {
+    if !has_two_meanings && bare.numbers(PLAIN).iter().any(|(_, scale)| *scale > 0) {
         bare.stray_commas();
     }
 

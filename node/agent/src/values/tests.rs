@@ -45,6 +45,32 @@ fn a_number_gets_the_wanted_type_or_a_wider_one() {
 }
 
 #[test]
+fn integers_with_only_zeros_after_the_point_get_the_wanted_type() {
+    for (values, data_type) in
+        [(["1001.0", "1002.0"], "bigint"), (["-7.000000", "8"], "bigint"), (["1001.0", "1002.5"], "decimal(18,1)")]
+    {
+        assert_eq!(reading(&values, &DataType::BigInt).data_type.to_string(), data_type, "{values:?}");
+    }
+    assert!(reading(&["1.000", "2.000"], &DataType::BigInt).doubt.unwrap().contains("is read as 1147"));
+}
+
+#[test]
+fn rare_valid_values_are_read_with_a_doubt_that_names_them() {
+    for (values, wanted, told) in [
+        (&["0", "-1"][..], DataType::Boolean, "-1 are kept as true"),
+        (&["2024-01-31", "infinity"], DataType::Date, "infinity are kept as 9999-12-31"),
+        (&["31.01.2024 10:00", "-Infinity"], DataType::Timestamp, "-infinity are kept as 0001-01-01"),
+        (&["1704067200", "1704153600", "1704240000000"], DataType::Timestamp, "12 or 13 digits as milliseconds"),
+    ] {
+        let found = reading(values, &wanted);
+        assert_eq!(found.misfits, BTreeSet::new());
+        assert_eq!(found.data_type, wanted);
+        assert!(found.doubt.unwrap().contains(told), "{values:?}");
+    }
+    assert_eq!(reading(&["0", "1", "-1"], &DataType::Boolean).misfits.len(), 1);
+}
+
+#[test]
 fn a_separator_before_three_digits_is_a_doubt_unless_other_values_explain_it() {
     for (values, wanted, has_doubt) in [
         (["959", "1.147"], &DataType::Int, true),

@@ -76,6 +76,13 @@ const OTHERS: [&str; 16] = [
     "EEE MMM d HH:mm:ss 'UTC' yyyy",
     "EEE MMM d HH:mm:ss 'GMT' yyyy",
 ];
+const OPEN_ENDS: [(&str, &str); 2] = [("infinity", "9999-12-31"), ("-infinity", "0001-01-01")];
+/// The units of times since 1970: the most digits of such a number today, the function that reads it, and its name.
+const EPOCH_UNITS: [(usize, &str, &str); 3] = [
+    (10, "timestamp_seconds", "seconds"),
+    (13, "timestamp_millis", "milliseconds"),
+    (16, "timestamp_micros", "microseconds"),
+];
 /// Most formats in one column, besides the ISO form.
 const MAX_FORMATS: usize = 3;
 /// A format is tried on all values only if it reads one of so many.
@@ -189,8 +196,23 @@ fn best<'a>(values: &[&str], stated: Option<&'a TimeFormat>) -> Option<&'a TimeF
     formats.min_by_key(|format| Reverse(format.count(values)))
 }
 
-/// A value with a time of day makes the type a timestamp.
+/// A value with a time of day makes the type a timestamp. The open ends that PostgreSQL writes become the last and the first day.
 pub(super) fn read(text: &str, values: &[&str], wanted: &DataType, stated: Option<&str>) -> Option<Reading> {
+    let is_open_end = |value: &str| OPEN_ENDS.iter().any(|(word, _)| value.eq_ignore_ascii_case(word));
+    let finite: Vec<&str> = values.iter().copied().filter(|value| !is_open_end(value)).collect();
+    let mut reading = read_finite(text, &finite, wanted, stated)?;
+    for (word, day) in OPEN_ENDS {
+        if values.iter().any(|value| value.eq_ignore_ascii_case(word)) {
+            reading.sql = format!("if(lower({text}) = '{word}', '{day}', {})", reading.sql);
+            reading.format = None;
+            reading.what += &format!(", or {word}");
+            reading.add_doubt(&format!("the rows with {word} are kept as {day}, because Iceberg has no infinite time"));
+        }
+    }
+    Some(reading)
+}
+
+fn read_finite(text: &str, values: &[&str], wanted: &DataType, stated: Option<&str>) -> Option<Reading> {
     let stated_format = stated.and_then(TimeFormat::of);
     let (iso, mut misfits): (Vec<&str>, Vec<&str>) =
         values.iter().partition(|value| ISO.iter().any(|format| format.reads(value)));
@@ -252,22 +274,30 @@ fn in_iso_form(text: &str, formats: &[&str], data_type: &DataType) -> String {
     format!("coalesce({}, {text})", parsed.join(", "))
 }
 
+/// The count of its digits tells the unit of each number, so a column may have several units.
 fn since_1970(text: &str, values: &[&str], data_type: &DataType) -> Option<Reading> {
-    let units = [
-        (10, "timestamp_seconds", "seconds"),
-        (13, "timestamp_millis", "milliseconds"),
-        (16, "timestamp_micros", "microseconds"),
-    ];
-    units.into_iter().find_map(|(most, function, unit)| {
+    let mut misfits = values.to_vec();
+    let mut sql = text.to_owned();
+    let mut units = Vec::new();
+    let mut meanings = Vec::new();
+    for (most, function, unit) in EPOCH_UNITS {
         let least = most - 1;
-        let fits = |value: &str| is_number(value) && (least..=most).contains(&value.len());
-        let misfits: Vec<&str> = values.iter().copied().filter(|value| !fits(value)).collect();
-        let time = format!("cast({function}(cast({text} as bigint)) as string)");
-        let sql = format!("if({text} rlike '^[0-9]{{{least},{most}}}$', {time}, {text})");
-        (misfits.len() * 2 < values.len()).then(|| Reading {
-            doubt: Some(format!("the numbers are taken for {unit} since 1970, in UTC")),
-            could_be_numbers: true,
-            ..Reading::new(sql, data_type.clone(), format!("{unit} since 1970"), &misfits)
-        })
+        let unread = misfits.len();
+        misfits.retain(|value| !(is_number(value) && (least..=most).contains(&value.len())));
+        if misfits.len() < unread {
+            let time = format!("cast({function}(cast({text} as bigint)) as string)");
+            sql = format!("if({text} rlike '^[0-9]{{{least},{most}}}$', {time}, {sql})");
+            units.push(unit);
+            meanings.push(format!("those of {least} or {most} digits as {unit}"));
+        }
+    }
+    let doubt = match units.as_slice() {
+        [unit] => format!("the numbers are taken for {unit} since 1970, in UTC"),
+        _ => format!("the numbers are taken for times since 1970, in UTC, and are kept: {}", meanings.join(", and ")),
+    };
+    (misfits.len() * 2 < values.len()).then(|| Reading {
+        doubt: Some(doubt),
+        could_be_numbers: true,
+        ..Reading::new(sql, data_type.clone(), format!("{} since 1970", units.join(" or ")), &misfits)
     })
 }

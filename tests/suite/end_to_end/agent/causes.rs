@@ -9,6 +9,7 @@ use super::{act, proposals};
 
 const ROWS: &str = "FROM range(200) t(i)";
 const DAY: &str = "(DATE '2024-01-01' + i::INT)";
+const RARE: &str = "(i % 25 = 0)";
 const TO_DATE: &str = "schema: { cast: [{ column: x, type: date }] }";
 const TO_INT: &str = "schema: { cast: [{ column: x, type: int }] }";
 const TO_MONEY: &str = "schema: { cast: [{ column: x, type: 'decimal(12,2)' }] }";
@@ -17,14 +18,14 @@ const CHANGES: &str = "changesValues";
 const LOSES: &str = "loses";
 
 /// The database, its tables' columns beside `id`, the rules, the proposal's effect, and the columns that the new tables must have.
-const CAUSES: [(&str, &str, &str, &str, &str); 35] = [
+const CAUSES: [(&str, &str, &str, &str, &str); 42] = [
     ("european", "strftime(DAY, '%d/%m/%Y') AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
     ("american", "strftime(DAY, '%-m/%-d/%Y') AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
     (
         "times",
         "strftime(DAY + INTERVAL (i) MINUTE, '%d.%m.%Y %H:%M') AS x ROWS",
         TO_DATE,
-        LOSSLESS,
+        CHANGES,
         "DAY + INTERVAL (i) MINUTE ROWS",
     ),
     ("compact", "strftime(DAY, '%Y%m%d')::INT AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
@@ -40,10 +41,10 @@ const CAUSES: [(&str, &str, &str, &str, &str); 35] = [
         "large",
         "CASE WHEN i = 2990 THEN 3000000000 ELSE i END AS x FROM range(3000) t(i)",
         TO_INT,
-        LOSSLESS,
+        CHANGES,
         "CASE WHEN i = 2990 THEN 3000000000 ELSE i END FROM range(3000) t(i)",
     ),
-    ("cents", "i || '.125' AS x ROWS", TO_MONEY, LOSSLESS, "(i + 0.125)::DECIMAL(18,3) ROWS"),
+    ("cents", "i || '.125' AS x ROWS", TO_MONEY, CHANGES, "(i + 0.125)::DECIMAL(18,3) ROWS"),
     (
         "dollars",
         "'$' || format('{:,}', i * 12345) || '.50' AS x ROWS",
@@ -73,13 +74,7 @@ const CAUSES: [(&str, &str, &str, &str, &str); 35] = [
         CHANGES,
         "(if(i % 25 = 0, -1, 1) * (i + 0.25))::DECIMAL(12,2) ROWS",
     ),
-    (
-        "percent",
-        "if(i % 2 = 0, i || '%', '0.12') AS x ROWS",
-        TO_MONEY,
-        LOSSLESS,
-        "if(i % 2 = 0, i || '%', '0.12') ROWS",
-    ),
+    ("percent", "if(i % 2 = 0, i || '%', '0.12') AS x ROWS", TO_MONEY, CHANGES, "if(i % 2 = 0, i || '%', '0.12') ROWS"),
     ("weblog", "strftime(DAY, '%d/%b/%Y:02:00:00 +0200') AS x ROWS", TO_DATE, CHANGES, "DAY::TIMESTAMP ROWS"),
     (
         "flags",
@@ -113,8 +108,59 @@ const CAUSES: [(&str, &str, &str, &str, &str); 35] = [
         "(CASE WHEN i > 2 THEN i END)::DECIMAL(12,2) ROWS",
     ),
     ("garbage", "CASE WHEN i = 7 THEN 'seven' ELSE i::VARCHAR END AS x ROWS", TO_INT, LOSES, "i ROWS WHERE i <> 7"),
-    ("words", "'word ' || i AS x ROWS", TO_INT, LOSSLESS, "'word ' || i ROWS"),
-    ("missing", "i AS x ROWS", "schema: { rename: [{ from: customer, to: buyer }] }", LOSSLESS, "i ROWS"),
+    (
+        "pandas",
+        "(1000 + i) || '.0' AS x ROWS",
+        "schema: { cast: [{ column: x, type: bigint }] }",
+        CHANGES,
+        "1000 + i ROWS",
+    ),
+    // In each of these, 4 % of the rows break the rule, and are valid.
+    (
+        "access",
+        "if(RARE, '-1', '0') AS x ROWS",
+        "schema: { cast: [{ column: x, type: boolean }] }",
+        CHANGES,
+        "RARE ROWS",
+    ),
+    (
+        "contracts",
+        "if(RARE, 'infinity', DAY::VARCHAR) AS x ROWS",
+        TO_DATE,
+        CHANGES,
+        "if(RARE, DATE '9999-12-31', DAY) ROWS",
+    ),
+    (
+        "units",
+        "(epoch(DAY)::BIGINT * CASE WHEN i = 199 THEN 1000000 WHEN i >= 192 THEN 1000 ELSE 1 END)::VARCHAR AS x ROWS",
+        "schema: { cast: [{ column: x, type: timestamp }] }",
+        CHANGES,
+        "DAY::TIMESTAMP ROWS",
+    ),
+    (
+        "guests",
+        "if(RARE, NULL, i || '@example.org') AS x, 'guest ' || i AS name ROWS",
+        "clean: [{ keepOne: { key: [x], orderBy: [{ column: id }] } }]\nvalidate: { tolerances: { removedRowsPercent: 1 } }",
+        LOSSLESS,
+        "CASE WHEN NOT RARE THEN i || '@example.org' END, 'guest ' || i ROWS",
+    ),
+    (
+        "codes",
+        "if(RARE, 'K' || i % 7, i::VARCHAR) AS x ROWS",
+        TO_INT,
+        CHANGES,
+        "if(RARE, 'K' || i % 7, i::VARCHAR) ROWS",
+    ),
+    // The example needs the cast, so these rows can only be rejected.
+    (
+        "needed",
+        "if(RARE, 'open', i::VARCHAR) AS x ROWS",
+        "schema: { cast: [{ column: x, type: int }] }\nexamples: [{ in: { x: '07' }, out: { x: '7' } }]",
+        LOSES,
+        "i ROWS WHERE NOT RARE",
+    ),
+    ("words", "'word ' || i AS x ROWS", TO_INT, CHANGES, "'word ' || i ROWS"),
+    ("missing", "i AS x ROWS", "schema: { rename: [{ from: customer, to: buyer }] }", CHANGES, "i ROWS"),
     (
         "alike",
         "'s' || i AS user_name ROWS",
@@ -122,8 +168,8 @@ const CAUSES: [(&str, &str, &str, &str, &str); 35] = [
         CHANGES,
         "'***' ROWS",
     ),
-    ("added", "i AS x ROWS", "schema: { add: [{ name: x, type: int, default: 0 }] }", LOSSLESS, "i ROWS"),
-    ("collides", "i AS x, -i AS y ROWS", "schema: { rename: [{ from: x, to: y }] }", LOSSLESS, "i, -i ROWS"),
+    ("added", "i AS x ROWS", "schema: { add: [{ name: x, type: int, default: 0 }] }", CHANGES, "i ROWS"),
+    ("collides", "i AS x, -i AS y ROWS", "schema: { rename: [{ from: x, to: y }] }", CHANGES, "i, -i ROWS"),
     (
         "duplicates",
         "i % 150 AS x ROWS",
@@ -141,7 +187,7 @@ const CAUSES: [(&str, &str, &str, &str, &str); 35] = [
     ("checked", "i - 2 AS x ROWS", "validate: { rows: [{ sql: x >= 0 }] }", LOSES, "i - 2 ROWS WHERE i >= 2"),
     ("monthly", "DAY::VARCHAR AS x ROWS", "", LOSSLESS, "DAY ROWS"),
     ("nested", "i AS x ROWS", "", LOSES, "i ROWS"),
-    ("ambiguous", "", "", LOSSLESS, "i, -i ROWS"),
+    ("ambiguous", "", "", CHANGES, "i, -i ROWS"),
     ("latin", "", "validate: { tolerances: { invalidUtf8Percent: 0 } }", CHANGES, "'Köln ' || i ROWS"),
     ("nulls", "", "", LOSES, "NULL ROWS"),
     ("damaged", "", "", "", ""),
@@ -149,7 +195,7 @@ const CAUSES: [(&str, &str, &str, &str, &str); 35] = [
 ];
 
 fn query(columns: &str) -> String {
-    format!("SELECT i AS id, {}", columns.replace("DAY", DAY).replace("ROWS", ROWS))
+    format!("SELECT i AS id, {}", columns.replace("DAY", DAY).replace("RARE", RARE).replace("ROWS", ROWS))
 }
 
 /// Tables that DuckDB does not write.
@@ -222,6 +268,21 @@ fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_right
     assert!(of("garbage")["summary"].as_str().unwrap().contains("loses 1 of 200 rows: "));
     assert!(act(cli, "show", of("garbage"))["body"]["doubts"][0].as_str().unwrap().contains("row 8 of part-0"));
     assert_eq!(of("lines")["summary"], "add line to the key x");
+    for (database, told) in [
+        ("access", "all 8 rows that break the rule have the same value of the form \"-9\" in x"),
+        ("contracts", "The rows with infinity are kept as 9999-12-31"),
+        ("units", "those of 12 or 13 digits as milliseconds"),
+        ("guests", "All rows that keepOne would remove have null in the key x"),
+        (
+            "codes",
+            "All 8 rows that break the rule have values of the form \"A9\" in x, so they may be valid, and this keeps",
+        ),
+        ("needed", "the same value of the form \"aaaa\" in x, so they may be valid. To keep them"),
+    ] {
+        let body = &act(cli, "show", of(database))["body"];
+        let mut lines = ["findings", "doubts"].into_iter().flat_map(|list| body[list].as_array().unwrap());
+        assert!(lines.any(|line| line.as_str().unwrap().contains(told)), "{database}: {body:#}");
+    }
     let large = act(cli, "show", of("large"));
     let offender = large["rows"]["rows"].as_array().unwrap().iter().find(|row| row["row"] == 2991).unwrap();
     assert_eq!(offender["after"][1]["value"], "3000000000", "{large:#}");
@@ -249,11 +310,11 @@ fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_right
     }
     assert_eq!(cli.document(&["proposals", "--all", "--policy", "damaged"]), json!([]));
 
-    // A lossless cast stays lossless: 01.125 would become equal to the published 1.125.
-    world.write(&[("cents.db/t0/part-1", &query("'01.125' AS x FROM range(1) t(i)"))]);
-    cli.run(&["sync", "cents.t0"]).ended_with(0);
+    // A lossless cast stays lossless: 2024-1-2 would become equal to the published 2024-01-02.
+    world.write(&[("monthly.db/t0/part-1", &query("'2024-1-2' AS x FROM range(1) t(i)"))]);
+    cli.run(&["sync", "monthly.t0"]).ended_with(0);
     until("the round refuses the value", || {
-        cli.show("cents.t0").to_string().contains("unexpected spelling: 01.125").then_some(())
+        cli.show("monthly.t0").to_string().contains("unexpected spelling: 2024-1-2").then_some(())
     });
 }
 
@@ -329,10 +390,10 @@ fn what_the_data_cannot_decide_is_never_accepted_unattended() {
         ("partial.db/t/second/a", "i AS x FROM range(50) t(i)"),
         ("backup.db/t/dt=1/a", "i AS x ROWS"),
         ("backup.db/t/dt=1/bak/a", "i AS x ROWS"),
-        ("versions.db/t/a", "['2.1', '2.10'][i % 2 + 1] AS x ROWS"),
+        ("spellings.db/t/a", "['13/2/2024', '13/02/2024'][i % 2 + 1] AS x ROWS"),
         ("accounts.db/t/a", "['00123', '123', '4000000006'][i % 3 + 1] AS x ROWS"),
-        ("unsampled.db/t/a", "(4000000000 + i)::VARCHAR AS x ROWS"),
-        ("unsampled.db/t/b", "if(i = 59999, '0123', i::VARCHAR) AS x FROM range(60000) t(i)"),
+        ("unsampled.db/t/a", european),
+        ("unsampled.db/t/b", "if(i = 59999, '13/2/2024', '13/02/2024') AS x FROM range(60000) t(i)"),
         ("dollars.db/t/a", "i AS amount_usd ROWS"),
         ("addresses.db/t/a", "'street ' || i AS address_line2 ROWS"),
         ("birthdays.db/t/a", "DAY AS geburtstag ROWS"),
@@ -349,9 +410,9 @@ fn what_the_data_cannot_decide_is_never_accepted_unattended() {
         ("contact", "schema: { mask: [{ column: email, with: redact }] }", "may be called contact"),
         ("partial", "", "50 of its 50 sampled rows"),
         ("backup", "", "may double rows"),
-        ("versions", TO_INT, "can merge different values"),
+        ("spellings", TO_DATE, "can merge different values"),
         ("accounts", TO_INT, "zeros are removed"),
-        ("unsampled", TO_INT, "row 60000 of b"),
+        ("unsampled", TO_DATE, "row 60000 of b"),
         ("dollars", "schema: { rename: [{ from: amount_eur, to: revenue_eur }] }", "may be called amount_usd"),
         ("addresses", "schema: { drop: [address_line1] }", "may be called address_line2"),
         ("birthdays", "schema: { mask: [{ column: date_of_birth, with: redact }] }", "may be called geburtstag"),
@@ -372,6 +433,62 @@ fn what_the_data_cannot_decide_is_never_accepted_unattended() {
 }
 
 #[test]
+fn a_fix_that_overrules_the_policy_waits_for_a_person_and_says_what_would_differ() {
+    let files = [
+        ("renamed.db/t/dt=1/a", "i AS usr ROWS"),
+        ("renamed.db/t/dt=2/a", "i AS user_id ROWS"),
+        ("times.db/t/a", "(TIMESTAMP '2024-01-01' + INTERVAL (i * 10) MINUTE)::VARCHAR AS x ROWS"),
+        ("cents.db/t/dt=1/a", "(1099 + i)::VARCHAR AS x ROWS"),
+        ("cents.db/t/dt=2/a", "(10 + i) || '.99' AS x ROWS"),
+        ("noise.db/t/a", "(10 + i) || '.989999999999998' AS x ROWS"),
+        ("wider.db/t/a", "3000000000 + i AS x ROWS"),
+        ("within.db/t/a", "strftime(DAY, '%d/%m/%Y') AS x ROWS"),
+    ];
+    let cast = |data_type: &str| format!("schema: {{ cast: [{{ column: x, type: '{data_type}' }}] }}");
+    let cases = [
+        (
+            "renamed",
+            "schema: { rename: [{ from: usr, to: user_id }] }".to_owned(),
+            "user_id would be named user_id_source",
+        ),
+        ("times", cast("date"), "x would be timestamp, not date; each timestamp of x would get its own partition"),
+        ("cents", cast("bigint"), "x would be decimal(18,2), not bigint"),
+        ("noise", cast("decimal(10,2)"), "x would be decimal(38,15), not decimal(10,2)"),
+        ("wider", cast("int"), "x would be bigint, not int"),
+    ];
+    let files = files.map(|(path, columns)| (path, query(columns)));
+    let world = World::with(&files.each_ref().map(|(path, sql)| (*path, sql.as_str())));
+    let node = world.start();
+    let cli = &node.cli;
+    let document = |name: &str, rules: &str| {
+        let rules = format!("agent: {{ accept: lossless }}\napproval: {{ required: false }}\n{rules}");
+        let partitioning = if name == "times" { "[{ column: x }]" } else { "keep" };
+        policy(name, &format!("{name}.*"), &rules)
+            .replace("connection: lake", &format!("connection: lake, partitioning: {partitioning}"))
+    };
+    let planned = cli.run_with(&["plan", "-", "-o", "json"], &document("wider", TO_INT));
+    assert!(planned.stdout.contains("That overrules the policy: x would be bigint, not int"), "{}", planned.stdout);
+    for (name, rules, _) in &cases {
+        cli.apply(&document(name, rules));
+    }
+    let waiting = proposals(cli, cases.len());
+    // The agent accepts this later fix, so it has had its chance to accept the others.
+    cli.apply(&document("within", TO_DATE));
+    until("the fix that keeps to its policy is published", || (cli.phase("within.t") == "committed").then_some(()));
+
+    for (name, _, difference) in cases {
+        let table = format!("{name}.t");
+        let shown = act(cli, "show", waiting.iter().find(|row| row["policy"] == name).unwrap());
+        assert_eq!(shown["row"]["state"], "open", "{name}");
+        assert_eq!(shown["body"]["doubts"][0], format!("The table would differ from the policy: {difference}."));
+        let next = format!("(changes values): overrules the policy ({difference}): ");
+        assert!(cli.show(&table).to_string().contains(&next), "{:#}", cli.show(&table));
+        cli.run(&["proposals", "accept", &table, "--yes"]).ended_with(1);
+        assert_eq!(cli.phase(&table), "quarantined");
+    }
+}
+
+#[test]
 fn three_decimals_beside_a_partition_with_thousands_separators_stay_strings() {
     let world = World::with(&[
         ("a.db/t/src=us/a", "SELECT '2.0' || (37 + i) AS x FROM range(30) t(i)"),
@@ -380,5 +497,8 @@ fn three_decimals_beside_a_partition_with_thousands_separators_stay_strings() {
     let node = world.start();
     node.cli.apply(&policy("a", "a.*", "schema: { cast: [{ column: x, type: 'decimal(12,3)' }] }"));
     let row = until("a proposal", || node.cli.document(&["proposals", "--all"]).get(0).cloned());
-    assert_eq!(row["summary"], "leave x in the source's type");
+    assert_eq!(
+        row["summary"],
+        "overrules the policy (x would be string, not decimal(12,3)): leave x in the source's type"
+    );
 }

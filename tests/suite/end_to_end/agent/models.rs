@@ -245,6 +245,7 @@ fn a_cause_is_put_to_the_model_once_and_its_proposal_waits_for_a_person() {
     });
     assert!(all.iter().all(|row| row["summary"] == "compute town as substr(town, 6)"), "{all:?}");
     let (head, body) = model.requests.lock().unwrap()[1].clone();
+    assert!(body.contains("the rule: cast town to int. Values of town that fail have the form"), "{body}");
     assert!(
         head.starts_with("POST /v1/messages ")
             && head.contains("x-api-key: key-of-the-test")
@@ -273,7 +274,7 @@ fn a_model_that_never_answers_holds_up_neither_migrations_nor_the_rules() {
     cli.migrate(&policy("b", "b.*", ""));
     cli.expect("b.good", "committed", "");
     cli.apply(&policy("c", "c.*", "schema: { rename: [{ from: customer, to: buyer }] }"));
-    assert!(proposals(cli, 2).iter().all(|row| row["model"].is_null() && row["effect"] == "lossless"));
+    assert!(proposals(cli, 2).iter().all(|row| row["model"].is_null() && row["effect"] == "changesValues"));
 }
 
 #[test]
