@@ -247,7 +247,7 @@ choice! {
     AutoAccept {
         /** Every proposal waits for a person. */
         Never = "never",
-        /** Fixes of stuck tables that lose no row or value, involve no guess, and do not come from a language model. */
+        /** Fixes of stuck tables that lose no row or value, involve no guess, and do not come from a language model. The table must keep the names, types and partitioning that the policy states. */
         Lossless = "lossless",
     } default Never
 }
