@@ -113,7 +113,7 @@ fn execute(
         Command::Init(arguments) => local::init::run(&arguments),
         Command::Agent(arguments) => crate::agent::ask(&client()?, &arguments, format),
         Command::Proposals(arguments) => crate::agent::proposals(&client()?, &arguments, format),
-        Command::Mcp { allow_apply } => crate::agent::mcp::serve(client()?, allow_apply),
+        Command::Mcp { allow_apply, engine } => crate::agent::mcp::serve(client()?, engine, allow_apply),
         Command::Lint { file } => policy::lint(&file, format),
         Command::Plan { file, dataset } => plan::run(&client()?, &file, dataset.as_deref(), format),
         Command::Preview { file, dataset, rows } => {

@@ -23,6 +23,8 @@ pub enum AsideReason {
     TestSnapshot,
     /// The file is text for people.
     Notes,
+    /// The word names an application, a task or a tag.
+    Label,
 }
 
 impl AsideReason {
@@ -33,6 +35,7 @@ impl AsideReason {
             Self::LeftOut => "further possible uses of a listed setting",
             Self::UnrelatedVariable => "variables that only share a setting's name",
             Self::OtherDatabase => "code for another database",
+            Self::Label => "names of applications, tasks and tags",
             Self::Notes => "notes in text files",
             Self::TestSnapshot => "test snapshots and fixtures",
         }

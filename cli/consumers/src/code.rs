@@ -11,8 +11,15 @@ use crate::names::WILDCARD;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Hole {
     pub(crate) range: Range<usize>,
-    /// The variable; `source:a.b` and `ref:` for dbt's functions. Any other expression keeps its text, which nothing defines.
+    /// The variable; `source:a.b` and `ref:a` for dbt's functions. Any other expression keeps its text, which nothing defines.
     pub(crate) name: String,
+}
+
+impl Hole {
+    /// Whether dbt fills it with a relation, which only the manifest knows.
+    pub(crate) fn is_of_dbt(&self) -> bool {
+        self.name.starts_with("ref:") || self.name.starts_with("source:")
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -147,6 +154,7 @@ fn jinja_name(expression: &str) -> String {
     let strings: Vec<&str> = expression.split(['\'', '"']).skip(1).step_by(2).collect();
     match (expression.split('(').next().unwrap_or_default().trim(), strings.as_slice()) {
         ("source", [source, table]) => format!("source:{source}.{table}"),
+        ("ref", [.., model]) if !expression.contains('=') => format!("ref:{model}"),
         ("ref" | "this", _) => "ref:".to_owned(),
         ("var", [name, ..]) => (*name).to_owned(),
         _ => expression.trim_start_matches("params.").trim_start_matches("var.value.").to_owned(),

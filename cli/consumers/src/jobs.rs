@@ -1,7 +1,9 @@
 //! A job is a file with the scripts that it runs and the views that they read.
-//! Its uses of a table move together, or it would work on two tables at once.
+//! If it writes a table that gets a new name, its uses of that table move together, or it would read other rows than it wrote.
 
 use std::collections::{BTreeSet, HashMap};
+
+use skein_model::ids::TableName;
 
 use crate::mentions::is_word_char;
 use crate::names::base_name;
@@ -9,12 +11,14 @@ use crate::reader::{Reading, Repository};
 use crate::repository::calls::Nearby;
 use crate::repository::files::Language;
 use crate::repository::runner::Runner;
+use crate::repository::settings::is_comment;
 use crate::repository::source::Source;
 use crate::sql::Use;
 
 pub(crate) struct Job {
     /// The file that starts it.
     root: usize,
+    files: BTreeSet<usize>,
     units: BTreeSet<UnitPosition>,
 }
 
@@ -89,11 +93,10 @@ pub(crate) fn of(Repository { files, variables, .. }: &Repository<'_, '_>, readi
     let saves = |file: &usize| pattern!(r"sqoop\s+job\b(?:.|\\\r?\n)*-create\s").is_match(&files[*file].text);
     let saved: Vec<usize> = (0..files.len()).filter(saves).collect();
     let job = |root: usize| {
-        let mut job = Job { root, units: BTreeSet::new() };
-        let mut seen = BTreeSet::new();
+        let mut job = Job { root, files: BTreeSet::new(), units: BTreeSet::new() };
         let mut next = vec![root];
         while let Some(file) = next.pop() {
-            if seen.insert(file) {
+            if job.files.insert(file) {
                 job.units.extend((0..readings[file].units.len()).map(|unit| (file, unit)));
                 job.units.extend(&views[file]);
                 if !saved.is_empty() && pattern!(r"sqoop\s+job\b(?:.|\\\r?\n)*-exec\s").is_match(&files[file].text) {
@@ -138,49 +141,93 @@ pub(crate) fn hold_qualified_frames(repository: &Repository<'_, '_>, readings: &
     }
 }
 
-impl Job {
-    /// Holds the units that share a table with a held one. That can hold further tables, so the caller repeats it.
-    pub(crate) fn hold(&self, repository: &Repository<'_, '_>, readings: &mut [Reading<'_>]) {
-        let mut staying = HashMap::new();
-        for (file, unit) in &self.units {
-            let rewrite = &readings[*file].units[*unit].rewrite;
-            if !rewrite.is_held() {
-                continue;
+/// Leaves Spark's writers to a person if their job sets the legacy policy of casts, which Spark forbids for Iceberg.
+pub(crate) fn refuse_legacy_casts(repository: &Repository<'_, '_>, jobs: &[Job], readings: &mut [Reading<'_>]) {
+    let files = repository.files;
+    let sets_legacy = |line: &str| {
+        let is_sql_comment = line.trim_start().starts_with("--") && !line.contains("--conf");
+        !is_comment(line)
+            && !is_sql_comment
+            && pattern!(r"(?i-u)spark\.sql\.storeAssignmentPolicy[[:punct:]\s]+legacy").is_match(line)
+    };
+    let setters = (0..files.len())
+        .filter(|file| files[*file].language != Language::Prose && files[*file].text.lines().any(sets_legacy));
+    for setter in setters {
+        let name = files[setter].name;
+        let reached: BTreeSet<usize> = match files[setter].language {
+            _ if base_name(name) == "spark-defaults.conf" => (0..files.len()).collect(),
+            // Another script of the job has its own session, unless this one includes it.
+            Language::Sql => jobs.iter().filter(|job| job.root == setter).flat_map(|job| job.files.clone()).collect(),
+            _ => jobs.iter().filter(|job| job.files.contains(&setter)).flat_map(|job| job.files.clone()).collect(),
+        };
+        let why = format!(
+            "{name} sets spark.sql.storeAssignmentPolicy=LEGACY, which Spark forbids for Iceberg: remove that, and cast each value"
+        );
+        for file in reached {
+            for unit in readings[file].units.iter_mut().filter(|unit| unit.runner() == Runner::Spark) {
+                for found in unit.rewrite.uses.iter_mut().filter(|one| one.gives_rows) {
+                    found.object(&why);
+                    unit.has_outer_cause = true;
+                }
             }
-            for one in rewrite.uses.iter().filter(|one| !one.is_moved) {
+        }
+    }
+}
+
+/// For each table, a place in a job that stays on it.
+type Staying<'m> = HashMap<&'m TableName, (usize, usize)>;
+
+impl Job {
+    /// Holds the readers of a table whose writer is held, and the writers of a table that any held unit uses.
+    /// That can hold further tables, so the caller repeats it.
+    pub(crate) fn hold(&self, repository: &Repository<'_, '_>, readings: &mut [Reading<'_>]) {
+        // All code gets the new table at the cut-over, edited or not.
+        if repository.spark.options.mapping.keeps_names {
+            return;
+        }
+        let mut writers = Staying::new();
+        let mut users = Staying::new();
+        let units = || self.units.iter().map(|(file, unit)| (*file, &readings[*file].units[*unit]));
+        for (file, unit) in units().filter(|(_, unit)| unit.rewrite.is_held()) {
+            for one in unit.rewrite.uses.iter().filter(|one| one.is_pending() && !one.is_bare_word) {
                 let tables = repository.spark.namesakes(&one.table.old.table);
                 for table in tables.filter(|table| one.lacks_database || table.old == one.table.old) {
-                    staying.entry(&table.old).or_insert((*file, one.range.start));
+                    users.entry(&table.old).or_insert((file, one.range.start));
+                    if one.writes {
+                        writers.entry(&table.old).or_insert((file, one.range.start));
+                    }
                 }
             }
         }
         // A write to a table without a known name may be the other half of any write.
-        let units = || self.units.iter().map(|(file, unit)| (*file, &readings[*file].units[*unit]));
         if let Some((file, blind)) =
             units().find(|(_, unit)| unit.rewrite.writes_any_table && !unit.rewrite.open.is_empty())
         {
             for one in units().flat_map(|(_, unit)| &unit.rewrite.uses).filter(|one| one.writes) {
-                staying.entry(&one.table.old).or_insert((file, blind.range.start));
+                users.entry(&one.table.old).or_insert((file, blind.range.start));
             }
         }
+        let cause = |one: &Use<'_>| {
+            let staying = if one.writes { &users } else { &writers };
+            staying.get(&one.table.old).map(|place| (one.table.old.to_string(), *place))
+        };
         // A read that works unchanged has nothing to move.
         let moves = |one: &&Use<'_>| !one.is_moved && (one.writes || !one.changes.is_empty());
         for (file, unit) in &self.units {
             let unit = &mut readings[*file].units[*unit];
-            if !unit.rewrite.is_held() {
-                let cause =
-                    unit.rewrite.uses.iter().filter(moves).find_map(|one| staying.get_key_value(&one.table.old));
-                let Some((table, (other, at))) = cause else { continue };
-                let other = &repository.files[*other];
-                unit.rewrite.hold(&format!(
-                    "the job {} must move to the new {table} as a whole, and {}:{} needs a person",
-                    repository.files[self.root].name,
-                    other.name,
-                    other.line(*at)
-                ));
-                // The cause has the comment. One here would outlive it.
-                unit.anchor = None;
+            if unit.rewrite.is_held() {
+                continue;
             }
+            let Some((table, (other, at))) = unit.rewrite.uses.iter().filter(moves).find_map(cause) else { continue };
+            let other = &repository.files[other];
+            unit.rewrite.hold(&format!(
+                "the job {} must move to the new {table} as a whole, and {}:{} needs a person",
+                repository.files[self.root].name,
+                other.name,
+                other.line(at)
+            ));
+            // The cause has the comment. One here would outlive it.
+            unit.anchor = None;
         }
     }
 }

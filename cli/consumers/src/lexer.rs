@@ -67,7 +67,9 @@ pub(crate) fn lex(text: &str, range: Range<usize>) -> Result<Vec<Token<'_>>, usi
         let (kind, length) = match first {
             _ if first.is_whitespace() || first == FILLER => (None, first.len_utf8()),
             '-' if rest.starts_with("--") => (None, rest.find(['\n', '\r']).unwrap_or(rest.len())),
-            '/' if rest.starts_with("/*") && rest[2..].contains("*/") => (None, rest[2..].find("*/").unwrap_or(0) + 4),
+            '/' if rest.starts_with("/*") && rest[2..].contains("*/") && !is_in_path(&tokens, start) => {
+                (None, rest[2..].find("*/").unwrap_or(0) + 4)
+            }
             '\'' | '"' => (Some(Kind::Text), quoted_length(rest).ok_or(start)?),
             '`' => (Some(Kind::Quoted), quoted_length(rest).ok_or(start)?),
             _ if first.is_alphanumeric() || first == '_' => match number_length(rest) {
@@ -88,6 +90,25 @@ pub(crate) fn lex(text: &str, range: Range<usize>) -> Result<Vec<Token<'_>>, usi
         start += length;
     }
     Ok(tokens)
+}
+
+/// Whether `/*` at `start` is a wildcard in a path without quotes, as in `dfs -rm /tmp/*`, and so begins no comment.
+fn is_in_path(before: &[Token<'_>], mut start: usize) -> bool {
+    let first = before.iter().rposition(|token| token.text == ";").map_or(0, |end| end + 1);
+    let statement = &before[first..];
+    if statement.first().is_some_and(|token| token.is("DFS|!")) {
+        return true;
+    }
+    for token in statement.iter().rev() {
+        if token.end() != start {
+            break;
+        }
+        if token.text == "/" {
+            return true;
+        }
+        start = token.start;
+    }
+    false
 }
 
 /// The position of the token that has the byte `at`.

@@ -12,6 +12,7 @@ macro_rules! pattern {
 }
 
 mod aside;
+mod checks;
 mod code;
 pub mod delivery;
 mod edit;

@@ -95,6 +95,7 @@ pub(crate) fn may_write(before: &str) -> bool {
     match words.next().unwrap_or_default().as_str() {
         "join" | "--export-dir" => false,
         _ if pattern!(r#"\.read(?:\(\))?(?:[\s\\]*\.\w+\([^()]*\))*[\s\\]*\.\w+\(\s*$"#).is_match(before) => false,
+        "from" if pattern!(r"(?i)\bshow\s+\w+\s+from\s*$").is_match(before) => true,
         "from" => words.take_while(|word| word != "select").any(|word| word == "delete"),
         call => !call.ends_with("spark.table"),
     }

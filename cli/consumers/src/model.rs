@@ -1,92 +1,216 @@
-//! Asks the agent's model for statements that no rule can rewrite, and checks its replies.
+//! Asks the agent's model for statements that no rule can rewrite. A reply that fails a check goes back to the model with the reason.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use skein_protocol::consumers::{RewriteQuestion, RewriteReply};
+use anyhow::Result;
+use skein_ledger::consumers::ProofLevel;
+use skein_model::ids::TableName;
+use skein_model::shown::shortened;
+use skein_protocol::consumers::{RewriteQuestion, RewriteReply, TableMapping};
 
+use crate::checks::marks::{BY_MODEL, Mark, fingerprint};
+use crate::checks::verdict::Outcome;
 use crate::code::{Code, indentation};
-use crate::edit::{COMMENT, Edit};
+use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::Span;
-use crate::names::Tables;
-use crate::reader::Unit;
-use crate::sql::{self, Session};
+use crate::names::{MOVED_MARK, Tables};
+use crate::reader::{Reader, Unit};
+use crate::repository::runner::Runner;
+use crate::sql::{self, Session, Use};
+use crate::verify::{Verdict, Verifier};
+use crate::{Files, Options, Scan};
 
-pub(crate) type Ask<'a> = &'a dyn Fn(&RewriteQuestion) -> anyhow::Result<RewriteReply>;
+/// Most replies for one statement.
+const MAX_REPLIES: usize = 3;
 
-/// Takes the model's rewrite of a statement, if it passes what can be checked without an engine.
-pub(crate) fn consult(tables: &Tables<'_>, text: &str, unit: &mut Unit<'_>, ask: Ask<'_>) -> anyhow::Result<()> {
-    if unit.defines || unit.runner().obstacle().is_some() {
-        return Ok(());
-    }
-    let (old, uses) = (&text[unit.range.clone()], &mut unit.rewrite.uses);
-    // Only a person knows which table a name means, and what else a setting moves.
-    let is_plain = |one: &sql::Use<'_>| {
-        one.table.obstacle.is_none()
-            && !one.lacks_database
-            && text[one.range.clone()].contains('.')
-            && !text[one.range.clone()].contains(['{', '/', '$'])
-    };
-    if !uses.iter().all(is_plain) {
-        return Ok(());
-    }
-    let question = RewriteQuestion {
-        sql: old.to_owned(),
-        reasons: uses.iter().flat_map(|one| one.obstacles.clone()).collect(),
-        catalog: tables.catalog().unwrap_or_default().to_owned(),
-        tables: uses
-            .iter()
-            .map(|one| (&one.table.old, one.table.clone()))
-            .collect::<BTreeMap<_, _>>()
-            .into_values()
-            .collect(),
-    };
-    let reply = ask(&question)?;
-    let new = reply.sql.trim().trim_end_matches(';');
-    let verdict = if new.is_empty() { Err(reply.cannot) } else { check_reply(tables, old, new) };
-    for one in uses.iter_mut().filter(|one| !one.is_moved) {
-        match &verdict {
-            Ok(()) => (one.changes, one.obstacles) = (["a model rewrote the statement".to_owned()].into(), [].into()),
-            Err(why) if !one.obstacles.is_empty() => {
-                one.refuse(format!("the model has no rewrite either: {}", skein_model::shown::shortened(why, 150)))
-            }
-            Err(_) => {}
-        }
-    }
-    if verdict.is_ok() {
-        let marked = format!("-- {COMMENT} a model wrote this statement\n{}{new}", indentation(text, unit.range.start));
-        (unit.rewrite.edits, unit.by_model) = (vec![Edit::replace(unit.range.clone(), marked)], true);
-    }
-    Ok(())
+type Ask<'a> = &'a dyn Fn(&RewriteQuestion) -> Result<RewriteReply>;
+
+/// The replies so far, by the positions of the file and of the statement.
+pub(crate) struct Consultation<'a> {
+    ask: Ask<'a>,
+    exchanges: HashMap<(usize, usize), Exchange>,
 }
 
-/// A reply must be one query or write, over the new tables in the place of the old, that writes what the statement wrote.
-fn check_reply(tables: &Tables<'_>, old: &str, new: &str) -> Result<(), String> {
-    let facts = |sql: &str| {
+#[derive(Default)]
+struct Exchange {
+    /// Each rejected reply, with the reason.
+    rejected: Vec<(String, String)>,
+    /// Why the model has given up.
+    declined: Option<String>,
+    /// The last reply, if it has failed no check.
+    accepted: Option<String>,
+    /// The engine's verdict on that reply.
+    proof: Option<Verdict>,
+}
+
+impl Scan {
+    /// Scans with the model's edits for statements that no rule can rewrite. With a verifier, each such edit runs on the engine.
+    ///
+    /// # Errors
+    /// When `ask` fails, or the engine cannot be reached.
+    pub fn with_model(files: &Files, options: &Options, ask: Ask<'_>, verifier: Option<&Verifier<'_>>) -> Result<Self> {
+        let mut model = Consultation { ask, exchanges: HashMap::new() };
+        loop {
+            let scan = Self::consulting(files, options, &mut model)?;
+            match verifier {
+                Some(verifier) if scan.uses.iter().any(|one| model.is_untried(one)) => {
+                    model.verify(scan, files, verifier)?
+                }
+                _ => return Ok(scan),
+            }
+        }
+    }
+}
+
+impl Consultation<'_> {
+    fn is_untried(&self, finding: &crate::Finding) -> bool {
+        let is_open = |exchange: &Exchange| exchange.accepted.is_some() && exchange.proof.is_none();
+        finding.consumer.by_model && self.exchanges.get(&finding.place).is_some_and(is_open)
+    }
+
+    /// Gives each untried reply a verdict, or rejects it.
+    fn verify(&mut self, mut scan: Scan, files: &Files, verifier: &Verifier<'_>) -> Result<()> {
+        let mut new = Scan::of(&scan.rewritten(files), verifier.options);
+        let edited: BTreeSet<String> =
+            scan.uses.iter().filter(|one| self.is_untried(one)).map(|one| one.consumer.file.clone()).collect();
+        scan.scripts.retain(|name, _| edited.contains(name));
+        // The reasons go to the model, which must see no values.
+        Verifier { conceals_values: true, ..*verifier }.verify(&mut scan, &mut new)?;
+        for finding in &scan.uses {
+            if !self.is_untried(finding) {
+                continue;
+            }
+            let exchange = self.exchanges.entry(finding.place).or_default();
+            let evidence = finding.evidence.clone().unwrap_or_else(|| "it was not run".to_owned());
+            match finding.consumer.level.unwrap_or(ProofLevel::Parses) {
+                ProofLevel::Differs => exchange.rejected.extend(exchange.accepted.take().map(|sql| (sql, evidence))),
+                level => exchange.proof = Some((level, evidence)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a held statement the model's edit, if one passes the checks.
+    pub(crate) fn consult(&mut self, reader: Reader<'_, '_>, unit: &mut Unit<'_>) -> Result<()> {
+        let tables = reader.repository.tables(unit.runner());
+        let text = &*reader.source().text;
+        // Only a person knows which table a name means, and what else a setting moves.
+        let is_plain = |one: &Use<'_>| {
+            let name = &text[one.range.clone()];
+            one.table.obstacle.is_none() && !one.lacks_database && name.contains('.') && !name.contains(['{', '/', '$'])
+        };
+        if unit.defines
+            || unit.has_outer_cause
+            || unit.runner().obstacle().is_some()
+            || !unit.rewrite.uses.iter().all(is_plain)
+        {
+            return Ok(());
+        }
+        let old = &text[unit.range.clone()];
+        let exchange = self.exchanges.entry((reader.file, unit.range.start)).or_default();
+        while exchange.accepted.is_none() && exchange.declined.is_none() && exchange.rejected.len() < MAX_REPLIES {
+            let reply = (self.ask)(&question(tables, old, unit, &exchange.rejected))?;
+            match reply.sql.trim().trim_end_matches(';').trim_end() {
+                "" => exchange.declined = Some(reply.cannot),
+                new => match checked_reply(tables, unit, old, new) {
+                    Ok(new) => exchange.accepted = Some(new),
+                    Err(why) => exchange.rejected.push((new.to_owned(), why)),
+                },
+            }
+        }
+        let Some(new) = &exchange.accepted else {
+            let why = exchange.declined.as_ref().or(exchange.rejected.last().map(|(_, why)| why));
+            let why = format!("the model has no rewrite either: {}", shortened(why.map_or("", String::as_str), 150));
+            unit.rewrite.uses.iter_mut().filter(|one| !one.obstacles.is_empty()).for_each(|one| one.refuse(&why));
+            return Ok(());
+        };
+        let is_verified = exchange.proof.as_ref().is_some_and(|(level, _)| *level == ProofLevel::SameResult);
+        let mark = is_verified.then(|| Mark::Verified.text(&fingerprint(new, &unit.rewrite.uses)));
+        let indent = indentation(text, unit.range.start);
+        let comments: String =
+            [BY_MODEL].into_iter().chain(mark.as_deref()).map(|line| format!("-- {line}\n{indent}")).collect();
+        let change = if is_verified {
+            "a model rewrote the statement"
+        } else {
+            "a model rewrote the statement, which stays open until it is verified"
+        };
+        for one in unit.rewrite.uses.iter_mut().filter(|one| one.is_pending()) {
+            one.changes = [change.to_owned()].into();
+            one.obstacles.clear();
+        }
+        unit.rewrite.edits = vec![Edit::replace(unit.range.clone(), comments + new)];
+        unit.by_model = true;
+        unit.proof.clone_from(&exchange.proof);
+        Ok(())
+    }
+}
+
+fn question(tables: &Tables<'_>, sql: &str, unit: &Unit<'_>, rejected: &[(String, String)]) -> RewriteQuestion {
+    let engine = if unit.runner() == Runner::Hive { "Hive 4" } else { "Spark" };
+    let mut reasons = vec![format!("{engine} runs the statement")];
+    let mut used = BTreeMap::new();
+    for one in &unit.rewrite.uses {
+        let outcome = Outcome::of(tables, one, unit);
+        reasons.extend(outcome.reasons.into_iter().chain(outcome.edits));
+        let new = if tables.keeps_name(one.table) { &one.table.old } else { &one.table.new };
+        used.insert(&one.table.old, TableMapping { new: new.clone(), ..one.table.clone() });
+    }
+    reasons.extend(rejected.iter().map(|(sql, why)| format!("rejected reply: {sql}\nbecause: {why}")));
+    let catalog = tables.catalog().unwrap_or_default().to_owned();
+    RewriteQuestion { sql: sql.to_owned(), reasons, catalog, tables: used.into_values().collect() }
+}
+
+/// The facts about a statement that a reply is judged by.
+struct Facts<'m> {
+    uses: Vec<Use<'m>>,
+    /// The names of the other tables that it writes.
+    other_targets: Vec<String>,
+    /// Whether it is one query or write, with nothing around it.
+    is_plain: bool,
+}
+
+impl<'m> Facts<'m> {
+    fn of(tables: &Tables<'m>, session: &Session, sql: &str) -> Result<Self, String> {
         let mut code = Code::new(sql);
         code.mask_templates(0..sql.len());
-        sql::alone(tables, (&code.text, &Session::default()), |site, statement| {
+        sql::alone(tables, (&code.text, session), |site, statement| {
             let uses = site.rewrite(statement).uses;
-            let is_own = |name: &Span| uses.iter().any(|one| one.range == site.bytes(name));
-            let others = statement
-                .targets
-                .iter()
-                .filter(|(name, _)| !is_own(name))
-                .map(|(name, _)| code.text[site.bytes(name)].to_lowercase());
-            let used: std::collections::BTreeSet<_> =
-                uses.iter().map(|one| (one.table.old.clone(), one.writes)).collect();
+            let is_other = |name: &&Span| uses.iter().all(|one| one.range != site.bytes(name));
+            let others = statement.targets.iter().map(|(name, _)| name).filter(is_other);
+            let other_targets = others.map(|name| code.text[site.bytes(name)].to_lowercase()).collect();
             let has_files = site.tokens.iter().any(|token| token.is("DIRECTORY|LOCATION"));
-            let ends_clean = site.tokens.last().is_some_and(|last| last.end() == sql.len());
-            (
-                (used, others.collect::<Vec<_>>()),
-                uses.iter().all(|one| one.is_moved),
-                !statement.queries.is_empty() && !has_files && ends_clean,
-            )
+            let whole = site.bytes(&(0..site.tokens.len()));
+            let is_bare = whole.start == 0 && ["", MOVED_MARK].contains(&&sql[whole.end..]);
+            Self { other_targets, is_plain: !statement.queries.is_empty() && !has_files && is_bare, uses }
         })
-    };
-    match (facts(old)?, facts(new)?) {
-        (_, (_, _, false)) => Err("its reply is no plain query or write".to_owned()),
-        (_, (_, false, _)) => Err("its reply still uses an old table".to_owned()),
-        ((before, ..), (after, ..)) if before != after => Err("its reply reads or writes other tables".to_owned()),
-        _ => Ok(()),
     }
+
+    fn accesses(&self) -> BTreeSet<(&TableName, bool)> {
+        self.uses.iter().map(|one| (&one.table.old, one.writes)).collect()
+    }
+}
+
+/// The reply as it is written into the file. It must use the new tables as the statement used the old ones, and pass the checks
+/// of any moved statement.
+fn checked_reply(tables: &Tables<'_>, unit: &Unit<'_>, old: &str, reply: &str) -> Result<String, String> {
+    let session = Session { mode: unit.known_mode.clone(), ..Session::default() };
+    let uses = Facts::of(tables, &session, reply)?.uses;
+    let kept = uses.iter().filter(|one| !one.is_moved && tables.keeps_name(one.table));
+    let marks: Vec<Edit> = kept.map(|one| Edit::insert(one.range.end, Nesting::EndsValue, MOVED_MARK)).collect();
+    let new = applied_to_text(reply, &marks);
+    let before = Facts::of(tables, &session, old)?;
+    let mut after = Facts::of(tables, &session, &new)?;
+    if !after.is_plain {
+        return Err("its reply is no plain query or write".to_owned());
+    }
+    if !after.uses.iter().all(|one| one.is_moved) {
+        return Err("its reply still uses an old table".to_owned());
+    }
+    if before.accesses() != after.accesses() || before.other_targets != after.other_targets {
+        return Err("its reply reads or writes other tables".to_owned());
+    }
+    after.uses.iter_mut().for_each(|one| sql::moved::check_catalog(tables, unit.runner(), one));
+    let failed: Vec<&str> =
+        after.uses.iter().flat_map(|one| one.faults.iter().chain(&one.doubts)).map(String::as_str).collect();
+    if failed.is_empty() { Ok(new) } else { Err(failed.join(", and ")) }
 }

@@ -12,8 +12,8 @@ use crate::Options;
 pub(crate) const MOVED_MARK: &str = " /* iceberg */";
 /// Stands for a part of a name or a path that is not known.
 pub(crate) const WILDCARD: char = '\u{3}';
-/// Spark's and Hive's names for the catalog of the old tables.
-const OLD_CATALOGS: [&str; 3] = ["spark_catalog", "hive", "hive_metastore"];
+/// The engines' names for the catalog of the old tables.
+const OLD_CATALOGS: [&str; 4] = ["spark_catalog", "hive", "hive_metastore", "awsdatacatalog"];
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Named<'a> {
@@ -79,7 +79,7 @@ impl<'a> Tables<'a> {
         let is_ours = catalog.is_some_and(|catalog| catalog.eq_ignore_ascii_case(&self.options.mapping.catalog));
         match (self.old.get(&key).copied(), self.new.get(&key).copied()) {
             (Some(old), _) if is_legacy => Named::Old(old),
-            (_, Some(new)) if is_ours || (is_legacy && self.catalog().is_none()) => Named::Moved(new),
+            (_, Some(new)) if is_ours || is_legacy => Named::Moved(new),
             _ if is_ours && !is_legacy || is_in_other_database(&name) => Named::Other,
             (_, new) => {
                 let may_be = |old: &&TableMapping| {
@@ -109,8 +109,9 @@ impl<'a> Tables<'a> {
         self.old.keys().any(|old| fits(name, old))
     }
 
+    /// The words that can mention a table, under its old name or its new one.
     pub(crate) fn words(&self) -> impl Iterator<Item = &String> {
-        self.by_word.keys()
+        self.by_word.keys().chain(self.options.mapping.tables.iter().map(|table| &table.new.table))
     }
 
     /// The tables whose name or folder ends with `word`.
@@ -250,6 +251,25 @@ impl Legacy for OldColumn {
     fn stays(&self) -> bool {
         matches!(&self.now, ColumnFate::Kept(name) | ColumnFate::Changed(name) if name.eq_ignore_ascii_case(&self.name))
     }
+}
+
+/// Whether the old table has partitions.
+pub(crate) fn was_partitioned(table: &TableMapping) -> bool {
+    table.columns.iter().any(|column| column.partition)
+}
+
+/// Whether the new table has a column of this name.
+pub(crate) fn has_column(table: &TableMapping, name: &str) -> bool {
+    table.new_columns.iter().any(|new| new.name.eq_ignore_ascii_case(name))
+}
+
+/// What became of a column whose name the new table lacks.
+pub(crate) fn lost_name(table: &TableMapping, name: &str) -> Option<String> {
+    let old = table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(name) && !has_column(table, name))?;
+    Some(match old.value("") {
+        Some(value) => format!("the new table has no column {}: use {value}", old.name),
+        None => format!("the policy drops the column {}", old.name),
+    })
 }
 
 /// Whether `*` gives the same columns as before.

@@ -71,7 +71,10 @@ impl Scan {
             self.unread.iter().map(|one| result("not-understood", "warning", one.why.clone(), &one.file, one.line));
         let rules = [
             ("needs-edit", "It uses a table that moves to Iceberg. `skein consumers rewrite` has an edit for it."),
-            ("needs-person", "It uses a table that moves to Iceberg, and no rule can rewrite it."),
+            (
+                "needs-person",
+                "It uses a table that moves to Iceberg, and no rule can rewrite it, or its edit fails a check.",
+            ),
             ("not-understood", "It is not understood, and may use a table that moves to Iceberg."),
         ];
         let rules = rules.map(|(id, text)| json!({ "id": id, "shortDescription": { "text": text } }));

@@ -4,23 +4,28 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Mutex;
 
 use serde::Serialize;
-use skein_ledger::consumers::{Consumer, ConsumerState};
+use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
+use skein_protocol::consumers::TableMapping;
 
 use crate::Options;
-use crate::aside::{self, SetAside};
+use crate::aside::{self, AsideReason, SetAside};
+use crate::checks::marks::{self, Mark};
+use crate::checks::unchanged;
+use crate::checks::verdict::Outcome;
 use crate::code::{indentation, line_start};
 use crate::edit::{self, COMMENT, Edit, Nesting};
+use crate::jobs::Job;
 use crate::languages::{self, dbt, host};
 use crate::mentions::{self, Finder};
-use crate::model::{Ask, consult};
-use crate::names::{Named, Tables};
+use crate::model::Consultation;
+use crate::names::Tables;
 use crate::reader::{Reader, Reading, Repository, Unit};
 use crate::repository::engine::{self, Engine, Question};
 use crate::repository::files::{Files, Language};
 use crate::repository::runner::Runner;
 use crate::repository::source::Source;
-use crate::repository::variables::{Setting, Variables};
+use crate::repository::variables::Variables;
 use crate::repository::versions::{self, CommonSql, SPARK_SINCE};
 use crate::sql::Use;
 use crate::{jobs, sharing, surroundings};
@@ -43,6 +48,19 @@ pub struct Finding {
     pub engine: Option<String>,
     /// The question that holds its edit up.
     pub question: Option<Question>,
+    /// Every edit that it needs, as far as Skein knows them.
+    pub edits: Vec<String>,
+    /// The comment that settles it: a person's after checking it, or the one that `verify` has earned.
+    pub mark: Option<String>,
+    /// The positions of its file and of its statement.
+    #[serde(skip)]
+    pub(crate) place: (usize, usize),
+    /// Whether its code names the new table.
+    #[serde(skip)]
+    pub(crate) names_new_table: bool,
+    /// The mark that settles it once the engine gives the same result, if nothing else is open.
+    #[serde(skip)]
+    pub(crate) mark_to_earn: Option<String>,
 }
 
 /// A file, or a part of one, that is not understood. It may use any table.
@@ -57,6 +75,15 @@ pub struct Unread {
     pub why: String,
     /// Whether it was parsed, and only the value of a variable is missing.
     pub lacks_value: bool,
+    /// The comment with which a person settles it after checking it.
+    pub mark: Option<String>,
+}
+
+impl Unread {
+    /// A whole file. No mark settles it.
+    pub(crate) fn of_file(file: String, why: String) -> Self {
+        Self { file, line: 1, why, lacks_value: false, mark: None }
+    }
 }
 
 /// A statement for the engine, or why it cannot be run.
@@ -79,6 +106,9 @@ pub struct Scan {
     pub unread: Vec<Unread>,
     /// The mentions that are grouped instead of being listed as uses, by file.
     pub set_aside: Vec<SetAside>,
+    /// After a verification, the uses in the new code that are still open or have earned a mark.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub new_code: Vec<Finding>,
     #[serde(skip)]
     edits: BTreeMap<usize, Vec<Edit>>,
     /// The statements of each file, by its name.
@@ -108,86 +138,68 @@ impl Scan {
     #[must_use]
     pub fn of(files: &Files, options: &Options) -> Self {
         let sources = sources(files);
-        let (repository, mut readings, held) = read(files, &sources, options);
-        hold_together(&repository, &mut readings, &held);
-        Self::finished(files, &repository, readings)
+        Analysis::of(files, &sources, options).finished(files)
     }
 
     /// The same, with the model's edits for statements that no rule can rewrite.
-    ///
-    /// # Errors
-    /// When `ask` fails.
-    pub fn with_model(files: &Files, options: &Options, ask: Ask<'_>) -> anyhow::Result<Self> {
+    pub(crate) fn consulting(files: &Files, options: &Options, model: &mut Consultation<'_>) -> anyhow::Result<Self> {
         let sources = sources(files);
-        let (repository, mut readings, held) = read(files, &sources, options);
-        for (source, reading) in
-            sources.iter().zip(&mut readings).filter(|(source, _)| source.language == Language::Sql)
+        let mut analysis = Analysis::of(files, &sources, options);
+        for (file, reading) in
+            analysis.readings.iter_mut().enumerate().filter(|(file, _)| sources[*file].language == Language::Sql)
         {
             for unit in reading.units.iter_mut().filter(|unit| unit.rewrite.is_held() && unit.anchor.is_some()) {
-                consult(repository.tables(unit.runner()), &source.text, unit, ask)?;
+                model.consult(analysis.repository.reader(file), unit)?;
             }
         }
-        hold_together(&repository, &mut readings, &held);
-        Ok(Self::finished(files, &repository, readings))
+        Ok(analysis.finished(files))
     }
 
-    fn finished(files: &Files, repository: &Repository<'_, '_>, readings: Vec<Reading<'_>>) -> Self {
-        let mut scan =
-            Self { files: files.read.len() + files.unread.len(), unread: files.unread.clone(), ..Self::default() };
-        for (position, (file, reading)) in files.read.iter().zip(readings).enumerate() {
-            let source = &repository.files[position];
-            let ends: Vec<usize> = file.text().match_indices('\n').map(|(at, _)| at).collect();
-            let line =
-                |at: usize| u32::try_from(ends.partition_point(|end| *end < source.origin(at)) + 1).unwrap_or(u32::MAX);
-            for (at, why, lacks_value) in reading.unread {
-                scan.unread.push(Unread { file: file.name.clone(), line: line(at), why, lacks_value });
+    fn add_file(&mut self, reader: Reader<'_, '_>, reading: Reading<'_>) {
+        let Reader { repository, file: position, .. } = reader;
+        let source = reader.source();
+        let ends: Vec<usize> = source.file.text().match_indices('\n').map(|(at, _)| at).collect();
+        let line =
+            |at: usize| u32::try_from(ends.partition_point(|end| *end < source.origin(at)) + 1).unwrap_or(u32::MAX);
+        for (at, why, lacks_value) in reading.unread {
+            let fingerprint = marks::fingerprint(marks::line_at(&source.text, at), &[]);
+            if !Mark::Checked.is_in(source, &fingerprint) {
+                let mark = Some(Mark::Checked.text(&fingerprint));
+                self.unread.push(Unread { file: source.name.to_owned(), line: line(at), why, lacks_value, mark });
             }
-            let set_aside = reading.set_aside.iter().map(|(at, reason)| (line(*at), *reason));
-            scan.set_aside.extend(aside::grouped(&file.name, set_aside));
-            for mut unit in reading.units {
-                let first = scan.uses.len();
-                unit.rewrite.uses.sort_by_key(|one| one.range.start);
-                for one in &unit.rewrite.uses {
-                    let (state, note) = verdict(one, &unit);
-                    let tables = repository.spark.namesakes(&one.table.old.table);
-                    for table in tables.filter(|table| one.lacks_database || table.old == one.table.old) {
-                        let consumer = Consumer {
-                            table: table.old.clone(),
-                            file: file.name.clone(),
-                            line: line(one.range.start),
-                            writes: one.writes,
-                            state,
-                            level: None,
-                            by_model: unit.by_model && !unit.rewrite.is_held(),
-                            note: note.clone(),
-                        };
-                        let engine = unit.engine.as_ref().and_then(Engine::reason);
-                        let question = if one.is_moved { None } else { unit.question.clone() };
-                        scan.uses.push(Finding { consumer, open: one.is_open, evidence: None, engine, question });
-                    }
-                }
-                let tables = repository.tables(unit.runner());
-                let sql = unit.sql.take().map(|sql| match tables.engine {
+        }
+        let set_aside = reading.set_aside.iter().map(|(at, reason)| (line(*at), *reason));
+        self.set_aside.extend(aside::grouped(source.name, set_aside));
+        for mut unit in reading.units {
+            let first = self.uses.len();
+            unit.rewrite.uses.sort_by_key(|one| one.range.start);
+            for one in &unit.rewrite.uses {
+                self.uses.extend(findings(reader, &unit, one, line(one.range.start)));
+            }
+            let tables = repository.tables(unit.runner());
+            // The verifier has no session with Trino.
+            let sql =
+                unit.sql.clone().filter(|_| unit.runner() != Runner::OtherEngine).map(|sql| match tables.engine {
                     engine if engine == tables.options.engine => sql,
                     LegacyEngine::Hive => Err("Hive runs it: verify it there, with --hive".to_owned()),
                     LegacyEngine::Spark => Err("Spark runs it: verify it there, without --hive".to_owned()),
                 });
-                let findings = first..scan.uses.len();
-                scan.scripts.entry(file.name.clone()).or_default().extend(sql.map(|sql| Runnable { sql, findings }));
-                if unit.rewrite.is_held() {
-                    unit.rewrite.edits = Vec::from_iter(comment(source, &unit));
-                    unit.rewrite.remote.clear();
-                }
-                for (file, edit) in
-                    unit.rewrite.edits.into_iter().map(|edit| (position, edit)).chain(unit.rewrite.remote)
-                {
-                    scan.edits.entry(file).or_default().push(repository.files[file].encoded(edit));
-                }
+            let findings = first..self.uses.len();
+            self.scripts.entry(source.name.to_owned()).or_default().extend(sql.map(|sql| Runnable { sql, findings }));
+            if unit.rewrite.is_held() {
+                unit.rewrite.edits = Vec::from_iter(comment(source, &unit));
+                unit.rewrite.remote.clear();
+            }
+            for (file, edit) in unit.rewrite.edits.into_iter().map(|edit| (position, edit)).chain(unit.rewrite.remote) {
+                self.edits.entry(file).or_default().push(repository.files[file].encoded(edit));
             }
         }
-        scan.unread.sort();
-        scan.unread.dedup();
-        scan
+    }
+
+    /// Whether no use is open, and everything is understood.
+    #[must_use]
+    pub fn is_clean(&self) -> bool {
+        self.unread.is_empty() && !self.uses.iter().any(|one| one.consumer.state.is_left())
     }
 
     /// The same files with the edits.
@@ -195,7 +207,8 @@ impl Scan {
     pub fn rewritten(&self, files: &Files) -> Files {
         let mut files = files.clone();
         for (file, edits) in &self.edits {
-            files.read[*file].bytes = edit::applied(&files.read[*file].bytes, edits);
+            let file = &mut files.read[*file];
+            file.replace(edit::applied(&file.bytes, edits));
         }
         files
     }
@@ -223,22 +236,44 @@ impl Scan {
     }
 }
 
-/// The state of a use, and its note.
-fn verdict(found: &Use<'_>, unit: &Unit<'_>) -> (ConsumerState, String) {
-    let joined = |notes: &BTreeSet<String>| Vec::from_iter(notes.iter().map(String::as_str)).join("; ");
-    match () {
-        () if found.is_moved => (ConsumerState::Moved, String::new()),
-        () if !found.obstacles.is_empty() => (ConsumerState::NeedsPerson, joined(&found.obstacles)),
-        () if unit.rewrite.is_held() => {
-            (ConsumerState::NeedsPerson, "another part of its statement needs a person".to_owned())
-        }
-        () if found.changes.is_empty() => (ConsumerState::Fine, String::new()),
-        () if unit.runner() == Runner::Hive => (
-            ConsumerState::NeedsEdit,
-            joined(&found.changes) + "; Hive runs it, and needs version 4 and the new table in its metastore",
-        ),
-        () => (ConsumerState::NeedsEdit, joined(&found.changes)),
-    }
+/// The findings of a use: one for each table that it may mean.
+fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32) -> Vec<Finding> {
+    let source = reader.source();
+    let tables = reader.repository.tables(unit.runner());
+    let outcome = Outcome::of(tables, found, unit);
+    let needs_person = outcome.state == ConsumerState::NeedsPerson;
+    let mark = |mark: Mark| mark.text(&marks::fingerprint_of(source, unit));
+    let is_verified = outcome.state == ConsumerState::Moved && unit.mark == Some(Mark::Verified);
+    let (level, evidence) = unit.proof.clone().filter(|_| !needs_person).unzip();
+    let finding = Finding {
+        consumer: Consumer {
+            table: found.table.old.clone(),
+            file: source.name.to_owned(),
+            line,
+            writes: found.writes,
+            state: outcome.state,
+            level: level.or(is_verified.then_some(ProofLevel::SameResult)),
+            by_model: unit.by_model && !unit.rewrite.is_held(),
+            note: outcome.note(),
+        },
+        open: found.is_open && needs_person,
+        evidence,
+        engine: unit.engine.as_ref().and_then(Engine::reason),
+        question: unit.question.clone().filter(|_| needs_person),
+        edits: outcome.edits,
+        mark: (needs_person && (found.is_moved || tables.keeps_name(found.table))).then(|| mark(Mark::Checked)),
+        place: (reader.file, unit.range.start),
+        names_new_table: found.is_moved,
+        mark_to_earn: (needs_person && found.is_moved && found.faults.is_empty()).then(|| mark(Mark::Verified)),
+    };
+    let meant =
+        tables.namesakes(&found.table.old.table).filter(|table| found.lacks_database || table.old == found.table.old);
+    let of_table = |table: &TableMapping| {
+        let mut finding = finding.clone();
+        finding.consumer.table = table.old.clone();
+        finding
+    };
+    meant.map(of_table).collect()
 }
 
 fn sources(files: &Files) -> Vec<Source<'_>> {
@@ -248,54 +283,62 @@ fn sources(files: &Files) -> Vec<Source<'_>> {
 /// The settings that must stay, by file and position, each with the reason.
 type HeldSettings = HashMap<(usize, usize), String>;
 
-fn read<'a, 'm>(
-    all: &Files,
-    files: &'a [Source<'a>],
-    options: &'m Options,
-) -> (Repository<'a, 'm>, Vec<Reading<'m>>, HeldSettings) {
-    let tables = Tables::of(options);
-    let definitions = each(files.len(), |file| languages::definitions(&files[file]));
-    let placeholders = mentions::placeholders(files);
-    let variables = Variables::of(files, definitions, &options.variables);
-    let mut repository = Repository {
-        files,
-        script_engines: engine::of_scripts(files, &variables.calls, options),
-        variables,
-        spark: tables.on(LegacyEngine::Spark, placeholders.clone()),
-        hive: tables.on(LegacyEngine::Hive, placeholders),
-        common_sql: CommonSql::of_files(files),
-        programs_set_mode: files.iter().any(host::sets_mode),
-    };
-    let mut broken = Vec::new();
-    let mut other_sources = Vec::new();
-    for (position, file) in
-        files.iter().enumerate().filter(|(_, file)| file.name.ends_with(".yml") || file.name.ends_with(".yaml"))
-    {
-        let runner = dbt::runner(&repository, file);
-        let sources = dbt::sources(repository.tables(runner), position, &file.text);
-        for (name, mut value) in sources.map_err(|why| broken.push((position, why))).into_iter().flatten() {
-            if !matches!(tables.find(&value.text, None), Named::Old(_)) {
-                other_sources.extend(value.chain.clone());
-            }
-            if runner == Runner::Unclear {
-                value.setting =
-                    Setting::Fixed("the models of its dbt project do not all have one known engine".to_owned());
-            }
-            repository.variables.define(name, value);
+/// All files, each read by itself, before their holds have spread.
+struct Analysis<'a, 'm> {
+    repository: Repository<'a, 'm>,
+    readings: Vec<Reading<'m>>,
+    jobs: Vec<Job>,
+    held: HeldSettings,
+    unread: Vec<Unread>,
+}
+
+impl<'a, 'm> Analysis<'a, 'm> {
+    fn of(all: &Files, files: &'a [Source<'a>], options: &'m Options) -> Self {
+        let tables = Tables::of(options);
+        let definitions = each(files.len(), |file| languages::definitions(&files[file]));
+        let placeholders = mentions::placeholders(files);
+        let variables = Variables::of(files, definitions, &options.variables);
+        let mut repository = Repository {
+            files,
+            script_engines: engine::of_scripts(files, &variables.calls, options),
+            variables,
+            spark: tables.on(LegacyEngine::Spark, placeholders.clone()),
+            hive: tables.on(LegacyEngine::Hive, placeholders),
+            common_sql: CommonSql::of_files(files),
+            programs_set_mode: files.iter().any(host::sets_mode),
+        };
+        let (graphs, mut unread) = dbt::graphs(files);
+        unread.extend(all.unread.iter().cloned());
+        graphs.iter().for_each(|graph| graph.define(&mut repository));
+        let finder = Finder::of(&tables);
+        let mut readings =
+            each(files.len(), |file| languages::read(repository.reader(file), finder.mentions(&files[file].text)));
+        graphs.iter().for_each(|graph| graph.add_uses(&repository, &mut readings));
+        let held = sharing::held_settings(&repository, &all.unread, &mut readings);
+        let old_spark = versions::old_spark(files);
+        for (file, reading) in readings.iter_mut().enumerate() {
+            hold_for_old_spark(&files[file], old_spark, reading);
+            list_open(repository.reader(file), reading);
         }
+        let jobs = jobs::of(&repository, &readings);
+        jobs::refuse_legacy_casts(&repository, &jobs, &mut readings);
+        for (file, reading) in readings.iter_mut().enumerate() {
+            marks::apply(repository.reader(file), reading);
+        }
+        Self { repository, readings, jobs, held, unread }
     }
-    let finder = Finder::of(&tables);
-    let mut readings =
-        each(files.len(), |file| languages::read(repository.reader(file), finder.mentions(&files[file].text)));
-    broken.into_iter().for_each(|(file, why)| readings[file].unread.push((0, why, false)));
-    other_sources.into_iter().for_each(|(file, range)| readings[file].mentions.explain(range));
-    let held = sharing::held_settings(&repository, &all.unread, &mut readings);
-    let old_spark = versions::old_spark(files);
-    for (file, reading) in readings.iter_mut().enumerate() {
-        hold_for_old_spark(&files[file], old_spark, reading);
-        list_open(repository.reader(file), reading);
+
+    fn finished(self, files: &Files) -> Scan {
+        let Self { repository, mut readings, jobs, held, unread } = self;
+        hold_together(&repository, &jobs, &mut readings, &held);
+        let mut scan = Scan { files: files.read.len() + files.unread.len(), unread, ..Scan::default() };
+        for (file, reading) in readings.into_iter().enumerate() {
+            scan.add_file(repository.reader(file), reading);
+        }
+        scan.unread.sort();
+        scan.unread.dedup();
+        scan
     }
-    (repository, readings, held)
 }
 
 /// Holds the edits for Spark if the user states too old a version, and asks if the file `shown_by` has one.
@@ -318,26 +361,34 @@ fn hold_for_old_spark(source: &Source<'_>, shown_by: Option<&str>, reading: &mut
 
 /// Makes units of the mentions that are left, once for each table and line, and holds the statements that they are in.
 fn list_open<'m>(reader: Reader<'_, 'm>, reading: &mut Reading<'m>) {
-    let mut open: Vec<Use<'m>> =
-        reading.mentions.iter().flat_map(|range| surroundings::open_uses(reader, &range)).collect();
-    open.append(&mut reading.open);
+    let mentioned =
+        reading.mentions.iter().flat_map(|range| surroundings::open_uses(reader, &range, reading.only_reads));
+    let (labels, mut open): (Vec<_>, Vec<_>) = mentioned.partition(|one| surroundings::is_label(reader, one));
+    reading.set_aside.extend(labels.iter().map(|one| (one.range.start, AsideReason::Label)));
+    for mut found in std::mem::take(&mut reading.open) {
+        unchanged::release_unparsed(reader.tables, reader.runner(), &reader.source().text, &mut found);
+        open.push(found);
+    }
     let mut seen = HashSet::new();
     open.retain(|one| seen.insert((line_start(&reader.source().text, one.range.start), &one.table.old, one.writes)));
     let starts: BTreeSet<usize> = open.iter().map(|one| one.range.start).collect();
     reading.set_aside.retain(|(at, _)| !starts.contains(at));
+    let starts: BTreeSet<usize> = open.iter().filter(|one| !one.is_unchanged).map(|one| one.range.start).collect();
     for (range, why) in &reading.unparsed {
         reading.unread.extend(starts.range(range.clone()).next().map(|at| (*at, why.clone(), false)));
     }
     for unit in reading.units.iter_mut().filter(|unit| starts.range(unit.range.clone()).next().is_some()) {
         unit.rewrite.hold("its statement also has an open mention");
     }
-    reading.units.extend(open.into_iter().map(|one| Unit::of(Use { is_open: true, ..one })));
+    let engine =
+        reader.repository.script_engines[reader.file].clone().filter(|engine| engine.runner == Runner::OtherEngine);
+    let unit = |one| Unit { engine: engine.clone(), ..Unit::of(Use { is_open: true, ..one }) };
+    reading.units.extend(open.into_iter().map(unit));
     reading.units.sort_by_key(|unit| unit.range.start);
 }
 
 /// A setting moves all that use it, so it is changed only if all of them are rewritten. So is a job.
-fn hold_together(repository: &Repository<'_, '_>, readings: &mut [Reading<'_>], held: &HeldSettings) {
-    let jobs = jobs::of(repository, readings);
+fn hold_together(repository: &Repository<'_, '_>, jobs: &[Job], readings: &mut [Reading<'_>], held: &HeldSettings) {
     jobs::hold_qualified_frames(repository, readings);
     let mut pinned: HashSet<(usize, usize)> = readings.iter().flat_map(|reading| reading.pinned.clone()).collect();
     // Spark and Hive need different names.

@@ -5,6 +5,7 @@ use std::ops::Range;
 use skein_protocol::consumers::TableMapping;
 
 use crate::aside::AsideReason;
+use crate::checks::unchanged;
 use crate::code::{Hole, line_start, range_in};
 use crate::mentions::{BEFORE_TABLES, expects_table, is_word_char, may_write, words_before};
 use crate::names::{Named, WILDCARD, fits, path};
@@ -26,16 +27,18 @@ struct Surroundings<'a> {
     /// Up to the end of the line.
     after: &'a str,
     language: Language,
+    /// Whether the first line of its file, the header of rows, speaks of tables.
+    has_column_of_tables: bool,
 }
 
 /// The uses that a mention may be; none if it is certainly something else.
-pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>) -> Vec<Use<'m>> {
+pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>, only_reads: bool) -> Vec<Use<'m>> {
     let around = Surroundings::of(reader, range);
     if around.is_dismissed() || around.is_partition_value() {
         return Vec::new();
     }
     let name_start = around.before.trim_end_matches(|c: char| !c.is_whitespace() && !"(,=".contains(c));
-    let writes = may_write(name_start);
+    let writes = !only_reads && may_write(name_start);
     if let Some(folder) = around.path() {
         let tables =
             reader.tables.mentioned_by(around.word).iter().filter(|table| around.may_be_folder(&folder, table));
@@ -43,7 +46,8 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>) -> Vec
     }
     // A test has the bare names that it expects of the code under test, which has them too.
     let is_test = pattern!(r"(?:^|/)(?:tests?/(?:.*/)?test_[^/]*\.py$|src/test/)").is_match(reader.source().name);
-    let named = match around.qualifier() {
+    let qualifier = around.qualifier();
+    let named = match &qualifier {
         Some(qualifier) => reader.tables.find(&format!("{qualifier}.{}", around.word), None),
         None if is_test && !expects_table(&around.before) => Named::Other,
         None if around.may_be_bare_name(reader.tables.mentioned_by(around.word)) => {
@@ -52,7 +56,8 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>) -> Vec
         None => Named::Other,
     };
     let why = match (named, writes) {
-        (Named::Moved(_) | Named::Other, _) => return Vec::new(),
+        (Named::Other, _) | (Named::Moved(_), false) => return Vec::new(),
+        (Named::Moved(_), true) => "it names the new table in a way that no rule can check, and may write it",
         (Named::Old(_), true)
             if pattern!(r"(?i)\binsert\s+(?:into|overwrite)\s+(?:table\s+)?$").is_match(name_start) =>
         {
@@ -64,7 +69,20 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>) -> Vec
             "it has the table's name, and no rule can tell what it means: if it is no use, mark its line with skein:ignore"
         }
     };
-    Vec::from_iter(Use::open(named, range.clone(), writes, why))
+    let Some(mut found) = Use::open(named, range.clone(), writes, why) else { return Vec::new() };
+    found.is_bare_word = qualifier.is_none() && !around.follows_sign_of_table();
+    unchanged::release_unparsed(reader.tables, reader.runner(), &reader.source().text, &mut found);
+    vec![found]
+}
+
+/// Whether a bare word is the name of an application, a task or a tag.
+pub(crate) fn is_label(reader: Reader<'_, '_>, found: &Use<'_>) -> bool {
+    let key = pattern!(
+        r#"(?ix) (?: \b(?:app|job|task|dag|flow|session)[._-]?(?:name|id) ["']? \s*[=:,]\s* ["']?
+                   | \btags["']? \s*[=:]\s* \[ (?:\s*["'][^"']*["']\s*,)* \s*["']?
+                   | \bdependencies\s*= [\w,\x20-]* ) $"#
+    );
+    found.is_bare_word && key.is_match(&Surroundings::of(reader, &found.range).before)
 }
 
 /// Whether a mention is written as code has it: after a keyword of SQL, as an option or a value, or in a path.
@@ -82,7 +100,7 @@ pub(crate) fn set_aside(
     reason: AsideReason,
     reading: &mut Reading<'_>,
 ) {
-    let open = mentions.filter(|range| !open_uses(reader, range).is_empty());
+    let open = mentions.filter(|range| !open_uses(reader, range, false).is_empty());
     reading.set_aside.extend(open.map(|range| (range.start, reason)));
 }
 
@@ -102,16 +120,24 @@ impl<'a> Surroundings<'a> {
                 .map_or(WILDCARD.to_string(), |value| value.text)
         });
         let after = &text[range.end..text.floor_char_boundary(range.end + CONTEXT_BYTES)];
+        let header = text[..text.floor_char_boundary(CONTEXT_BYTES)].lines().next().unwrap_or_default();
         Self {
             before: pattern!(r"\\[ntr]|%20").replace_all(&filled, " ").into_owned(),
             word: &text[range.clone()],
             after: after.lines().next().unwrap_or_default(),
             language: reader.source().cell_at(range.start).language,
+            has_column_of_tables: pattern!(r"(?i)table|tbl").is_match(header),
         }
     }
 
     fn line(&self) -> &str {
         self.before.rsplit('\n').next().unwrap_or_default()
+    }
+
+    /// Whether a keyword of SQL, or an option such as `--hive-table`, stands before it.
+    fn follows_sign_of_table(&self) -> bool {
+        let last = words_before(&self.before).next().unwrap_or_default();
+        last.contains("table") || BEFORE_TABLES.split('|').any(|word| word.eq_ignore_ascii_case(&last))
     }
 
     /// Whether it is marked, in a comment line, or the name of a variable or of a file.
@@ -200,9 +226,7 @@ impl<'a> Surroundings<'a> {
         let last = words_before(&self.before).next().unwrap_or_default();
         let follows_keyword = BEFORE_TABLES.split('|').any(|word| word.eq_ignore_ascii_case(&last));
         match self.language {
-            Language::Data => {
-                has_database || expects_table(&self.before) || pattern!(r"(?i)table").is_match(&self.before)
-            }
+            Language::Data => has_database || expects_table(&self.before) || self.has_column_of_tables,
             Language::OtherProgram => {
                 follows_keyword || line.ends_with(':') || line.matches(['"', '\'', '`']).count() % 2 == 1
             }

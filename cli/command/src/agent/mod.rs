@@ -1,5 +1,6 @@
 //! `agent` and `proposals`: asks for changes of a policy, shows them, and accepts them or writes them into a file.
 
+mod job_tools;
 pub(crate) mod mcp;
 
 use std::time::Duration;

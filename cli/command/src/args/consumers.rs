@@ -8,7 +8,7 @@ use skein_consumers::delivery::Author;
 /// What to do about the code that uses a policy's tables.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConsumersCommand {
-    /// Find the readers and writers of a policy's tables. Exit code 2 if some use old tables or are not understood.
+    /// Find the readers and writers of a policy's tables. Exit code 2 if some use old tables, fail a check or are not understood.
     Scan {
         #[command(flatten)]
         code: CodeArgs,
@@ -19,10 +19,12 @@ pub(crate) enum ConsumersCommand {
         #[arg(long, value_name = "FILE", conflicts_with = "report")]
         baseline: Option<PathBuf>,
     },
-    /// Edit them in place, for the new tables.
+    /// Edit them in place, for the new tables. With --hiveserver2, a model's edits are verified first.
     Rewrite {
         #[command(flatten)]
         code: CodeArgs,
+        #[command(flatten)]
+        engine: EngineArgs,
         /// Print the edits as a diff, and change no file.
         #[arg(long)]
         diff: bool,
@@ -128,7 +130,7 @@ pub(crate) struct TablesArgs {
 }
 
 /// Where code is verified.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct EngineArgs {
     /// HiveServer2 or Spark's Thrift server, or a YAML file with the keys of a connection to it. A password is taken from
     /// SKEIN_HIVESERVER2_PASSWORD.

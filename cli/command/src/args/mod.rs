@@ -195,6 +195,8 @@ pub(crate) enum Command {
         /// Also offer the tool that applies policies.
         #[arg(long)]
         allow_apply: bool,
+        #[command(flatten)]
+        engine: EngineArgs,
     },
     /// Submit a policy: create a migration for each table that it selects.
     ///

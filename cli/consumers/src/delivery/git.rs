@@ -74,7 +74,7 @@ impl Files {
             }
             for (root, commit, names) in &changed {
                 if let Some(name) = path.strip_prefix(root).ok().filter(|name| names.iter().any(|one| one == name)) {
-                    file.bytes = git_in(root).bytes(&["cat-file", "blob", &format!("{commit}:{}", name.display())])?;
+                    file.replace(git_in(root).bytes(&["cat-file", "blob", &format!("{commit}:{}", name.display())])?);
                 }
             }
         }

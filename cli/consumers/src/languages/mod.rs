@@ -31,6 +31,7 @@ pub(crate) fn read<'m>(reader: Reader<'_, 'm>, mentions: Mentions) -> Reading<'m
     }
     let callers = if source.language == Language::Sql { reader.callers() } else { &[] };
     let mut reading = Reading { mentions, session: reader.session(callers), ..Reading::default() };
+    dbt::explain_mentions(reader, &mut reading);
     let python = Host::of(reader, Language::Python, &mut reading);
     let scala = Host::of(reader, Language::Scala, &mut reading);
     for cell in &source.cells {
@@ -46,7 +47,7 @@ pub(crate) fn read<'m>(reader: Reader<'_, 'm>, mentions: Mentions) -> Reading<'m
             Language::Notebook | Language::OtherProgram | Language::Other => {}
         }
     }
-    dbt::read(reader, &mut reading);
+    dbt::pin_sources(reader, &mut reading);
     surroundings::note_databases(reader, &mut reading);
     // The user's word for a path does not cover a file in it that also calls an engine.
     if source.stated_runner() == Some(Runner::OtherDatabase)

@@ -5,7 +5,10 @@ pub(crate) mod script;
 use std::collections::HashSet;
 use std::ops::Range;
 
+use skein_ledger::consumers::ProofLevel;
+
 use crate::aside::AsideReason;
+use crate::checks::marks::Mark;
 use crate::code::{Code, Hole, indentation, line_start, range_in};
 use crate::edit::{Edit, on_one_line};
 use crate::lexer::Token;
@@ -40,6 +43,15 @@ pub(crate) struct Unit<'m> {
     pub(crate) anchor: Option<usize>,
     /// Whether a model wrote its edit.
     pub(crate) by_model: bool,
+    /// Whether the cause that holds it is outside of its text, so that a model cannot help.
+    pub(crate) has_outer_cause: bool,
+    /// The mode of overwriting in which it certainly runs.
+    pub(crate) known_mode: Option<String>,
+    /// The code that a mark vouches for, unless that is its SQL or its line.
+    pub(crate) checked_text: Option<String>,
+    pub(crate) mark: Option<Mark>,
+    /// The engine's verdict on a model's edit.
+    pub(crate) proof: Option<(ProofLevel, String)>,
 }
 
 /// The contents of one file. Places are positions of files and of bytes.
@@ -64,6 +76,8 @@ pub(crate) struct Reading<'m> {
     pub(crate) explained: Vec<Range<usize>>,
     /// Whether it is a program that writes a table whose name may come from any setting.
     pub(crate) writes_any_table: bool,
+    /// Whether it is known to be a query, so that none of its mentions can be a write.
+    pub(crate) only_reads: bool,
     /// The settings that it uses otherwise than as whole names of tables, and which therefore must stay.
     pub(crate) pinned: Vec<(usize, usize)>,
     pub(crate) session: Session,
@@ -116,22 +130,15 @@ impl<'m> Unit<'m> {
 
     /// Holds it until the user answers.
     pub(crate) fn ask(&mut self, question: &Question) {
-        self.rewrite.uses.iter_mut().filter(|one| !one.is_moved).for_each(|one| one.refuse(question.note()));
+        self.rewrite.uses.iter_mut().filter(|one| one.is_pending()).for_each(|one| one.refuse(question.note()));
         self.question = Some(question.clone());
     }
 
     /// Spells its edits for the string that they are in, and holds it if one has no spelling there.
     pub(crate) fn spell(&mut self, spell: impl Fn(&mut Edit) -> Option<()>) {
         if !self.rewrite.edits.iter_mut().all(|edit| spell(edit).is_some()) {
-            self.hold_for("its edit does not fit into the string");
+            self.rewrite.hold("its edit does not fit into the string");
         }
-    }
-
-    /// Holds it, and tells the edits that a person must make.
-    pub(crate) fn hold_for(&mut self, why: &str) {
-        let changes: Vec<&str> = self.rewrite.uses.iter().flat_map(|one| &one.changes).map(String::as_str).collect();
-        let why = format!("{why}: {}", changes.join(", "));
-        self.rewrite.hold(&why);
     }
 }
 
@@ -158,6 +165,12 @@ impl<'a, 'm> Reader<'a, 'm> {
         Engine::unshown(self.source(), self.tables.options, sql, function)
     }
 
+    /// The engine of the whole file, if it has one.
+    pub(crate) fn runner(&self) -> Runner {
+        let of_script = self.repository.script_engines[self.file].as_ref().map(|engine| engine.runner);
+        of_script.or_else(|| self.source().stated_runner()).unwrap_or(Runner::Unclear)
+    }
+
     pub(crate) fn callers(&self) -> &'a [Place] {
         &self.repository.variables.calls.callers[self.file]
     }
@@ -181,7 +194,10 @@ impl<'a, 'm> Reader<'a, 'm> {
             1 => named.into_iter().next().flatten(),
             _ => None,
         };
-        Session { database, ..Session::default() }
+        let mode = |(file, range): &Place| runner::mode_in(&self.repository.files[*file].text[range.clone()]);
+        let modes: HashSet<Option<String>> = commands.iter().map(mode).collect();
+        let outer_mode = if modes.len() == 1 { modes.into_iter().next().flatten() } else { None };
+        Session { database, outer_mode, ..Session::default() }
     }
 
     pub(crate) fn sql_cell(&self, cell: &Cell, reading: &mut Reading<'m>) {
@@ -210,7 +226,7 @@ impl<'a, 'm> Reader<'a, 'm> {
                 let start = unit.range.start;
                 unit.anchor = (line_start(text, start) + indentation(text, start).len() == start).then_some(start);
                 if is_single && unit.rewrite.changes_statement_count() {
-                    unit.hold_for("its caller runs exactly one statement, and it needs more or none");
+                    unit.rewrite.hold("its caller runs exactly one statement, and it needs more or none");
                 }
                 surround(&code, unit, session);
                 if cell.is_single {

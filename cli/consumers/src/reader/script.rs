@@ -5,6 +5,7 @@ use std::ops::Range;
 use skein_model::connection::LegacyEngine;
 
 use super::{Reader, Reading, Unit};
+use crate::checks::unchanged;
 use crate::code::{Code, Hole, indentation, open_blocks, range_in};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, FILLER, Kind, Token};
@@ -149,6 +150,13 @@ impl<'m> Reader<'_, 'm> {
             let Parsed { tokens, statement, .. } = &parsed;
             let mut unit = reader.unit(code, tokens, reading, |site| site.rewrite(statement));
             unit.engine = Some(engine.clone());
+            let value = |hole: &Hole| self.only_value(hole);
+            let site = Site { tables: reader.tables, code, tokens, session: &reading.session, value: &value };
+            unit.known_mode = site.known_mode().map(str::to_owned);
+            unchanged::release_reads(site, statement, &mut unit);
+            for found in &mut unit.rewrite.uses {
+                sql::moved::check_catalog(reader.tables, engine.runner, found);
+            }
             engine.question().into_iter().for_each(|question| unit.ask(question));
             reading.mentions.explain_if(bytes, |mention| parsed.explains(code, &unit.rewrite, mention));
             for edit in &mut unit.rewrite.edits {
@@ -167,8 +175,6 @@ impl<'m> Reader<'_, 'm> {
             }
             unit.view = parsed.view();
             unit.defines = tokens[0].is("CREATE|REPLACE|ALTER|DROP") && unit.rewrite.uses.iter().any(|one| one.writes);
-            let value = |hole: &Hole| self.only_value(hole);
-            let site = Site { tables: reader.tables, code, tokens, session: &reading.session, value: &value };
             if let Some(after) = site.after(statement) {
                 reading.session = after;
             }
@@ -218,14 +224,17 @@ impl<'m> Reader<'_, 'm> {
         {
             let name = range_in(&code.text, name);
             let holes = code.holes_in(&name);
-            if name.is_empty() || holes.iter().all(|hole| hole.name == "ref:") || reading.mentions.has_any(name.clone())
-            {
+            if holes.is_empty() || reading.mentions.has_any(name.clone()) {
                 continue;
             }
             let before = &code.text[range.start..name.start];
             let text = code.filled(name.clone(), |hole| self.only_value(hole).map(|value| value.text));
-            if let named @ Named::Old(_) = self.tables.find(&text, reading.session.database.as_deref()) {
-                reading.open.extend(Use::open(named, name, mentions::may_write(before), why));
+            let named = self.tables.find(&text, reading.session.database.as_deref());
+            let writes = mentions::may_write(before);
+            if matches!(named, Named::Old(_)) || matches!(named, Named::Moved(_)) && writes {
+                reading.open.extend(Use::open(named, name, writes, why));
+            } else if holes.iter().all(Hole::is_of_dbt) {
+                continue;
             } else if text.contains(WILDCARD) && mentions::expects_table(before) && self.tables.may_be_any(&text) {
                 reading.unread.push((name.start, why.to_owned(), false));
             }
@@ -247,7 +256,7 @@ impl Parsed<'_> {
         let Self { tokens, statement, .. } = self;
         let Some(at) = lexer::token_at(tokens, mention.start) else { return false };
         if let [hole, ..] = code.holes_in(mention) {
-            return hole.name == "ref:" || rewrite.names.contains(&hole.range) && hole.name.starts_with("source:");
+            return hole.is_of_dbt();
         }
         let follows = |back: usize, words: &str| at >= back && tokens[at - back].is(words);
         let name = rewrite.names.iter().find(|name| name.contains(&mention.start));

@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, HashMap};
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
 
+use super::dbt::{self, ProjectFile};
 use super::stated::{NAMES, Stated};
 use crate::Unread;
 
@@ -63,6 +65,7 @@ impl Language {
             .unwrap_or(&name);
         match name.rsplit('.').next().unwrap_or(name) {
             _ if NAMES.contains(&name) => Self::Prose,
+            "gitignore" | "dockerignore" => Self::Prose,
             // A node's configuration and Iceberg's metadata name the old folders, and are no jobs.
             _ if name == "skein-node.yaml" || name.ends_with(".metadata.json") => Self::Prose,
             "sql" | "hql" | "q" | "ddl" | "hive" | "hiveql" | "sparksql" => Self::Sql,
@@ -104,6 +107,9 @@ pub struct File {
     /// The nearest `.skein-engines`, and the path from its folder.
     pub(crate) stated: Arc<Stated>,
     pub(crate) stated_path: String,
+    pub(crate) dbt: Option<ProjectFile>,
+    /// When its content last changed; none for a file in memory that was never edited.
+    pub(crate) modified: Option<SystemTime>,
 }
 
 impl File {
@@ -118,6 +124,16 @@ impl File {
             path,
             stated: Arc::new(Stated::empty(NAMES[0])),
             stated_path: name.to_owned(),
+            dbt: None,
+            modified: None,
+        }
+    }
+
+    /// Changes its content in memory.
+    pub(crate) fn replace(&mut self, bytes: Vec<u8>) {
+        if bytes != self.bytes {
+            self.bytes = bytes;
+            self.modified = Some(SystemTime::now());
         }
     }
 
@@ -173,10 +189,17 @@ impl Files {
         files.read.sort_by(|one, other| one.name.cmp(&other.name));
         let mut seen = std::collections::HashSet::new();
         files.read.retain(|file| seen.insert(file.path.canonicalize().unwrap_or_else(|_| file.path.clone())));
+        let root = root.join(".").canonicalize().context("the working folder cannot be read")?;
+        dbt::attach(
+            &mut files.read,
+            |file| file.path.canonicalize().unwrap_or_else(|_| file.path.clone()),
+            |path| path.strip_prefix(&root).unwrap_or(path).to_string_lossy().into_owned(),
+            |path| std::fs::read(path),
+        );
         Ok(files)
     }
 
-    /// Files in memory, with the `.skein-engines` among them.
+    /// Files in memory, with the `.skein-engines` and dbt's manifests among them.
     ///
     /// # Errors
     /// When that has a mistake.
@@ -185,6 +208,14 @@ impl Files {
             let stated = Arc::new(Stated::parse(&file.name, &file.bytes)?);
             read.iter_mut().for_each(|file| file.stated = Arc::clone(&stated));
         }
+        let contents: HashMap<PathBuf, Vec<u8>> =
+            read.iter().map(|file| (file.path.clone(), file.bytes.clone())).collect();
+        dbt::attach(
+            &mut read,
+            |file| file.path.clone(),
+            |path| path.to_string_lossy().into_owned(),
+            |path| contents.get(path).cloned().ok_or_else(|| std::io::ErrorKind::NotFound.into()),
+        );
         Ok(Self { read, unread: Vec::new() })
     }
 
@@ -209,7 +240,7 @@ impl Files {
         let name = relative.strip_prefix(".").unwrap_or(relative).to_string_lossy().into_owned();
         let outcome = if is_folder { self.add_folder(root, path) } else { self.add_file(&name, path) };
         if let Err(error) = outcome {
-            self.unread.push(Unread { file: name, line: 1, why: error.to_string(), lacks_value: false });
+            self.unread.push(Unread::of_file(name, error.to_string()));
         }
     }
 
@@ -229,7 +260,8 @@ impl Files {
 
     fn add_file(&mut self, name: &str, path: &Path) -> Result<()> {
         let mut language = Language::of(path);
-        let size = path.metadata()?.len();
+        let metadata = path.metadata()?;
+        let size = metadata.len();
         if language == Language::Prose || language == Language::Data && size > MAX_FILE_BYTES {
             return Ok(());
         }
@@ -252,7 +284,12 @@ impl Files {
             language = Language::Other;
         }
         file.read_to_end(&mut bytes)?;
-        self.read.push(File { language, path: path.to_owned(), ..File::new(name, bytes) });
+        self.read.push(File {
+            language,
+            path: path.to_owned(),
+            modified: metadata.modified().ok(),
+            ..File::new(name, bytes)
+        });
         Ok(())
     }
 }

@@ -73,3 +73,9 @@ pub(crate) fn database_in(command: &str) -> Option<&str> {
     let option = pattern!(r#"(?:--database[= ]+["']?|jdbc:hive2://[^/\s]*/|\bschema\s*=\s*["'])([\w${}]+)"#);
     Some(option.captures(command)?.get(1)?.as_str())
 }
+
+/// The mode of overwriting with which a command starts its session.
+pub(crate) fn mode_in(command: &str) -> Option<String> {
+    let option = pattern!(r#"--(?:hive)?conf[= ]+["']?spark\.sql\.sources\.partitionOverwriteMode=(\w+)"#);
+    Some(option.captures(command)?[1].to_lowercase())
+}

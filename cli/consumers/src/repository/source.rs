@@ -31,7 +31,7 @@ pub(crate) struct Source<'a> {
     /// The user's word, and the file's path as that names it.
     pub(crate) stated: &'a Stated,
     pub(crate) stated_path: &'a str,
-    bytes: &'a [u8],
+    pub(crate) file: &'a File,
     /// For each byte of a notebook's text, its position in the file.
     origins: Vec<usize>,
 }
@@ -46,7 +46,7 @@ impl<'a> Source<'a> {
     pub(crate) fn of(file: &'a File) -> Self {
         let name = file.name.as_str();
         let text = file.text();
-        let File { stated, stated_path, bytes, .. } = file;
+        let File { stated, stated_path, .. } = file;
         if let Some(notebook::Decoded { text, origins, cells }) = notebook::decoded(&text, file.language) {
             return Self {
                 name,
@@ -55,7 +55,7 @@ impl<'a> Source<'a> {
                 cells,
                 stated,
                 stated_path,
-                bytes,
+                file,
                 origins,
             };
         }
@@ -67,7 +67,7 @@ impl<'a> Source<'a> {
             text,
             stated,
             stated_path,
-            bytes,
+            file,
             origins: Vec::new(),
         }
     }
@@ -79,7 +79,7 @@ impl<'a> Source<'a> {
 
     /// The line in the file of a position in the text.
     pub(crate) fn line(&self, at: usize) -> usize {
-        self.bytes[..self.origin(at)].split(|byte| *byte == b'\n').count()
+        self.file.bytes[..self.origin(at)].split(|byte| *byte == b'\n').count()
     }
 
     pub(crate) fn cell_at(&self, at: usize) -> &Cell {

@@ -23,6 +23,8 @@ pub(crate) struct Stated {
     pub(crate) name: String,
     pub(crate) airflow: Option<Version>,
     pub(crate) spark: Option<Version>,
+    /// Its whole content. Comments in it can settle statements.
+    pub(crate) text: String,
     lines: Vec<Line>,
 }
 
@@ -37,7 +39,7 @@ pub(crate) struct Line {
 
 impl Stated {
     pub(crate) fn empty(name: &str) -> Self {
-        Self { name: name.to_owned(), airflow: None, spark: None, lines: Vec::new() }
+        Self { name: name.to_owned(), airflow: None, spark: None, text: String::new(), lines: Vec::new() }
     }
 
     /// Reads the file at `path`, and checks that the folders that it names exist.
@@ -62,7 +64,7 @@ impl Stated {
     }
 
     pub(super) fn parse(name: &str, bytes: &[u8]) -> Result<Self> {
-        let mut stated = Self::empty(name);
+        let mut stated = Self { text: decoded(bytes), ..Self::empty(name) };
         for (number, line) in (1..).zip(decoded(bytes).replace("\r\n", "\n").split(['\n', '\r'])) {
             let line = pattern!(r"(?:^|\s)#.*").replace(line.trim_start_matches('\u{feff}'), "");
             if !line.trim().is_empty() {

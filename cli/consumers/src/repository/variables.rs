@@ -132,6 +132,8 @@ pub(crate) struct Variables<'a> {
     files: &'a [Source<'a>],
     pub(crate) calls: Calls,
     known: HashMap<String, Value>,
+    /// The relations of each dbt project, by its project file and the hole's name.
+    relations: HashMap<(String, String), Value>,
     /// For each file, by name.
     definitions: Vec<BTreeMap<String, Vec<Definition>>>,
     /// For a variable, the files that may set it for all others.
@@ -146,8 +148,14 @@ impl<'a> Variables<'a> {
         given: &BTreeMap<String, String>,
     ) -> Self {
         let calls = Calls::of(files);
-        let mut variables =
-            Self { files, calls, known: HashMap::new(), definitions: Vec::new(), general: Nearby::default() };
+        let mut variables = Self {
+            files,
+            calls,
+            known: HashMap::new(),
+            relations: HashMap::new(),
+            definitions: Vec::new(),
+            general: Nearby::default(),
+        };
         for (position, (file, definitions)) in files.iter().zip(definitions).enumerate() {
             let mut by_name: BTreeMap<String, Vec<Definition>> = BTreeMap::new();
             definitions.into_iter().for_each(|one| by_name.entry(one.name.clone()).or_default().push(one));
@@ -166,10 +174,9 @@ impl<'a> Variables<'a> {
         variables
     }
 
-    /// Gives a variable its value in all files. One that is defined twice cannot be changed in one place.
-    pub(crate) fn define(&mut self, name: String, value: Value) {
-        let twice = format!("{name} is defined more than once: scan one project at a time");
-        self.known.entry(name).and_modify(|known| known.fix(twice)).or_insert(value);
+    /// Gives `ref` or `source` a value in the files of one dbt project.
+    pub(crate) fn define_relation(&mut self, project: &str, name: String, value: Value) {
+        self.relations.insert((project.to_owned(), name), value);
     }
 
     pub(crate) fn of_file(&self, file: usize) -> impl Iterator<Item = &Definition> {
@@ -196,7 +203,11 @@ impl<'a> Variables<'a> {
             return Some(vec![value.clone()]);
         }
         // Names with a colon are dbt's.
-        if reference.depth == MAX_DEPTH || reference.name.contains(':') {
+        if reference.name.contains(':') {
+            let project = self.files[reference.file].file.dbt.as_ref()?.project.file.clone();
+            return Some(vec![self.relations.get(&(project, reference.name.to_owned()))?.clone()]);
+        }
+        if reference.depth == MAX_DEPTH {
             return None;
         }
         let certain = self.settings(reference);

@@ -40,26 +40,26 @@ pub(crate) fn held_settings<'m>(
                 defined_at((*file, range.start)).for_each(|one| readings[*file].mentions.explain(one.key.clone()));
             }
         }
-        let table = match named {
-            Named::Old(table) | Named::Perhaps(table) => table,
-            // The setting still has the old table's name.
-            Named::Moved(table) if !is_whole => table,
-            _ => continue,
+        let (table, named) = match named {
+            Named::Moved(table) if is_whole => (table, named),
+            // A part of a moved name is still the old table's name.
+            Named::Old(table) | Named::Perhaps(table) | Named::Moved(table) => (table, Named::Old(table)),
+            Named::Other => continue,
         };
         let chain: BTreeSet<_> = value.chain.iter().map(|(file, range)| (*file, range.start)).collect();
         let own = value.places().into_iter().filter(|place| chain.contains(place));
         for setting in own {
-            chains.entry(setting).or_insert_with(|| (table, BTreeSet::new())).1.extend(chain.iter().copied());
+            chains.entry(setting).or_insert_with(|| (table, named, BTreeSet::new())).2.extend(chain.iter().copied());
         }
     }
-    let definitions = chains.values().flat_map(|(_, chain)| chain).flat_map(|place| defined_at(*place));
+    let definitions = chains.values().flat_map(|(.., chain)| chain).flat_map(|place| defined_at(*place));
     let names: HashSet<String> = definitions.map(|definition| spelling(&definition.name)).collect();
     let unexplained = Occurrences::of(repository, &names, readings);
     let scanned: HashSet<&str> = files.iter().map(|file| base_name(file.name)).collect();
     let blind_writers: Vec<usize> = (0..readings.len()).filter(|file| readings[*file].writes_any_table).collect();
 
     let mut held = HashMap::new();
-    for (setting, (table, chain)) in chains {
+    for (setting, (table, named, chain)) in chains {
         let mut hold = |why: String| {
             held.entry(setting).or_insert_with(|| format!("the setting that names its table must stay: {why}"));
         };
@@ -84,7 +84,7 @@ pub(crate) fn held_settings<'m>(
                 let why =
                     format!("it uses {name} in a way that no rule knows, so it may read or write the table{more}");
                 for one in listed {
-                    readings[one.file].open.extend(Use::open(Named::Old(table), one.range.clone(), true, &why));
+                    readings[one.file].open.extend(Use::open(named, one.range.clone(), true, &why));
                 }
                 for (places, reason) in [(left_out, AsideReason::LeftOut), (unrelated, AsideReason::UnrelatedVariable)]
                 {
@@ -96,7 +96,7 @@ pub(crate) fn held_settings<'m>(
                     let why = format!("passes {name} to {script}, which is not scanned");
                     hold(format!("{} {why}", files[place.0].name));
                     let why = format!("it {why}, so it may read or write the table");
-                    readings[place.0].open.extend(Use::open(Named::Old(table), definition.range.clone(), true, &why));
+                    readings[place.0].open.extend(Use::open(named, definition.range.clone(), true, &why));
                 }
             }
         }

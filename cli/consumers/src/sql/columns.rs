@@ -374,6 +374,9 @@ impl Expressions<'_, '_, '_> {
         let (walker, names) = (&mut *self.walker, path(expr));
         let first = names.first().and_then(|name| Some((token_of(name.span)?, name.value.to_lowercase())));
         first.iter().for_each(|(token, _)| walker.check_fragment(*token));
+        if first.as_ref().is_some_and(|(_, name)| !self.parameters.contains(name)) {
+            walker.check_moved_column(&names, self.outputs);
+        }
         let is_new = |(token, name): &(usize, String)| !walker.done.contains(token) && !self.parameters.contains(name);
         if let Some((_, name)) = first.filter(is_new)
             && let Some(hit) = walker.resolve(expr)

@@ -1,6 +1,7 @@
 //! Finds the tables of a statement, and the edits that make it work on the new ones.
 
 mod columns;
+pub(crate) mod moved;
 mod parse;
 mod scopes;
 pub(crate) mod statement;
@@ -35,6 +36,10 @@ pub(crate) struct Session {
     pub(crate) mode: Option<String>,
     /// Whether that value depends on a branch or a variable.
     pub(crate) is_mode_unknown: bool,
+    /// The end of the statement that set it.
+    pub(crate) mode_set_at: usize,
+    /// The value that the enclosing command or program gives to it. Edits do not rely on that, but checks do.
+    pub(crate) outer_mode: Option<String>,
 }
 
 /// A statement in its place.
@@ -54,7 +59,16 @@ pub(crate) struct Use<'m> {
     /// The bytes of its name.
     pub(crate) range: Range<usize>,
     pub(crate) writes: bool,
+    /// Whether it may add rows or change values, and so must apply the policy's rules.
+    pub(crate) gives_rows: bool,
+    /// Whether it names the new table. It counts as moved only without faults and doubts.
     pub(crate) is_moved: bool,
+    /// Whether it needs no edit on any engine, so that nothing holds it.
+    pub(crate) is_unchanged: bool,
+    /// Whether its name, or the session, gives a catalog.
+    pub(crate) names_catalog: bool,
+    /// Whether it is a bare word that nothing marks as a table's name. It holds no other code.
+    pub(crate) is_bare_word: bool,
     /// Whether it is a mention that nothing explains.
     pub(crate) is_open: bool,
     /// Whether its database is not known, so that it may be any table of its name.
@@ -65,6 +79,10 @@ pub(crate) struct Use<'m> {
     pub(crate) changes: BTreeSet<String>,
     /// Why it needs a person.
     pub(crate) obstacles: BTreeSet<String>,
+    /// The checks that it fails on the new table. Only an edit or a person settles them.
+    pub(crate) faults: BTreeSet<String>,
+    /// The checks that its text does not answer. A run on the engine settles them too.
+    pub(crate) doubts: BTreeSet<String>,
 }
 
 /// A variable's value that is a table's name, or the last part of it.
@@ -112,18 +130,36 @@ impl<'m> Use<'m> {
             table,
             range,
             writes,
+            gives_rows: writes,
             is_moved: matches!(named, Named::Moved(_)),
+            is_unchanged: false,
+            names_catalog: false,
+            is_bare_word: false,
             is_open: false,
             lacks_database: matches!(named, Named::Perhaps(_)),
             lacks_alias: false,
             changes: BTreeSet::new(),
             obstacles: obstacle.into_iter().collect(),
+            faults: BTreeSet::new(),
+            doubts: BTreeSet::new(),
         })
     }
 
     /// A possible use in code that no rule knows.
     pub(crate) fn open(named: Named<'m>, range: Range<usize>, writes: bool, why: &str) -> Option<Self> {
-        Some(Self { is_open: true, obstacles: [why.to_owned()].into(), ..Self::new(named, range, writes)? })
+        let mut found = Self { is_open: true, obstacles: BTreeSet::new(), ..Self::new(named, range, writes)? };
+        found.object(why);
+        Some(found)
+    }
+
+    /// Whether it still has to move.
+    pub(crate) fn is_pending(&self) -> bool {
+        !self.is_moved && !self.is_unchanged
+    }
+
+    /// Leaves it to a person, whichever table it names.
+    pub(crate) fn object(&mut self, why: impl Into<String>) {
+        if self.is_moved { &mut self.faults } else { &mut self.obstacles }.insert(why.into());
     }
 
     pub(crate) fn change(&mut self, what: impl Into<String>) {
@@ -144,10 +180,10 @@ impl Rewrite<'_> {
         self.uses.iter().any(|one| !one.obstacles.is_empty())
     }
 
-    /// Holds all uses of old tables, unless one has a reason already.
+    /// Holds all uses that have to move, unless one has a reason already.
     pub(crate) fn hold(&mut self, why: &str) {
         if !self.is_held() {
-            self.uses.iter_mut().filter(|one| !one.is_moved).for_each(|one| one.refuse(why));
+            self.uses.iter_mut().filter(|one| one.is_pending()).for_each(|one| one.refuse(why));
         }
     }
 }
@@ -168,6 +204,17 @@ impl<'m> Site<'_, 'm> {
 
     fn expanded(&self, range: Range<usize>) -> Result<String, &Hole> {
         self.code.expanded(range, |hole| (self.value)(hole).map(|value| value.text))
+    }
+
+    /// The mode of overwriting in which the statement certainly runs, if the code sets one.
+    pub(crate) fn known_mode(&self) -> Option<&str> {
+        let Session { mode, is_mode_unknown, mode_set_at, outer_mode, .. } = self.session;
+        if !is_mode_unknown {
+            return mode.as_deref().or(outer_mode.as_deref());
+        }
+        // A branch of Jinja that has both statements runs both or neither.
+        open_blocks(self.code.original.get(*mode_set_at..self.tokens[0].start)?)?;
+        mode.as_deref()
     }
 
     pub(crate) fn rewrite(&self, statement: &Statement) -> Rewrite<'m> {
@@ -216,6 +263,7 @@ impl<'m> Site<'_, 'm> {
                     None if self.tokens[0].is("RESET") && ["", writes::MODE].contains(&setting.trim()) => None,
                     _ => return None,
                 };
+                session.mode_set_at = range.end;
                 session.is_mode_unknown =
                     !self.code.holes_in(&range).is_empty() || open_blocks(&self.code.original[..range.end]) != Some(0);
             }

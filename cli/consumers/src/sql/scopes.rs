@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashSet};
 use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::OldColumn;
 use sqlparser::ast::{
-    Expr, JoinConstraint, JoinOperator, ObjectName, OrderBy, OrderByKind, Query, Select, SelectItem,
+    Expr, Ident, JoinConstraint, JoinOperator, ObjectName, OrderBy, OrderByKind, Query, Select, SelectItem,
     SelectItemQualifiedWildcardKind, SetExpr, TableAlias, TableFactor, TableWithJoins, WildcardAdditionalOptions,
 };
 
@@ -17,7 +17,7 @@ use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Span};
-use crate::names::{Legacy, has_same_shape, lost_columns, old_shape, quoted};
+use crate::names::{Legacy, has_column, has_same_shape, lost_columns, lost_name, old_shape, quoted};
 
 /// A column that a part of a query sees.
 #[derive(Debug, Clone)]
@@ -37,6 +37,8 @@ pub(super) struct Relation<'m> {
     pub(super) is_open: bool,
     /// Its use, if it is an old table itself.
     pub(super) table: Option<usize>,
+    /// Its use, if it is a new table.
+    pub(super) moved: Option<usize>,
     /// Whether `*` leaves it out, as the right side of a semi join.
     is_hidden: bool,
 }
@@ -115,6 +117,33 @@ impl<'m> Walker<'_, 'm> {
             self.bridge(table);
             let found = &mut self.rewrite.uses[table];
             found.obstacles.extend(lost_columns(found.table));
+        }
+    }
+
+    /// Finds an old name of a column in code that names the new table, unless something else may have that name.
+    pub(super) fn check_moved_column(&mut self, path: &[&Ident], outputs: &[Column<'m>]) {
+        let first = path[0].value.to_lowercase();
+        let relations = || self.scopes.iter().rev().flatten();
+        let qualified = relations().find(|relation| relation.alias.as_ref() == Some(&first)).zip(path.get(1));
+        let may_have_it = |relation: &Relation<'m>| match relation.moved {
+            Some(position) => has_column(self.rewrite.uses[position].table, &first),
+            None => relation.is_open || relation.columns.iter().any(|column| column.name == first),
+        };
+        let is_alias = || {
+            let mut pairs = self.site.tokens.windows(2);
+            outputs.iter().any(|output| output.name == first)
+                || pairs.any(|pair| pair[0].is("AS") && pair[1].content().eq_ignore_ascii_case(&first))
+        };
+        let (positions, name): (Vec<usize>, &str) = match qualified {
+            Some((relation, name)) => (relation.moved.into_iter().collect(), &name.value),
+            None if relations().any(may_have_it) => return,
+            None => (relations().filter_map(|relation| relation.moved).collect(), &first),
+        };
+        let lost = |position: usize| Some((position, lost_name(self.rewrite.uses[position].table, name)?));
+        if let Some((position, why)) = positions.into_iter().find_map(lost)
+            && (qualified.is_some() || !is_alias())
+        {
+            self.rewrite.uses[position].doubts.insert(why);
         }
     }
 
@@ -436,7 +465,7 @@ impl<'m> Walker<'_, 'm> {
         Some(if is_known {
             Relation { alias, columns: columns.collect(), table: Some(position), ..Relation::default() }
         } else {
-            other
+            Relation { moved: self.rewrite.uses[position].is_moved.then_some(position), ..other }
         })
     }
 }

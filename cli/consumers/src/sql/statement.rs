@@ -7,6 +7,8 @@ use crate::lexer::{Cursor, Span, Token};
 
 /// Longest statement. Walking its tree takes stack for each `AND` and `UNION`.
 const MAX_TOKENS: usize = 200_000;
+pub(super) const DEFINES: &str =
+    "it defines the old table: remove it, or define the new one as `skein show --script` does";
 const STAGE: &str = "Iceberg has no folders of partitions: put a staging table over the files, and insert from it";
 
 /// A statement's effect on a table that it names outside of its queries.
@@ -17,6 +19,11 @@ pub(crate) enum Verb {
     Delete(Vec<Span>),
     ShowPartitions(Option<Span>),
     Analyze,
+    /// `DESCRIBE` or `SHOW CREATE TABLE`, whose result has the names of the columns.
+    Describe,
+    ShowColumns,
+    /// `CREATE … IF NOT EXISTS`, which leaves a migrated table as it is.
+    CreateIfMissing,
     /// It works on the new table as it is.
     Same {
         writes: bool,
@@ -27,6 +34,16 @@ pub(crate) enum Verb {
     Manual(&'static str),
     /// The same, where it only reads.
     ManualRead(&'static str),
+}
+
+impl Verb {
+    pub(crate) fn writes(&self) -> bool {
+        match self {
+            Self::Insert(_) | Self::Delete(_) | Self::CreateIfMissing | Self::Change | Self::Manual(_) => true,
+            Self::ShowPartitions(_) | Self::Analyze | Self::Describe | Self::ShowColumns | Self::ManualRead(_) => false,
+            Self::Same { writes } => *writes,
+        }
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -60,6 +77,13 @@ pub(crate) struct Statement {
     /// Whether it has parts whose columns are not resolved.
     pub(crate) is_opaque: bool,
     pub(crate) effect: Effect,
+}
+
+/// Whether a statement that writes a table may add rows or change values.
+pub(super) fn gives_rows(tokens: &[Token<'_>]) -> bool {
+    let verbs = "INSERT|UPDATE|LOAD|IMPORT|MSCK|REPAIR|RECOVER|ADD|EXCHANGE";
+    tokens.iter().any(|token| token.is(verbs))
+        || tokens[0].is("CREATE|REPLACE") && tokens.iter().any(|token| token.is("SELECT"))
 }
 
 struct Reader<'a> {
@@ -180,26 +204,12 @@ impl Reader<'_> {
             self.statement.effect = Effect::Temporary(self.name()?);
             self.cursor.at = query + usize::from(self.cursor.tokens[query].is("AS"));
             self.body(&(0..0))
-        } else if [
-            "REFRESH|UNCACHE TABLE",
-            "SHOW CREATE TABLE",
-            "SHOW TBLPROPERTIES",
-            "SHOW COLUMNS IN|FROM",
-            "DESCRIBE|DESC|REFRESH",
-        ]
-        .iter()
-        .any(|phrase| cursor.eat(phrase))
-        {
-            while cursor.eat("TABLE|EXTENDED|FORMATTED|IF|EXISTS") {}
-            let name = self.name()?;
-            let is_whole = name.end == self.cursor.tokens.len() || self.cursor.sees("(");
-            let verb = if is_whole {
-                Verb::Same { writes: false }
-            } else {
-                Verb::ManualRead("it describes a column or a partition of the old table")
-            };
-            self.statement.targets.push((name, verb));
-            Ok(())
+        } else if cursor.eat("SHOW COLUMNS IN|FROM") {
+            self.inspect(Verb::ShowColumns)
+        } else if cursor.eat("SHOW CREATE TABLE") || cursor.eat("DESCRIBE|DESC") {
+            self.inspect(Verb::Describe)
+        } else if cursor.eat("UNCACHE TABLE") || cursor.eat("SHOW TBLPROPERTIES") || cursor.eat("REFRESH") {
+            self.inspect(Verb::Same { writes: false })
         } else if cursor.eat("USE") {
             cursor.eat("DATABASE|SCHEMA");
             self.statement.effect = Effect::Use(self.name()?);
@@ -216,6 +226,17 @@ impl Reader<'_> {
         } else {
             Err(self.unknown())
         }
+    }
+
+    /// The rest of a statement that asks about a table.
+    fn inspect(&mut self, verb: Verb) -> Result<(), Unparsed> {
+        while self.cursor.eat("TABLE|EXTENDED|FORMATTED|IF|EXISTS") {}
+        let name = self.name()?;
+        let is_whole = name.end == self.cursor.tokens.len() || self.cursor.sees("(");
+        let verb =
+            if is_whole { verb } else { Verb::ManualRead("it describes a column or a partition of the old table") };
+        self.statement.targets.push((name, verb));
+        Ok(())
     }
 
     fn partition(&mut self) -> Option<Span> {
@@ -284,13 +305,11 @@ impl Reader<'_> {
                 Err(self.unknown())
             };
         }
-        self.cursor.eat("IF NOT EXISTS");
+        let if_missing = self.cursor.eat("IF NOT EXISTS");
         if is_temporary {
             self.statement.effect = Effect::Temporary(self.name()?);
         } else {
-            self.target(Verb::Manual(
-                "it defines the old table: remove it, or define the new one as `skein show --script` does",
-            ))?;
+            self.target(if if_missing { Verb::CreateIfMissing } else { Verb::Manual(DEFINES) })?;
         }
         if self.cursor.eat("LIKE") {
             self.target(Verb::ManualRead("it copies the old table's definition: write the columns out"))?;

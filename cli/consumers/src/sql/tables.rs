@@ -29,7 +29,7 @@ impl<'m> Site<'_, 'm> {
         if let Err(hole) = self.expanded(last.clone())
             && text.rsplit('.').next().is_some_and(|table| table.contains(WILDCARD))
         {
-            if hole.name != "ref:" && self.tables.may_be_any(&text) {
+            if !hole.is_of_dbt() && self.tables.may_be_any(&text) {
                 rewrite.open.push(hole.clone());
             }
             rewrite.writes_any_table |= writes && self.whole_hole(&range).is_some();
@@ -64,7 +64,11 @@ impl<'m> Site<'_, 'm> {
             |hole: &Hole| Some(Binding { hole: hole.range.clone(), value: (self.value)(hole)?, named, is_whole });
         rewrite.bound.extend(self.whole_hole(&last).and_then(bind));
         let mut found = Use::new(named, range, writes)?;
-        if self.session.perhaps_temporary.contains(&text.to_lowercase()) {
+        let catalog = &self.tables.options.mapping.catalog;
+        let used = self.session.database.as_deref().and_then(|name| name.split('.').next());
+        found.names_catalog =
+            text.matches('.').count() > 1 || used.is_some_and(|name| name.eq_ignore_ascii_case(catalog));
+        if !found.is_moved && self.session.perhaps_temporary.contains(&text.to_lowercase()) {
             found.refuse("another function creates a temporary view of this name");
         }
         Some(found)

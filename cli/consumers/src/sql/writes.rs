@@ -3,20 +3,21 @@
 use std::ops::Range;
 
 use skein_model::connection::LegacyEngine;
-use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
+use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping, ViewMapping};
 
-use super::statement::{Insert, Statement, Verb};
-use super::{Rewrite, Site, Use};
+use super::statement::{self, DEFINES, Insert, Statement, Verb};
+use super::{Rewrite, Site, Use, moved};
+use crate::checks::rules::{UNFILTERED, computed_columns};
 use crate::code::Code;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, Kind, Span};
-use crate::names::{Legacy, quoted};
+use crate::names::{Legacy, has_same_shape, quoted};
 
 /// In `static` mode an overwrite of Iceberg replaces all that its `PARTITION` clause does not exclude; in `dynamic` mode, only
 /// partitions that get rows.
 pub(crate) const MODE: &str = "spark.sql.sources.partitionOverwriteMode";
 
-const UNFILTERED: &str = "the policy's filter and cleaning do not apply to its rows";
+pub(super) const SHOW_COLUMNS: &str = "Spark has no SHOW COLUMNS for Iceberg tables: use DESCRIBE";
 
 /// A part of a `PARTITION` clause or of a list of columns.
 struct Part<'m> {
@@ -77,15 +78,25 @@ pub(super) fn rewrite<'m>(
     (name, verb): (&Span, &Verb),
     rewrite: &mut Rewrite<'m>,
 ) {
-    let writes =
-        !matches!(verb, Verb::ShowPartitions(_) | Verb::Analyze | Verb::ManualRead(_) | Verb::Same { writes: false });
-    let found = (!matches!(verb, Verb::Change)).then(|| site.find(name, writes, rewrite)).flatten();
-    let Some(mut found) = found else { return };
-    if !found.is_moved && found.obstacles.is_empty() {
+    if matches!(verb, Verb::Change) {
+        let range = site.bytes(name);
+        return rewrite.uses.iter_mut().filter(|one| one.range == range).for_each(|one| change(site, statement, one));
+    }
+    let Some(mut found) = site.find(name, verb.writes(), rewrite) else { return };
+    found.gives_rows &= statement::gives_rows(site.tokens) && !matches!(verb, Verb::CreateIfMissing);
+    if found.is_moved {
+        moved::check(site, statement, verb, &mut found);
+    } else if found.obstacles.is_empty() {
+        let table = found.table;
         let mut writer = Writer { site, statement, name, found: &mut found, rewrite };
         let outcome = match verb {
             Verb::Manual(why) | Verb::ManualRead(why) => Err((*why).to_owned()),
-            Verb::Same { .. } | Verb::Change => Ok(()),
+            Verb::CreateIfMissing if !site.tables.options.mapping.keeps_names => Err(DEFINES.to_owned()),
+            Verb::ShowColumns if site.tables.engine == LegacyEngine::Spark => Err(SHOW_COLUMNS.to_owned()),
+            Verb::Describe | Verb::ShowColumns if !has_same_shape(table) => {
+                Err("it lists the columns, which change: check the code that uses its result".to_owned())
+            }
+            Verb::Same { .. } | Verb::Change | Verb::Describe | Verb::ShowColumns | Verb::CreateIfMissing => Ok(()),
             Verb::Insert(insert) if site.tables.engine == LegacyEngine::Hive => writer.insert_on_hive(insert),
             Verb::Insert(insert) => writer.insert(insert),
             Verb::Delete(specs) => writer.delete(specs),
@@ -103,6 +114,16 @@ pub(super) fn rewrite<'m>(
         }
     }
     rewrite.uses.push(found);
+}
+
+/// Judges the table of a `DELETE`, `UPDATE` or `MERGE`, which the walk of its query has found and renamed.
+fn change(site: Site<'_, '_>, statement: &Statement, found: &mut Use<'_>) {
+    found.gives_rows = statement::gives_rows(site.tokens);
+    if found.is_moved {
+        moved::check(site, statement, &Verb::Change, found);
+    } else if found.gives_rows && (computed_columns(found.table).next().is_some() || found.table.kept_rows.is_some()) {
+        found.refuse("it updates or merges rows, to which no edit applies the policy's rules");
+    }
 }
 
 struct Writer<'w, 'a, 'm> {
@@ -230,6 +251,23 @@ impl<'m> Writer<'_, '_, 'm> {
         }
     }
 
+    /// Whether the statement's query may read the table that it writes, by its name or through a view.
+    fn may_read_own_table(&self) -> bool {
+        let Rewrite { uses, names, open, .. } = &*self.rewrite;
+        let old = &self.found.table.old;
+        let mapping = &self.site.tables.options.mapping;
+        let may_read = |view: &ViewMapping| view.definition.is_unreadable || view.definition.may_read(old);
+        let source_has_view =
+            mapping.other_views.as_ref().is_none_or(|others| others.iter().chain(&mapping.views).any(may_read));
+        // A view that a job creates may not be in the source yet.
+        let creates_view = pattern!(r"(?i)\bcreate\s+(?:or\s+replace\s+)?view\b").is_match(self.site.code.original);
+        let may_be_own = |name: &Range<usize>| match uses.iter().find(|one| one.range == *name) {
+            Some(other) => other.table.old == *old || other.lacks_database,
+            None => source_has_view || creates_view || !open.is_empty(),
+        };
+        names.iter().filter(|name| **name != self.found.range).any(may_be_own)
+    }
+
     /// Hive has no modes: it always overwrites those of Iceberg's partitions that get rows.
     fn insert_on_hive(&mut self, insert: &Insert) -> Result<(), String> {
         let table = self.found.table;
@@ -245,13 +283,7 @@ impl<'m> Writer<'_, '_, 'm> {
         if !insert.overwrites || partition.is_empty() || partition.iter().any(|part| part.value.is_none()) {
             return Ok(());
         }
-        // Any name but those of the policy's other tables may be a view of this one.
-        let is_other =
-            |name: &Range<usize>| self.rewrite.uses.iter().any(|one| one.range == *name && one.table.old != table.old);
-        if self.statement.is_opaque
-            || self.site.tokens[0].is("EXPLAIN")
-            || !self.rewrite.names.iter().all(|name| *name == self.found.range || is_other(name))
-        {
+        if self.statement.is_opaque || self.site.tokens[0].is("EXPLAIN") || self.may_read_own_table() {
             return Err("on Hive, the partition's old rows stay when it gets none: delete them first, unless the query or its views read them".to_owned());
         }
         let mut renamed = Rewrite::default();

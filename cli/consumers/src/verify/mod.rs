@@ -12,7 +12,7 @@ use skein_ledger::consumers::{ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
 
 use crate::names::Tables;
-use crate::{Options, Scan};
+use crate::{Finding, Options, Scan};
 pub(crate) use results::compare;
 pub(crate) use steps::baseline;
 use steps::{Body, Step};
@@ -40,6 +40,8 @@ pub struct Verifier<'a> {
     pub connect: &'a dyn Fn() -> Result<Box<dyn EngineSession>>,
     /// The database for scratch tables, in the old catalog and in the new one. Without it no writer runs.
     pub scratch: Option<&'a str>,
+    /// Whether the engine's errors are cut down to their class, because they can quote the tables' values.
+    pub conceals_values: bool,
     /// Is told each file before it is verified.
     pub progress: &'a dyn Fn(&str),
 }
@@ -50,9 +52,31 @@ pub(crate) struct Sessions {
     pub(crate) engine: LegacyEngine,
 }
 
+/// A session whose errors have no values.
+struct Concealing(Box<dyn EngineSession>);
+
+impl EngineSession for Concealing {
+    fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Result<Rows, String>> {
+        let outcome = self.0.run(sql, wants_rows)?;
+        // Describing a query reads no rows.
+        if sql.starts_with("DESCRIBE QUERY ") {
+            return Ok(outcome);
+        }
+        Ok(outcome.map_err(|error| {
+            let class = pattern!(r"\[[A-Z]+(?:[_.][A-Z]+)+\]").find(&error).map_or("an error", |class| class.as_str());
+            format!("{class}, whose text is withheld because it may quote values")
+        }))
+    }
+}
+
 impl Verifier<'_> {
+    fn session(&self) -> Result<Box<dyn EngineSession>> {
+        let session = (self.connect)()?;
+        Ok(if self.conceals_values { Box::new(Concealing(session)) } else { session })
+    }
+
     pub(crate) fn open(&self) -> Result<Sessions> {
-        let mut sides = [(self.connect)()?, (self.connect)()?];
+        let mut sides = [self.session()?, self.session()?];
         for (side, database) in sides.iter_mut().flat_map(|side| Some((side, self.options.database.as_ref()?))) {
             let used = side.run(&format!("USE {}", crate::names::quoted(database)), false)?;
             used.map_err(|why| anyhow::anyhow!("the engine does not know the database {database}: {why}"))?;
@@ -60,14 +84,15 @@ impl Verifier<'_> {
         Ok(Sessions { sides, engine: self.options.engine })
     }
 
-    /// Gives a level to each use of `old` that is changed in `new`, in both scans.
+    /// Gives a level to each use of `old` that is changed in `new`, in both scans, and settles the uses in `new` that lacked only that.
     ///
     /// # Errors
     /// When the engine cannot be reached, or a scratch table cannot be removed.
     pub fn verify(&self, old: &mut Scan, new: &mut Scan) -> Result<()> {
         let (tables, mut clean) = (Tables::of(self.options), None);
-        let is_left =
-            |scan: &Scan, step: &Step<'_>| step.findings.iter().any(|at| scan.uses[*at].consumer.state.is_left());
+        let has = |scan: &Scan, step: &Step<'_>, is_wanted: fn(&Finding) -> bool| {
+            step.findings.iter().any(|at| is_wanted(&scan.uses[*at]))
+        };
         for (name, script) in std::mem::take(&mut old.scripts) {
             let Some(other) = new.scripts.get(&name).filter(|_| script.iter().any(|one| !one.findings.is_empty()))
             else {
@@ -100,9 +125,9 @@ impl Verifier<'_> {
                         broken = broken.or(session.run(statement, false)?.err());
                     }
                 }
-                let is_changed = is_left(old, before)
-                    || before.findings.iter().any(|at| old.uses[*at].consumer.state == ConsumerState::Fine);
-                if is_changed && !is_left(new, after) {
+                // Code that had moved already is no evidence of what it did with the old table.
+                let is_old = has(old, before, |one| !one.names_new_table);
+                if is_old && !has(new, after, |one| one.consumer.state.is_left() && !one.names_new_table) {
                     let verdict = match (self.step(&tables, &mut sessions, before, after)?, &broken) {
                         ((ProofLevel::SameResult, _), Some(why)) => {
                             (ProofLevel::Binds, format!("an earlier statement of the file fails: {why}"))
@@ -125,6 +150,7 @@ impl Verifier<'_> {
             (one.consumer.level, one.evidence) =
                 (Some(ProofLevel::Parses), Some("it is no query or write that the engine could compare".to_owned()));
         }
+        new.uses.iter_mut().for_each(settle);
         Ok(())
     }
 
@@ -149,6 +175,23 @@ impl Verifier<'_> {
             },
             _ => (ProofLevel::Differs, "the new statement does not write what the old one writes".to_owned()),
         })
+    }
+}
+
+/// Lets the engine's verdict decide about a use in the new code.
+fn settle(finding: &mut Finding) {
+    let consumer = &mut finding.consumer;
+    match consumer.level {
+        Some(ProofLevel::SameResult) if finding.mark_to_earn.is_some() => {
+            consumer.state = ConsumerState::Moved;
+            consumer.note.clear();
+            finding.mark = finding.mark_to_earn.take();
+        }
+        Some(ProofLevel::Differs) if !consumer.state.is_left() => {
+            consumer.state = ConsumerState::NeedsPerson;
+            consumer.note = "it gives another result than the old code".to_owned();
+        }
+        _ => {}
     }
 }
 

@@ -31,21 +31,21 @@ impl Digest {
         self.figure(0)
     }
 
+    /// It in words, where it differs from `other`.
+    pub(super) fn against(&self, other: &Self) -> String {
+        if self.rows() == other.rows() { format!("{self} with other values") } else { self.to_string() }
+    }
+
     /// Aggregates over no rows give one row, too.
     pub(super) fn is_empty(&self) -> bool {
         self.figure(2) == "0"
     }
 }
 
+/// The checksum is not shown: that of a single row would give its value away.
 impl std::fmt::Display for Digest {
     fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(
-            to,
-            "{} {} with the checksum {}",
-            self.rows(),
-            if self.rows() == "1" { "row" } else { "rows" },
-            self.figure(1)
-        )
+        write!(to, "{} {}", self.rows(), if self.rows() == "1" { "row" } else { "rows" })
     }
 }
 
@@ -184,11 +184,15 @@ fn compared(Sessions { sides: [before, after], engine }: &mut Sessions, [old, ne
         (Ok(one), Ok(other)) if one == other && one.is_empty() => {
             (ProofLevel::Binds, "both results are empty, which proves nothing".to_owned())
         }
-        (Ok(one), Ok(other)) if one == other => (ProofLevel::SameResult, format!("both give {one}")),
+        (Ok(one), Ok(other)) if one == other => {
+            (ProofLevel::SameResult, format!("both give {one} with the same checksum"))
+        }
         (Ok(one), Ok(_)) if digest(&mut **before, &old)?.is_ok_and(|again| again != one) => {
             (ProofLevel::Binds, "the old code gives another result each time, which proves nothing".to_owned())
         }
-        (Ok(one), Ok(other)) => (ProofLevel::Differs, format!("the old code gives {one}, and the new code {other}")),
+        (Ok(one), Ok(other)) => {
+            (ProofLevel::Differs, format!("the old code gives {one}, and the new code {}", other.against(&one)))
+        }
     })
 }
 

@@ -112,6 +112,16 @@ fn part<'m>(site: Site<'_, 'm>, statement: &Statement, is_old: bool) -> (Option<
     let (own, others): (Vec<_>, Vec<_>) =
         uses.iter().cloned().partition(|one| written.is_some_and(|table| table.old == one.table.old));
     let mut edits = if is_old && !statement.queries.is_empty() { baseline(&others) } else { Vec::new() };
+    if !is_old && site.tables.options.mapping.keeps_names {
+        // Until the cut-over, the kept name is still the old table's.
+        for Use { table, range, lacks_alias, .. } in others.iter().filter(|_| !statement.queries.is_empty()) {
+            let alias = if *lacks_alias { format!(" {}", quoted(&table.old.table)) } else { String::new() };
+            edits.push(Edit::replace(
+                range.clone(),
+                format!("{}.{}{alias}", quoted(&table.new.database), quoted(&table.new.table)),
+            ));
+        }
+    }
     for one in &own {
         let name = text[one.range.clone()].rsplit('.').next().unwrap_or_default();
         edits.push(Edit::replace(

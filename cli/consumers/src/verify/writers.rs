@@ -131,7 +131,10 @@ fn run(
         }
         let (old, new) = (sum(sessions, 0)?, sum(sessions, 1)?);
         if old != new {
-            return Ok((ProofLevel::Differs, format!("after {what} the old table has {old}, and the new one {new}")));
+            return Ok((
+                ProofLevel::Differs,
+                format!("after {what} the old table has {old}, and the new one {}", new.against(&old)),
+            ));
         }
         has_effect |= old != start;
         if number == 0 {

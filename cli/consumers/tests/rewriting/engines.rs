@@ -133,7 +133,7 @@ fn a_sensor_gets_only_an_import_that_its_airflow_has() {
         ("", "apache-airflow==2.7.3", "", "hive"),
         ("from airflow.providers.common.sql.operators import sql", "", "", "hive"),
     ] {
-        let dag = format!("{imports}\n{SENSOR}HiveOperator(hql='QUERY')");
+        let dag = format!("{imports}\n{SENSOR}");
         let all = [("dag.py", dag.as_str()), ("requirements.txt", requirements), (STATED, stated)];
         assert_eq!(fate_with(&on_hive(), &all), result, "{all:?}");
     }
@@ -192,7 +192,14 @@ fn a_job_moves_to_a_table_as_a_whole_or_not_at_all() {
     for (all, result) in [
         (&[("a.sql", rebuild.as_str())][..], "person"),
         (&[("a.sql", "ALTER TABLE music.tmp RENAME TO music.plays; QUERY")], "person"),
-        (&[("a.sql", "QUERY; SELECT 1 FROM music.plays, music.towns; DROP TABLE music.towns")], "person"),
+        (&[("a.sql", "QUERY; SELECT 1 FROM music.plays, music.towns; DROP TABLE music.towns")], "hive"),
+        (
+            &[(
+                "a.sql",
+                "QUERY; DELETE FROM music.plays WHERE id IN (SELECT id FROM music.towns); DROP TABLE music.towns",
+            )],
+            "person",
+        ),
         (&[("dag.py", &format!("{SENSOR}helper('music.plays')"))], "person"),
         (&[("dag.py", &dag), repair], "person"),
         (&[query, repair, both], "person"),
@@ -237,7 +244,7 @@ fn a_models_edit_moves_with_its_job() {
     let reply = RewriteReply { sql: "SELECT id FROM lake.music_v2.people".to_owned(), cannot: String::new() };
     for (other, edits) in [("DROP TABLE music.people", 0), ("SELECT id FROM music.people", 2)] {
         let files = files(&[("a.sql", &format!("SELECT ssn FROM music.people;\n{other}"))]);
-        let scan = Scan::with_model(&files, &options(), &|_| Ok(reply.clone())).unwrap();
+        let scan = Scan::with_model(&files, &options(), &|_| Ok(reply.clone()), None).unwrap();
         assert_eq!(scan.count(ConsumerState::NeedsEdit), edits, "{other}");
     }
 }

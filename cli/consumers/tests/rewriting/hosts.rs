@@ -57,6 +57,19 @@ fn on_hive_a_partition_is_emptied_before_it_is_overwritten_unless_the_query_may_
 }
 
 #[test]
+fn on_hive_another_table_is_no_view_of_the_overwritten_one_if_the_source_has_no_such_view() {
+    let mut options = options();
+    options.mapping.other_views = Some(Vec::new());
+    for (source, is_edited) in [("some.other", true), ("music.towns", false), ("${unknown}", false)] {
+        let script = format!("INSERT OVERWRITE TABLE music.towns PARTITION (dt='a') SELECT id FROM {source}");
+        let (_, new) = rewrite_with(&options, &[("a.hql", &script)]);
+        assert_eq!(new[0].contains("DELETE FROM music_v2.cities"), is_edited, "{source}");
+    }
+    let script = "CREATE VIEW v AS SELECT * FROM music.towns; INSERT OVERWRITE TABLE music.towns PARTITION (dt='a') SELECT id FROM v";
+    assert!(!rewrite_with(&options, &[("a.hql", script)]).1[0].contains("DELETE"));
+}
+
+#[test]
 fn each_action_of_a_workflow_passes_its_own_values_on() {
     let workflow = "<action name=\"plays\"><hive2><script>a.hql</script><param>db=${db}</param></hive2></action>
         <action name=\"b\"><hive2><script>b.hql</script><param>db=other</param></hive2></action>
@@ -149,8 +162,6 @@ fn an_edit_that_may_not_be_whole_is_left_to_a_person() {
         &[("a.py", "duckdb.sql(\"SELECT 1 FROM read_parquet('/hive/plays/*')\")")],
         &[("a.sql", "DESCRIBE music.plays song")],
         &[("a.sql", "ALTER TABLE music.plays DROP PARTITION (dt <= ${month})")],
-        &[("s.yml", SOURCES), ("a.sql", MODEL), ("b.sql", "{{ star(source('music', 'plays')) }}")],
-        &[("s.yml", SOURCES), ("a.sql", MODEL), ("b.sql", "select ) from {{ source('music', 'plays') }}")],
     ] {
         let texts: Vec<String> = files.iter().map(|(_, text)| text.replace("WRITE", OVERWRITE)).collect();
         let named: Vec<(&str, &str)> =
@@ -158,16 +169,6 @@ fn an_edit_that_may_not_be_whole_is_left_to_a_person() {
         let (scan, new) = rewrite_with(&options(), &named);
         assert!(scan.count(ConsumerState::NeedsPerson) > 0 && scan.count(ConsumerState::NeedsEdit) == 0, "{new:?}");
     }
-}
-
-const SOURCES: &str = "sources:\n  - name: music\n    tables:\n      - name: plays\n";
-const MODEL: &str = "select id from {{ source('music', 'plays') }}";
-
-#[test]
-fn the_columns_of_a_source_of_dbt_follow_their_renames() {
-    let sources =
-        SOURCES.replace("music", "music«|\n    schema: lake.music_v2»") + "        columns: [{ name: «song|title» }]\n";
-    edits(&[("s.yml", &sources), ("a.sql", MODEL)]);
 }
 
 #[test]

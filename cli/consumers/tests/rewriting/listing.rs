@@ -60,7 +60,7 @@ fn a_shortened_list_keeps_the_nearest_places_and_counts_the_others() {
     let scan = scan(&all);
     assert_eq!(writers(&scan), ["a/1.sh:1", "a/2.sh:1", "a/3.sh:1", "jobs/beside.sh:1", "z/linked.sh:2"]);
     assert_eq!(set_aside(&scan, AsideReason::LeftOut), ["a/4.sh:1", "a/5.sh:1", "a/6.sh:1"]);
-    assert!(scan.uses[0].consumer.note.ends_with("3 more places with target are left out"), "{scan:?}");
+    assert!(scan.uses[0].consumer.note.contains("; 3 more places with target are left out"), "{scan:?}");
 }
 
 #[test]
@@ -242,4 +242,12 @@ fn an_export_of_a_tables_folder_is_no_writer() {
     let scan = scan(&[("a.sh", "sqoop export --export-dir /hive/plays/dt=1\nsqoop import --target-dir /hive/plays")]);
     assert_eq!(scan.uses.len(), 2);
     assert_eq!(writers(&scan), ["a.sh:2"]);
+}
+
+#[test]
+fn rows_are_a_list_of_tables_only_if_their_header_says_so_and_ignore_files_are_no_code() {
+    quiet_scan("products.csv", "id,text\n1,A portable table\n2,It plays songs\n");
+    quiet_scan(".gitignore", "plays/\n");
+    let list = format!("table_name,days\n{}plays,7\n", "other,1\n".repeat(100));
+    assert_eq!(writers(&scan(&[("jobs.csv", &list)])), ["jobs.csv:102"]);
 }

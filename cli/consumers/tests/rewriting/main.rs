@@ -1,9 +1,13 @@
 //! Scans and rewrites of files in memory. `tests/suite/metastore/consumers.rs` runs such code on Spark.
 
+mod checks;
+mod dbt;
 mod engines;
 mod hosts;
 mod listing;
 mod mentions;
+mod model;
+mod unchanged;
 mod views;
 
 use serde_json::json;
@@ -54,7 +58,27 @@ fn rewrite_with(options: &Options, all: &[(&str, &str)]) -> (Scan, Vec<String>) 
     let again = Scan::of(&new, options);
     assert_eq!(texts(&again.rewritten(&new)), texts(&new), "the second run");
     assert!(again.unread.len() <= scan.unread.len(), "{:?} in {:?}", again.unread, texts(&new));
+    let is_open = |scan: &Scan| scan.count(ConsumerState::NeedsPerson) > 0;
+    let filters = options.mapping.tables.iter().any(|table| table.kept_rows.is_some());
+    assert!(
+        is_open(&scan) || filters || !is_open(&again),
+        "an edit fails a check: {:?} in {:?}",
+        again.uses,
+        texts(&new)
+    );
     (scan, texts(&new))
+}
+
+/// The same tables, where the new ones take the old names.
+fn kept_names() -> Options {
+    let mut options = options();
+    options.mapping.keeps_names = true;
+    options
+}
+
+/// The state and the note of each use.
+fn states(scan: &Scan) -> Vec<(ConsumerState, &str)> {
+    scan.uses.iter().map(|one| (one.consumer.state, one.consumer.note.as_str())).collect()
 }
 
 #[track_caller]
@@ -297,15 +321,6 @@ fn a_name_in_code_that_no_rule_knows_is_a_writer_unless_it_is_plainly_read() {
 }
 
 #[test]
-fn a_source_of_dbt_moves_in_its_definition() {
-    let sources = "sources:\n  - name: music # ours\n    tables:\n      - name: plays\n      - name: towns\n";
-    let model = "{{ config(materialized='view') }}\nselect song from {{ source('music', 'plays') }} {# song #}";
-    let (_, new) = rewrite_with(&options(), &[("models/sources.yml", sources), ("models/top.sql", model)]);
-    let moved = sources.replace("ours\n", "ours\n    schema: lake.music_v2\n") + "        identifier: cities\n";
-    assert_eq!(new, [moved, model.replace("select song", "select title AS song")]);
-}
-
-#[test]
 fn what_is_not_understood_is_listed_and_what_is_unsure_needs_a_person() {
     for (name, text, unread, people) in [
         ("a.sql", "SELECT ) FROM ${unknown}", 1, 0),
@@ -326,9 +341,8 @@ fn what_is_not_understood_is_listed_and_what_is_unsure_needs_a_person() {
 
 #[test]
 fn a_table_that_keeps_its_name_is_marked_once_its_statement_is_edited() {
-    let mut options = options();
-    options.mapping.keeps_names = true;
-    let (scan, new) = rewrite_with(&options, &[("a.sql", "SELECT id FROM music.towns; SELECT song FROM music.plays")]);
+    let (scan, new) =
+        rewrite_with(&kept_names(), &[("a.sql", "SELECT id FROM music.towns; SELECT song FROM music.plays")]);
     assert_eq!(new[0], "SELECT id FROM music.towns; SELECT title AS song FROM music.plays /* iceberg */");
     assert_eq!(scan.count(ConsumerState::Fine), 1);
 }

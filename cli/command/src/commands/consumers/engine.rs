@@ -78,5 +78,11 @@ pub(super) fn with_verifier<T>(
     };
     let progress = std::cell::RefCell::new(Progress::new());
     let progress = |file: &str| progress.borrow_mut().show(&format!("verifying {}", crate::output::one_line(file)));
-    work(Some(&Verifier { options, connect: &connect, scratch: arguments.scratch.as_deref(), progress: &progress }))
+    work(Some(&Verifier {
+        options,
+        connect: &connect,
+        scratch: arguments.scratch.as_deref(),
+        conceals_values: false,
+        progress: &progress,
+    }))
 }

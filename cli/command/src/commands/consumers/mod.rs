@@ -3,6 +3,7 @@
 mod engine;
 mod pulls;
 mod show;
+pub(crate) mod tools;
 pub(crate) mod usage;
 
 use std::collections::BTreeMap;
@@ -12,7 +13,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use serde_json::{Value, json};
 use skein_consumers::verify::Verifier;
 use skein_consumers::views::NewView;
-use skein_consumers::{Files, Options, Scan, report, views};
+use skein_consumers::{Files, Finding, Options, Scan, report, views};
 use skein_ledger::consumers::{
     Consumer, ConsumerState, ProofLevel, RepositoryScan, ScannedRepository, VIEWS_REPOSITORY, view_file,
 };
@@ -60,11 +61,14 @@ impl Tables {
         format!("/v1/policies/{}/{last}", self.options.mapping.policy)
     }
 
-    fn scan_to_edit(&self, files: &Files) -> Result<Scan> {
+    fn scan_to_edit(&self, files: &Files, verifier: Option<&Verifier<'_>>) -> Result<Scan> {
         match self.client.as_ref().filter(|_| self.options.mapping.has_model) {
-            Some(client) => {
-                Scan::with_model(files, &self.options, &|question| client.post(&self.path("rewrites"), question))
-            }
+            Some(client) => Scan::with_model(
+                files,
+                &self.options,
+                &|question| client.post(&self.path("rewrites"), question),
+                verifier,
+            ),
             None => Ok(Scan::of(files, &self.options)),
         }
     }
@@ -212,12 +216,12 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             if let (Some(client), Some(_), Format::Table) = (&tables.client, &code.report, format) {
                 crate::next_step::of_policy(client, &tables.options.mapping.policy.0);
             }
-            let is_clean = scan.unread.is_empty() && !scan.uses.iter().any(|one| one.consumer.state.is_left());
-            Ok(if is_clean { Exit::Success } else { Exit::Changes })
+            Ok(if scan.is_clean() { Exit::Success } else { Exit::Changes })
         }
-        ConsumersCommand::Rewrite { code, diff } => {
+        ConsumersCommand::Rewrite { code, engine, diff } => {
             let (files, tables) = read(code)?;
-            let scan = tables.scan_to_edit(&files)?;
+            let scan =
+                engine::with_verifier(engine, &tables.options, |verifier| tables.scan_to_edit(&files, verifier))?;
             let new = scan.rewritten(&files);
             if *diff {
                 output::patch(&report::diff(&files, &new))?;
@@ -231,7 +235,10 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             note!(
                 "{changed} {}; {} left to a person",
                 if *diff { "would change" } else { "changed" },
-                scan.count(ConsumerState::NeedsPerson)
+                // An edit that fails a check, or that nothing has checked, is left to a person too.
+                Scan::of(&new, &tables.options)
+                    .count(ConsumerState::NeedsPerson)
+                    .max(scan.count(ConsumerState::NeedsPerson))
             );
             if tables.is_applied && format == Format::Table {
                 note!(
@@ -249,14 +256,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             tables
                 .report(repository_name(code)?.as_ref(), || if since.is_some() { &new } else { &old }.recorded(None))?;
             show::scan(&old, format)?;
-            let mut left = old.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved).peekable();
-            if left.peek().is_none() {
-                bail!(
-                    "the old code has no use of an old table, so nothing was compared\nnext: if it is rewritten already, give --since REVISION"
-                );
-            }
-            let is_proved = old.unread.is_empty() && left.all(|one| one.consumer.level == Some(ProofLevel::SameResult));
-            Ok(if is_proved { Exit::Success } else { Exit::NotCommitted })
+            Ok(if is_proved(&old)? { Exit::Success } else { Exit::NotCommitted })
         }
         ConsumersCommand::PullRequests { repositories, forge, gitlab_root, forge_ca_file, commit, tables, engine } => {
             let forge = pulls::forge(repositories, *forge, gitlab_root.as_deref(), forge_ca_file.as_deref())?;
@@ -310,7 +310,7 @@ fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifi
     let (mut old, mut new) = match since {
         Some(revision) => (Scan::of(&files.at_revision(revision)?, &tables.options), Scan::of(files, &tables.options)),
         None => {
-            let old = tables.scan_to_edit(files)?;
+            let old = tables.scan_to_edit(files, Some(verifier))?;
             let new = Scan::of(&old.rewritten(files), &tables.options);
             (old, new)
         }
@@ -323,7 +323,26 @@ fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifi
             .cloned()
             .collect::<Vec<_>>(),
     );
+    // An old use that has no edit is in the new code too, and is not shown twice.
+    let is_news = |one: &&Finding| {
+        (one.consumer.state.is_left() || one.mark.is_some()) && (since.is_some() || one.consumer.level.is_some())
+    };
+    old.new_code = new.uses.iter().filter(is_news).cloned().collect();
     Ok((old, new))
+}
+
+/// Whether each use of an old table gave the same result, and nothing is open in the new code.
+fn is_proved(old: &Scan) -> Result<bool> {
+    let uses = || old.uses.iter().map(|one| &one.consumer).filter(|one| one.state != ConsumerState::Moved);
+    if uses().next().is_none() && old.new_code.is_empty() {
+        bail!(
+            "the old code has no use of an old table, so nothing was compared\nnext: if it is rewritten already, give --since REVISION"
+        );
+    }
+    // Code that needs no edit is not run if the verifier cannot run it, as with Trino's queries.
+    let is_same =
+        |one: &Consumer| one.level.map_or(one.state == ConsumerState::Fine, |level| level == ProofLevel::SameResult);
+    Ok(old.unread.is_empty() && uses().all(is_same) && !old.new_code.iter().any(|one| one.consumer.state.is_left()))
 }
 
 /// Scans the demonstration's repository, records and shows what it finds.

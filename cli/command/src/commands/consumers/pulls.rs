@@ -107,7 +107,7 @@ pub(super) fn run(
         for warning in files.warnings() {
             note!("warning: {name}: {warning}");
         }
-        let mut scan = tables.scan_to_edit(files)?;
+        let mut scan = tables.scan_to_edit(files, verifier)?;
         let mut new = Scan::of(&scan.rewritten(files), &tables.options);
         verifier.map(|verifier| verifier.verify(&mut scan, &mut new)).transpose()?;
         Ok(scan)

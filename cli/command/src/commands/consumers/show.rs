@@ -1,6 +1,6 @@
 //! Scans, views and repositories in a terminal.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use skein_consumers::views::NewView;
@@ -19,36 +19,25 @@ pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
     if output::document(format, scan)? {
         return Ok(());
     }
-    let (mut text, mut levels) = (String::new(), BTreeMap::<ProofLevel, usize>::new());
-    for Finding { consumer: one, open, evidence, engine, .. } in
-        scan.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved)
-    {
-        let (place, access) = (
-            output::bold(&one_line(&format!("{}:{}", one.file, one.line))),
-            match (one.writes, open) {
-                (true, true) => "may write",
-                (true, false) => "writes",
-                (false, _) => "reads",
-            },
-        );
-        text += &format!(
-            "{place}  {access} {}: {}{}\n",
-            one_line(&one.table.to_string()),
-            if *open { "open mention, needs a person" } else { one.state.name() },
-            if one.by_model { ", by a model" } else { "" }
-        );
-        let proof = one.level.zip(evidence.as_ref()).map(|(level, evidence)| format!("{}: {evidence}", level.name()));
-        let engine = if one.state == ConsumerState::NeedsEdit { engine.as_deref() } else { None };
-        let notes = one.note.split("; ").filter(|note| !note.is_empty()).chain(engine).chain(proof.as_deref());
-        text.extend(notes.map(|note| field("", 2, &one_line(note))));
-        one.level.into_iter().for_each(|level| *levels.entry(level).or_default() += 1);
+    let mut text: String =
+        scan.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved).map(finding).collect();
+    if !scan.new_code.is_empty() {
+        text += "\nIn the new code:\n";
+        text.extend(scan.new_code.iter().map(finding));
     }
     for one in &scan.unread {
-        text += &format!(
-            "{}  not understood\n{}",
-            output::bold(&one_line(&format!("{}:{}", one.file, one.line))),
-            field("", 2, &one_line(&one.why))
-        );
+        text += &format!("{}  not understood\n", output::bold(&one_line(&format!("{}:{}", one.file, one.line))));
+        text += &field("", 2, &one_line(&one.why));
+        text.extend(one.mark.as_deref().map(person_mark));
+    }
+    // Many uses have the same note, which is about their engine.
+    let fine = scan.uses.iter().filter(|one| one.consumer.state == ConsumerState::Fine);
+    let notes: BTreeSet<&str> =
+        fine.flat_map(|one| one.consumer.note.split("; ")).filter(|note| !note.is_empty()).collect();
+    text.extend(notes.into_iter().map(|note| output::hanging("note: ", &one_line(note))));
+    let mut levels = BTreeMap::<ProofLevel, usize>::new();
+    for one in scan.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved) {
+        one.consumer.level.into_iter().for_each(|level| *levels.entry(level).or_default() += 1);
     }
     text += &set_aside(&scan.set_aside);
     text += &questions(scan);
@@ -67,6 +56,35 @@ pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
         );
     }
     output::print(&format!("{text}{}{}", if text.is_empty() { "" } else { "\n" }, output::fitted_lines(&summary)))
+}
+
+fn finding(Finding { consumer: one, open, evidence, engine, mark, .. }: &Finding) -> String {
+    let access = match (one.writes, open) {
+        (true, true) => "may write",
+        (true, false) => "writes",
+        (false, _) => "reads",
+    };
+    let mut text = format!(
+        "{}  {access} {}: {}{}\n",
+        output::bold(&one_line(&format!("{}:{}", one.file, one.line))),
+        one_line(&one.table.to_string()),
+        if *open { "open mention, needs a person" } else { one.state.name() },
+        if one.by_model { ", by a model" } else { "" }
+    );
+    let proof = one.level.zip(evidence.as_ref()).map(|(level, evidence)| format!("{}: {evidence}", level.name()));
+    let engine = if one.state == ConsumerState::NeedsEdit { engine.as_deref() } else { None };
+    let note = if one.state == ConsumerState::Fine { "" } else { &one.note };
+    let notes = note.split("; ").filter(|note| !note.is_empty()).chain(engine).chain(proof.as_deref());
+    text.extend(notes.map(|note| field("", 2, &one_line(note))));
+    match mark {
+        Some(mark) if one.state.is_left() => text + &person_mark(mark),
+        Some(mark) => text + &field("", 2, &format!("for later scans, add the comment: {mark}")),
+        None => text,
+    }
+}
+
+fn person_mark(mark: &str) -> String {
+    field("", 2, &format!("if you have checked that it is right, add the comment: {mark}"))
 }
 
 /// One paragraph for each reason, with the files that have the most lines.

@@ -6,13 +6,16 @@ use std::ops::Range;
 use skein_protocol::consumers::{ColumnFate, TableMapping};
 
 use super::lexer::{Program, Text, variable};
+use crate::checks::rules::{self, UNFILTERED, computed_columns};
+use crate::checks::unchanged;
 use crate::edit::{Edit, Nesting};
 use crate::lexer;
-use crate::names::{Legacy, Named, has_same_shape, lost_columns, old_shape, quoted};
+use crate::names::{Legacy, Named, has_same_shape, lost_columns, lost_name, old_shape, quoted, was_partitioned};
 use crate::reader::{Reader, Reading};
 use crate::repository::engine::Engine;
 use crate::repository::runner::Runner;
-use crate::sql::writes::new_items;
+use crate::sql::moved::{check_catalog, overwrite_fault, repartitioned};
+use crate::sql::writes::{has_same_layout, new_items};
 use crate::sql::{Rewrite, Use};
 
 /// A call whose first argument is a name or a path.
@@ -101,8 +104,14 @@ pub(super) fn read<'m>(
         };
         let Some(mut found) = found else { return rewrite };
         // Only a table of Spark's newer API takes `writeTo`.
-        found.is_moved |= method == "writeTo" && site.tables.keeps_name(found.table);
-        if !found.is_moved && found.obstacles.is_empty() {
+        found.is_moved |= method == "writeTo" && site.tables.keeps_name(found.table) && found.obstacles.is_empty();
+        if method == "table" {
+            unchanged::release_unparsed(site.tables, Runner::Spark, program.code.original, &mut found);
+        }
+        if found.is_moved {
+            check_catalog(site.tables, Runner::Spark, &mut found);
+            check_moved(program, call, &mut found);
+        } else if found.is_pending() && found.obstacles.is_empty() {
             let outcome = match method {
                 "refreshTable" => Ok(Vec::new()),
                 "writeTo" | "toTable" => Err(format!("no rule knows what {method} did with the old table")),
@@ -145,6 +154,7 @@ pub(super) fn read<'m>(
         reading.mentions.explain(call.range.clone());
     }
     (unit.sql, unit.anchor) = (None, Some(program.anchor(call.method)));
+    unit.checked_text = Some(statement(program, call).to_owned());
     let name = program.function_name(call.method + 1);
     // Other libraries have a method `table` too.
     let is_shown = method != "table" || program.runner(call.method + 1) == Some(Runner::Spark);
@@ -184,20 +194,26 @@ fn list(items: impl IntoIterator<Item = String>) -> String {
     items.into_iter().map(|item| literal(&item)).collect::<Vec<_>>().join(", ")
 }
 
+/// Whether the program has a name as a word.
+fn is_named(program: &Program<'_>, name: &str) -> bool {
+    let mut words = program.code.original.split(|c: char| !c.is_alphanumeric() && c != '_');
+    words.any(|word| word.eq_ignore_ascii_case(name))
+}
+
+/// The whole statement that has a call.
+fn statement<'a>(program: &Program<'a>, call: &Call) -> &'a str {
+    let first = program.starts[call.method];
+    let end = (call.method..program.tokens.len()).find(|at| program.starts[*at] != first);
+    &program.code.original[program.bytes(&(first..end.unwrap_or(program.tokens.len())))]
+}
+
 /// Gives the DataFrame its old columns. What the program does with them is not known.
 fn select(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<Edit>, String> {
     let table = found.table;
-    let is_named = |name: &str| {
-        program
-            .code
-            .original
-            .split(|c: char| !c.is_alphanumeric() && c != '_')
-            .any(|word| word.eq_ignore_ascii_case(name))
-    };
     let is_other = |column: &&skein_protocol::consumers::OldColumn| {
         column.padding().is_some() || matches!(column.now, ColumnFate::Changed(_))
     };
-    if let Some(column) = table.columns.iter().filter(is_other).find(|column| is_named(&column.name)) {
+    if let Some(column) = table.columns.iter().filter(is_other).find(|column| is_named(program, &column.name)) {
         return Err(format!("the program names {}, whose values or comparisons change", column.name));
     }
     lost_columns(table).map_or(Ok(()), Err)?;
@@ -257,55 +273,110 @@ fn chain(program: &Program<'_>, call: &Call) -> Option<(usize, String)> {
         .then_some((write, mode))
 }
 
-/// The calls that turn the old table's rows into the new one's.
-fn conversion(table: &TableMapping, by_position: bool) -> Result<String, String> {
-    let (items, old) =
-        (new_items(table, |column| quoted(&column.name))?, || table.columns.iter().map(|column| column.name.clone()));
-    let names = if by_position { format!(".toDF({})", list(old())) } else { String::new() };
-    let is_same = items.iter().cloned().eq(old().map(|name| quoted(&name)));
-    Ok(if is_same { names } else { format!("{names}.selectExpr({})", list(items)) })
+/// The call that computes the new columns from the old ones, unless they are the same.
+fn conversion(table: &TableMapping) -> Result<Option<String>, String> {
+    if has_same_layout(table) && has_same_shape(table) {
+        return Ok(None);
+    }
+    Ok(Some(format!(".selectExpr({})", list(new_items(table, |column| quoted(&column.name))?))))
 }
 
+/// Rewrites a writer only where a DataFrame with other columns than the table's makes the new code fail.
 fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<Edit>, String> {
     let (table, by_position) = (found.table, program.tokens[call.method].is("insertInto"));
     let (write, mode) = chain(program, call).ok_or("no rule knows the options of its writer")?;
+    let conversion = conversion(table)?;
     let mut edits = Vec::new();
-    let is_partitioned = table.columns.iter().any(|column| column.partition);
-    let action = match (mode.as_str(), by_position && is_partitioned) {
-        ("overwrite", true) if table.is_repartitioned => {
+    let action = match mode.as_str() {
+        "" if !by_position => return Err("it creates the old table".to_owned()),
+        _ if !by_position && conversion.is_some() => {
+            return Err(
+                "the table's columns change, and those of its DataFrame are not known: convert them, and use writeTo"
+                    .to_owned(),
+            );
+        }
+        "overwrite" if was_partitioned(table) && !by_position => {
+            return Err("saveAsTable would replace the table and its partitioning: use writeTo with overwritePartitions(), or with overwrite(lit(True)) for all rows".to_owned());
+        }
+        "overwrite" if was_partitioned(table) && table.is_repartitioned => {
             return Err("it overwrites the partitions that get rows, and the new table has others".to_owned());
         }
-        ("overwrite", true) => {
+        "overwrite" if was_partitioned(table) => {
             found.change("it calls overwritePartitions, or it would erase all other partitions");
             "overwritePartitions()"
         }
-        ("overwrite", false)
+        "overwrite"
             if program.is_python && program.cursor(program.starts[write]).sees("else|elif|except|finally|case") =>
         {
             return Err("it needs an import before it: give it a line of its own".to_owned());
         }
-        ("overwrite", false) => {
+        "overwrite" => {
             found.change("it overwrites all rows, or it would replace the table and its partitioning");
-            edits.extend(
-                program.is_python.then(|| program.line_before(call.method, "from pyspark.sql.functions import lit")),
-            );
             if program.is_python {
-                "overwrite(lit(True))"
+                // An import within a function would make the program's own `lit` local to all of that function.
+                edits.push(program.line_before(call.method, "from pyspark.sql.functions import lit as skein_lit"));
+                "overwrite(skein_lit(True))"
             } else {
                 "overwrite(org.apache.spark.sql.functions.lit(true))"
             }
         }
-        ("", _) if !by_position => return Err("it creates the old table".to_owned()),
         _ => {
             found.change("it appends by the names of the columns");
             "append()"
         }
     };
+    if table.kept_rows.is_some() {
+        found.change(UNFILTERED);
+    }
+    let old_names = table.columns.iter().map(|column| column.name.clone());
+    let names = if by_position { format!(".toDF({})", list(old_names)) } else { String::new() };
     let before = program.tokens[write - 1].start..program.tokens[call.method + 1].end();
-    edits.push(Edit::replace(before, format!("{}.writeTo(", conversion(table, by_position)?)));
+    edits.push(Edit::replace(before, format!("{names}{}.writeTo(", conversion.unwrap_or_default())));
     edits.push(Edit::replace(
         program.bytes(&call.first).end..program.tokens[call.arguments.end].end(),
         format!(").{action}"),
     ));
     Ok(edits)
+}
+
+/// Checks a call that names the new table. No engine can verify it, so what its text does not show is left to a person.
+fn check_moved(program: &Program<'_>, call: &Call, found: &mut Use<'_>) {
+    let table = found.table;
+    let method = program.tokens[call.method].text;
+    let mut after = program.cursor(call.arguments.end + 1);
+    if !found.writes {
+        if method == "table" && !after.eat(". selectExpr") {
+            let named = table.columns.iter().filter(|old| is_named(program, &old.name));
+            found.faults.extend(named.filter_map(|old| lost_name(table, &old.name)));
+        }
+        return;
+    }
+    let mode = chain(program, call).map(|(_, mode)| mode);
+    found.faults.extend(match (method, mode.as_deref()) {
+        ("writeTo", _) if after.eat(". append (") => None,
+        ("writeTo", _) if after.eat(". overwritePartitions (") => table.is_repartitioned.then(|| repartitioned(table)),
+        ("writeTo", _) if after.eat(". overwrite (") => was_partitioned(table).then(|| {
+            "its overwrite may erase other partitions: call overwritePartitions(), unless its condition is meant"
+                .to_owned()
+        }),
+        ("insertInto", Some("overwrite")) => {
+            overwrite_fault(table, !was_partitioned(table), program.mode_at(call.method).as_deref())
+        }
+        ("insertInto", Some(_)) | ("saveAsTable", Some("append")) => None,
+        _ => Some(
+            "it may replace the table or erase rows: use writeTo(…) directly with append() or overwritePartitions()"
+                .to_owned(),
+        ),
+    });
+    // A formatter may change the quotes, the line breaks and the last comma.
+    let squeezed = |code: &str| code.replace(|c: char| c.is_whitespace() || "\"',\\".contains(c), "");
+    let converts = conversion(table).ok().flatten().is_some_and(|call_text| {
+        squeezed(statement(program, call)).contains(&format!("{}.write", squeezed(&call_text)))
+    });
+    if !converts {
+        found.faults.extend(computed_columns(table).map(rules::unapplied));
+        if method == "insertInto" && !has_same_layout(table) {
+            found.object("insertInto goes by position, and the columns have changed: use writeTo, which goes by name");
+        }
+    }
 }

@@ -219,10 +219,14 @@ impl<'a, 'm> Host<'a, 'm> {
         // A program need not run its strings in the order of its lines, nor all of them.
         reading.session.mode = None;
         reading.session.is_mode_unknown = false;
+        let modes: Vec<Option<String>> = flow.calls.iter().map(|open| program.mode_at(*open)).collect();
+        if !is_script && !flow.is_shared && modes.windows(2).all(|pair| pair[0] == pair[1]) {
+            reading.session.outer_mode = modes.into_iter().next().flatten();
+        }
         let script = Script { code: &program.code, range: text.range.clone(), engine, is_partial: flow.is_partial };
         reader.script(&script, reading, &|unit, session| {
             if unit.rewrite.is_removed || unit.rewrite.prelude.is_some() && !is_script {
-                unit.hold_for("its call takes exactly one statement, and it needs more or none");
+                unit.rewrite.hold("its call takes exactly one statement, and it needs more or none");
             }
             if is_script {
                 surround(&program.code, unit, session);
@@ -230,10 +234,11 @@ impl<'a, 'm> Host<'a, 'm> {
             }
             program.fit(text, unit);
             if unit.rewrite.mode.is_some() && self.is_exported(&flow) {
-                unit.hold_for("another file can run it, without the mode of overwriting that it needs");
+                unit.rewrite.hold("another file can run it, without the mode of overwriting that it needs");
             }
             program.set_mode(&flow, unit, session, reader.repository.programs_set_mode);
         });
+        reading.session.outer_mode = None;
         reading.session.is_database_guessed |=
             reading.session.database != reader.tables.options.database && self.switches_database;
         if let Some(outer) = outer {

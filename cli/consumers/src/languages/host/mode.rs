@@ -34,6 +34,22 @@ impl Program<'_> {
         }
     }
 
+    /// The mode of overwriting that the program certainly has at a token: the statement before sets it, or nothing else does.
+    pub(super) fn mode_at(&self, token: usize) -> Option<String> {
+        let first = self.starts[token];
+        let setters: Vec<usize> = (0..self.tokens.len()).filter(|at| self.tokens[*at].text.contains(MODE)).collect();
+        let setter = *setters.iter().rfind(|at| **at < first)?;
+        let setting =
+            pattern!(r#"^["']+(?i:set\s+)?spark\.sql\.sources\.partitionOverwriteMode\W+(?i:(dynamic|static))["']"#);
+        let mode = setting.captures(&self.code.original[self.tokens[setter].start..])?[1].to_lowercase();
+        let depth = |token: usize| indentation(self.code.original, self.anchor(token)).len();
+        let is_conditional = self.tokens[self.starts[setter]].is("if|elif|else|for|while|except|case");
+        let comes_first = !is_conditional && (setter..=first).all(|between| depth(between) >= depth(setter));
+        let is_builder = self.parents[setter].is_some_and(|open| self.calls(open, "config"));
+        let is_adjacent = self.starts[first - 1] == self.starts[setter];
+        (comes_first && is_adjacent || setters.len() == 1 && (comes_first || is_builder)).then_some(mode)
+    }
+
     /// The lines around a call, which must be a whole statement of a block.
     fn around_call(&self, open: usize, set: &str, reset: &str, must_save: bool) -> Result<[Edit; 2], &'static str> {
         let first = self.starts[open];

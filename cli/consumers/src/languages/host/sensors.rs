@@ -68,6 +68,8 @@ fn sensor<'m>(
         format!("{}.{table}", string("schema").as_deref().unwrap_or("default"))
     };
     let mut found = Use::new(reader.tables.find(&table, None), program.tokens[at].range(), false)?;
+    // A sensor for the new table would wait for ever too, so it gets the same edit.
+    found.is_moved = false;
     let of_path =
         |path: String| path.split('/').map(|part| part.replacen('=', "='", 1) + "'").collect::<Vec<_>>().join(" AND ");
     let condition =

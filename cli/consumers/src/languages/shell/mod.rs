@@ -318,7 +318,7 @@ impl<'m> Shell<'_, 'm> {
             let is_alone =
                 script.code.text[script.range.clone()].trim_matches([FILLER, ';', ' ', '\n']).len() == unit.range.len();
             if unit.rewrite.is_removed && is_alone {
-                unit.hold_for("its command would be empty");
+                unit.rewrite.hold("its command would be empty");
             }
             surround(script.code, unit, session);
             self.fit(command, word, unit, session);

@@ -1,0 +1,125 @@
+//! The MCP tools with which a coding agent moves jobs: it edits the code, and these check each step.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, bail};
+use serde_json::{Value, json};
+
+use super::mcp::{McpTool, Server, ToolArguments, cut};
+use crate::args::TablesArgs;
+use crate::commands::consumers::tools::Checkout;
+
+const REPOSITORY: (&str, &str) = ("repository", "The absolute path of the checkout");
+const POLICY: (&str, &str) = ("policy", "The name of an applied policy, or the path of a policy's file");
+const CATALOG: (&str, &str) =
+    ("catalog", "The name of the new tables' catalog in Spark; by default that of its connection");
+const DATABASE: (&str, &str) = ("database", "The database of names that have none");
+const VARIABLES: (&str, &str) =
+    ("variables", "Values of variables that are set elsewhere, as NAME=VALUE, separated by commas");
+const ENGINE: (&str, &str) = ("engine", "`hive` if Hive runs the code whose engine is not known, and verifies it");
+
+pub(super) static TOOLS: [McpTool; 4] = [
+    McpTool {
+        name: "scan",
+        about: "Lists the code that still uses a policy's old tables, or that uses the new ones and fails a check. Call it after each edit.",
+        required: &[REPOSITORY, POLICY],
+        optional: &[CATALOG, DATABASE, VARIABLES, ENGINE],
+        run: |server, given| Ok(["open", "unread"].into_iter().fold(checkout(server, given)?.scan(), cut)),
+    },
+    McpTool {
+        name: "edits",
+        about: "Gives the necessary edits of the uses in a file, their tables before and after, and a diff where Skein's rules have one.",
+        required: &[REPOSITORY, POLICY, ("file", "A file as `scan` lists it")],
+        optional: &[("line", "Only the uses on this line"), CATALOG, DATABASE, VARIABLES, ENGINE],
+        run: |server, given| {
+            let line = optional(given, "line").map(|line| line.parse()).transpose().context("line is no number")?;
+            Ok(cut(checkout(server, given)?.edits(given.text("file"), line)?, "uses"))
+        },
+    },
+    McpTool {
+        name: "verify",
+        about: "Runs the old SQL on the old tables and the edited SQL on the new ones, and compares the results. Writers run on scratch copies.",
+        required: &[REPOSITORY, POLICY, ("since", "The git revision that has the old code, such as HEAD or main")],
+        optional: &[CATALOG, DATABASE, VARIABLES, ENGINE],
+        run: |server, given| {
+            let answer = checkout(server, given)?.verify(&server.engine, given.text("since"))?;
+            Ok(["results", "newCode", "unread"].into_iter().fold(answer, cut))
+        },
+    },
+    McpTool {
+        name: "compare",
+        about: "Compares old tables with Iceberg tables, for example after the old and the new job have both run. It names the partitions and columns that differ, and shows no rows.",
+        required: &[
+            ("source", "The old tables: a folder, or a catalog such as thrift://HOST:PORT"),
+            ("target", "The folder of the Iceberg warehouse or table"),
+        ],
+        optional: &[
+            ("include", "Patterns over database.table, separated by commas"),
+            ("partitions", "Compares only these partitions, for example dt = '2025-01-02'"),
+            ("policy", "The path of a file with the rules that the tables were made with"),
+            ("catalog", "The URL of the Iceberg catalog, or its SQLite file"),
+        ],
+        run: |_, given| compare(given),
+    },
+];
+
+fn optional(given: &ToolArguments, name: &str) -> Option<String> {
+    Some(given.text(name).to_owned()).filter(|value| !value.is_empty())
+}
+
+fn checkout(server: &Server, given: &ToolArguments) -> Result<Checkout> {
+    let mut variables = Vec::new();
+    for pair in given.text("variables").split(',').filter(|pair| !pair.trim().is_empty()) {
+        let (name, value) = pair.trim().split_once('=').context("variables must be NAME=VALUE, separated by commas")?;
+        variables.push((name.to_owned(), value.to_owned()));
+    }
+    let hive = match given.text("engine") {
+        "hive" => true,
+        "" | "spark" => false,
+        _ => bail!("engine must be spark or hive"),
+    };
+    let tables = TablesArgs {
+        policy: optional(given, "policy"),
+        mapping: None,
+        catalog: optional(given, "catalog"),
+        database: optional(given, "database"),
+        variables,
+        hive,
+        no_model: true,
+    };
+    Checkout::read(&server.client, Path::new(given.text("repository")), &tables)
+}
+
+/// Runs `skein compare` as another process, because that command prints and handles Ctrl-C.
+fn compare(given: &ToolArguments) -> Result<Value> {
+    let mut command = Command::new(std::env::current_exe().context("this program's own path is not known")?);
+    command.args(["compare", "--output=json"]).stdin(Stdio::null());
+    for flag in ["include", "partitions", "policy", "catalog"] {
+        command.args(optional(given, flag).map(|value| format!("--{flag}={value}")));
+    }
+    let ended = command.args(["--", given.text("source"), given.text("target")]).output();
+    let ended = ended.context("`skein compare` cannot be started")?;
+    if ended.stdout.is_empty() {
+        bail!("{}", String::from_utf8_lossy(&ended.stderr).trim());
+    }
+    let answer: Value = serde_json::from_slice(&ended.stdout).context("`skein compare` printed no document")?;
+    let mut tables: Vec<Value> = answer["tables"].as_array().into_iter().flatten().map(without_values).collect();
+    tables.sort_by_key(|table| table["result"] == "equal");
+    Ok(cut(
+        json!({ "equal": answer["equal"], "partitions": optional(given, "partitions"), "tables": tables }),
+        "tables",
+    ))
+}
+
+/// The parts of a table's report that have no values. The command reads the files directly, so it cannot know what a node would hide.
+fn without_values(report: &Value) -> Value {
+    let comparison = &report["comparison"];
+    let finding = |one: &Value| json!({ "partition": one["partition"], "what": one["what"], "cause": one["cause"], "columns": one["columns"] });
+    let findings: Vec<Value> = comparison["findings"].as_array().into_iter().flatten().map(finding).collect();
+    let table = json!({
+        "table": report["migration"]["row"]["dataset"], "result": comparison["result"], "findings": findings,
+        "errorCode": report["migration"]["problem"]["code"], "omissions": report["omissions"],
+    });
+    cut(table, "findings")
+}

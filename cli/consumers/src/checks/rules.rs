@@ -1,0 +1,84 @@
+//! The policy's rules that a job must apply once it writes the new table itself.
+
+use skein_protocol::consumers::{ColumnFate, NewColumn, TableMapping};
+
+use crate::lexer::{self, Cursor, FILLER, Kind, Token};
+use crate::names::Legacy;
+
+/// Describes an edit of a writer that leaves out the policy's filter and cleaning.
+pub(crate) const UNFILTERED: &str =
+    "the policy's filter and cleaning do not apply to its rows, so a person must check it afterwards";
+
+/// The columns whose values the policy masks, computes or parses from strings.
+pub(crate) fn computed_columns(table: &TableMapping) -> impl Iterator<Item = &NewColumn> {
+    table.new_columns.iter().filter(|new| match table.columns.iter().find(|old| old.successor() == Some(&new.name)) {
+        Some(old) => match old.now {
+            ColumnFate::Kept(_) => false,
+            ColumnFate::Cast(_) => old.data_type == "string",
+            _ => true,
+        },
+        // The default of an added column is only for the rows that were copied.
+        None => new.sql.as_ref().is_none_or(|sql| sql.contains('`')),
+    })
+}
+
+/// How a job must compute a column.
+pub(crate) fn duty(column: &NewColumn) -> String {
+    match &column.sql {
+        Some(sql) => format!("write {} as {sql}", column.name),
+        None => format!("write {} as the policy's keyed hash, which `skein show TABLE --script` prints", column.name),
+    }
+}
+
+pub(crate) fn unapplied(column: &NewColumn) -> String {
+    format!("it does not show the policy's rule: {}", duty(column))
+}
+
+/// How a job must choose its rows, if the policy leaves some out.
+pub(crate) fn filter_duty(table: &TableMapping) -> Option<String> {
+    let rows = table.kept_rows.as_ref()?;
+    Some(format!("decide whether it must filter and clean its rows as the policy does: {rows}"))
+}
+
+/// Whether `value` is the policy's expression for a column, with any expressions in the places of the source's columns.
+///
+/// For ``CAST(sha2(`email`, 256) AS string)``, `sha2(lower(u.mail), 256)` is: the outer cast may be left to the insert.
+pub(crate) fn is_expression_of(table: &TableMapping, column: &NewColumn, value: &[Token<'_>]) -> bool {
+    let Some(sql) = &column.sql else { return false };
+    let Ok(pattern) = lexer::lex(sql, 0..sql.len()) else { return false };
+    let mut cursor = Cursor { tokens: &pattern, at: 0 };
+    let is_cast = cursor.eat("CAST") && cursor.group().is_some() && cursor.at == pattern.len();
+    let keyword = Cursor { tokens: &pattern, at: 2 }.find("AS").filter(|keyword| is_cast && *keyword > 3);
+    matches(table, &pattern, value) || keyword.is_some_and(|keyword| matches(table, &pattern[2..keyword], value))
+}
+
+fn matches(table: &TableMapping, pattern: &[Token<'_>], value: &[Token<'_>]) -> bool {
+    let is_column =
+        |token: &Token<'_>| token.kind == Kind::Quoted && table.columns.iter().any(|old| old.name == token.content());
+    let fixed = pattern.iter().position(is_column).unwrap_or(pattern.len());
+    if value.len() < fixed || !pattern[..fixed].iter().zip(value).all(|(one, other)| is_same(one, other)) {
+        return false;
+    }
+    let (pattern, value) = (&pattern[fixed..], &value[fixed..]);
+    if pattern.is_empty() {
+        return value.is_empty();
+    }
+    let mut cursor = Cursor { tokens: value, at: 0 };
+    while cursor.at < value.len() && !cursor.sees(",|)") {
+        if cursor.group().is_none() {
+            cursor.at += 1;
+        }
+        if matches(table, &pattern[1..], &value[cursor.at..]) {
+            return true;
+        }
+    }
+    false
+}
+
+fn is_same(one: &Token<'_>, other: &Token<'_>) -> bool {
+    match (one.kind, other.kind) {
+        (Kind::Text, Kind::Text) => one.content() == other.content(),
+        _ if one.is_name() && other.is_name() => one.content().eq_ignore_ascii_case(&other.content()),
+        _ => one.text.eq_ignore_ascii_case(&other.text.replace(FILLER, "")),
+    }
+}

@@ -1,0 +1,107 @@
+//! The state of a use, with its reasons and every edit that it needs.
+
+use std::collections::BTreeSet;
+
+use skein_ledger::consumers::ConsumerState;
+
+use super::marks::Mark;
+use super::rules::{self, UNFILTERED, computed_columns};
+use super::unchanged;
+use crate::names::{Tables, has_same_shape, lost_name, was_partitioned};
+use crate::reader::Unit;
+use crate::repository::runner::Runner;
+use crate::sql::Use;
+use crate::sql::moved::repartitioned;
+use crate::sql::writes::{MODE, has_same_layout};
+
+pub(crate) struct Outcome {
+    pub(crate) state: ConsumerState,
+    pub(crate) reasons: Vec<String>,
+    pub(crate) edits: Vec<String>,
+}
+
+impl Outcome {
+    pub(crate) fn of(tables: &Tables<'_>, found: &Use<'_>, unit: &Unit<'_>) -> Self {
+        let plain = |state, reasons: Vec<String>| Self { state, reasons, edits: Vec::new() };
+        if found.is_moved {
+            let open: Vec<String> = found.faults.iter().chain(&found.doubts).cloned().collect();
+            return match unit.mark {
+                _ if !open.is_empty() && found.is_open => Self {
+                    state: ConsumerState::NeedsPerson,
+                    reasons: open,
+                    edits: necessary_edits(tables, found, unit),
+                },
+                _ if !open.is_empty() => plain(ConsumerState::NeedsPerson, open),
+                Some(Mark::Checked) => {
+                    plain(ConsumerState::Moved, vec!["a person has marked it as checked".to_owned()])
+                }
+                Some(Mark::Verified) => plain(ConsumerState::Moved, vec!["it is marked as verified".to_owned()]),
+                None => plain(ConsumerState::Moved, Vec::new()),
+            };
+        }
+        if found.is_unchanged {
+            let note = (unit.runner() == Runner::OtherEngine).then(|| unchanged::note(found.table));
+            return plain(ConsumerState::Fine, Vec::from_iter(note));
+        }
+        if unit.rewrite.is_held() {
+            let mut reasons = Vec::from_iter(found.obstacles.iter().cloned());
+            if reasons.is_empty() {
+                reasons.push("another part of its statement needs a person".to_owned());
+            }
+            return Self { state: ConsumerState::NeedsPerson, reasons, edits: necessary_edits(tables, found, unit) };
+        }
+        if found.changes.is_empty() {
+            return plain(ConsumerState::Fine, Vec::new());
+        }
+        let on_hive = "Hive runs it, and needs version 4 and the new table in its metastore";
+        let reasons = Vec::from_iter((unit.runner() == Runner::Hive).then(|| on_hive.to_owned()));
+        Self { state: ConsumerState::NeedsEdit, reasons, edits: found.changes.iter().cloned().collect() }
+    }
+
+    pub(crate) fn note(&self) -> String {
+        let parts: Vec<String> = match self.state {
+            ConsumerState::NeedsPerson => {
+                self.reasons.iter().cloned().chain(self.edits.iter().map(|edit| format!("edit: {edit}"))).collect()
+            }
+            _ => self.edits.iter().chain(&self.reasons).cloned().collect(),
+        };
+        parts.join("; ")
+    }
+}
+
+/// The edits that the rules found before they stopped, and those that follow from the table alone.
+fn necessary_edits(tables: &Tables<'_>, found: &Use<'_>, unit: &Unit<'_>) -> Vec<String> {
+    if found.is_bare_word {
+        return Vec::new();
+    }
+    let table = found.table;
+    let mut edits: BTreeSet<String> = found.changes.iter().filter(|change| *change != UNFILTERED).cloned().collect();
+    if !found.is_moved && !tables.keeps_name(table) {
+        edits.insert(format!("the table is {}", tables.new_name(table).replace('`', "")));
+    }
+    let is_unparsed = unit.sql.is_none() || unit.runner() == Runner::OtherEngine;
+    if is_unparsed && !found.writes {
+        edits.extend(table.columns.iter().filter_map(|old| lost_name(table, &old.name)));
+    }
+    if !found.gives_rows {
+        return edits.into_iter().collect();
+    }
+    edits.extend(computed_columns(table).map(rules::duty));
+    edits.extend(rules::filter_duty(table).filter(|_| !found.is_moved));
+    if !has_same_layout(table) || !has_same_shape(table) {
+        let names: Vec<&str> = table.new_columns.iter().map(|new| new.name.as_str()).collect();
+        edits.insert(format!("write the columns {}", names.join(", ")));
+    }
+    match unit.rewrite.mode {
+        Some(mode) if unit.runner() != Runner::OtherEngine => {
+            edits.insert(format!("set {MODE}={mode} right before it"));
+        }
+        None if was_partitioned(table) && (unit.sql.is_none() || found.lacks_database) => {
+            let kept =
+                "an overwrite of some partitions must not erase the others, as Spark's does outside of dynamic mode";
+            edits.insert(if table.is_repartitioned { repartitioned(table) } else { kept.to_owned() });
+        }
+        _ => {}
+    }
+    edits.into_iter().collect()
+}

@@ -1,0 +1,195 @@
+//! Checks a statement that names the new table, whoever edited it: its overwrite, the order of its columns, and the policy's rules.
+
+use skein_model::connection::LegacyEngine;
+use skein_protocol::consumers::{NewColumn, TableMapping};
+
+use super::statement::{Insert, Statement, Verb};
+use super::writes::{MODE, SHOW_COLUMNS, has_same_layout};
+use super::{Site, Use};
+use crate::checks::rules::{self, computed_columns};
+use crate::lexer::{Cursor, Span, Token};
+use crate::names::{Legacy, Tables, has_column, lost_name, was_partitioned};
+use crate::repository::runner::Runner;
+
+const UNKNOWN_VERB: &str = "Skein cannot check this statement on the new table: MSCK, ADD PARTITION and LOAD DATA fail on Iceberg, and a table that is created anew loses its layout";
+
+pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, found: &mut Use<'_>) {
+    let is_spark = site.tables.engine == LegacyEngine::Spark;
+    match verb {
+        Verb::Insert(insert) => check_insert(site, statement, insert, found),
+        Verb::Change => check_change(site.tokens, statement, found),
+        Verb::Delete(_) => found.object("Iceberg has no partitions to drop: use DELETE FROM with a condition"),
+        Verb::ShowPartitions(_) if is_spark => found.object("Iceberg has no SHOW PARTITIONS: query the table instead"),
+        Verb::Analyze if is_spark => found.object("Iceberg keeps its statistics by itself: remove ANALYZE TABLE"),
+        Verb::ShowColumns if is_spark => found.object(SHOW_COLUMNS),
+        Verb::Manual(_) => found.object(UNKNOWN_VERB),
+        Verb::ShowPartitions(_)
+        | Verb::Analyze
+        | Verb::ShowColumns
+        | Verb::Describe
+        | Verb::CreateIfMissing
+        | Verb::Same { .. }
+        | Verb::ManualRead(_) => {}
+    }
+}
+
+/// Spark needs the new table's catalog in its name, and Hive has no catalogs.
+pub(crate) fn check_catalog(tables: &Tables<'_>, runner: Runner, found: &mut Use<'_>) {
+    let name = tables.new_name(found.table);
+    match runner {
+        _ if !found.is_moved => {}
+        Runner::Spark if tables.catalog().is_some() && !found.names_catalog => {
+            found.doubts.insert(format!("it lacks the catalog: the table is {name}"));
+        }
+        Runner::Hive if found.names_catalog => found.object(format!("Hive runs it, and knows the table as {name}")),
+        _ => {}
+    }
+}
+
+fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, found: &mut Use<'_>) {
+    let (table, tokens) = (found.table, site.tokens);
+    let items = |list: &Option<Span>| list.clone().map(|list| Cursor { tokens, at: 0 }.items(list)).unwrap_or_default();
+    let name = |item: &Span| tokens[item.start].content();
+    let partition = items(&insert.partition);
+    let listed = items(&insert.columns);
+    for item in partition.iter().chain(&listed).filter(|item| !site.has_hole(item.start)) {
+        found.faults.extend(lost_name(table, &name(item)));
+    }
+    let is_fixed =
+        |column: &str| partition.iter().any(|item| item.len() > 2 && name(item).eq_ignore_ascii_case(column));
+    if insert.overwrites {
+        let mut keys = table.columns.iter().filter(|column| column.partition);
+        let names_partition = keys.all(|key| key.successor().is_some_and(is_fixed));
+        // Hive always overwrites the partitions that get rows.
+        let mode = if site.tables.engine == LegacyEngine::Hive { None } else { Some(site.known_mode()) };
+        found.faults.extend(match mode {
+            Some(mode) => overwrite_fault(table, names_partition, mode),
+            None => table.is_repartitioned.then(|| repartitioned(table)),
+        });
+    }
+    if has_same_layout(table) {
+        return;
+    }
+    let column = |item: &Span| table.new_columns.iter().find(|new| new.name.eq_ignore_ascii_case(&name(item)));
+    let filled: Vec<&NewColumn> = if listed.is_empty() {
+        table.new_columns.iter().filter(|new| !is_fixed(&new.name)).collect()
+    } else {
+        listed.iter().filter_map(column).collect()
+    };
+    let computed = || computed_columns(table).filter(|new| !is_fixed(&new.name));
+    let lists = statement.body.clone().and_then(|body| select_lists(tokens, body));
+    let Some(lists) = lists.filter(|lists| lists.iter().all(|list| is_in_order(tokens, table, list, &filled))) else {
+        let names: Vec<&str> = filled.iter().map(|new| new.name.as_str()).collect();
+        found.doubts.insert(format!("an insert goes by position: select exactly {}", names.join(", ")));
+        return found.doubts.extend(computed().map(rules::unapplied));
+    };
+    for new in computed() {
+        let position = filled.iter().position(|other| other.name == new.name);
+        let is_applied = |list: &Vec<Span>| position.is_some_and(|at| computes(tokens, table, new, &list[at]));
+        if !lists.iter().all(is_applied) {
+            found.doubts.insert(rules::unapplied(new));
+        }
+    }
+}
+
+/// What is wrong with an overwrite on Spark in `mode`. With `names_partition`, it gives a value to each old partition column.
+pub(crate) fn overwrite_fault(table: &TableMapping, names_partition: bool, mode: Option<&str>) -> Option<String> {
+    let is_dynamic = mode == Some("dynamic");
+    if was_partitioned(table) && table.is_repartitioned {
+        Some(repartitioned(table))
+    } else if !names_partition && !is_dynamic {
+        Some(format!("it would erase all other partitions: set {MODE}=dynamic right before it"))
+    } else if names_partition && is_dynamic && !table.partitioning.is_empty() {
+        Some(format!("old rows would stay where it writes none: set {MODE}=static right before it"))
+    } else {
+        None
+    }
+}
+
+pub(crate) fn repartitioned(table: &TableMapping) -> String {
+    let layout = if table.partitioning.is_empty() { "no partitions" } else { "other partitions" };
+    format!(
+        "the new table has {layout}, so an overwrite replaces other rows than before: use MERGE, or delete the rows and then insert"
+    )
+}
+
+fn check_change(tokens: &[Token<'_>], statement: &Statement, found: &mut Use<'_>) {
+    let table = found.table;
+    let clauses = statement.body.as_ref().map_or(0, |body| body.end)..tokens.len();
+    if was_partitioned(table) && clauses.clone().any(|at| Cursor { tokens, at }.eat("BY SOURCE THEN DELETE")) {
+        found.object("it would erase all other partitions: give NOT MATCHED BY SOURCE a condition");
+    }
+    if !found.gives_rows {
+        return;
+    }
+    let mut actions = clauses.clone().filter(|at| tokens[*at].is("INSERT|SET"));
+    let copies_by_name = actions.all(|at| Cursor { tokens, at: at + 1 }.sees("*"));
+    let source = statement.body.clone().filter(|_| copies_by_name).and_then(|body| select_lists(tokens, body));
+    let writes_all = clauses.clone().any(|at| tokens[at].is("INSERT") || Cursor { tokens, at }.eat("SET *"));
+    for new in computed_columns(table) {
+        let is_own = |token: &Token<'_>| token.is_name() && token.content().eq_ignore_ascii_case(&new.name);
+        // The first list of a union names the columns.
+        let position =
+            source.as_ref().and_then(|lists| lists.first()?.iter().position(|item| is_own(&tokens[item.end - 1])));
+        let is_applied = |list: &Vec<Span>| {
+            position.and_then(|at| list.get(at)).is_some_and(|item| computes(tokens, table, new, item))
+        };
+        let is_written = writes_all || tokens[clauses.clone()].iter().any(is_own);
+        if is_written && !source.as_ref().is_some_and(|lists| lists.iter().all(is_applied)) {
+            found.doubts.insert(rules::unapplied(new));
+        }
+    }
+}
+
+/// The outermost select lists of a query: one for each branch of a union, or for each row of `VALUES`.
+fn select_lists(tokens: &[Token<'_>], query: Span) -> Option<Vec<Vec<Span>>> {
+    let mut cursor = Cursor { tokens: &tokens[..query.end], at: query.start };
+    if cursor.sees("WITH") {
+        cursor.at = cursor.find("SELECT")?;
+    }
+    let mut lists = Vec::new();
+    loop {
+        if let Some(inner) = cursor.group() {
+            lists.extend(select_lists(tokens, inner)?);
+        } else if cursor.eat("SELECT") {
+            cursor.eat("DISTINCT|ALL");
+            let end = cursor.find("FROM|WHERE|UNION|EXCEPT|INTERSECT|MINUS|LIMIT").unwrap_or(query.end);
+            lists.push(cursor.items(cursor.at..end));
+        } else {
+            while cursor.eat("VALUES|,") {
+                let row = cursor.group()?;
+                lists.push(cursor.items(row));
+            }
+            lists.first()?;
+        }
+        let Some(union) = cursor.find("UNION") else { break };
+        cursor.at = union + 1;
+        cursor.eat("ALL|DISTINCT");
+        cursor.sees("SELECT|VALUES|(").then_some(())?;
+    }
+    lists.iter().flatten().all(|item| !item.is_empty()).then_some(lists)
+}
+
+/// Whether a list has one item for each column, and none that is named after another column.
+fn is_in_order(tokens: &[Token<'_>], table: &TableMapping, list: &[Span], columns: &[&NewColumn]) -> bool {
+    let fits = |(item, column): (&Span, &&NewColumn)| {
+        let last = &tokens[item.end - 1];
+        let name = last.content();
+        let is_named = last.is_name() && (item.len() == 1 || tokens[item.end - 2].is("AS|."));
+        let old = table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(&name));
+        let is_own = column.name.eq_ignore_ascii_case(&name) || old.and_then(Legacy::successor) == Some(&column.name);
+        !last.is("*") && (!is_named || is_own || old.is_none() && !has_column(table, &name))
+    };
+    list.len() == columns.len() && list.iter().zip(columns).all(fits)
+}
+
+/// Whether a select item, without its alias, is the policy's expression for a column.
+fn computes(tokens: &[Token<'_>], table: &TableMapping, column: &NewColumn, item: &Span) -> bool {
+    let item = &tokens[item.clone()];
+    let value = match item {
+        [value @ .., keyword, _] if keyword.is("AS") => value,
+        [.., close, alias] if close.is(")") && alias.is_name() && !alias.is("END") => &item[..item.len() - 1],
+        _ => item,
+    };
+    rules::is_expression_of(table, column, value)
+}

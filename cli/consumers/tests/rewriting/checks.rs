@@ -1,0 +1,303 @@
+//! "Moved" is a checked result, whoever made the edit.
+
+use serde_json::json;
+use skein_consumers::{Options, Scan};
+use skein_ledger::consumers::ConsumerState::{Fine, Moved, NeedsEdit, NeedsPerson};
+
+use crate::{MODE, ON_SPARK, OVERWRITE, STATED, files, kept_names, options, rewrite_with, states};
+
+const MASK: &str = "CAST(concat('*\\\\', right(`id`, 2)) AS string)";
+const MOVED_OVERWRITE: &str = "INSERT OVERWRITE TABLE lake.music_v2.cities PARTITION (dt) SELECT 1, 2";
+
+/// `music.towns` with its `id` masked by this SQL, or by a keyed hash.
+fn masked(sql: Option<&str>) -> Options {
+    let mut options = options();
+    let towns = &mut options.mapping.tables[1];
+    towns.columns[0].now = serde_json::from_value(json!({ "changed": "id" })).expect("it is a fate");
+    towns.new_columns[0].sql = sql.map(str::to_owned);
+    options
+}
+
+pub(crate) fn unpartitioned() -> Options {
+    let mut options = options();
+    options.mapping.tables[1].partitioning.clear();
+    options.mapping.tables[1].is_repartitioned = true;
+    options
+}
+
+fn scan(options: &Options, name: &str, text: &str) -> Scan {
+    let text = text.replace("WRITE_ALL", MOVED_OVERWRITE).replace("NEW", "lake.music_v2.cities").replace("MODE", MODE);
+    Scan::of(&files(&[(name, &text), ON_SPARK]), options)
+}
+
+/// Checks that each code is clean if its reason is empty, and otherwise needs a person for that reason.
+#[track_caller]
+fn judged(options: &Options, cases: &[(&str, &str, &str)]) {
+    for (name, text, reason) in cases {
+        let scan = scan(options, name, text);
+        let states = states(&scan);
+        if reason.is_empty() {
+            assert!(scan.is_clean() && !states.is_empty(), "{text}: {scan:?}");
+        } else {
+            assert!(
+                states.iter().any(|(state, note)| *state == NeedsPerson && note.contains(reason)),
+                "{text}: {states:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_overwrite_that_only_got_the_new_name_stays_open_until_its_mode_is_certain() {
+    let erases = "erase all other partitions";
+    judged(
+        &options(),
+        &[
+            ("a.sql", "WRITE_ALL", erases),
+            ("a.sql", "INSERT OVERWRITE NEW SELECT 1, 2", erases),
+            ("a.sql", "-- SET MODE=dynamic;\nWRITE_ALL", erases),
+            ("a.sql", "SET MODE=dynamic; RESET MODE; WRITE_ALL", erases),
+            ("a.sql", "{% if a %} SET MODE=dynamic; {% endif %} WRITE_ALL", erases),
+            ("a.sql", "SET MODE=${mode}; WRITE_ALL", erases),
+            ("a.sql", "SET MODE=dynamic; WRITE_ALL", ""),
+            ("a.sql", "INSERT OVERWRITE NEW PARTITION (dt='a') SELECT 1", ""),
+            ("a.sql", "SET MODE=dynamic; INSERT OVERWRITE NEW PARTITION (dt='a') SELECT 1", "old rows would stay"),
+            (
+                "a.sql",
+                "MERGE INTO NEW t USING (SELECT 1 AS id) s ON false WHEN NOT MATCHED BY SOURCE THEN DELETE",
+                erases,
+            ),
+            ("a.sh", "spark-sql -e 'WRITE_ALL'", erases),
+            ("a.sh", "spark-sql --conf MODE=dynamic -e 'WRITE_ALL'", ""),
+            ("a.py", "spark.sql('WRITE_ALL')", erases),
+            ("a.py", "if a:\n    spark.conf.set('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", erases),
+            ("a.py", "if a: spark.conf.set('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", erases),
+            ("a.py", "spark.conf.set('MODE', 'dynamic')\nlog()\nspark.sql('WRITE_ALL')", ""),
+            ("a.py", "df.write.insertInto('NEW', overwrite=True)", erases),
+            (
+                "a.py",
+                "s = builder.config('MODE', 'dynamic').getOrCreate()\ndf.write.insertInto('NEW', overwrite=True)",
+                "",
+            ),
+            ("a.py", "df.write.mode('overwrite').saveAsTable('NEW')", "replace the table"),
+            ("a.py", "df.writeTo('NEW').createOrReplace()", "replace the table"),
+            ("a.py", "df.writeTo('NEW').overwrite(lit(True))", "erase other partitions"),
+            ("a.py", "df.writeTo('NEW').overwritePartitions()", ""),
+        ],
+    );
+    judged(
+        &unpartitioned(),
+        &[
+            ("a.sql", "SET MODE=dynamic; INSERT OVERWRITE TABLE NEW SELECT 1, 2", "has no partitions"),
+            ("a.py", "df.writeTo('NEW').overwritePartitions()", "has no partitions"),
+        ],
+    );
+    judged(
+        &kept_names(),
+        &[("a.sql", "INSERT OVERWRITE TABLE music.towns /* iceberg */ PARTITION (dt) SELECT 1, 2", erases)],
+    );
+}
+
+#[test]
+fn a_writer_does_not_leave_the_list_by_getting_the_new_name() {
+    judged(
+        &options(),
+        &[
+            ("a.py", "load('NEW')", "no rule can check"),
+            ("a.sql", "OPTIMIZE NEW", "no rule can check"),
+            ("a.sql", "MSCK REPAIR TABLE NEW", "fail on Iceberg"),
+            ("a.sql", "ALTER TABLE NEW DROP PARTITION (dt='a')", "use DELETE"),
+            ("a.sql", "INSERT INTO music_v2.cities SELECT 1, 2", "lacks the catalog"),
+            ("a.sh", "hive -e 'INSERT INTO NEW SELECT 1, 2'", "Hive runs it"),
+            ("a.py", "T = 'NEW'\nspark.table(T)\nload(T)", "may read or write"),
+            ("a.py", "HivePartitionSensor(table='NEW', partition='x', metastore_conn_id='a')", "never registers"),
+        ],
+    );
+}
+
+#[test]
+fn moved_code_must_have_the_new_columns_in_their_order() {
+    judged(
+        &options(),
+        &[
+            ("a.sql", "SELECT song FROM lake.music_v2.plays", "no column song: use title"),
+            ("a.sql", "SELECT 1 FROM lake.music_v2.plays p JOIN other o ON p.song = o.id", "use title"),
+            ("a.sql", "SELECT song FROM lake.music_v2.plays p JOIN other o ON p.id = o.id", ""),
+            ("a.py", "spark.table('lake.music_v2.plays').select('song')", "use title"),
+            (
+                "a.sql",
+                "INSERT INTO lake.music_v2.plays SELECT id, song, dt FROM x.y",
+                "select exactly id, title, note, dt",
+            ),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT id, song, dt, '' FROM x.y", "goes by position"),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT * FROM x.y", "goes by position"),
+            ("a.sql", "INSERT INTO lake.music_v2.plays (id, song) VALUES (1, 2)", "use title"),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT id, song, '', dt FROM x.y", ""),
+        ],
+    );
+}
+
+#[test]
+fn a_moved_writer_must_show_the_mask() {
+    let unmasked = "write id as CAST(concat(";
+    judged(
+        &masked(Some(MASK)),
+        &[
+            ("a.sql", "INSERT INTO NEW SELECT id, dt FROM x.y", unmasked),
+            ("a.sql", r"INSERT INTO NEW SELECT concat('*\\', right(id, 4)), dt FROM x.y", unmasked),
+            ("a.sql", r"INSERT INTO NEW SELECT concat('*\\', right(id, 2)) || id, dt FROM x.y", unmasked),
+            (
+                "a.sql",
+                r"INSERT INTO NEW SELECT concat('*\\', right(id, 2)), dt FROM x.y UNION ALL SELECT id, dt FROM x.z",
+                unmasked,
+            ),
+            ("a.sql", r"INSERT INTO NEW SELECT CONCAT('*\\', RIGHT(trim(y.code), 2)) AS id, dt FROM x.y", ""),
+            ("a.sql", "MERGE INTO NEW t USING x.y s ON t.dt = s.dt WHEN NOT MATCHED THEN INSERT *", unmasked),
+            ("a.sql", "MERGE INTO music.towns t USING x.y s ON t.dt = s.dt WHEN NOT MATCHED THEN INSERT *", unmasked),
+            ("a.sql", "UPDATE NEW SET id = 'a'", unmasked),
+            ("a.sql", "DELETE FROM NEW WHERE dt = 'a'", ""),
+            ("a.py", "df.writeTo('NEW').append()", unmasked),
+        ],
+    );
+}
+
+#[test]
+fn the_rules_own_edits_of_masked_tables_pass_the_checks() {
+    let mut merging = masked(Some(MASK));
+    merging.mapping.tables[1].is_repartitioned = true;
+    for (options, name, text) in [
+        (masked(Some(MASK)), "a.sql", OVERWRITE.to_owned()),
+        (masked(Some(MASK)), "a.sh", format!("spark-sql -e \"{OVERWRITE}\"")),
+        (masked(Some(MASK)), "a.sh", format!("spark-sql -e '{OVERWRITE}'")),
+        (masked(Some(MASK)), "a.py", format!("spark.sql('{OVERWRITE}')")),
+        (masked(Some(MASK)), "a.py", "df.write.insertInto('music.towns', overwrite=True)".to_owned()),
+        (merging, "a.sql", "INSERT OVERWRITE music.towns PARTITION (dt='a') SELECT 1".to_owned()),
+    ] {
+        let (_, new) = rewrite_with(&options, &[(name, &text)]);
+        assert_eq!(states(&Scan::of(&files(&[(name, &new[0])]), &options)), [(Moved, "")], "{new:?}");
+    }
+}
+
+#[test]
+fn a_writer_under_a_keyed_hash_lists_every_edit_and_the_new_name_alone_settles_nothing() {
+    let options = masked(None);
+    let before = scan(&options, "a.sql", OVERWRITE);
+    for edit in
+        ["the table is lake.music_v2.cities", "partitionOverwriteMode=dynamic", "write id as the policy's keyed hash"]
+    {
+        assert!(before.uses[0].edits.iter().any(|one| one.contains(edit)), "{edit}: {before:?}");
+        assert!(before.uses[0].consumer.note.contains(edit), "{edit}");
+    }
+    judged(&options, &[("a.sql", "WRITE_ALL", "erase all other partitions"), ("a.sql", "WRITE_ALL", "keyed hash")]);
+}
+
+#[test]
+fn a_filter_of_the_policy_keeps_a_rewritten_writer_open() {
+    let mut options = options();
+    options.mapping.tables[1].kept_rows = Some("SELECT * FROM skein_source WHERE `id` > 0".to_owned());
+    let (_, new) = rewrite_with(&options, &[("a.sql", OVERWRITE)]);
+    judged(&options, &[("a.sql", &new[0], "WHERE `id` > 0"), ("a.sql", "DELETE FROM NEW", "")]);
+}
+
+#[test]
+fn a_persons_mark_settles_one_statement_until_it_or_its_rules_change() {
+    let mark_of = |scan: &Scan| {
+        scan.uses.iter().map(|one| &one.mark).chain(scan.unread.iter().map(|one| &one.mark)).flatten().next().cloned()
+    };
+    for (options, name, text, comment) in [
+        (masked(None), "a.sql", "WRITE_ALL -- 7", "--"),
+        (masked(None), "a.py", "df.limit(7).writeTo('NEW').append()", "#"),
+        (options(), "a.py", "load('NEW', 7)", "#"),
+        (options(), "a.sql", "INSERT INTO ${target} SELECT 7", "--"),
+        (kept_names(), "a.sh", "trino --execute 'INSERT INTO music.towns SELECT 7, 2'", "#"),
+    ] {
+        let text = text.replace("WRITE_ALL -- 7", "WRITE_ALL + 7");
+        let mark = mark_of(&scan(&options, name, &text)).expect("it is offered");
+        let marked = format!("{comment} {mark}\n{text}");
+        assert!(scan(&options, name, &marked).is_clean(), "{marked}");
+        assert!(scan(&options, name, &format!("{text}  {comment} {mark}")).is_clean(), "{text}");
+        assert!(!scan(&options, name, &format!("{comment} {mark}\n{}", text.replace('7', "8"))).is_clean(), "{text}");
+    }
+    let mark = mark_of(&scan(&options(), "a.sql", "WRITE_ALL")).unwrap();
+    assert!(!scan(&masked(None), "a.sql", &format!("-- {mark}\nWRITE_ALL")).is_clean(), "the policy has a mask now");
+    assert!(!scan(&options(), "a.sql", &format!("-- {}\nWRITE_ALL", mark.replace("checked", "verified"))).is_clean());
+    let old = scan(&options(), "a.sql", "MSCK REPAIR TABLE music.towns");
+    assert_eq!(mark_of(&old), None, "it would go on writing the old table");
+}
+
+#[test]
+fn a_file_without_comments_has_its_mark_in_the_stated_engines() {
+    let job = ("job.json", r#"{"target": "lake.music_v2.cities"}"#);
+    let mark = Scan::of(&files(&[job]), &options()).uses[0].mark.clone().unwrap();
+    assert!(Scan::of(&files(&[job, (STATED, &format!("# {mark}"))]), &options()).is_clean());
+}
+
+#[test]
+fn a_wildcard_in_a_path_begins_no_comment() {
+    for command in ["dfs -rm -r /tmp/stage/*", "ADD JAR /opt/lib/*", "!ls /*"] {
+        let text = format!(
+            "{command};\nINSERT OVERWRITE TABLE music.towns PARTITION (dt)\nSELECT /*+ MAPJOIN(b) */ a.id, dt FROM raw.a a JOIN raw.b b ON a.id = b.id;"
+        );
+        let scan = Scan::of(&files(&[("a.hql", &text)]), &options());
+        assert_eq!(Vec::from_iter(scan.uses.iter().map(|one| (one.consumer.line, one.consumer.writes))), [(2, true)]);
+    }
+}
+
+#[test]
+fn statements_that_fail_on_iceberg_or_give_other_names_go_to_a_person() {
+    let legacy = "spark.sql.storeAssignmentPolicy=LEGACY";
+    judged(
+        &kept_names(),
+        &[
+            ("a.sql", "SHOW COLUMNS IN music.towns", "no SHOW COLUMNS"),
+            ("a.sql", &format!("SET {legacy}; INSERT INTO music.towns SELECT 1, 2"), "forbids"),
+            ("a.sql", "DESCRIBE music.towns", ""),
+        ],
+    );
+    judged(
+        &options(),
+        &[
+            ("a.sql", "SHOW COLUMNS IN NEW", "no SHOW COLUMNS"),
+            ("a.sql", &format!("SET {legacy}; INSERT INTO NEW SELECT 1, 2"), "forbids"),
+            (
+                "a.py",
+                "spark.conf.set('spark.sql.storeAssignmentPolicy', 'legacy')\ndf.write.insertInto('music.towns')",
+                "forbids",
+            ),
+            (
+                "a.py",
+                "names = spark.sql('DESCRIBE music.plays').collect()\nspark.table('music.plays').select(names)",
+                "lists the columns",
+            ),
+        ],
+    );
+    let insert = "INSERT INTO music.towns SELECT 1, 2";
+    let run = format!("spark-sql \\\n  --conf {legacy} -f a.sql");
+    let scan = Scan::of(&files(&[("a.sql", insert), ("b.sql", insert), ("run.sh", &run)]), &options());
+    assert_eq!(Vec::from_iter(states(&scan).into_iter().map(|(state, _)| state)), [NeedsPerson, NeedsEdit]);
+    assert_eq!(states(&self::scan(&kept_names(), "a.sql", &format!("-- SET {legacy};\n{insert}"))), [(Fine, "")]);
+}
+
+#[test]
+fn a_dataframe_is_saved_by_name_only_where_a_further_column_would_fail() {
+    let mut options = options();
+    options.mapping.tables[1].columns[1].partition = false;
+    options.mapping.tables[1].partitioning.clear();
+    let job = "from pyspark.sql.functions import lit\n\ndef run(spark):\n    df = spark.range(3).withColumn('dt', lit(30))\n    \
+               df.write.mode('overwrite').saveAsTable('music.towns')\n";
+    let (_, new) = rewrite_with(&options, &[("a.py", job)]);
+    let edited = "    from pyspark.sql.functions import lit as skein_lit\n    df.writeTo('lake.music_v2.cities').overwrite(skein_lit(True))\n";
+    assert!(new[0].ends_with(edited), "{new:?}");
+    judged(
+        &crate::options(),
+        &[
+            ("a.py", "df.write.mode('overwrite').saveAsTable('music.plays')", "those of its DataFrame are not known"),
+            (
+                "a.py",
+                "df.write.mode('append').saveAsTable('music.plays')",
+                "edit: write the columns id, title, note, dt",
+            ),
+            ("a.py", "df.write.mode('overwrite').saveAsTable('music.towns')", "overwritePartitions()"),
+        ],
+    );
+}

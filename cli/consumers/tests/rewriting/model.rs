@@ -1,0 +1,104 @@
+//! A model's edit passes the same checks as any other, and stays open until an engine has verified it.
+
+use std::cell::RefCell;
+
+use skein_consumers::verify::{EngineSession, Rows, Verifier};
+use skein_consumers::{Files, Options, Scan};
+use skein_ledger::consumers::ConsumerState::{Moved, NeedsPerson};
+use skein_ledger::consumers::ProofLevel;
+use skein_protocol::consumers::{RewriteQuestion, RewriteReply};
+
+use crate::checks::unpartitioned;
+use crate::{OVERWRITE, STATED, files, kept_names, options, states};
+
+const QUERY: &str = "SELECT id FROM music.people WHERE ssn IS NOT NULL";
+const RIGHT: &str = "SELECT id FROM lake.music_v2.people";
+
+/// The rewritten files, and the reasons of each question. The last reply is repeated.
+fn consulted(
+    options: &Options,
+    old: &Files,
+    replies: &[&str],
+    verifier: Option<&Verifier<'_>>,
+) -> (Files, Vec<String>) {
+    let asked = RefCell::new(Vec::new());
+    let ask = |question: &RewriteQuestion| {
+        let sql = replies[asked.borrow().len().min(replies.len() - 1)].to_owned();
+        asked.borrow_mut().push(question.reasons.join("\n"));
+        Ok(RewriteReply { sql, cannot: String::new() })
+    };
+    let scan = Scan::with_model(old, options, &ask, verifier).expect("the script does not fail");
+    (scan.rewritten(old), asked.into_inner())
+}
+
+fn text(files: &Files) -> String {
+    String::from_utf8_lossy(&files.read[0].bytes).into_owned()
+}
+
+/// An engine on which a query with `LIMIT` gives fewer rows, and one with `boom` fails on a value.
+struct Scripted;
+
+impl EngineSession for Scripted {
+    fn run(&mut self, sql: &str, _: bool) -> anyhow::Result<Result<Rows, String>> {
+        let row = |values: &[&str]| Ok(vec![values.iter().map(|value| Some((*value).to_owned())).collect()]);
+        Ok(match sql {
+            _ if sql.contains("music.people /*") => Err("the old table lacks that".to_owned()),
+            _ if sql.starts_with("DESCRIBE") => row(&["id", "string"]),
+            _ if sql.contains("boom") => Err("[CAST_INVALID_INPUT] The value '078-05-1120' cannot be cast".to_owned()),
+            _ if sql.contains("LIMIT") => row(&["1", "1", "1"]),
+            _ => row(&["2", "2", "2"]),
+        })
+    }
+}
+
+fn verifier(options: &Options) -> Verifier<'_> {
+    Verifier { options, connect: &|| Ok(Box::new(Scripted)), scratch: None, conceals_values: false, progress: &|_| {} }
+}
+
+#[test]
+fn a_reply_that_would_erase_the_table_goes_back_three_times_and_is_never_written() {
+    let reply = "INSERT OVERWRITE TABLE lake.music_v2.cities SELECT 1, 2";
+    let (new, asked) = consulted(&unpartitioned(), &files(&[("a.sql", OVERWRITE)]), &[reply], None);
+    assert_eq!(asked.len(), 3);
+    assert!(asked[1].contains("because: the new table has no partitions"), "{asked:?}");
+    assert!(text(&new).ends_with(OVERWRITE));
+}
+
+#[test]
+fn the_model_is_told_that_hive_runs_a_statement_and_sparks_catalog_is_refused_there() {
+    let old = files(&[("a.sql", QUERY), (STATED, "*: hive")]);
+    let (new, asked) = consulted(&options(), &old, &[RIGHT, "SELECT id FROM music_v2.people"], None);
+    assert!(asked[0].starts_with("Hive 4 runs"), "{asked:?}");
+    assert!(text(&new).ends_with("\nSELECT id FROM music_v2.people"), "{}", text(&new));
+}
+
+#[test]
+fn an_edit_that_no_engine_ran_is_open_in_the_next_scan_until_it_is_verified() {
+    let options = options();
+    let old = files(&[("a.sql", QUERY)]);
+    let (new, _) = consulted(&options, &old, &[RIGHT], None);
+    let mut next = Scan::of(&new, &options);
+    assert_eq!(states(&next)[0].0, NeedsPerson);
+    assert!(next.recorded(None).consumers[0].by_model);
+
+    let mut same = next.clone();
+    verifier(&options).verify(&mut next.clone(), &mut same).unwrap();
+    assert_eq!(states(&same)[0].0, NeedsPerson, "a comparison with itself proves nothing");
+
+    verifier(&options).verify(&mut Scan::of(&old, &options), &mut next).unwrap();
+    let marked = format!("-- {}\n{}", next.uses[0].mark.as_ref().unwrap(), text(&new));
+    assert!(Scan::of(&files(&[("a.sql", &marked)]), &options).is_clean(), "{marked}");
+}
+
+#[test]
+fn the_engines_objections_go_back_without_values_and_a_verified_edit_counts_as_moved() {
+    for (options, right) in [(options(), RIGHT), (kept_names(), "SELECT id FROM music.people")] {
+        let replies = [&format!("{right} LIMIT 1"), &format!("{right} WHERE boom(id)"), right];
+        let (new, asked) = consulted(&options, &files(&[("a.sql", QUERY)]), &replies, Some(&verifier(&options)));
+        assert!(asked[1].contains("the old code gives 2 rows, and the new code 1 row"), "{asked:?}");
+        assert!(asked[2].contains("[CAST_INVALID_INPUT]"), "{asked:?}");
+        assert!(!asked[2].contains("078"), "{asked:?}");
+        let next = Scan::of(&new, &options);
+        assert_eq!((next.uses[0].consumer.state, next.uses[0].consumer.level), (Moved, Some(ProofLevel::SameResult)));
+    }
+}
