@@ -9,10 +9,10 @@ use std::task::{Context, Poll};
 use async_trait::async_trait;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
-use skein_node_cluster::fabric::CallError;
+use skein_node_cluster::fabric::{CallError, Fabric};
 use skein_node_cluster::host::{Network, StreamListener};
 
-use crate::site::Site;
+use crate::site::{LOOPBACK, Site, question};
 
 /// A network that can be pulled out of a node: nothing is sent or received from then on, and its ports are free.
 #[derive(Debug)]
@@ -111,6 +111,21 @@ async fn callers_hear_at_once_that_a_dead_node_was_started_again() {
     assert!(matches!(&lost, Err(CallError::Unknown { why }) if why.contains("reset")), "{lost:?}");
     assert_eq!(one.ask(&again, 7).await, Ok(8));
     assert!(again.asked().len() == 1, "the lost call was not answered");
+}
+
+#[tokio::test]
+#[expect(clippy::disallowed_methods, reason = "the silent peer is a real socket")]
+async fn the_address_is_free_after_a_close_during_a_handshake() {
+    let site = Site::new(3);
+    let one = site.node(1).await;
+    let silent = tokio::net::UdpSocket::bind(LOOPBACK).await.unwrap();
+    one.fabric.cast(silent.local_addr().unwrap(), question(7));
+    silent.recv(&mut [0; 2048]).await.unwrap();
+
+    one.fabric.close().await;
+
+    let again = site.node_with(2, one.at(), site.credentials(2)).await;
+    assert_eq!(site.node(3).await.ask(&again, 7).await, Ok(8));
 }
 
 #[tokio::test]

@@ -24,8 +24,10 @@ pub(super) const SWEEP_EVERY: Duration = Duration::from_secs(5);
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// So long the close of a fabric waits for its peers to hear of it.
 pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// How often the close looks whether the socket is free.
+/// How long the close then waits for its socket. A connection that was still in its handshake holds the socket for about three
+/// seconds, and a node that rejoins under a new id binds the same address right afterwards.
+pub(super) const FREED_TIMEOUT: Duration = Duration::from_secs(30);
+/// How often the close checks whether the socket is free.
 pub(super) const FREED_LOOK: Duration = Duration::from_millis(1);
 
 /// Connections that are held for peers: twice a fleet of a thousand nodes.

@@ -36,7 +36,9 @@ use tokio::time::{sleep, timeout};
 use super::{Answering, CallError, DialFault, Fabric, FabricSetup, Fabrics};
 use crate::host::{Blocking, Clock, Entropy, Network};
 pub use join::{JoinError, join};
-use limits::{CLOSE_TIMEOUT, FRAMES_KIB, FREED_LOOK, MAX_HANDSHAKES, MAX_STRANGERS, MAX_STREAMS, RETRY_ABOVE};
+use limits::{
+    CLOSE_TIMEOUT, FRAMES_KIB, FREED_LOOK, FREED_TIMEOUT, MAX_HANDSHAKES, MAX_STRANGERS, MAX_STREAMS, RETRY_ABOVE,
+};
 use pool::Pool;
 pub use world::QuicHost;
 
@@ -204,7 +206,9 @@ impl Fabric for QuicFabric {
                 sleep(FREED_LOOK).await;
             }
         };
-        let _ = timeout(CLOSE_TIMEOUT, freed).await;
+        if timeout(FREED_TIMEOUT, freed).await.is_err() {
+            tracing::warn!(address = %self.shared.address, "the fleet's port is still in use after its connections were closed");
+        }
     }
 }
 
