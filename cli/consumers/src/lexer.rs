@@ -96,7 +96,9 @@ pub(crate) fn lex(text: &str, range: Range<usize>) -> Result<Vec<Token<'_>>, usi
 fn is_in_path(before: &[Token<'_>], mut start: usize) -> bool {
     let first = before.iter().rposition(|token| token.text == ";").map_or(0, |end| end + 1);
     let statement = &before[first..];
-    if statement.first().is_some_and(|token| token.is("DFS|!")) {
+    let is_command = |words: &str| statement.first().is_some_and(|token| token.is(words));
+    let follows_word = statement.last().is_some_and(|token| token.end() == start);
+    if is_command("DFS|!") || follows_word && is_command("ADD|LIST|SET|SOURCE") {
         return true;
     }
     for token in statement.iter().rev() {

@@ -125,7 +125,7 @@ impl Consultation<'_> {
             return Ok(());
         };
         let is_verified = exchange.proof.as_ref().is_some_and(|(level, _)| *level == ProofLevel::SameResult);
-        let mark = is_verified.then(|| Mark::Verified.text(&fingerprint(new, &unit.rewrite.uses)));
+        let mark = is_verified.then(|| Mark::Verified.text(&fingerprint(new, unit)));
         let indent = indentation(text, unit.range.start);
         let comments: String =
             [BY_MODEL].into_iter().chain(mark.as_deref()).map(|line| format!("-- {line}\n{indent}")).collect();

@@ -21,6 +21,8 @@ pub(crate) enum Named<'a> {
     Moved(&'a TableMapping),
     /// Its database or its catalog is not known, and it may be this table.
     Perhaps(&'a TableMapping),
+    /// The same for the new table.
+    PerhapsMoved(&'a TableMapping),
     Other,
 }
 
@@ -35,6 +37,8 @@ pub(crate) struct Tables<'a> {
     new: HashMap<String, &'a TableMapping>,
     /// By their names without a database, and by the last parts of their folders.
     by_word: HashMap<String, Vec<&'a TableMapping>>,
+    /// By their new names without a database.
+    by_new_name: HashMap<String, Vec<&'a TableMapping>>,
     folders: HashMap<&'a str, &'a TableMapping>,
 }
 
@@ -44,7 +48,9 @@ impl<'a> Tables<'a> {
         let by = |key: fn(&TableMapping) -> String| tables().map(|table| (key(table).to_lowercase(), table)).collect();
         let folders = tables().map(|table| (path(&table.location), table)).filter(|(path, _)| !path.is_empty());
         let mut by_word: HashMap<String, Vec<&TableMapping>> = HashMap::new();
+        let mut by_new_name: HashMap<String, Vec<&TableMapping>> = HashMap::new();
         for table in tables() {
+            by_new_name.entry(table.new.table.to_lowercase()).or_default().push(table);
             let words = HashSet::from([&table.old.table, base_name(path(&table.location))].map(str::to_lowercase));
             words
                 .into_iter()
@@ -58,6 +64,7 @@ impl<'a> Tables<'a> {
             old: by(|table| table.old.to_string()),
             new: by(|table| table.new.to_string()),
             by_word,
+            by_new_name,
             folders: folders.collect(),
         }
     }
@@ -77,15 +84,21 @@ impl<'a> Tables<'a> {
         let key = format!("{database}.{table}").to_lowercase();
         let is_legacy = catalog.as_deref().is_none_or(|catalog| OLD_CATALOGS.contains(&catalog));
         let is_ours = catalog.is_some_and(|catalog| catalog.eq_ignore_ascii_case(&self.options.mapping.catalog));
+        let perhaps_moved = || {
+            let mut namesakes = self.by_new_name.get(&table.to_lowercase()).into_iter().flatten().copied();
+            namesakes.find(|one| fits(database, &one.new.database)).map_or(Named::Other, Named::PerhapsMoved)
+        };
         match (self.old.get(&key).copied(), self.new.get(&key).copied()) {
             (Some(old), _) if is_legacy => Named::Old(old),
             (_, Some(new)) if is_ours || is_legacy => Named::Moved(new),
-            _ if is_ours && !is_legacy || is_in_other_database(&name) => Named::Other,
+            (Some(old), _) if is_ours && self.options.mapping.keeps_names => Named::Moved(old),
+            _ if is_ours && !is_legacy => perhaps_moved(),
+            _ if is_in_other_database(&name) => Named::Other,
             (_, new) => {
                 let may_be = |old: &&TableMapping| {
                     fits(database, &old.old.database) || new.is_none() && self.is_placeholder(database)
                 };
-                self.namesakes(table).find(may_be).map_or(Named::Other, Named::Perhaps)
+                self.namesakes(table).find(may_be).map_or_else(perhaps_moved, Named::Perhaps)
             }
         }
     }
@@ -158,6 +171,12 @@ impl<'a> Tables<'a> {
 /// Whether a name begins with a catalog that is called after another database. Any other catalog may be the metastore's.
 fn is_in_other_database(name: &str) -> bool {
     pattern!(r"(?i)^(?:postgres(?:ql)?|mysql|mariadb|oracle|sqlserver|mssql|mongodb)\d*\.[^.]+\.").is_match(name)
+}
+
+/// The catalog of a name that has three parts, in lower case.
+pub(crate) fn catalog_in(name: &str) -> Option<String> {
+    let (catalog, rest) = name.split_once('.')?;
+    rest.contains('.').then(|| catalog.trim().replace('`', "").to_lowercase())
 }
 
 /// A name without quotes, and with at least two parts.

@@ -34,6 +34,7 @@ impl Scan {
     }
 
     /// Leaves out what an earlier scan, as JSON, had already: by file, table and access, since lines move.
+    /// A use of a new table is left out only if it failed the same checks then.
     ///
     /// # Errors
     /// When `baseline` is no scan.
@@ -41,15 +42,17 @@ impl Scan {
         let (uses, unread) =
             baseline["uses"].as_array().zip(baseline["unread"].as_array()).ok_or("it lacks `uses` or `unread`")?;
         let key = |one: &Value| json!([one["file"], one["table"], one["writes"]]).to_string();
-        let mut known: HashMap<String, usize> = HashMap::new();
-        uses.iter()
-            .filter(|one| one["state"] != "moved")
-            .chain(unread)
-            .for_each(|one| *known.entry(key(one)).or_default() += 1);
-        let mut is_new =
-            |one: Value| known.get_mut(&key(&one)).filter(|left| **left > 0).map(|left| *left -= 1).is_none();
-        self.uses.retain(|one| one.consumer.state.is_left() && is_new(json!(one)));
-        self.unread.retain(|one| is_new(json!(one)));
+        let mut known: HashMap<String, Vec<&Value>> = HashMap::new();
+        for one in uses.iter().filter(|one| one["state"] != "moved" && one["state"] != "fine").chain(unread) {
+            known.entry(key(one)).or_default().push(one);
+        }
+        let mut is_new = |one: Value, by_note: bool| {
+            let entries = known.entry(key(&one)).or_default();
+            let position = entries.iter().position(|entry| !by_note || entry["note"] == one["note"]);
+            position.map(|position| entries.remove(position)).is_none()
+        };
+        self.uses.retain(|one| one.consumer.state.is_left() && is_new(json!(one), one.names_new_table));
+        self.unread.retain(|one| is_new(json!(one), false));
         Ok(())
     }
 

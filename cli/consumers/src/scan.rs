@@ -6,11 +6,12 @@ use std::sync::Mutex;
 use serde::Serialize;
 use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
+use skein_model::hash::Hash256;
 use skein_protocol::consumers::TableMapping;
 
 use crate::Options;
 use crate::aside::{self, AsideReason, SetAside};
-use crate::checks::marks::{self, Mark};
+use crate::checks::marks::{self, FileCode, Mark};
 use crate::checks::unchanged;
 use crate::checks::verdict::Outcome;
 use crate::code::{indentation, line_start};
@@ -55,6 +56,9 @@ pub struct Finding {
     /// The positions of its file and of its statement.
     #[serde(skip)]
     pub(crate) place: (usize, usize),
+    /// Identifies its code, as in a mark.
+    #[serde(skip)]
+    pub(crate) fingerprint: String,
     /// Whether its code names the new table.
     #[serde(skip)]
     pub(crate) names_new_table: bool,
@@ -90,6 +94,8 @@ impl Unread {
 #[derive(Debug, Clone)]
 pub(crate) struct Runnable {
     pub(crate) sql: Result<String, String>,
+    /// The mode of overwriting in which it certainly runs.
+    pub(crate) mode: Option<String>,
     /// The positions of its findings.
     pub(crate) findings: std::ops::Range<usize>,
 }
@@ -106,7 +112,7 @@ pub struct Scan {
     pub unread: Vec<Unread>,
     /// The mentions that are grouped instead of being listed as uses, by file.
     pub set_aside: Vec<SetAside>,
-    /// After a verification, the uses in the new code that are still open or have earned a mark.
+    /// After a verification, the uses in the new code that are still open, were not compared, or have earned a mark.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub new_code: Vec<Finding>,
     #[serde(skip)]
@@ -155,14 +161,15 @@ impl Scan {
         Ok(analysis.finished(files))
     }
 
-    fn add_file(&mut self, reader: Reader<'_, '_>, reading: Reading<'_>) {
+    fn add_file(&mut self, reader: Reader<'_, '_>, reading: Reading<'_>, rules: &Hash256) {
         let Reader { repository, file: position, .. } = reader;
         let source = reader.source();
         let ends: Vec<usize> = source.file.text().match_indices('\n').map(|(at, _)| at).collect();
         let line =
             |at: usize| u32::try_from(ends.partition_point(|end| *end < source.origin(at)) + 1).unwrap_or(u32::MAX);
+        let file_code = FileCode::of(source);
         for (at, why, lacks_value) in reading.unread {
-            let fingerprint = marks::fingerprint(marks::line_at(&source.text, at), &[]);
+            let fingerprint = file_code.unread_fingerprint(at, rules);
             if !Mark::Checked.is_in(source, &fingerprint) {
                 let mark = Some(Mark::Checked.text(&fingerprint));
                 self.unread.push(Unread { file: source.name.to_owned(), line: line(at), why, lacks_value, mark });
@@ -185,7 +192,8 @@ impl Scan {
                     LegacyEngine::Spark => Err("Spark runs it: verify it there, without --hive".to_owned()),
                 });
             let findings = first..self.uses.len();
-            self.scripts.entry(source.name.to_owned()).or_default().extend(sql.map(|sql| Runnable { sql, findings }));
+            let runnable = sql.map(|sql| Runnable { sql, mode: unit.known_mode.clone(), findings });
+            self.scripts.entry(source.name.to_owned()).or_default().extend(runnable);
             if unit.rewrite.is_held() {
                 unit.rewrite.edits = Vec::from_iter(comment(source, &unit));
                 unit.rewrite.remote.clear();
@@ -242,7 +250,7 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
     let tables = reader.repository.tables(unit.runner());
     let outcome = Outcome::of(tables, found, unit);
     let needs_person = outcome.state == ConsumerState::NeedsPerson;
-    let mark = |mark: Mark| mark.text(&marks::fingerprint_of(source, unit));
+    let mark = |mark: Mark| mark.text(&unit.fingerprint);
     let is_verified = outcome.state == ConsumerState::Moved && unit.mark == Some(Mark::Verified);
     let (level, evidence) = unit.proof.clone().filter(|_| !needs_person).unzip();
     let finding = Finding {
@@ -261,8 +269,9 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
         engine: unit.engine.as_ref().and_then(Engine::reason),
         question: unit.question.clone().filter(|_| needs_person),
         edits: outcome.edits,
-        mark: (needs_person && (found.is_moved || tables.keeps_name(found.table))).then(|| mark(Mark::Checked)),
+        mark: (needs_person && found.accepts_mark(tables)).then(|| mark(Mark::Checked)),
         place: (reader.file, unit.range.start),
+        fingerprint: unit.fingerprint.clone(),
         names_new_table: found.is_moved,
         mark_to_earn: (needs_person && found.is_moved && found.faults.is_empty()).then(|| mark(Mark::Verified)),
     };
@@ -306,6 +315,7 @@ impl<'a, 'm> Analysis<'a, 'm> {
             hive: tables.on(LegacyEngine::Hive, placeholders),
             common_sql: CommonSql::of_files(files),
             programs_set_mode: files.iter().any(host::sets_mode),
+            read_label_keys: surroundings::read_label_keys(files),
         };
         let (graphs, mut unread) = dbt::graphs(files);
         unread.extend(all.unread.iter().cloned());
@@ -332,8 +342,9 @@ impl<'a, 'm> Analysis<'a, 'm> {
         let Self { repository, mut readings, jobs, held, unread } = self;
         hold_together(&repository, &jobs, &mut readings, &held);
         let mut scan = Scan { files: files.read.len() + files.unread.len(), unread, ..Scan::default() };
+        let rules = marks::rules_digest(&repository.spark.options.mapping.tables);
         for (file, reading) in readings.into_iter().enumerate() {
-            scan.add_file(repository.reader(file), reading);
+            scan.add_file(repository.reader(file), reading, &rules);
         }
         scan.unread.sort();
         scan.unread.dedup();

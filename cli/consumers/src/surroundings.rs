@@ -1,5 +1,6 @@
 //! Judges a mention that no parser has explained by the text around it.
 
+use std::collections::HashSet;
 use std::ops::Range;
 
 use skein_protocol::consumers::TableMapping;
@@ -12,6 +13,7 @@ use crate::names::{Named, WILDCARD, fits, path};
 use crate::reader::{Reader, Reading};
 use crate::repository::files::Language;
 use crate::repository::settings::is_comment;
+use crate::repository::source::Source;
 use crate::sql::{self, Use};
 
 /// How much of the text before and after a mention is read.
@@ -55,9 +57,13 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>, only_r
         }
         None => Named::Other,
     };
+    let is_bare_word = qualifier.is_none() && !around.follows_sign_of_table();
     let why = match (named, writes) {
-        (Named::Other, _) | (Named::Moved(_), false) => return Vec::new(),
-        (Named::Moved(_), true) => "it names the new table in a way that no rule can check, and may write it",
+        (Named::Other, _) | (Named::Moved(_) | Named::PerhapsMoved(_), false) => return Vec::new(),
+        (Named::PerhapsMoved(_), true) if is_bare_word => return Vec::new(),
+        (Named::Moved(_) | Named::PerhapsMoved(_), true) => {
+            "it names the new table in a way that no rule can check, and may write it"
+        }
         (Named::Old(_), true)
             if pattern!(r"(?i)\binsert\s+(?:into|overwrite)\s+(?:table\s+)?$").is_match(name_start) =>
         {
@@ -70,19 +76,33 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>, only_r
         }
     };
     let Some(mut found) = Use::open(named, range.clone(), writes, why) else { return Vec::new() };
-    found.is_bare_word = qualifier.is_none() && !around.follows_sign_of_table();
+    found.is_bare_word = is_bare_word;
     unchanged::release_unparsed(reader.tables, reader.runner(), &reader.source().text, &mut found);
     vec![found]
 }
 
 /// Whether a bare word is the name of an application, a task or a tag.
 pub(crate) fn is_label(reader: Reader<'_, '_>, found: &Use<'_>) -> bool {
+    if !found.is_bare_word {
+        return false;
+    }
     let key = pattern!(
-        r#"(?ix) (?: \b(?:app|job|task|dag|flow|session)[._-]?(?:name|id) ["']? \s*[=:,]\s* ["']?
+        r#"(?ix) (?: \b((?:app|job|task|dag|flow|session)[._-]?(?:name|id)) (?: ["']?\s*[=:] | ["']\s*, ) \s*["']?
                    | \btags["']? \s*[=:]\s* \[ (?:\s*["'][^"']*["']\s*,)* \s*["']?
                    | \bdependencies\s*= [\w,\x20-]* ) $"#
     );
-    found.is_bare_word && key.is_match(&Surroundings::of(reader, &found.range).before)
+    let before = Surroundings::of(reader, &found.range).before;
+    let Some(found) = key.captures(&before) else { return false };
+    found.get(1).is_none_or(|key| !reader.repository.read_label_keys.contains(key.as_str()))
+}
+
+/// The keys such as `job_name` that some code reads as variables. Their values may become tables' names.
+pub(crate) fn read_label_keys(files: &[Source<'_>]) -> HashSet<String> {
+    let key = pattern!(r#"(?i-u)([${])?\b((?:app|job|task|dag|flow|session)_?(?:name|id))\b(["']?\s*[=:])?"#);
+    let code = files.iter().filter(|file| !matches!(file.language, Language::Data | Language::Prose));
+    let occurrences = code.flat_map(|file| key.captures_iter(&file.text));
+    let reads = occurrences.filter(|found| found.get(1).is_some() || found.get(3).is_none());
+    reads.map(|found| found[2].to_owned()).collect()
 }
 
 /// Whether a mention is written as code has it: after a keyword of SQL, as an option or a value, or in a path.

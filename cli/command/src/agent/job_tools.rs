@@ -106,10 +106,7 @@ fn compare(given: &ToolArguments) -> Result<Value> {
     let answer: Value = serde_json::from_slice(&ended.stdout).context("`skein compare` printed no document")?;
     let mut tables: Vec<Value> = answer["tables"].as_array().into_iter().flatten().map(without_values).collect();
     tables.sort_by_key(|table| table["result"] == "equal");
-    Ok(cut(
-        json!({ "equal": answer["equal"], "partitions": optional(given, "partitions"), "tables": tables }),
-        "tables",
-    ))
+    Ok(cut(json!({ "equal": answer["equal"], "window": answer["window"], "tables": tables }), "tables"))
 }
 
 /// The parts of a table's report that have no values. The command reads the files directly, so it cannot know what a node would hide.
@@ -119,6 +116,7 @@ fn without_values(report: &Value) -> Value {
     let findings: Vec<Value> = comparison["findings"].as_array().into_iter().flatten().map(finding).collect();
     let table = json!({
         "table": report["migration"]["row"]["dataset"], "result": comparison["result"], "findings": findings,
+        "moreFindings": comparison["more"],
         "errorCode": report["migration"]["problem"]["code"], "omissions": report["omissions"],
     });
     cut(table, "findings")

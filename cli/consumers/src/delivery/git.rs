@@ -1,5 +1,6 @@
 //! Calls the program `git`. A token reaches it only through its environment.
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -48,33 +49,50 @@ impl Git {
     }
 }
 
+/// The files of a repository that differ from a commit, by their paths in it.
+struct Differences {
+    git: Git,
+    commit: String,
+    modified: HashSet<PathBuf>,
+    /// Those that the commit lacks. Ignored files are not among them.
+    added: HashSet<PathBuf>,
+}
+
+impl Differences {
+    /// Those of the repository that has `folder`.
+    fn since(revision: &str, folder: &Path) -> Result<Self> {
+        let mut git = Git { folder: folder.to_owned(), settings: Vec::new(), author: Author::default() };
+        git.folder = git.run(&["rev-parse", "--show-toplevel"])?.into();
+        let commit = git.run(&["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")])?;
+        let paths = |arguments: &[&str]| -> Result<HashSet<PathBuf>> {
+            Ok(git.run(arguments)?.split('\0').map(PathBuf::from).collect())
+        };
+        let modified = paths(&["diff", "--name-only", "--no-renames", "--diff-filter=M", "-z", &commit])?;
+        let mut added = paths(&["diff", "--name-only", "--no-renames", "--diff-filter=A", "-z", &commit])?;
+        added.extend(paths(&["ls-files", "--others", "--exclude-standard", "-z"])?);
+        Ok(Self { git, commit, modified, added })
+    }
+}
+
 impl Files {
-    /// The same files as a revision of their git repository has them. Those that it lacks stay as they are.
+    /// The same files as a revision of their git repository has them. Those that it lacks are empty.
     ///
     /// # Errors
     /// When a file is in no repository with that revision.
     pub fn at_revision(&self, revision: &str) -> Result<Self> {
         let mut files = self.clone();
-        let git_in = |folder: &Path| Git { folder: folder.to_owned(), settings: Vec::new(), author: Author::default() };
-        let mut changed: Vec<(PathBuf, String, Vec<PathBuf>)> = Vec::new();
+        let mut repositories: Vec<Differences> = Vec::new();
         for file in &mut files.read {
             let path = file.path.canonicalize()?;
-            if !changed.iter().any(|(root, ..)| path.starts_with(root)) {
-                let root =
-                    PathBuf::from(git_in(path.parent().unwrap_or(&path)).run(&["rev-parse", "--show-toplevel"])?);
-                let commit = git_in(&root).run(&[
-                    "rev-parse",
-                    "--verify",
-                    "--end-of-options",
-                    &format!("{revision}^{{commit}}"),
-                ])?;
-                let names =
-                    git_in(&root).run(&["diff", "--name-only", "--no-renames", "--diff-filter=M", "-z", &commit])?;
-                changed.push((root, commit, names.split('\0').map(PathBuf::from).collect()));
+            if !repositories.iter().any(|one| path.starts_with(&one.git.folder)) {
+                repositories.push(Differences::since(revision, path.parent().unwrap_or(&path))?);
             }
-            for (root, commit, names) in &changed {
-                if let Some(name) = path.strip_prefix(root).ok().filter(|name| names.iter().any(|one| one == name)) {
-                    file.replace(git_in(root).bytes(&["cat-file", "blob", &format!("{commit}:{}", name.display())])?);
+            for Differences { git, commit, modified, added } in &repositories {
+                let Ok(name) = path.strip_prefix(&git.folder) else { continue };
+                if modified.contains(name) {
+                    file.replace(git.bytes(&["cat-file", "blob", &format!("{commit}:{}", name.display())])?);
+                } else if added.contains(name) {
+                    file.replace(Vec::new());
                 }
             }
         }

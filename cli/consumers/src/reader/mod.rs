@@ -34,6 +34,10 @@ pub(crate) struct Unit<'m> {
     pub(crate) defines: bool,
     /// The stored view that it defines, in lower case and without its database.
     pub(crate) view: Option<String>,
+    /// The same for a temporary view.
+    pub(crate) temporary: Option<String>,
+    /// The digests of the earlier temporary views that it reads.
+    pub(crate) view_digests: String,
     /// Its SQL as the engine gets it, or why that is not known.
     pub(crate) sql: Option<Result<String, String>>,
     /// An open mention has none.
@@ -47,8 +51,10 @@ pub(crate) struct Unit<'m> {
     pub(crate) has_outer_cause: bool,
     /// The mode of overwriting in which it certainly runs.
     pub(crate) known_mode: Option<String>,
-    /// The code that a mark vouches for, unless that is its SQL or its line.
+    /// The code that a mark vouches for, unless that is its SQL or its whole file.
     pub(crate) checked_text: Option<String>,
+    /// Identifies that code and its circumstances, if it has uses.
+    pub(crate) fingerprint: String,
     pub(crate) mark: Option<Mark>,
     /// The engine's verdict on a model's edit.
     pub(crate) proof: Option<(ProofLevel, String)>,
@@ -95,6 +101,8 @@ pub(crate) struct Repository<'a, 'm> {
     pub(crate) common_sql: Option<CommonSql>,
     /// Whether any program changes the mode of overwriting in a running session.
     pub(crate) programs_set_mode: bool,
+    /// The keys of labels whose values some code reads.
+    pub(crate) read_label_keys: HashSet<String>,
 }
 
 #[derive(Clone, Copy)]

@@ -174,10 +174,15 @@ impl<'m> Reader<'_, 'm> {
                 unit.sql = Some(Err("the program puts the statement together".to_owned()));
             }
             unit.view = parsed.view();
+            if let Effect::Temporary(name) = &statement.effect {
+                unit.temporary = Some(tokens[name.end - 1].content().to_lowercase());
+            }
             unit.defines = tokens[0].is("CREATE|REPLACE|ALTER|DROP") && unit.rewrite.uses.iter().any(|one| one.writes);
             if let Some(after) = site.after(statement) {
                 reading.session = after;
             }
+            let deletion = unit.rewrite.uses.iter().find(|one| one.is_moved && one.writes && tokens[0].is("DELETE"));
+            reading.session.deleted_from = deletion.map(|one| one.table.old.clone());
             reading.units.push(unit);
         }
         reading.session.database_variable = None;
@@ -231,7 +236,7 @@ impl<'m> Reader<'_, 'm> {
             let text = code.filled(name.clone(), |hole| self.only_value(hole).map(|value| value.text));
             let named = self.tables.find(&text, reading.session.database.as_deref());
             let writes = mentions::may_write(before);
-            if matches!(named, Named::Old(_)) || matches!(named, Named::Moved(_)) && writes {
+            if matches!(named, Named::Old(_)) || matches!(named, Named::Moved(_) | Named::PerhapsMoved(_)) && writes {
                 reading.open.extend(Use::open(named, name, writes, why));
             } else if holes.iter().all(Hole::is_of_dbt) {
                 continue;
@@ -265,8 +270,8 @@ impl Parsed<'_> {
             // The statement that defines a table also names its folder.
             let is_own =
                 |one: &Use<'_>| one.table.location.trim_end_matches('/').ends_with(&code.text[mention.clone()]);
-            return follows(1, "COMMENT")
-                || rewrite.is_held() && rewrite.uses.iter().any(|one| one.writes && is_own(one));
+            let is_settled = rewrite.is_held() || statement.creates_if_missing();
+            return follows(1, "COMMENT") || is_settled && rewrite.uses.iter().any(|one| one.writes && is_own(one));
         }
         if tokens[at].kind == Kind::Text {
             let may_be_name =

@@ -12,6 +12,7 @@ use skein_model::time::civil::days_of;
 
 use super::files::File;
 use super::yaml::{Leaf, leaves};
+use crate::names::base_name;
 
 pub(crate) const PROJECT_FILE: &str = "dbt_project.yml";
 /// The keys of the folders whose files each become a node, with their defaults.
@@ -30,7 +31,7 @@ pub(crate) struct Project {
     pub(crate) manifest: Result<Manifest, String>,
     node_folders: Vec<String>,
     other_folders: Vec<String>,
-    /// The folders that dbt fills.
+    /// The folders that only dbt fills. The project's own folder is none of them.
     output_folders: Vec<String>,
     has_ignore_file: bool,
 }
@@ -135,8 +136,9 @@ impl Project {
                 given.map(|leaf| leaf.text.trim_start_matches("./").trim_end_matches('/').to_owned()).collect();
             if given.is_empty() { vec![default.to_owned()] } else { given }
         };
-        let target = std::env::var("DBT_TARGET_PATH").unwrap_or_else(|_| folders(("target-path", "target")).remove(0));
-        let manifest_path = format!("{target}/manifest.json");
+        let given = std::env::var("DBT_TARGET_PATH").ok().filter(|path| !path.is_empty());
+        let target = given.unwrap_or_else(|| folders(("target-path", "target")).remove(0));
+        let manifest_path = Path::new(&target).join("manifest.json").to_string_lossy().into_owned();
         let manifest = match (&settings, read(&manifest_path)) {
             (Err(why), _) => Err(format!("is not known, because {PROJECT_FILE} cannot be read: {why}")),
             (_, Err(error)) if error.kind() == std::io::ErrorKind::NotFound => Err("is missing".to_owned()),
@@ -145,14 +147,14 @@ impl Project {
                 serde_json::from_slice(&bytes).map_err(|error| format!("is not a manifest of dbt: {error}"))
             }
         };
-        let outputs = [("log-path", "logs"), ("packages-install-path", "dbt_packages")];
+        let outputs = folders(("packages-install-path", "dbt_packages")).into_iter().chain([target]);
         Self {
             file,
             manifest_path,
             manifest,
             node_folders: NODE_FOLDERS.into_iter().flat_map(folders).collect(),
             other_folders: OTHER_FOLDERS.into_iter().flat_map(folders).collect(),
-            output_folders: outputs.into_iter().flat_map(folders).chain([target]).collect(),
+            output_folders: outputs.filter(|folder| !folder.is_empty()).collect(),
             has_ignore_file: read(".dbtignore").is_ok(),
         }
     }
@@ -211,7 +213,8 @@ pub(super) fn attach(
         let nearest = whole.ancestors().skip(1).find_map(|folder| Some((folder, project_in(folder)?)));
         let Some((folder, project)) = nearest else { return true };
         let path = whole.strip_prefix(folder).unwrap_or(&whole).to_string_lossy().replace('\\', "/");
-        if project.output_folders.iter().any(|output| Path::new(&path).starts_with(output)) {
+        let is_log = base_name(&path).starts_with("dbt.log");
+        if is_log || project.output_folders.iter().any(|output| Path::new(&path).starts_with(output)) {
             return false;
         }
         let is_resource = is_in(&path, &project.node_folders) || is_in(&path, &project.other_folders);

@@ -41,9 +41,11 @@ pub(crate) fn held_settings<'m>(
             }
         }
         let (table, named) = match named {
-            Named::Moved(table) if is_whole => (table, named),
+            Named::Moved(table) | Named::PerhapsMoved(table) if is_whole => (table, named),
             // A part of a moved name is still the old table's name.
-            Named::Old(table) | Named::Perhaps(table) | Named::Moved(table) => (table, Named::Old(table)),
+            Named::Old(table) | Named::Perhaps(table) | Named::Moved(table) | Named::PerhapsMoved(table) => {
+                (table, Named::Old(table))
+            }
             Named::Other => continue,
         };
         let chain: BTreeSet<_> = value.chain.iter().map(|(file, range)| (*file, range.start)).collect();

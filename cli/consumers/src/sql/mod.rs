@@ -11,6 +11,7 @@ pub(crate) mod writes;
 use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 
+use skein_model::ids::TableName;
 use skein_protocol::consumers::TableMapping;
 
 use crate::code::{Code, Hole, open_blocks};
@@ -19,6 +20,9 @@ use crate::lexer::{self, Kind, Span, Token};
 use crate::names::{Named, Tables};
 use crate::repository::variables::Value;
 use statement::{Effect, Statement};
+
+const UNCERTAIN_NAME: &str =
+    "it may write the new table, but its catalog or database is not known: see --catalog, --database and --var";
 
 /// The settings of earlier statements of a file.
 #[derive(Debug, Clone, Default)]
@@ -40,6 +44,8 @@ pub(crate) struct Session {
     pub(crate) mode_set_at: usize,
     /// The value that the enclosing command or program gives to it. Edits do not rely on that, but checks do.
     pub(crate) outer_mode: Option<String>,
+    /// The table from whose new version the last statement deleted rows.
+    pub(crate) deleted_from: Option<TableName>,
 }
 
 /// A statement in its place.
@@ -65,8 +71,10 @@ pub(crate) struct Use<'m> {
     pub(crate) is_moved: bool,
     /// Whether it needs no edit on any engine, so that nothing holds it.
     pub(crate) is_unchanged: bool,
-    /// Whether its name, or the session, gives a catalog.
-    pub(crate) names_catalog: bool,
+    /// The catalog that its name or the session gives, in lower case.
+    pub(crate) catalog: Option<String>,
+    /// Whether it goes to the old table's files.
+    pub(crate) is_folder: bool,
     /// Whether it is a bare word that nothing marks as a table's name. It holds no other code.
     pub(crate) is_bare_word: bool,
     /// Whether it is a mention that nothing explains.
@@ -118,31 +126,38 @@ pub(crate) struct Rewrite<'m> {
 
 impl<'m> Use<'m> {
     pub(crate) fn new(named: Named<'m>, range: Range<usize>, writes: bool) -> Option<Self> {
-        let (table, obstacle) = match named {
+        let (table, objection) = match named {
             Named::Old(table) => (table, table.obstacle.clone()),
-            Named::Moved(table) => (table, None),
+            // Such a table's columns are not known, so a writer would pass every check.
+            Named::Moved(table) => (table, table.obstacle.clone().filter(|_| writes)),
+            Named::PerhapsMoved(table) if writes => (table, Some(UNCERTAIN_NAME.to_owned())),
             Named::Perhaps(table) => {
                 (table, Some("its database or catalog is not known: see --database and --var".to_owned()))
             }
-            Named::Other => return None,
+            Named::PerhapsMoved(_) | Named::Other => return None,
         };
-        Some(Self {
+        let mut found = Self {
             table,
             range,
             writes,
             gives_rows: writes,
-            is_moved: matches!(named, Named::Moved(_)),
+            is_moved: matches!(named, Named::Moved(_) | Named::PerhapsMoved(_)),
             is_unchanged: false,
-            names_catalog: false,
+            catalog: None,
+            is_folder: false,
             is_bare_word: false,
             is_open: false,
             lacks_database: matches!(named, Named::Perhaps(_)),
             lacks_alias: false,
             changes: BTreeSet::new(),
-            obstacles: obstacle.into_iter().collect(),
+            obstacles: BTreeSet::new(),
             faults: BTreeSet::new(),
             doubts: BTreeSet::new(),
-        })
+        };
+        if let Some(why) = objection {
+            found.object(why);
+        }
+        Some(found)
     }
 
     /// A possible use in code that no rule knows.
@@ -155,6 +170,11 @@ impl<'m> Use<'m> {
     /// Whether it still has to move.
     pub(crate) fn is_pending(&self) -> bool {
         !self.is_moved && !self.is_unchanged
+    }
+
+    /// Whether a person's mark can settle it. None helps code that would go on using the old table or its folder.
+    pub(crate) fn accepts_mark(&self, tables: &Tables<'_>) -> bool {
+        self.is_moved || self.is_pending() && !self.is_folder && tables.keeps_name(self.table)
     }
 
     /// Leaves it to a person, whichever table it names.
@@ -225,7 +245,10 @@ impl<'m> Site<'_, 'm> {
         for token in self.tokens.iter().filter(|token| token.kind == Kind::Text && token.text.contains('/')) {
             let path = self.expanded(token.range()).unwrap_or_else(|_| token.text.to_owned());
             let is_listed = |table: &TableMapping| {
-                rewrite.uses.iter().any(|one| one.table.old == table.old && !one.obstacles.is_empty())
+                let mut own = rewrite.uses.iter().filter(|one| one.table.old == table.old);
+                own.any(|one| {
+                    !one.obstacles.is_empty() || one.is_pending() && one.writes && statement.creates_if_missing()
+                })
             };
             if let Some((table, _)) =
                 self.tables.at(path.trim_matches(['"', '\''])).filter(|(table, _)| !is_listed(table))
@@ -274,7 +297,7 @@ impl<'m> Site<'_, 'm> {
 
 /// Code that goes to a table's files.
 pub(crate) fn folder_use(table: &TableMapping, range: Range<usize>, writes: bool) -> Option<Use<'_>> {
-    let mut found = Use::new(Named::Old(table), range, writes)?;
+    let mut found = Use { is_folder: true, ..Use::new(Named::Old(table), range, writes)? };
     found.refuse("it uses the old table's folder: use the table, since Iceberg's folder also keeps replaced rows");
     Some(found)
 }

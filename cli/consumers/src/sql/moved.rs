@@ -1,7 +1,7 @@
 //! Checks a statement that names the new table, whoever edited it: its overwrite, the order of its columns, and the policy's rules.
 
 use skein_model::connection::LegacyEngine;
-use skein_protocol::consumers::{NewColumn, TableMapping};
+use skein_protocol::consumers::{ColumnFate, NewColumn, TableMapping};
 
 use super::statement::{Insert, Statement, Verb};
 use super::writes::{MODE, SHOW_COLUMNS, has_same_layout};
@@ -12,9 +12,14 @@ use crate::names::{Legacy, Tables, has_column, lost_name, was_partitioned};
 use crate::repository::runner::Runner;
 
 const UNKNOWN_VERB: &str = "Skein cannot check this statement on the new table: MSCK, ADD PARTITION and LOAD DATA fail on Iceberg, and a table that is created anew loses its layout";
+const STALE_ON_HIVE: &str =
+    "on Hive, the partition's old rows stay when it gets none: delete them in the statement before";
 
 pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, found: &mut Use<'_>) {
     let is_spark = site.tables.engine == LegacyEngine::Spark;
+    if erases_all_partitions(site, statement, verb, found.table) {
+        found.doubts.insert("it erases all partitions: delete only the rows that the old code replaced".to_owned());
+    }
     match verb {
         Verb::Insert(insert) => check_insert(site, statement, insert, found),
         Verb::Change => check_change(site.tokens, statement, found),
@@ -36,12 +41,15 @@ pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, foun
 /// Spark needs the new table's catalog in its name, and Hive has no catalogs.
 pub(crate) fn check_catalog(tables: &Tables<'_>, runner: Runner, found: &mut Use<'_>) {
     let name = tables.new_name(found.table);
+    let lacks_catalog = tables.catalog().is_some_and(|catalog| found.catalog != Some(catalog.to_lowercase()));
     match runner {
         _ if !found.is_moved => {}
-        Runner::Spark if tables.catalog().is_some() && !found.names_catalog => {
-            found.doubts.insert(format!("it lacks the catalog: the table is {name}"));
+        Runner::Spark if lacks_catalog => {
+            // A writer is verified on a scratch table, which does not test its name.
+            let checks = if found.writes { &mut found.faults } else { &mut found.doubts };
+            checks.insert(format!("it lacks the catalog: the table is {name}"));
         }
-        Runner::Hive if found.names_catalog => found.object(format!("Hive runs it, and knows the table as {name}")),
+        Runner::Hive if found.catalog.is_some() => found.object(format!("Hive runs it, and knows the table as {name}")),
         _ => {}
     }
 }
@@ -60,27 +68,40 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, foun
     if insert.overwrites {
         let mut keys = table.columns.iter().filter(|column| column.partition);
         let names_partition = keys.all(|key| key.successor().is_some_and(is_fixed));
-        // Hive always overwrites the partitions that get rows.
-        let mode = if site.tables.engine == LegacyEngine::Hive { None } else { Some(site.known_mode()) };
-        found.faults.extend(match mode {
-            Some(mode) => overwrite_fault(table, names_partition, mode),
-            None => table.is_repartitioned.then(|| repartitioned(table)),
+        let is_emptied = site.session.deleted_from.as_ref() == Some(&table.old);
+        found.faults.extend(match site.tables.engine {
+            LegacyEngine::Spark => overwrite_fault(table, names_partition, site.known_mode()),
+            // Hive always overwrites the partitions that get rows.
+            LegacyEngine::Hive if table.is_repartitioned => Some(repartitioned(table)),
+            LegacyEngine::Hive if was_partitioned(table) && names_partition && !is_emptied => {
+                Some(STALE_ON_HIVE.to_owned())
+            }
+            LegacyEngine::Hive => None,
         });
     }
+    let column = |item: &Span| table.new_columns.iter().find(|new| new.name.eq_ignore_ascii_case(&name(item)));
+    let mut filled: Vec<&NewColumn> = listed.iter().filter_map(column).collect();
+    let mut earlier: Vec<Option<&str>> = filled.iter().map(|new| Some(new.name.as_str())).collect();
+    if listed.is_empty() {
+        filled = table.new_columns.iter().filter(|new| !is_fixed(&new.name)).collect();
+        earlier = table.columns.iter().map(Legacy::successor).filter(|name| !name.is_some_and(is_fixed)).collect();
+    }
+    let positions = Positions { table, tokens, filled: &filled, earlier: &earlier };
+    let lists = statement.body.clone().and_then(|body| select_lists(tokens, body));
     if has_same_layout(table) {
+        if lists.iter().flatten().any(|list| positions.misplaces_new_name(list)) {
+            found.doubts.insert(positions.demand());
+        }
         return;
     }
-    let column = |item: &Span| table.new_columns.iter().find(|new| new.name.eq_ignore_ascii_case(&name(item)));
-    let filled: Vec<&NewColumn> = if listed.is_empty() {
-        table.new_columns.iter().filter(|new| !is_fixed(&new.name)).collect()
-    } else {
-        listed.iter().filter_map(column).collect()
+    // A partition's value that only changes its form is converted by the clause that gives it.
+    let is_converted = |new: &NewColumn| {
+        let mut sources = table.columns.iter().filter(|old| old.successor() == Some(&new.name));
+        is_fixed(&new.name) && sources.any(|old| !matches!(old.now, ColumnFate::Changed(_)))
     };
-    let computed = || computed_columns(table).filter(|new| !is_fixed(&new.name));
-    let lists = statement.body.clone().and_then(|body| select_lists(tokens, body));
-    let Some(lists) = lists.filter(|lists| lists.iter().all(|list| is_in_order(tokens, table, list, &filled))) else {
-        let names: Vec<&str> = filled.iter().map(|new| new.name.as_str()).collect();
-        found.doubts.insert(format!("an insert goes by position: select exactly {}", names.join(", ")));
+    let computed = || computed_columns(table).filter(|new| !is_converted(new));
+    let Some(lists) = lists.filter(|lists| lists.iter().all(|list| positions.is_in_order(list))) else {
+        found.doubts.insert(positions.demand());
         return found.doubts.extend(computed().map(rules::unapplied));
     };
     for new in computed() {
@@ -111,6 +132,24 @@ pub(crate) fn repartitioned(table: &TableMapping) -> String {
     format!(
         "the new table has {layout}, so an overwrite replaces other rows than before: use MERGE, or delete the rows and then insert"
     )
+}
+
+/// Whether it is a `TRUNCATE`, or a `DELETE` without a condition, of a partitioned table.
+///
+/// The job may always have done that, or an edit may have put it in the place of an overwrite. The new code does not show which.
+pub(super) fn erases_all_partitions(
+    site: Site<'_, '_>,
+    statement: &Statement,
+    verb: &Verb,
+    table: &TableMapping,
+) -> bool {
+    let cursor = Cursor { tokens: site.tokens, at: statement.verb_at };
+    let is_whole = match verb {
+        Verb::Same { writes } => *writes,
+        Verb::Change => cursor.sees("DELETE") && cursor.find("WHERE").is_none(),
+        _ => false,
+    };
+    is_whole && was_partitioned(table)
 }
 
 fn check_change(tokens: &[Token<'_>], statement: &Statement, found: &mut Use<'_>) {
@@ -170,17 +209,55 @@ fn select_lists(tokens: &[Token<'_>], query: Span) -> Option<Vec<Vec<Span>>> {
     lists.iter().flatten().all(|item| !item.is_empty()).then_some(lists)
 }
 
-/// Whether a list has one item for each column, and none that is named after another column.
-fn is_in_order(tokens: &[Token<'_>], table: &TableMapping, list: &[Span], columns: &[&NewColumn]) -> bool {
-    let fits = |(item, column): (&Span, &&NewColumn)| {
-        let last = &tokens[item.end - 1];
-        let name = last.content();
-        let is_named = last.is_name() && (item.len() == 1 || tokens[item.end - 2].is("AS|."));
-        let old = table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(&name));
-        let is_own = column.name.eq_ignore_ascii_case(&name) || old.and_then(Legacy::successor) == Some(&column.name);
-        !last.is("*") && (!is_named || is_own || old.is_none() && !has_column(table, &name))
-    };
-    list.len() == columns.len() && list.iter().zip(columns).all(fits)
+/// The columns that an insert fills by position.
+struct Positions<'a> {
+    table: &'a TableMapping,
+    tokens: &'a [Token<'a>],
+    filled: &'a [&'a NewColumn],
+    /// For each item of the statement before any edit, the new column that has its values.
+    earlier: &'a [Option<&'a str>],
+}
+
+impl Positions<'_> {
+    fn demand(&self) -> String {
+        let names: Vec<&str> = self.filled.iter().map(|new| new.name.as_str()).collect();
+        format!("an insert goes by position: select exactly {}, under these names", names.join(", "))
+    }
+
+    /// The alias of a select item, or the column that it is.
+    fn name_of(&self, item: &Span) -> Option<String> {
+        let last = &self.tokens[item.end - 1];
+        let is_named = last.is_name() && (item.len() == 1 || self.tokens[item.end - 2].is("AS|.|)"));
+        is_named.then(|| last.content())
+    }
+
+    /// Whether a list has one item for each column, and each is named after its column or has kept its position.
+    ///
+    /// If `(id, ssn, city)` becomes `(id, city, country)`, then `SELECT a, b, c` would put `ssn` into `city`.
+    fn is_in_order(&self, list: &[Span]) -> bool {
+        let fits = |(position, item): (usize, &Span)| {
+            let column = &self.filled[position].name;
+            let name = self.name_of(item).unwrap_or_default();
+            let old = self.table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(&name));
+            let is_own = column.eq_ignore_ascii_case(&name) || old.and_then(Legacy::successor) == Some(column);
+            let is_another = old.is_some() || has_column(self.table, &name);
+            let has_stayed = self.earlier.get(position) == Some(&Some(column.as_str()));
+            // A list whose length has changed was edited, so its constants were placed on purpose.
+            let is_placed_constant = self.earlier.len() != list.len()
+                && self.tokens[item.clone()].iter().all(|token| !token.is_name() || token.is("NULL|TRUE|FALSE"));
+            !self.tokens[item.end - 1].is("*") && (is_own || !is_another && (has_stayed || is_placed_constant))
+        };
+        list.len() == self.filled.len() && list.iter().enumerate().all(fits)
+    }
+
+    /// Whether an item has the new name of another column. Only an edit can have given it that.
+    fn misplaces_new_name(&self, list: &[Span]) -> bool {
+        list.iter().zip(self.filled).any(|(item, column)| {
+            let name = self.name_of(item).unwrap_or_default();
+            let is_old = self.table.columns.iter().any(|old| old.name.eq_ignore_ascii_case(&name));
+            has_column(self.table, &name) && !is_old && !column.name.eq_ignore_ascii_case(&name)
+        })
+    }
 }
 
 /// Whether a select item, without its alias, is the policy's expression for a column.

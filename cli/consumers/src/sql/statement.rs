@@ -79,6 +79,13 @@ pub(crate) struct Statement {
     pub(crate) effect: Effect,
 }
 
+impl Statement {
+    /// Whether it does nothing to a table that exists, so that its `LOCATION` is never used.
+    pub(crate) fn creates_if_missing(&self) -> bool {
+        matches!(self.targets.first(), Some((_, Verb::CreateIfMissing)))
+    }
+}
+
 /// Whether a statement that writes a table may add rows or change values.
 pub(super) fn gives_rows(tokens: &[Token<'_>]) -> bool {
     let verbs = "INSERT|UPDATE|LOAD|IMPORT|MSCK|REPAIR|RECOVER|ADD|EXCHANGE";

@@ -8,7 +8,7 @@ use super::{Binding, Rewrite, Site, Use, folder_use};
 use crate::code::Hole;
 use crate::edit::{Edit, Nesting, braced};
 use crate::lexer::{FILLER, Kind, Span, Token};
-use crate::names::{MOVED_MARK, Named, WILDCARD, quoted};
+use crate::names::{MOVED_MARK, Named, WILDCARD, catalog_in, quoted};
 use crate::repository::variables::{Place, Setting, Value};
 
 const FILE_FORMATS: &str = "parquet|orc|avro|json|csv|text";
@@ -47,7 +47,9 @@ impl<'m> Site<'_, 'm> {
             return None;
         }
         let named = match self.tables.find(&text, self.session.database.as_deref()) {
-            Named::Old(table) | Named::Perhaps(table) if self.code.original[range.end..].starts_with(MOVED_MARK) => {
+            Named::Old(table) | Named::Perhaps(table)
+                if self.tables.keeps_name(table) && self.code.original[range.end..].starts_with(MOVED_MARK) =>
+            {
                 Named::Moved(table)
             }
             Named::Other => {
@@ -64,10 +66,9 @@ impl<'m> Site<'_, 'm> {
             |hole: &Hole| Some(Binding { hole: hole.range.clone(), value: (self.value)(hole)?, named, is_whole });
         rewrite.bound.extend(self.whole_hole(&last).and_then(bind));
         let mut found = Use::new(named, range, writes)?;
-        let catalog = &self.tables.options.mapping.catalog;
         let used = self.session.database.as_deref().and_then(|name| name.split('.').next());
-        found.names_catalog =
-            text.matches('.').count() > 1 || used.is_some_and(|name| name.eq_ignore_ascii_case(catalog));
+        let used = used.filter(|name| name.eq_ignore_ascii_case(&self.tables.options.mapping.catalog));
+        found.catalog = catalog_in(&text).or_else(|| used.map(str::to_lowercase));
         if !found.is_moved && self.session.perhaps_temporary.contains(&text.to_lowercase()) {
             found.refuse("another function creates a temporary view of this name");
         }

@@ -108,6 +108,7 @@ pub(super) fn rewrite<'m>(
             }
         };
         found.obstacles.extend(outcome.err());
+        announce_erasing(site, statement, verb, &mut found);
         if !rewrite.is_removed {
             let is_edited = !found.changes.is_empty();
             site.rename(&mut found, is_edited, rewrite);
@@ -123,6 +124,15 @@ fn change(site: Site<'_, '_>, statement: &Statement, found: &mut Use<'_>) {
         moved::check(site, statement, &Verb::Change, found);
     } else if found.gives_rows && (computed_columns(found.table).next().is_some() || found.table.kept_rows.is_some()) {
         found.refuse("it updates or merges rows, to which no edit applies the policy's rules");
+    } else {
+        announce_erasing(site, statement, &Verb::Change, found);
+    }
+}
+
+/// Says so if the edited statement will stay open in later scans.
+fn announce_erasing(site: Site<'_, '_>, statement: &Statement, verb: &Verb, found: &mut Use<'_>) {
+    if !site.tables.keeps_name(found.table) && moved::erases_all_partitions(site, statement, verb, found.table) {
+        found.change("it erases all partitions, so `verify` or a person must check it afterwards");
     }
 }
 

@@ -7,6 +7,8 @@ mod results;
 mod steps;
 mod writers;
 
+use std::collections::HashSet;
+
 use anyhow::Result;
 use skein_ledger::consumers::{ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
@@ -150,6 +152,8 @@ impl Verifier<'_> {
             (one.consumer.level, one.evidence) =
                 (Some(ProofLevel::Parses), Some("it is no query or write that the engine could compare".to_owned()));
         }
+        note_uncompared(old, new, "it is changed or removed, and was not compared with new code");
+        note_uncompared(new, old, "it is new or changed, and was not compared with old code");
         new.uses.iter_mut().for_each(settle);
         Ok(())
     }
@@ -175,6 +179,17 @@ impl Verifier<'_> {
             },
             _ => (ProofLevel::Differs, "the new statement does not write what the old one writes".to_owned()),
         })
+    }
+}
+
+/// Gives the lowest level to each settled use that was not run, unless the other scan has the same code.
+fn note_uncompared(scan: &mut Scan, other: &Scan, evidence: &str) {
+    let known: HashSet<(&str, &str)> = other.uses.iter().map(|one| (&*one.consumer.file, &*one.fingerprint)).collect();
+    for one in scan.uses.iter_mut().filter(|one| one.consumer.level.is_none() && !one.consumer.state.is_left()) {
+        if !known.contains(&(&*one.consumer.file, &*one.fingerprint)) {
+            one.consumer.level = Some(ProofLevel::Parses);
+            one.evidence = Some(evidence.to_owned());
+        }
     }
 }
 

@@ -82,7 +82,8 @@ pub(crate) fn baseline(uses: &[Use<'_>]) -> Vec<Edit> {
 pub(super) fn of<'m>(tables: &Tables<'m>, script: &[Runnable], is_old: bool) -> Vec<Step<'m>> {
     let mut session = Session { database: tables.options.database.clone(), ..Session::default() };
     let (mut steps, mut setup) = (Vec::<Step<'m>>::new(), Vec::new());
-    for Runnable { sql, findings } in script {
+    for Runnable { sql, mode, findings } in script {
+        session.outer_mode.clone_from(mode);
         let read = |site: Site<'_, 'm>, statement: &Statement| (part(site, statement, is_old), site.after(statement));
         let read = sql.clone().and_then(|sql| sql::alone(tables, (&sql, &session), read));
         let ((body, later), after) =
@@ -156,7 +157,7 @@ fn part<'m>(site: Site<'_, 'm>, statement: &Statement, is_old: bool) -> (Option<
         return (
             Some(Body::Writes(
                 table,
-                vec![Write { mode: site.session.mode.clone(), sql, without_input, input: query }],
+                vec![Write { mode: site.known_mode().map(str::to_owned), sql, without_input, input: query }],
             )),
             None,
         );

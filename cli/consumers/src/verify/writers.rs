@@ -106,6 +106,8 @@ fn run(
         let any = format!("SELECT '1' FROM ({}) AS input LIMIT 1", input.replace(SCRATCH, &names[0]));
         has_effect |= sessions.sides[0].run(&any, true)?.is_ok_and(|rows| !rows.is_empty());
     }
+    // An overwrite without input changes the table too, but shows nothing about the values that it would write.
+    let only_deletes = writes[0].iter().all(|write| write.input.is_none());
     let random = writes.iter().flat_map(|writes| writes.iter()).find_map(|write| nondeterminism(&write.sql));
     for (number, what) in RUNS.iter().enumerate() {
         let mut failures = [None, None];
@@ -136,7 +138,7 @@ fn run(
                 format!("after {what} the old table has {old}, and the new one {}", new.against(&old)),
             ));
         }
-        has_effect |= old != start;
+        has_effect |= only_deletes && old != start;
         if number == 0 {
             evidence = format!(
                 "both scratch tables have {old} after one run, and are equal after a second one and one with empty input"

@@ -3,6 +3,7 @@
 use serde_json::json;
 use skein_consumers::{Options, Scan};
 use skein_ledger::consumers::ConsumerState::{Fine, Moved, NeedsEdit, NeedsPerson};
+use skein_protocol::consumers::{ColumnFate, TableMapping};
 
 use crate::{MODE, ON_SPARK, OVERWRITE, STATED, files, kept_names, options, rewrite_with, states};
 
@@ -28,6 +29,10 @@ pub(crate) fn unpartitioned() -> Options {
 fn scan(options: &Options, name: &str, text: &str) -> Scan {
     let text = text.replace("WRITE_ALL", MOVED_OVERWRITE).replace("NEW", "lake.music_v2.cities").replace("MODE", MODE);
     Scan::of(&files(&[(name, &text), ON_SPARK]), options)
+}
+
+fn mark_of(scan: &Scan) -> Option<String> {
+    scan.uses.iter().map(|one| &one.mark).chain(scan.unread.iter().map(|one| &one.mark)).flatten().next().cloned()
 }
 
 /// Checks that each code is clean if its reason is empty, and otherwise needs a person for that reason.
@@ -73,6 +78,22 @@ fn an_overwrite_that_only_got_the_new_name_stays_open_until_its_mode_is_certain(
             ("a.py", "if a:\n    spark.conf.set('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", erases),
             ("a.py", "if a: spark.conf.set('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", erases),
             ("a.py", "spark.conf.set('MODE', 'dynamic')\nlog()\nspark.sql('WRITE_ALL')", ""),
+            ("a.py", "other.write.option('MODE', 'dynamic').parquet(path)\nspark.sql('WRITE_ALL')", erases),
+            ("a.py", "old = spark.conf.get('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", erases),
+            ("a.py", "UNUSED = {'MODE': 'dynamic'}\nspark.sql('WRITE_ALL')", erases),
+            ("a.py", "if a: b = b.config('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", erases),
+            ("a.py", "if a:\n    log()\n    b = b.config('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", erases),
+            ("a.py", "b = b.config('MODE', 'dynamic') if a else b\nspark.sql('WRITE_ALL')", erases),
+            ("a.py", "def make():\n    return b.config('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", ""),
+            ("a.sql", "DELETE FROM NEW; INSERT INTO NEW SELECT 1, 2", "erases all partitions"),
+            ("a.sql", "TRUNCATE TABLE NEW; INSERT INTO NEW SELECT 1, 2", "erases all partitions"),
+            ("a.sql", "DELETE FROM NEW WHERE dt = 2; INSERT INTO NEW SELECT 1, 2", ""),
+            ("a.sh", "hive -e 'INSERT OVERWRITE TABLE music_v2.cities PARTITION (dt=1) SELECT 1'", "old rows stay"),
+            (
+                "a.sh",
+                "hive -e 'DELETE FROM music_v2.cities WHERE dt = 1; INSERT OVERWRITE TABLE music_v2.cities PARTITION (dt=1) SELECT 1'",
+                "",
+            ),
             ("a.py", "df.write.insertInto('NEW', overwrite=True)", erases),
             (
                 "a.py",
@@ -113,6 +134,93 @@ fn a_writer_does_not_leave_the_list_by_getting_the_new_name() {
             ("a.py", "HivePartitionSensor(table='NEW', partition='x', metastore_conn_id='a')", "never registers"),
         ],
     );
+}
+
+#[test]
+fn a_writer_that_may_name_the_new_table_is_listed_and_checked() {
+    let unknown = "may write the new table";
+    judged(
+        &options(),
+        &[
+            ("a.sql", "INSERT INTO lake.${db}.plays SELECT id, song, '', dt FROM x.y", unknown),
+            ("a.sql", "INSERT INTO ${catalog}.music_v2.cities SELECT 1, 2", unknown),
+            ("a.sql", "INSERT OVERWRITE iceberg.music_v2.cities SELECT 1, 2", "erase all other partitions"),
+            ("a.sql", "USE ${db}; INSERT INTO cities SELECT 1, 2", unknown),
+            ("a.sql", "DELETE FROM iceberg.music_v2.cities WHERE id = 1", unknown),
+            ("a.py", "df.writeTo('iceberg.music_v2.cities').append()", unknown),
+            ("a.py", "load('iceberg.music_v2.cities')", unknown),
+        ],
+    );
+    for other in ["INSERT INTO lake.other.cities SELECT 1", "INSERT INTO mysql.music_v2.cities SELECT 1"] {
+        assert_eq!(states(&scan(&options(), "a.sql", other)), [], "{other}");
+    }
+    judged(&kept_names(), &[("a.sql", "INSERT OVERWRITE lake.music.towns SELECT 1, 2", "erase all other partitions")]);
+}
+
+#[test]
+fn a_writer_of_the_old_table_or_of_another_catalog_is_never_moved() {
+    for (name, text) in [
+        ("a.sh", "hive -e 'INSERT INTO music.towns /* iceberg */ SELECT 1, 2'"),
+        ("a.sh", "trino --execute 'INSERT INTO music.towns /* iceberg */ SELECT 1, 2'"),
+        ("a.sql", "INSERT INTO spark_catalog.music.towns /* iceberg */ SELECT 1, 2"),
+        ("a.sql", "INSERT INTO spark_catalog.music_v2.cities SELECT 1, 2"),
+    ] {
+        assert!(!scan(&options(), name, text).is_clean(), "{text}");
+    }
+}
+
+#[test]
+fn a_writer_of_a_table_whose_columns_are_not_known_stays_open() {
+    let mut options = options();
+    let TableMapping { old, new, .. } = options.mapping.tables[1].clone();
+    options.mapping.tables[1] = TableMapping::of_names(old, new, Some("it is merged".to_owned()));
+    judged(
+        &options,
+        &[
+            ("a.sql", "WRITE_ALL", "it is merged"),
+            ("a.py", "df.writeTo('NEW').overwrite(lit(True))", "it is merged"),
+            ("a.sql", "SELECT 1 FROM NEW", ""),
+        ],
+    );
+}
+
+#[test]
+fn an_item_must_have_its_columns_name_where_the_columns_have_shifted() {
+    // The old columns are id, song and dt, and the new ones id, dt and note.
+    let mut shifted = options();
+    let plays = &mut shifted.mapping.tables[0];
+    plays.columns[1].now = ColumnFate::Dropped;
+    plays.new_columns.swap(1, 3);
+    plays.new_columns.pop();
+    let by_position = "goes by position";
+    judged(
+        &shifted,
+        &[
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT a, b, c FROM x.y", by_position),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT id, trim(song) song, trim(dt) dt FROM x.y", by_position),
+            ("a.sql", "INSERT INTO lake.music_v2.plays VALUES (1, 'a', 'b')", by_position),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT a, trim(c) dt, '' AS note FROM x.y", ""),
+            ("a.sql", "INSERT INTO lake.music_v2.plays (id, dt) SELECT a, c FROM x.y", ""),
+        ],
+    );
+    let mut renamed = options();
+    renamed.mapping.tables[0].new_columns.remove(2);
+    judged(
+        &renamed,
+        &[
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT title, id, dt FROM x.y", by_position),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT * FROM x.y", ""),
+        ],
+    );
+}
+
+#[test]
+fn a_partitions_value_must_be_masked_too() {
+    let mut options = options();
+    let towns = &mut options.mapping.tables[1];
+    towns.columns[1].now = ColumnFate::Changed("dt".to_owned());
+    towns.new_columns[1].sql = Some("sha2(`dt`, 256)".to_owned());
+    judged(&options, &[("a.sql", "INSERT INTO NEW PARTITION (dt='a') SELECT id FROM x.y", "write dt as sha2")]);
 }
 
 #[test]
@@ -196,14 +304,11 @@ fn a_filter_of_the_policy_keeps_a_rewritten_writer_open() {
     let mut options = options();
     options.mapping.tables[1].kept_rows = Some("SELECT * FROM skein_source WHERE `id` > 0".to_owned());
     let (_, new) = rewrite_with(&options, &[("a.sql", OVERWRITE)]);
-    judged(&options, &[("a.sql", &new[0], "WHERE `id` > 0"), ("a.sql", "DELETE FROM NEW", "")]);
+    judged(&options, &[("a.sql", &new[0], "WHERE `id` > 0"), ("a.sql", "DELETE FROM NEW WHERE id = 1", "")]);
 }
 
 #[test]
 fn a_persons_mark_settles_one_statement_until_it_or_its_rules_change() {
-    let mark_of = |scan: &Scan| {
-        scan.uses.iter().map(|one| &one.mark).chain(scan.unread.iter().map(|one| &one.mark)).flatten().next().cloned()
-    };
     for (options, name, text, comment) in [
         (masked(None), "a.sql", "WRITE_ALL -- 7", "--"),
         (masked(None), "a.py", "df.limit(7).writeTo('NEW').append()", "#"),
@@ -223,6 +328,55 @@ fn a_persons_mark_settles_one_statement_until_it_or_its_rules_change() {
     assert!(!scan(&options(), "a.sql", &format!("-- {}\nWRITE_ALL", mark.replace("checked", "verified"))).is_clean());
     let old = scan(&options(), "a.sql", "MSCK REPAIR TABLE music.towns");
     assert_eq!(mark_of(&old), None, "it would go on writing the old table");
+    let put = scan(&kept_names(), "a.sh", "hdfs dfs -put rows /hive/plays/dt=1");
+    assert_eq!(states(&put)[0].0, NeedsPerson);
+    assert_eq!(mark_of(&put), None, "it would go on writing the old folder");
+}
+
+#[test]
+fn a_mark_stops_counting_when_the_code_that_its_statement_relies_on_changes() {
+    let mut kept = masked(None);
+    kept.mapping.keeps_names = true;
+    let kept_overwrite = format!("SET MODE=dynamic; {OVERWRITE}");
+    for (options, name, text, [old, new]) in [
+        (masked(None), "a.sql", "SET MODE=dynamic; WRITE_ALL", ["SET MODE=dynamic;", ""]),
+        (kept, "a.sql", &kept_overwrite, ["SET MODE=dynamic;", ""]),
+        (
+            masked(None),
+            "a.py",
+            "spark.conf.set('MODE', 'dynamic')\ndf.write.insertInto('NEW', overwrite=True)",
+            ["dynamic", "static"],
+        ),
+        (options(), "a.py", "load(df,\n  'NEW',\n  mode='append')", ["append", "overwrite"]),
+        (options(), "a.sql", "INSERT INTO ${target}\nSELECT 7", ["7", "8"]),
+        (
+            masked(None),
+            "a.sql",
+            "CREATE TEMP VIEW v AS SELECT hmac(id), dt FROM x.y; CREATE TEMP VIEW w AS SELECT * FROM v; INSERT INTO NEW SELECT * FROM w",
+            ["hmac(id)", "id"],
+        ),
+    ] {
+        let comment = if name == "a.py" { "#" } else { "--" };
+        let marked = format!("{comment} {}\n{text}", mark_of(&scan(&options, name, text)).expect("it is offered"));
+        assert!(scan(&options, name, &marked).is_clean(), "{marked}");
+        assert!(!scan(&options, name, &marked.replace(old, new)).is_clean(), "{marked}");
+    }
+    let blind = "INSERT INTO ${target} SELECT 7";
+    let marked = format!("-- {}\n{blind}", mark_of(&scan(&options(), "a.sql", blind)).unwrap());
+    assert!(!scan(&masked(None), "a.sql", &marked).is_clean(), "the policy has a mask now");
+}
+
+#[test]
+fn a_baseline_hides_no_writer_that_has_become_dangerous() {
+    for (options, known, now, is_clean) in [
+        (kept_names(), "INSERT INTO music.towns SELECT 1, 2", OVERWRITE, false),
+        (options(), OVERWRITE, "WRITE_ALL", false),
+        (options(), "WRITE_ALL", "\nWRITE_ALL", true),
+    ] {
+        let mut current = scan(&options, "a.sql", now);
+        current.leave_out(&json!(scan(&options, "a.sql", known))).unwrap();
+        assert_eq!(current.is_clean(), is_clean, "{known}, then {now}");
+    }
 }
 
 #[test]
@@ -234,7 +388,14 @@ fn a_file_without_comments_has_its_mark_in_the_stated_engines() {
 
 #[test]
 fn a_wildcard_in_a_path_begins_no_comment() {
-    for command in ["dfs -rm -r /tmp/stage/*", "ADD JAR /opt/lib/*", "!ls /*"] {
+    for command in [
+        "dfs -rm -r /tmp/stage/*",
+        "ADD JAR /opt/lib/*",
+        "!ls /*",
+        "ADD JAR ${lib}/*",
+        "ADD JAR lib/*.jar",
+        "SET hivevar:in=${base}/*",
+    ] {
         let text = format!(
             "{command};\nINSERT OVERWRITE TABLE music.towns PARTITION (dt)\nSELECT /*+ MAPJOIN(b) */ a.id, dt FROM raw.a a JOIN raw.b b ON a.id = b.id;"
         );

@@ -96,14 +96,51 @@ fn a_read_through_any_jinja_is_one_reader_and_is_fine_if_nothing_changes() {
 
 #[test]
 fn a_model_counts_as_moved_only_if_its_settings_keep_the_iceberg_table() {
-    for (config, state) in [
-        (json!({ "materialized": "incremental", "incremental_strategy": "append" }), NeedsPerson),
-        (json!({ "materialized": "incremental", "table_type": "iceberg" }), NeedsPerson),
-        (json!({ "materialized": "table", "table_type": "iceberg" }), NeedsPerson),
-        (json!({ "materialized": "incremental", "table_type": "iceberg", "incremental_strategy": "merge" }), Moved),
+    let merging = json!({
+        "materialized": "incremental", "table_type": "iceberg", "file_format": "iceberg",
+        "incremental_strategy": "merge", "unique_key": "id",
+    });
+    let built = |options: &Options, adapter: &str, name: &str, config: &Value| {
+        let (schema, alias) = name.rsplit_once('.').unwrap();
+        let keys = json!({ "schema": schema, "alias": alias, "config": config });
+        uses(&project(options, adapter, &[("a", "select 1", keys)]).0)
+    };
+    assert_eq!(built(&kept_names(), "athena", "music.towns", &merging), [(true, Moved)]);
+    for (key, value) in [
+        ("table_type", Value::Null),
+        ("materialized", json!("table")),
+        ("incremental_strategy", Value::Null),
+        ("incremental_strategy", json!("append")),
+        ("unique_key", Value::Null),
+        ("unique_key", json!([])),
+        ("post-hook", json!([{ "sql": "insert overwrite table {{ this }} select 1" }])),
     ] {
-        let keys = json!({ "schema": "music", "alias": "people", "config": config });
-        assert_eq!(uses(&project(&kept_names(), "athena", &[("a", "select 1", keys)]).0), [(true, state)], "{config}");
+        let mut config = merging.clone();
+        config[key] = value;
+        assert_eq!(built(&kept_names(), "athena", "music.towns", &config), [(true, NeedsPerson)], "{config}");
+    }
+    assert_eq!(built(&kept_names(), "athena", "music.plays", &merging), [(true, NeedsPerson)], "its columns change");
+    assert_eq!(built(&options(), "spark", "lake.music_v2.cities", &merging), [(true, Moved)]);
+    assert_eq!(built(&options(), "spark", "music_v2.cities", &merging), [(true, NeedsPerson)]);
+}
+
+#[test]
+fn a_write_that_jinja_puts_together_is_listed() {
+    let purge = "{% do run_query('delete from ' ~ source('music', 'towns')) %} select 1";
+    for keys in [json!({}), reads("towns")] {
+        let (scan, _) = project(&kept_names(), "athena", &[("a", purge, keys)]);
+        assert!(uses(&scan).contains(&(true, NeedsPerson)), "{scan:?}");
+    }
+}
+
+#[test]
+fn dbts_output_folders_hide_no_job() {
+    for settings in ["name: p", "log-path: ./", "target-path: ./", "packages-install-path: ''"] {
+        let job = ("logs/load.sql", "INSERT INTO music.towns SELECT 1, 2");
+        let log = ("logs/dbt.log.1", "INSERT INTO music.plays SELECT 1, 2");
+        let scan = Scan::of(&files(&[("dbt_project.yml", settings), job, log]), &kept_names());
+        assert_eq!(Vec::from_iter(scan.uses.iter().map(|one| &one.consumer.file)), [job.0], "{settings}");
+        assert!(scan.unread[0].why.contains("is missing"), "{settings}");
     }
 }
 

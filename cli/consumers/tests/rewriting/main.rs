@@ -59,9 +59,9 @@ fn rewrite_with(options: &Options, all: &[(&str, &str)]) -> (Scan, Vec<String>) 
     assert_eq!(texts(&again.rewritten(&new)), texts(&new), "the second run");
     assert!(again.unread.len() <= scan.unread.len(), "{:?} in {:?}", again.unread, texts(&new));
     let is_open = |scan: &Scan| scan.count(ConsumerState::NeedsPerson) > 0;
-    let filters = options.mapping.tables.iter().any(|table| table.kept_rows.is_some());
+    let is_announced = scan.uses.iter().any(|one| one.consumer.note.contains("must check it afterwards"));
     assert!(
-        is_open(&scan) || filters || !is_open(&again),
+        is_open(&scan) || is_announced || !is_open(&again),
         "an edit fails a check: {:?} in {:?}",
         again.uses,
         texts(&new)

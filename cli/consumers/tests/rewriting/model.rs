@@ -102,3 +102,23 @@ fn the_engines_objections_go_back_without_values_and_a_verified_edit_counts_as_m
         assert_eq!((next.uses[0].consumer.state, next.uses[0].consumer.level), (Moved, Some(ProofLevel::SameResult)));
     }
 }
+
+#[test]
+fn changed_code_that_has_no_counterpart_is_shown_as_not_compared() {
+    let levels = |scan: &Scan| Vec::from_iter(scan.uses.iter().map(|one| one.consumer.level));
+    let insert = "INSERT INTO music.towns SELECT 1, 2";
+    let frame = "spark.table('music.towns')";
+    let parses = Some(ProofLevel::Parses);
+    for (options, name, [old, new], old_levels, new_levels) in [
+        (options(), "a.sql", ["", "INSERT INTO lake.music_v2.cities SELECT 1, 2"], &[][..], &[parses][..]),
+        (options(), "a.py", ["", "df.writeTo('lake.music_v2.cities').append()"], &[], &[parses]),
+        (kept_names(), "a.sql", [insert, "INSERT INTO music.towns SELECT 3, 4; SELECT 1"], &[parses], &[parses]),
+        (kept_names(), "a.sql", [insert, ""], &[parses], &[]),
+        (kept_names(), "a.py", [frame, frame], &[None], &[None]),
+    ] {
+        let [mut before, mut after] = [old, new].map(|text| Scan::of(&files(&[(name, text)]), &options));
+        verifier(&options).verify(&mut before, &mut after).unwrap();
+        assert_eq!(levels(&before), old_levels, "{old}");
+        assert_eq!(levels(&after), new_levels, "{new}");
+    }
+}

@@ -57,9 +57,30 @@ fn an_unchanged_read_waits_neither_for_an_answer_nor_for_the_rest_of_its_stateme
 }
 
 #[test]
+fn a_table_that_is_created_only_if_it_is_missing_may_name_its_own_folder() {
+    let create = |table: &str| format!("CREATE EXTERNAL TABLE IF NOT EXISTS {table} (id int) LOCATION '/hive/plays'");
+    assert_eq!(states(&kept_names(), &[("a.sql", &create("music.plays"))]), [Fine]);
+    assert_eq!(states(&kept_names(), &[("a.sql", &create("music.towns"))]), [NeedsPerson; 2]);
+    assert_eq!(states(&options(), &[("a.sql", &create("music.plays"))]), [NeedsPerson]);
+}
+
+#[test]
+fn a_word_that_a_job_may_take_for_a_table_is_no_label() {
+    for all in [
+        &[("a.py", "write_table(df, job_id, 'towns')")][..],
+        &[("a.py", "job_name = 'towns'\nload(f'music.{job_name}')")],
+        &[("a.sh", "JOB_NAME=towns\nsqoop import --hive-import --hive-table music.$JOB_NAME")],
+        &[("job.properties", "jobName=towns"), ("a.sh", "sqoop import --hive-table music.${jobName}")],
+    ] {
+        assert_eq!(states(&options(), all), [NeedsPerson], "{all:?}");
+    }
+}
+
+#[test]
 fn a_label_is_set_aside_and_any_other_bare_word_is_listed_without_holding_its_job() {
     for (name, text) in [
         ("a.sh", format!("spark-sql --conf \"spark.app.name=towns\" -e \"{OVERWRITE}\"")),
+        ("a.py", format!("builder.config('spark.app.name', 'towns')\nspark.sql('{OVERWRITE}')")),
         ("a.py", format!("dag = DAG(tags=[\"daily\", \"towns\"])\nspark.sql('{OVERWRITE}')")),
     ] {
         let scan = Scan::of(&files(&[(name, &text)]), &options());

@@ -325,13 +325,17 @@ fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifi
     );
     // An old use that has no edit is in the new code too, and is not shown twice.
     let is_news = |one: &&Finding| {
-        (one.consumer.state.is_left() || one.mark.is_some()) && (since.is_some() || one.consumer.level.is_some())
+        let is_shown = one.consumer.state.is_left() || one.mark.is_some();
+        match since {
+            Some(_) => is_shown || one.consumer.level == Some(ProofLevel::Parses),
+            None => is_shown && one.consumer.level.is_some(),
+        }
     };
     old.new_code = new.uses.iter().filter(is_news).cloned().collect();
     Ok((old, new))
 }
 
-/// Whether each use of an old table gave the same result, and nothing is open in the new code.
+/// Whether each use of an old table gave the same result, and nothing is open or uncompared in the new code.
 fn is_proved(old: &Scan) -> Result<bool> {
     let uses = || old.uses.iter().map(|one| &one.consumer).filter(|one| one.state != ConsumerState::Moved);
     if uses().next().is_none() && old.new_code.is_empty() {
@@ -339,10 +343,12 @@ fn is_proved(old: &Scan) -> Result<bool> {
             "the old code has no use of an old table, so nothing was compared\nnext: if it is rewritten already, give --since REVISION"
         );
     }
-    // Code that needs no edit is not run if the verifier cannot run it, as with Trino's queries.
-    let is_same =
-        |one: &Consumer| one.level.map_or(one.state == ConsumerState::Fine, |level| level == ProofLevel::SameResult);
-    Ok(old.unread.is_empty() && uses().all(is_same) && !old.new_code.iter().any(|one| one.consumer.state.is_left()))
+    let is_same = |one: &Consumer| one.level == Some(ProofLevel::SameResult);
+    // Code that needs no edit and has none gets no level if the verifier cannot run it, as with Trino's queries.
+    let is_excused = |one: &Consumer| one.level.is_none() && one.state == ConsumerState::Fine;
+    let is_old_proved = uses().any(is_same) && uses().all(|one| is_same(one) || is_excused(one));
+    let is_new_proved = old.new_code.iter().all(|one| is_same(&one.consumer) && !one.consumer.state.is_left());
+    Ok(old.unread.is_empty() && is_old_proved && is_new_proved)
 }
 
 /// Scans the demonstration's repository, records and shows what it finds.

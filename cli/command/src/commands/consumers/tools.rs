@@ -101,6 +101,7 @@ impl Checkout {
         Ok(json!({
             "proved": is_proved(&old)?, "results": Vec::from_iter(compared.into_iter().map(result)),
             "newCode": Vec::from_iter(old.new_code.iter().map(described)), "unread": unread(&old),
+            "movedBeforeRevision": old.count(ConsumerState::Moved),
         }))
     }
 }

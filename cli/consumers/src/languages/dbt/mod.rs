@@ -5,7 +5,6 @@ mod sources;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 
-use serde_json::Value as Json;
 use skein_protocol::consumers::TableMapping;
 
 use crate::Unread;
@@ -13,7 +12,7 @@ use crate::checks::rules::{self, computed_columns};
 use crate::checks::unchanged;
 use crate::code::{Hole, range_in};
 use crate::mentions::{expects_table, words_before};
-use crate::names::{Named, Tables};
+use crate::names::{Named, Tables, catalog_in, has_same_shape};
 use crate::reader::{Reader, Reading, Repository, Unit};
 use crate::repository::dbt::{Manifest, Node, PROJECT_FILE, Project};
 use crate::repository::engine::{Engine, Evidence};
@@ -22,6 +21,7 @@ use crate::repository::runner::Runner;
 use crate::repository::source::Source;
 use crate::repository::variables::{Setting, Value};
 use crate::sql::Use;
+use crate::sql::moved::check_catalog;
 
 /// A project whose manifest describes its files.
 pub(crate) struct Graph<'a> {
@@ -119,14 +119,22 @@ pub(crate) fn explain_mentions(reader: Reader<'_, '_>, reading: &mut Reading<'_>
     }
 }
 
-/// Keeps the sources that a macro gets from moving, since their columns are not known.
-pub(crate) fn pin_sources(reader: Reader<'_, '_>, reading: &mut Reading<'_>) {
+/// Keeps the sources that a macro gets from moving, since their columns are not known, and lists those that it may write.
+pub(crate) fn pin_sources<'m>(reader: Reader<'_, 'm>, reading: &mut Reading<'m>) {
     if reader.source().file.dbt.is_none() {
         return;
     }
     for Call { hole, .. } in calls(&reader.source().text) {
-        if !reading.explained.iter().any(|range| range.contains(&hole.range.start)) {
-            reading.pinned.extend(reader.places(&hole));
+        if reading.explained.iter().any(|range| range.contains(&hole.range.start)) {
+            continue;
+        }
+        reading.pinned.extend(reader.places(&hole));
+        if reader.source().language == Language::Sql
+            && !reading.only_reads
+            && let Some(value) = reader.only_value(&hole)
+        {
+            let why = "Jinja gets the table in a file that has a write, so it may write it";
+            reading.open.extend(Use::open(reader.tables.find(&value.text, None), hole.range, true, why));
         }
     }
     // The graph has what such a query reads, whether its Jinja can be parsed or not.
@@ -146,6 +154,12 @@ fn hole_name(node: &Node) -> String {
 
 fn setting<'a>(node: &'a Node, key: &str) -> &'a str {
     node.config[key].as_str().unwrap_or_default()
+}
+
+/// The SQL that dbt runs before and after it builds a node.
+fn hooks(node: &Node) -> impl Iterator<Item = &str> {
+    let all = ["pre-hook", "post-hook"].into_iter().flat_map(|key| node.config[key].as_array().into_iter().flatten());
+    all.filter_map(|hook| hook["sql"].as_str())
 }
 
 fn builds_relation(node: &Node) -> bool {
@@ -256,6 +270,15 @@ impl Graph<'_> {
         if found.is_moved {
             found.faults.extend(obstacle);
             found.faults.extend(computed_columns(found.table).map(rules::unapplied));
+            if !has_same_shape(found.table) {
+                let names: Vec<&str> = found.table.new_columns.iter().map(|new| new.name.as_str()).collect();
+                found.object(format!("check that it gives exactly the new columns: {}", names.join(", ")));
+            }
+            if hooks(node).any(|sql| has_write(sql) && pattern!(r"\bthis\b").is_match(sql)) {
+                found.object("a hook of it writes its table: check that it keeps the other rows");
+            }
+            found.catalog = catalog_in(&name);
+            check_catalog(tables, self.runner, &mut found);
         } else {
             found.refuse(format!("dbt builds the old table from the {} {}", node.resource_type, node.name));
             found.changes.extend(obstacle);
@@ -274,17 +297,22 @@ impl Graph<'_> {
         if let Some(key) = format_key.filter(|key| !setting(node, key).eq_ignore_ascii_case("iceberg")) {
             return Some(format!("set {key}='iceberg' for {}, or dbt builds a Hive table", node.name));
         }
-        match (setting(node, "materialized"), setting(node, "incremental_strategy")) {
-            ("incremental", "append" | "merge" | "delete+insert") | ("snapshot", _) => None,
-            ("incremental", _) => Some(
-                "set incremental_strategy to append or merge, since an overwrite may fail or erase other partitions"
-                    .to_owned(),
-            ),
-            _ => Some(
+        let key = &node.config["unique_key"];
+        let has_key = key.as_str().is_some_and(|name| !name.is_empty()) || key.get(0).is_some();
+        let why = match (setting(node, "materialized"), setting(node, "incremental_strategy")) {
+            ("snapshot", _) => return None,
+            ("incremental", "merge" | "delete+insert") if has_key => return None,
+            ("incremental", "append" | "merge" | "delete+insert") => {
+                "it appends, or has no unique_key: check that a repeated run adds no row twice"
+            }
+            ("incremental", _) => {
+                "set incremental_strategy='merge' and a unique_key, since an overwrite may fail or erase other partitions"
+            }
+            _ => {
                 "dbt creates the table anew in each run: check that its settings have the new columns and partitioning"
-                    .to_owned(),
-            ),
-        }
+            }
+        };
+        Some(why.to_owned())
     }
 
     fn add_read<'m>(&self, reader: Reader<'_, 'm>, node: &Node, parent: &Node, reading: &mut Reading<'m>) {
@@ -295,11 +323,8 @@ impl Graph<'_> {
         let (Named::Old(table) | Named::Moved(table)) = named else { return };
         let own: Vec<Range<usize>> =
             calls(text).into_iter().filter(|call| call.last == parent.name).map(|call| call.hole.range).collect();
-        let hooks =
-            ["pre-hook", "post-hook"].into_iter().flat_map(|key| node.config[key].as_array().into_iter().flatten());
-        let mut hooks = hooks.filter_map(|hook: &Json| hook["sql"].as_str());
         let is_written = |sql: &str| has_write(sql) && calls(sql).iter().any(|call| call.last == parent.name);
-        if hooks.any(is_written) || node.resource_type == "operation" && !own.is_empty() {
+        if hooks(node).any(is_written) || node.resource_type == "operation" && !own.is_empty() {
             let range = own.first().cloned().unwrap_or_default();
             reading.open.extend(Use::open(named, range, true, "a hook of dbt names the table, and may write it"));
         }

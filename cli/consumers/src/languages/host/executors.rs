@@ -100,7 +100,7 @@ impl Program<'_> {
         Runner::common(origins?).filter(|runner| *runner != Runner::Unclear)
     }
 
-    fn depth(&self, token: usize) -> usize {
+    pub(super) fn depth(&self, token: usize) -> usize {
         indentation(self.code.original, self.anchor(token)).len()
     }
 

@@ -154,6 +154,9 @@ pub(super) fn read<'m>(
         reading.mentions.explain(call.range.clone());
     }
     (unit.sql, unit.anchor) = (None, Some(program.anchor(call.method)));
+    if unit.rewrite.uses.iter().any(|one| one.writes) {
+        unit.known_mode = program.mode_at(call.method);
+    }
     unit.checked_text = Some(statement(program, call).to_owned());
     let name = program.function_name(call.method + 1);
     // Other libraries have a method `table` too.

@@ -42,12 +42,25 @@ impl Program<'_> {
         let setting =
             pattern!(r#"^["']+(?i:set\s+)?spark\.sql\.sources\.partitionOverwriteMode\W+(?i:(dynamic|static))["']"#);
         let mode = setting.captures(&self.code.original[self.tokens[setter].start..])?[1].to_lowercase();
-        let depth = |token: usize| indentation(self.code.original, self.anchor(token)).len();
-        let is_conditional = self.tokens[self.starts[setter]].is("if|elif|else|for|while|except|case");
-        let comes_first = !is_conditional && (setter..=first).all(|between| depth(between) >= depth(setter));
-        let is_builder = self.parents[setter].is_some_and(|open| self.calls(open, "config"));
+        let call = self.parents[setter].filter(|open| self.calls(*open, "set|setConf|config|sql"))?;
+        let comes_first =
+            !self.is_branch(setter) && (setter..=first).all(|between| self.depth(between) >= self.depth(setter));
+        let is_builder = self.calls(call, "config") && !self.is_within_branch(setter);
         let is_adjacent = self.starts[first - 1] == self.starts[setter];
         (comes_first && is_adjacent || setters.len() == 1 && (comes_first || is_builder)).then_some(mode)
+    }
+
+    /// Whether a token's statement chooses what runs.
+    fn is_branch(&self, token: usize) -> bool {
+        let first = self.starts[token];
+        let mut own = (first..self.tokens.len()).take_while(|at| self.starts[*at] == first);
+        own.any(|at| self.tokens[at].is("if|elif|else|for|while|except|catch|case"))
+    }
+
+    /// Whether that statement does, or one whose block has it.
+    fn is_within_branch(&self, token: usize) -> bool {
+        let enclosing = |inner: &usize| (0..self.starts[*inner]).rfind(|at| self.depth(*at) < self.depth(*inner));
+        std::iter::successors(Some(token), enclosing).any(|at| self.is_branch(at))
     }
 
     /// The lines around a call, which must be a whole statement of a block.
@@ -101,7 +114,6 @@ impl Program<'_> {
             return true;
         }
         let last = first - 1;
-        let depth = |token: usize| indentation(self.code.original, self.anchor(token)).len();
         let ends_statement = match self.tokens[last].text {
             "{" | ";" => return true,
             "=>" => return self.begins_block(last),
@@ -112,7 +124,7 @@ impl Program<'_> {
             _ => self.tokens[last].kind != Kind::Symbol,
         };
         // A line that is indented further may continue the one before it, as after an infix method.
-        ends_statement && depth(first) <= depth(last)
+        ends_statement && self.depth(first) <= self.depth(last)
     }
 
     /// Whether an arrow is that of a `case`, or of a function that fills its braces.
