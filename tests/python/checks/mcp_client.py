@@ -2,28 +2,15 @@
 
 import asyncio
 import json
-import os
 
-from mcp import ClientSession, MCPError, StdioServerParameters
-from mcp.client.stdio import stdio_client
-
-
-async def talk(arguments, conversation):
-    server = StdioServerParameters(command="skein", args=["mcp", *arguments], env=dict(os.environ))
-    async with stdio_client(server) as (reader, writer), ClientSession(reader, writer) as session:
-        await session.initialize()
-
-        async def call(tool, fails=False, **given):
-            result = await session.call_tool(tool, given)
-            assert result.is_error == fails, result
-            text = result.content[0].text
-            return json.loads(text) if text[0] in "[{" else text
-
-        return await conversation(call, [tool.name for tool in (await session.list_tools()).tools])
+from mcp import MCPError
+from mcp_session import Skein, connected
 
 
-async def prepare(call, tools):
-    assert tools == ["connections", "assess", "lint", "plan", "preview", "follow", "show", "explain", "manual"]
+async def prepare(skein: Skein) -> str:
+    call = skein.call
+    assert skein.tools[:4] == ["scan", "edits", "verify", "compare"]
+    assert skein.tools[4:] == ["connections", "assess", "lint", "plan", "preview", "follow", "show", "explain", "manual"]
     source = next(row["name"] for row in await call("connections") if not row["target"])
     assessment = await call("assess", connection=source, team="team-music")
     policy = assessment["waves"][0]["policies"][0]["document"]
@@ -47,16 +34,14 @@ async def prepare(call, tools):
     return policy
 
 
-async def main():
-    policy = await talk([], prepare)
-
-    async def apply(call, tools):
-        assert tools[-1] == "apply"
-        name = (await call("apply", policy=policy, reason="a test"))["policy"]
-        assert (await call("follow", policy=name))["migrations"]["total"] == 1
-        assert (await call("show", migration="crm.people"))["row"]["policy"] == name
-
-    await talk(["--allow-apply"], apply)
+async def main() -> None:
+    async with connected() as skein:
+        policy = await prepare(skein)
+    async with connected("--allow-apply") as skein:
+        assert skein.tools[-1] == "apply"
+        name = (await skein.call("apply", policy=policy, reason="a test"))["policy"]
+        assert (await skein.call("follow", policy=name))["migrations"]["total"] == 1
+        assert (await skein.call("show", migration="crm.people"))["row"]["policy"] == name
 
 
 asyncio.run(main())

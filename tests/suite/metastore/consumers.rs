@@ -9,7 +9,7 @@ use skein_tests::{Answer, Node, World, run, sized};
 
 use crate::site::Metastore;
 
-const TABLES: [&str; 12] = [
+const TABLES: [&str; 16] = [
     "CREATE DATABASE shop LOCATION 'file:{folder}/warehouse/shop.db'",
     "CREATE DATABASE scratch LOCATION 'file:{folder}/warehouse/scratch.db'",
     "CREATE TABLE shop.plain (id INT, what STRING) PARTITIONED BY (dt STRING) STORED AS PARQUET",
@@ -20,11 +20,21 @@ const TABLES: [&str; 12] = [
     "INSERT INTO shop.wide VALUES (1, 'x', 'ab', TIMESTAMP '2024-01-01 12:00:00', 127, 'a'), (2, 'y', 'abc', NULL, 1, 'b')",
     "CREATE TABLE shop.parts (id INT, gone INT) PARTITIONED BY (year INT, month INT, day INT) STORED AS PARQUET",
     "INSERT INTO shop.parts VALUES (1, 0, 2024, 1, 31), (2, 0, 2024, 2, 1), (2, 0, 2024, 2, 1)",
+    "CREATE TABLE shop.users (id BIGINT, age INT, city STRING) STORED AS PARQUET",
+    "INSERT INTO shop.users VALUES (7, 70, 'Lund')",
+    "CREATE TABLE shop.members (id BIGINT, age INT, city STRING) STORED AS PARQUET",
+    "INSERT INTO shop.members VALUES (7, 70, 'Lund')",
     "CREATE VIEW shop.v_inner AS SELECT song, id FROM shop.wide WHERE code = 'ab'",
     "CREATE VIEW shop.v_first (name) AS SELECT song FROM shop.v_inner JOIN shop.plain USING (id)",
 ];
 /// Name, tables, partitioning and rules.
-const POLICIES: [[&str; 4]; 3] = [
+const POLICIES: [[&str; 4]; 4] = [
+    [
+        "people",
+        "shop.users, shop.members",
+        "keep",
+        "exceptions: [{ datasets: [shop.members], schema: { rename: [{ from: city, to: town }] } }]",
+    ],
     [
         "shop",
         "shop.plain, shop.wide, 'shop.v_*'",
@@ -241,6 +251,7 @@ fn what_no_rule_can_rewrite_breaks_on_iceberg_and_is_left_to_a_person() {
         (format!("SELECT what FROM parquet.`{folder}`"), "both give 2 rows"),
         ("SELECT id FROM shop.plain WHERE id < 0".to_owned(), "both results are empty"),
         ("SELECT rand() AS r FROM shop.plain".to_owned(), "uses rand"),
+        ("INSERT OVERWRITE shop.plain PARTITION (dt='a') SELECT 9, 'z' WHERE false".to_owned(), "it writes no rows"),
     ] {
         let verified = SHOP.in_repository("shop", ("a.sql", &old), "skein consumers verify . {policy} {engine}");
         assert!(verified.stdout.contains(evidence) && (verified.code == 0) == old.contains("parquet"), "{verified:?}");
@@ -284,8 +295,83 @@ fn dataframes_that_overwrite_keep_other_partitions_and_the_layout_once_they_are_
     );
     assert_eq!(after(&rewritten(insert))[0], "2,9");
     assert_eq!(after(&save.replace("shop.", "skein.shop_v2."))[2], "0", "it is unpartitioned");
-    let right = after(&rewritten(save));
-    assert_eq!((&right[0], &right[2]), (&json!("9"), &json!("1")));
+    assert!(rewritten(save).ends_with(save), "only a person knows whether it means to replace all partitions");
+}
+
+/// A job that replaces a table, and has its own import of `lit`.
+const PYSPARK_JOB: &str = r#"from pyspark.sql.functions import lit
+
+def run(spark):
+    users = spark.range(3).withColumn("age", lit(30)).withColumn("city", lit("Oslo"))
+    users.write.mode("overwrite").saveAsTable("shop.users")
+"#;
+
+#[test]
+fn a_rewritten_pyspark_writer_runs_and_never_loses_a_column() {
+    let rewritten = |old: &str| {
+        let script = "skein consumers rewrite . {policy} >/dev/null && cat a.py";
+        SHOP.in_repository("people", ("a.py", old), script).ended_with(0).stdout
+    };
+    let run_job = |job: &str, call: &str| {
+        let session = format!("for pair in {}.items(): spark.conf.set(*pair)", SHOP.engine["settings"]);
+        // The job gets its own globals, as a module has.
+        Metastore::shared().run(&format!("!python {session}\njob = {{}}\nexec({}, job)\n{call}", json!(job)));
+    };
+    let ids = "SELECT concat_ws(',', sort_array(collect_list(CAST(id AS string)))) FROM skein.shop_v2.users";
+    run_job(&rewritten(PYSPARK_JOB), "job['run'](spark)");
+    assert_eq!(SHOP.ask(&[ids]), [json!({ "Ok": [["0,1,2"]] })]);
+
+    let wider = PYSPARK_JOB.replace("range(3)", "range(5).withColumn(\"segment\", lit(1))");
+    let must_fail = "try:\n    job['run'](spark)\nexcept Exception as error:\n    assert 'segment' in str(error), error\nelse:\n    raise AssertionError('it lost a column')";
+    run_job(&rewritten(&wider), must_fail);
+    assert_eq!(SHOP.ask(&[ids]), [json!({ "Ok": [["0,1,2"]] })]);
+
+    let renamed = wider.replace("shop.users", "shop.members");
+    let left = rewritten(&renamed);
+    assert!(left.contains("those of its DataFrame are not known"), "{left}");
+    assert!(left.ends_with("saveAsTable(\"shop.members\")\n"), "{left}");
+}
+
+#[test]
+fn statements_that_spark_refuses_for_iceberg_are_left_to_a_person() {
+    let legacy = "SET spark.sql.storeAssignmentPolicy=LEGACY";
+    let insert = "INSERT INTO shop.plain SELECT 3, 'c', 'c' WHERE false";
+    let new = |sql: &str| sql.replace("shop.", "skein.shop_v2.");
+    let answers = SHOP.ask(&[legacy, &new(insert)]);
+    assert!(answers[1]["Err"].to_string().contains("LEGACY"), "{answers:?}");
+    let scan =
+        SHOP.in_repository("shop", ("a.sql", &format!("{legacy};\n{insert}")), "skein consumers scan . {policy}");
+    assert_eq!(scan.ended_with(2).json()["uses"][0]["state"], "needsPerson");
+}
+
+#[test]
+fn a_writer_is_not_proved_by_moving_it_to_a_new_file() {
+    let query = "SELECT id FROM shop.plain";
+    for (extra, is_proved) in
+        [("", true), ("echo \"INSERT INTO skein.shop_v2.plain SELECT 9, 'z', 'a'\" >b.sql &&", false)]
+    {
+        let edit = "echo 'SELECT id FROM skein.shop_v2.plain' >a.sql";
+        let script = format!("{edit} && {extra} skein consumers verify . --since HEAD {{policy}} {{engine}}");
+        let verified = SHOP.in_repository("shop", ("a.sql", query), &script);
+        assert_eq!(verified.code == 0, is_proved, "{verified:?}");
+        assert_eq!(verified.stdout.contains("was not compared"), !is_proved, "{verified:?}");
+    }
+}
+
+#[test]
+fn a_writer_is_verified_in_the_mode_that_its_command_sets() {
+    let old = "spark-sql -e 'INSERT OVERWRITE shop.plain PARTITION (dt) SELECT 9, \"z\", \"a\"'";
+    let conf = "--conf spark.sql.sources.partitionOverwriteMode=dynamic";
+    let edit = format!("sed -i 's/shop.plain/skein.shop_v2.plain/; s/ -e/ {conf} -e/' a.sh");
+    let script = format!("{edit} && skein consumers verify . --since HEAD {{policy}} {{engine}}");
+    SHOP.in_repository("shop", ("a.sh", old), &script).ended_with(0);
+}
+
+#[test]
+fn the_official_mcp_client_verifies_edits_on_spark_and_gets_no_values() {
+    let tools = concat!(env!("CARGO_MANIFEST_DIR"), "/python");
+    let script = format!("\"$('{tools}/venv' '{tools}/checks/mcp.txt')\" -B '{tools}/checks/mcp_jobs.py' verify");
+    SHOP.in_repository("shop", ("a.sql", "SELECT song FROM shop.wide"), &script).ended_with(0);
 }
 
 #[test]

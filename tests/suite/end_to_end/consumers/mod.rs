@@ -1,12 +1,13 @@
-//! `skein consumers` without an engine: scans for CI, the cut-over's question, and pull requests.
+//! `skein consumers` without an engine: scans for CI, the cut-over's question, coding agents, dbt, and pull requests.
 
+mod dbt;
 mod forges;
 mod usage;
 
 use std::path::Path;
 
 use serde_json::{Value, json};
-use skein_tests::{Answer, Node, World, policy, run};
+use skein_tests::{Answer, Node, Options, World, policy, run};
 
 const WRITER: &str = "INSERT INTO music.plays SELECT 1, 'a';\n";
 
@@ -86,4 +87,43 @@ fn a_cutover_names_the_writers_that_have_not_moved_and_needs_an_override() {
         (&list(&[])[0]["scan"]["consumers"][0]["state"], list(&["--forget", "jobs"])),
         (&json!("moved"), json!([]))
     );
+}
+
+#[test]
+fn a_writer_under_a_keyed_hash_blocks_the_cutover_until_a_person_has_checked_it() {
+    let world = World::with(&[("music.db/plays/dt=a/0", "SELECT 1 AS id, 'a' AS song")]);
+    let more = "maskingKeys: { songs: { secret: a123456789abcdef0123456789abcdef } }\n".to_owned();
+    let node = world.start_with(&Options { more, ..Options::default() });
+    node.cli.migrate(&policy("music", "music.*", "schema: { mask: [{ column: song, with: keyedHash, key: songs }] }"));
+    let repository = tempfile::tempdir().unwrap();
+    let scan = |code: &str| {
+        std::fs::write(repository.path().join("load.sql"), code).unwrap();
+        shell(&node, repository.path(), "skein consumers scan . --policy music --report jobs -o json")
+    };
+    let cutover = || node.cli.run(&["cutover", "--policy", "music", "--yes", "--dry-run"]);
+    let old = "INSERT OVERWRITE TABLE music.plays PARTITION (dt) SELECT id, song, dt FROM raw.plays;";
+    let renamed = old.replace("music.plays", "lake.music.plays");
+    for code in [old, &renamed] {
+        let note = scan(code).ended_with(2).json()["uses"][0]["note"].to_string();
+        assert!(note.contains("partitionOverwriteMode=dynamic"), "{note}");
+        assert!(note.contains("write song as the policy's keyed hash"), "{note}");
+        assert!(cutover().ended_with(1).stdout.contains("jobs: load.sql:1 (music.plays)"));
+    }
+    let edited =
+        format!("SET spark.sql.sources.partitionOverwriteMode=dynamic;\n{}", renamed.replace("song", "hmac(song)"));
+    let mark = scan(&edited).ended_with(2).json()["uses"][0]["mark"].as_str().unwrap().to_owned();
+    scan(&format!("-- {mark}\n{edited}")).ended_with(0);
+    cutover().ended_with(0);
+}
+
+#[test]
+fn the_official_mcp_client_moves_a_repository_and_compares_the_tables() {
+    let world = World::with(&[("music.db/plays/dt=a/0", "SELECT 1 AS id, 'secret' AS song")]);
+    let node = world.start();
+    node.cli.migrate(&policy("music", "music.*", "schema: { mask: [{ column: song, with: redact }] }"));
+    let mut agent =
+        node.cli.shell("\"$(\"$TOOLS/venv\" \"$TOOLS/checks/mcp.txt\")\" -B \"$TOOLS/checks/mcp_jobs.py\" move");
+    agent.current_dir(world.root()).env("TOOLS", concat!(env!("CARGO_MANIFEST_DIR"), "/python"));
+    agent.env("SOURCE", world.warehouse()).env("TARGET", world.lake());
+    run(agent, "").ended_with(0);
 }
