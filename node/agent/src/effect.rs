@@ -15,6 +15,8 @@ pub(crate) fn of(edit: &PolicyEdit, columns: &[SourceColumn], rules: &SchemaRule
         // It lifts the check of the layout, and a subfolder may hold a backup or the leftovers of a job.
         E::Subfolders {} => Loses,
         E::PartitionBy { .. } | E::SortBy { .. } | E::CheckKey { .. } => Lossless,
+        // The table would have the source's values where the policy computes others.
+        E::Skip { rule, column } if rule == "compute" && find(columns, column).is_some() => ChangesValues,
         E::Skip { rule, .. } if rule != "mask" => Lossless,
         E::Repoint { rule, .. } if rule == "drop" => Loses,
         E::Repoint { rule, .. } if rule != "mask" && rule != "cast" => Lossless,

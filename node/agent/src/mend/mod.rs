@@ -101,6 +101,7 @@ fn explain(advice: &mut Advice, fixes: impl IntoIterator<Item = Fix>, difference
         advice.body.doubts.extend(fix.doubts.iter().map(|doubt| sentence(doubt)));
         losses.extend(fix.loss);
     }
+    advice.body.keeps_policy = differences.is_empty();
     if !differences.is_empty() {
         let differences = differences.join("; ");
         advice.summary = format!("overrules the policy ({differences}): {}", advice.summary);

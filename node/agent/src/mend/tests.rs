@@ -63,6 +63,13 @@ fn a_column_that_gets_another_name_or_is_missing_differs_from_the_policy() {
 }
 
 #[test]
+fn skipping_a_rule_that_computes_a_column_in_place_changes_its_values() {
+    let edit = serde_json::from_value(skip("compute", "amount")).unwrap();
+    let columns = plan(&policy(""), "amount int").source.columns;
+    assert_eq!(effect::of(&edit, &columns, &Default::default()), ProposalEffect::ChangesValues);
+}
+
+#[test]
 fn other_partitions_differ_from_the_policy() {
     let by_x = &format!("{TO_DATE}\ntarget: {{ connection: lake, partitioning: [{{ column: x }}] }}");
     assert_eq!(

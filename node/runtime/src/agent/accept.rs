@@ -109,10 +109,8 @@ pub async fn accept(
 ) -> Result<ApplyAnswer, Problem> {
     let (made, present) = (&record.made, Present::of(core, &record.made.policy)?);
     let refused = |why: &str, next: &str| Problem::new(Code::WrongPhase, format!("proposal {number}"), why, next);
-    let change = body(core, record)
-        .await?
-        .change
-        .ok_or_else(|| refused("it has no change", "do what it says, or dismiss it"))?;
+    let body = body(core, record).await?;
+    let change = body.change.ok_or_else(|| refused("it has no change", "do what it says, or dismiss it"))?;
     // A stuck table is planned anew when its rules change, which ends its proposal. A wish outlives generations.
     if made.kind != ProposalKind::Stuck {
         let tables = Tables { tried: made.tables.clone(), selected: present.applied.datasets.len(), is_named: false };
@@ -135,6 +133,10 @@ pub async fn accept(
     let (actor, reason, seen) = match by {
         Acceptor::Person { name, reason, seen } => {
             (name, if reason.is_empty() { about } else { format!("{reason}; {about}") }, seen)
+        }
+        // Earlier releases marked a fix as lossless even if it changed a name, a type or the partitioning.
+        Acceptor::Policy if !body.keeps_policy => {
+            return Err(refused("it may overrule the policy", "let a person accept it"));
         }
         Acceptor::Policy if present.replanned(core, record, &policy) > 0 => {
             return Err(refused("it would plan other tables again", "let a person accept it"));

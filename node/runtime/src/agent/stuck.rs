@@ -159,6 +159,7 @@ impl Group {
             own.extend(other);
             own.sort();
         }
+        own.keeps_policy &= body.keeps_policy;
         own.exchanges.append(&mut body.exchanges);
         let lists = [
             (&mut own.findings, body.findings),

@@ -94,6 +94,9 @@ pub struct ProposalBody {
     pub findings: Vec<String>,
     /// What the agent cannot know, and a person must confirm.
     pub doubts: Vec<String>,
+    /// Whether the stuck table would keep the names, types and partitioning that the policy states. Release 0.5 did not check this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_policy: bool,
     /// Who must do what, where a change of the policy does not help.
     pub next: Option<String>,
     /// The checks that it has passed.
