@@ -89,7 +89,7 @@ impl Source {
     ) -> Result<Inspection, Failure> {
         match self {
             Self::Hive(source) => source.inspect_part(dataset, target, (scope, reading)),
-            Self::Iceberg(source) => source.inspect_dropping(dataset, target, scope, &reading.dropped),
+            Self::Iceberg(source) => source.inspect_reading(dataset, target, scope, reading),
         }
     }
 

@@ -20,7 +20,7 @@ use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::{DescribedBy, InspectionPurpose, ReadOptions};
 use skein_model::time::zone::Zone;
 
-use super::description::metastore::{self, GlueTables, MetastoreTables};
+use super::description::metastore::{self, AskedPartitions, GlueTables, MetastoreTables};
 use super::description::{self, Description, TableDescription, declared_format, table_reading};
 use super::listing::Subfolders;
 use super::listing::beside::BesideTables;
@@ -143,6 +143,16 @@ impl HiveSource {
         with_attachments: bool,
         scope: &PartitionScope,
     ) -> Result<(Option<Arc<Description>>, DescribedBy), Failure> {
+        self.told_within(dataset, with_attachments, AskedPartitions { scope, window: None })
+    }
+
+    /// The same for a source that may have a window.
+    pub(super) fn told_within(
+        &self,
+        dataset: &TableName,
+        with_attachments: bool,
+        asked: AskedPartitions<'_>,
+    ) -> Result<(Option<Arc<Description>>, DescribedBy), Failure> {
         match &self.origin {
             Origin::Files { config, cached } => {
                 let description = description_file(&self.places, config, cached)?;
@@ -150,7 +160,7 @@ impl HiveSource {
                 Ok((description, if has { DescribedBy::Description } else { DescribedBy::Footers }))
             }
             Origin::Metastore(metastore) => {
-                let said = metastore.describe(dataset, with_attachments, scope)?.ok_or_else(|| {
+                let said = metastore.describe(dataset, with_attachments, asked)?.ok_or_else(|| {
                     let next = "Check its name. If it was dropped, apply the policy again; `skein unfollow` keeps a table that is published already";
                     let why = "the metastore does not have it";
                     Failure::permanent(no_such_table(Code::NotFound, why, next).of(dataset))

@@ -28,6 +28,7 @@ mod table_roots;
 #[cfg(test)]
 mod tests;
 mod unlisted;
+mod window;
 
 pub use any::Source;
 pub use footprint::ConnectionStorage;

@@ -10,6 +10,7 @@ use skein_model::problem::Problem;
 use skein_model::source::{AcidSnapshot, DescribedBy};
 
 use super::delta::DeltaTable;
+use super::description::metastore::AskedPartitions;
 use super::description::{TableDescription, own_format};
 use super::findings::Findings;
 use super::hive::HiveSource;
@@ -32,18 +33,20 @@ impl HiveSource {
     pub(crate) fn list_within(&self, request: &ListRequest, roots: Roots) -> Result<SourceListing, Failure> {
         let dataset = &request.dataset;
         let failed = |problem: Problem| location::failure(problem.of(dataset));
-        let (description, described_by) = self.told(dataset, false, &request.scope)?;
+        let window = request.reading.window.as_deref();
+        let asked = AskedPartitions { scope: &request.scope, window };
+        let (description, described_by) = self.told_within(dataset, false, asked)?;
         let described = description.as_ref().and_then(|description| description.tables.get(dataset));
         // Asked after the files are listed, because a disk can go away meanwhile.
         let require_roots = || {
             if request.may_be_missing { Ok(()) } else { self.require_roots(dataset, described, &roots).map_err(failed) }
         };
         if let Some(table) = described.filter(|table| self.is_opaque(table, &request.reading)) {
-            let listing = OpaqueTable::open(self, dataset, table).map_err(failed)?.list(request)?;
+            let listing = OpaqueTable::open(self, dataset, table).map_err(failed)?.within(window).list(request)?;
             return require_roots().map(|()| listing);
         }
         if let Some(table) = DeltaTable::find(self, dataset, described, &roots).map_err(failed)? {
-            return table.list(request.known_version.as_ref()).map_err(failed);
+            return table.list(request.known_version.as_ref(), window).map_err(failed);
         }
         let located = self.locate(dataset, described, &roots).map_err(failed)?;
         let mut findings = Findings::new(dataset);
@@ -59,7 +62,7 @@ impl HiveSource {
             return Err(failed(missing_folder(&located.path)));
         }
         let acid = described.and_then(|table| table.acid.as_ref());
-        let coverage = Coverage { scope: &request.scope, finds_signs: true, ..Coverage::ALL };
+        let coverage = Coverage { scope: &request.scope, window, finds_signs: true, ..Coverage::ALL };
         let subfolders = self.subfolders(dataset, described, &request.reading);
         let found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
         require_roots()?;
@@ -83,6 +86,7 @@ impl HiveSource {
                 deletions: BTreeMap::new(),
             }),
             skipped,
+            outside_window: found.outside_window,
             emptied: found.emptied,
             writers: found.writers,
             ..SourceListing::default()

@@ -10,6 +10,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::source::{AvroFormat, DescribedBy, SourceFiles, SourceFormat};
 
 use super::delta::DeltaTable;
+use super::description::metastore::AskedPartitions;
 use super::findings::{Findings, changed};
 use super::hive::HiveSource;
 use super::inspection::avro_table;
@@ -26,8 +27,10 @@ impl HiveSource {
     pub fn list_files(&self, plan: &Plan) -> Result<SourceFiles, Failure> {
         let source = &plan.source;
         let dataset = &source.dataset;
+        let window = source.reading.window.as_deref();
+        let asked = AskedPartitions { scope: &PartitionScope::All, window };
         let (description, described_by) =
-            self.told(dataset, false, &PartitionScope::All).map_err(|failure| match failure.code() {
+            self.told_within(dataset, false, asked).map_err(|failure| match failure.code() {
                 Code::NotFound => changed(dataset, "the metastore has no such table"),
                 _ => failure,
             })?;
@@ -36,6 +39,7 @@ impl HiveSource {
             let opaque = OpaqueTable::open(self, dataset, table);
             return opaque
                 .map_err(|problem| location::failure(problem.of(dataset)))?
+                .within(window)
                 .list_planned(source, &described_by);
         }
         if matches!(source.described_by, DescribedBy::Delta { .. }) {
@@ -78,7 +82,8 @@ impl HiveSource {
         let partitions = described_partitions::of(described, &located.path, columns, &mut findings);
         let mut subfolders = self.subfolders(dataset, described, &source.reading);
         subfolders.may_be_migrated = plan.comparison.is_some() && described.is_some();
-        let listing = listing::list(&located, &roots, (&partitions, Coverage::ALL), &subfolders, acid, &mut findings);
+        let coverage = Coverage { window, ..Coverage::ALL };
+        let listing = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
         let (problems, _) = findings.finish();
         if let Some(problem) = problems.into_iter().next() {
             return Err(location::failure(problem));

@@ -12,6 +12,7 @@ use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::plan::{Batch, Plan, StageKind};
+use skein_model::source::window_label;
 use skein_model::witness::Scope;
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::lifecycle::drift;
@@ -61,6 +62,7 @@ pub async fn report(core: &Core, caller: &Caller, migration: &Migration) -> Resu
         notes: plan.iter().flat_map(|plan| plan.notes.iter().cloned()).collect(),
         omissions: plan.as_ref().map(|plan| plan.omissions.clone()).unwrap_or_default(),
         verdict: report::verdict(migration, table.as_ref()),
+        window: whole.published_window().map(str::to_owned),
         // What differs comes first.
         batches: batch.into_iter().chain(batches(core, migration, plan.as_ref()).await?).collect(),
         difference,
@@ -90,6 +92,10 @@ pub async fn report(core: &Core, caller: &Caller, migration: &Migration) -> Resu
             report.strategy = strategy(&rules.plan);
             report::later::note_new_rules(&mut report, &rules.plan);
         }
+    }
+    // The summary of a comparison names its window already.
+    if let Some(window) = report.window.as_deref().filter(|_| report.comparison.is_none()) {
+        report.verdict += &format!(" The migration covers only some partitions {}.", window_label(window));
     }
     report::later::lead_with_warnings(&mut report);
     report.rows = report.table.as_ref().map(|table| EvidenceRows::of(table, plan.as_ref())).unwrap_or_default();

@@ -86,6 +86,9 @@ pub struct CutoverSettings {
     pub timeout_millis: u64,
     /// The time between hand-over and retirement.
     pub probation_millis: u64,
+    /// Whether its requester has accepted that the tables have only a window of partitions.
+    #[serde(default)]
+    pub accepts_window: bool,
 }
 
 impl CutoverSettings {
@@ -100,6 +103,7 @@ impl CutoverSettings {
             quiet_millis: rules.quiet.millis(),
             timeout_millis: rules.timeout.millis(),
             probation_millis: rules.probation.millis(),
+            accepts_window: false,
         }
     }
 }

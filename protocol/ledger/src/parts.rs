@@ -165,6 +165,9 @@ pub struct PlanSummary {
     /// Whether it only infers the column types for the plan of the next run.
     #[serde(default)]
     pub is_inference: bool,
+    /// The window of partitions that it reads.
+    #[serde(default)]
+    pub window: Option<String>,
 }
 
 /// The approval that a plan of a changing source needs.

@@ -440,8 +440,13 @@ fn a_round_that_outlives_a_refused_rollback_does_not_end_a_later_task() {
     let later = Task::Restore(Restore::default());
     scenario.fact(ask(later.clone()));
     assert_eq!(scenario.migration(id).open_task(), None);
-    let round =
-        RecordedRound { record: Hash256::default(), index: None, table: TableState::default(), is_committed: true };
+    let round = RecordedRound {
+        record: Hash256::default(),
+        index: None,
+        table: TableState::default(),
+        is_committed: true,
+        window: None,
+    };
     scenario.fact(Entry::RoundClosed { fence: scenario.fence(id), recorded: Some(round), behind: Some(0) });
     assert_eq!(scenario.migration(id).task(), Some(&later));
 }

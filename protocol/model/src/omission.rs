@@ -47,6 +47,8 @@ pub enum OmissionKind {
     OverriddenValues,
     /// Lines, fields, keys or records of text files that are not read. The detail says which.
     SkippedText,
+    /// Partitions that the policy's window leaves out. The detail is the window.
+    OutsideWindow,
     /// Anything else, and every kind of a later release.
     #[serde(other)]
     Other,
@@ -152,6 +154,13 @@ impl Omission {
     #[must_use]
     pub fn skipped_text(column: Option<&str>, what: &str, count: u64) -> Self {
         Self { count, column: column.map(str::to_owned), ..Self::new(OmissionKind::SkippedText).with_detail(what) }
+    }
+
+    /// The partitions outside a window, by their names. There may be none yet.
+    #[must_use]
+    pub fn outside_window(window: &str, partitions: impl IntoIterator<Item = String>) -> Self {
+        let entry = Self::new(OmissionKind::OutsideWindow).with_detail(window);
+        partitions.into_iter().fold(entry, |entry, name| entry.in_file(&name))
     }
 
     /// Something that has no kind of its own. `what` completes "Not migrated:".
@@ -267,6 +276,10 @@ impl Omission {
                 let first = self.examples.first().map(|path| format!(", the first in {path:?}")).unwrap_or_default();
                 format!("Skipped in reading: {detail}{name}{count}{first}.")
             }
+            OmissionKind::OutsideWindow if self.count == 0 => {
+                format!("The source has no partition outside the window{aside} yet. Later ones are not read.")
+            }
+            OmissionKind::OutsideWindow => format!("Partitions outside the window{aside} are not read: {files}."),
             OmissionKind::Other if detail == NOT_LISTED => format!("There are {} {detail}.", shown::number(self.count)),
             OmissionKind::Other => {
                 let parts = [column, type_name, detail].into_iter().filter(|part| !part.is_empty());
@@ -341,6 +354,12 @@ impl Omissions {
     /// Keeps only the entries that `keeps` accepts.
     pub fn retain(&mut self, keeps: impl FnMut(&Omission) -> bool) {
         self.0.retain(keeps);
+    }
+
+    /// Removes the entries about other windows than this one.
+    pub fn keep_window(&mut self, window: Option<&str>) {
+        let detail = window.map(|window| shown::shortened(window, MAX_CHARS));
+        self.0.retain(|omission| omission.kind != OmissionKind::OutsideWindow || omission.detail == detail);
     }
 
     /// Removes the named files that `is_gone` accepts from the entries about files. Files that are only counted stay.

@@ -30,6 +30,7 @@ mod stages;
 #[cfg(test)]
 mod tests;
 pub mod trial;
+mod window;
 pub mod withheld;
 mod witness;
 
@@ -267,7 +268,7 @@ fn finish(draft: Planned, policy: &Policy, inspection: &Inspection) -> Planned {
     plan.source.files = inspection.files.clone();
     let is_adopted = policy.spec.strategy == skein_policy::Strategy::Adopt;
     let checked = if is_adopted { adoption::adopt(&mut plan, inspection) } else { spark::check_exports(&plan) };
-    if let Err(problem) = checked {
+    if let Err(problem) = checked.and_then(|()| window::check(&mut plan, inspection)) {
         let (problems, notes) = (vec![problem.of(dataset)], plan.notes);
         return Planned::Refused(Refusal { dataset: dataset.clone(), target: Some(plan.target.name), problems, notes });
     }

@@ -39,6 +39,9 @@ impl Policy {
         if format < EXTENDS_SINCE && spec.exceptions.iter().any(|exception| exception.extends) {
             return Some("policy key exceptions.extends".to_owned());
         }
+        if format < Format::WINDOWS && spec.source.partitions.is_some() {
+            return Some("policy key source.partitions".to_owned());
+        }
         if format < Format::REMOVAL_LIMITS && spec.approval.max_removed_percent.is_some() {
             return Some("policy key approval.maxRemovedPercent".to_owned());
         }

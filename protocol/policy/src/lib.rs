@@ -48,7 +48,7 @@ pub use quantity::{
 };
 pub use revision::Revision;
 pub use rules::*;
-pub use selection::{ReadRule, RenameInFiles, Source, TableMatch};
+pub use selection::{ReadRule, RenameInFiles, Source, TableMatch, window_of_document};
 pub use spark::SparkEngine;
 pub use target::properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS, may_carry_over};
 pub use target::{

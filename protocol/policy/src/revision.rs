@@ -131,6 +131,18 @@ mod tests {
     }
 
     #[test]
+    fn a_window_changes_every_plan_and_needs_format_10() {
+        let table = TableName::new("d", "a");
+        let mut windowed = policy("", "");
+        windowed.spec.source.partitions = Some("dt >= '2025' ".parse().unwrap());
+        assert_ne!(Revision::key(&windowed, &table), Revision::key(&policy("", ""), &table));
+        assert_eq!(windowed.newer_than(skein_wire::Format(9)).as_deref(), Some("policy key source.partitions"));
+        let document = serde_json::to_string(&windowed).unwrap();
+        assert_eq!(crate::window_of_document(&document).as_deref(), Some("dt >= '2025'"));
+        assert!(!Revision::of(policy("", ""), windowed).leaves(&table));
+    }
+
+    #[test]
     fn how_hard_the_witness_is_asked_changes_no_plan() {
         let witness = |more: &str| policy("", &format!("  validate: {{ witness: {{ connection: hs2{more} }} }}\n"));
         let leaves = |more: &str| Revision::of(witness(""), witness(more)).leaves(&TableName::new("d", "a"));

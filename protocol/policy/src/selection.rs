@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_model::expr::{Expression, Kind as ExpressionKind};
 use skein_model::glob::{DatabaseScope, Glob};
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::source::{Documentation, ReadOptions, SparkReading};
@@ -32,6 +33,11 @@ pub struct Source {
     /// later. A table that stops matching stays selected until the policy is applied again.
     #[serde(default, rename = "match", skip_serializing_if = "Option::is_none")]
     pub matching: Option<TableMatch>,
+    /// A window: only the partitions for which this condition is true are read, for example `dt >= '2025-01-01'`. It may
+    /// name only partition columns, and a table that lacks one of them is refused. The other partitions are listed as
+    /// omissions. Removing partitions from the window of a published table needs an approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partitions: Option<Expression>,
     /// Overrides how the files of some tables are read, so the new table may show different data than Hive does. If
     /// several items set the same key for a table, the first wins. Sources of kind `iceberg` ignore it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -125,6 +131,7 @@ impl Source {
             encoding: rules().find_map(|rule| rule.encoding.clone()),
             names: names.map(|name| (name.from.clone(), name.to.clone())).collect(),
             instants: false,
+            window: self.window().map(str::to_owned),
             spark: SparkReading::Never,
             dropped: Vec::new(),
             known: None,
@@ -133,6 +140,12 @@ impl Source {
             scan: Default::default(),
             file_types: rules().find_map(|rule| rule.file_types).unwrap_or_default(),
         }
+    }
+
+    /// The condition of `partitions`, as it is written.
+    #[must_use]
+    pub fn window(&self) -> Option<&str> {
+        self.partitions.as_ref().map(|window| window.source().trim())
     }
 
     /// The databases in which it can select tables.
@@ -149,6 +162,16 @@ impl Source {
     }
 }
 
+/// The window of a stored policy. Lists ask this for each table, so a document without the key is not parsed.
+#[must_use]
+pub fn window_of_document(document: &str) -> Option<String> {
+    if !document.contains("\"partitions\":") {
+        return None;
+    }
+    let policy: serde_json::Value = serde_json::from_str(document).ok()?;
+    Some(policy.pointer("/spec/source/partitions")?.as_str()?.trim().to_owned())
+}
+
 impl Decode for Glob {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.parse(node, PolicyCode::PolicyBadGlob, str::parse).unwrap_or_else(Self::blank)
@@ -161,11 +184,13 @@ impl Decode for Glob {
 
 impl Decode for Source {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        let window = |node: &Node, decoder: &mut Decoder<'_>| decoder.predicate(node, ExpressionKind::Row);
         decoder.object(node, |fields| Self {
             connection: fields.required("connection"),
             include: fields.some("include"),
             exclude: fields.set("exclude").unwrap_or_default(),
             matching: fields.optional("match"),
+            partitions: fields.with("partitions", window).flatten(),
             read: fields.or("read", Vec::new()),
         })
     }
@@ -176,6 +201,7 @@ impl Decode for Source {
             include: Vec::new(),
             exclude: Vec::new(),
             matching: None,
+            partitions: None,
             read: Vec::new(),
         }
     }
@@ -193,6 +219,7 @@ mod tests {
             exclude: vec!["*.tmp_*".parse().unwrap()],
             read: Default::default(),
             matching: Default::default(),
+            partitions: None,
         };
         let selected = |name: &str| source.selects(&name.parse().unwrap());
         assert!(selected("a.x") && selected("b.keep"));

@@ -180,6 +180,8 @@ impl Format {
     pub const NEW_PROBATIONS: Self = Self(10);
     /// Small tables are planned in more batches.
     pub const FINER_BATCHES: Self = Self(10);
+    /// A policy can select a window of partitions.
+    pub const WINDOWS: Self = Self(10);
 }
 
 impl Format {

@@ -31,6 +31,9 @@ pub(crate) struct CutoverArgs {
     /// Go on although `skein consumers` found writers that have not moved.
     #[arg(long)]
     pub(crate) ignore_writers: bool,
+    /// Go on although the new tables have only the partitions in the policy's window (source.partitions).
+    #[arg(long)]
+    pub(crate) window_only: bool,
     /// Leave out the tables that would keep it from beginning, or that cannot be compared with their sources.
     #[arg(long, conflicts_with_all = ["approve", "confirm", "abort", "revert"])]
     pub(crate) skip_blocked: bool,

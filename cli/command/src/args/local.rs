@@ -14,6 +14,7 @@ pub(super) const COPY_EXAMPLES: &str = "Examples:
 pub(super) const COMPARE_EXAMPLES: &str = "Examples:
   skein compare /data/warehouse/music.db lake
   skein compare /data/warehouse/music.db/plays lake/music/plays --policy rules.yaml
+  skein compare /data/warehouse/music.db lake --partitions \"dt = '2025-01-02'\"
   skein compare thrift://metastore:9083 s3://lake/warehouse --include 'crm.*' --catalog https://catalog";
 
 /// How a source is read.
@@ -69,6 +70,9 @@ pub(crate) struct CopyArgs {
     /// Keep the types that Parquet files have for zoned timestamps, UUIDs and partition columns, and Avro files for times of day.
     #[arg(long)]
     pub(crate) file_types: bool,
+    /// Only the partitions for which this is true, such as "dt >= '2025-01-01'" (`skein docs window`).
+    #[arg(long, value_name = "CONDITION")]
+    pub(crate) partitions: Option<String>,
     /// Rules and checks: a policy, or only keys of its `spec`.
     #[arg(long, value_name = "FILE")]
     pub(crate) policy: Option<PathBuf>,
@@ -104,6 +108,9 @@ pub(crate) struct CompareArgs {
     /// Keep the types that the source's Parquet files have for zoned timestamps, UUIDs and partition columns, and Avro files for times of day.
     #[arg(long)]
     pub(crate) file_types: bool,
+    /// Only the partitions for which this is true, such as "dt = '2025-01-02'" (`skein docs window`).
+    #[arg(long, value_name = "CONDITION")]
+    pub(crate) partitions: Option<String>,
     /// The rules that the tables were made with, and checks: a policy, or only keys of its `spec`.
     #[arg(long, value_name = "FILE")]
     pub(crate) policy: Option<PathBuf>,

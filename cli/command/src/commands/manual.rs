@@ -61,6 +61,7 @@ const PAGES: &[ManualPage] = pages! {
     "migrate/mask.md" => [],
     "migrate/layout.md" => ["file-layout", "partition", "sort"],
     "migrate/merge.md" => ["adopt", "append", "existing-tables", "upsert"],
+    "migrate/window.md" => ["pilot", "side-by-side"],
     "migrate/fix.md" => ["agent", "mcp", "models", "quarantine"],
     "migrate/sync.md" => ["follow", "rollback"],
     "migrate/verify.md" => ["anomalies", "compare", "reports", "witness"],
@@ -68,6 +69,7 @@ const PAGES: &[ManualPage] = pages! {
         "consumers", "consumers-engines", "consumers-pull-requests",
         "consumers-rewrites", "consumers-scan", "consumers-verify"
     ],
+    "migrate/coding-agents.md" => [],
     "migrate/cutover.md" => ["engines", "readiness"],
     "migrate/retire.md" => [],
     "operate/fleet.md" => [],

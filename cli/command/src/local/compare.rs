@@ -11,6 +11,7 @@ use skein_model::hash::Hash256;
 use skein_model::note::{ComparisonNote, IcebergNote, NoteKind, Warning};
 use skein_model::plan::comparison::CHANGED_IN_READING;
 use skein_model::problem::{Code, Problem};
+use skein_model::source::with_window;
 use skein_policy::Policy;
 use skein_protocol::api::{Action, ApplyAnswer, Report};
 
@@ -42,6 +43,7 @@ pub(crate) fn run(arguments: &CompareArgs, format: Format) -> Result<Exit> {
         reading: &arguments.reading,
         policy: arguments.policy.as_deref(),
         file_types: arguments.file_types,
+        partitions: arguments.partitions.as_deref(),
     })?;
     let reading = SourceArgs { include: policy.spec.source.include.clone(), ..arguments.reading.clone() };
     let state = PathBuf::from(absolute(&arguments.state.clone().unwrap_or_else(std::env::temp_dir).to_string_lossy())?);
@@ -80,8 +82,9 @@ pub(crate) fn run(arguments: &CompareArgs, format: Format) -> Result<Exit> {
         tables.iter().map(|row| report::get(&node.client, &row.id.to_string())).collect::<Result<Vec<_>>>()?;
     node.stop()?;
     let are_equal = reports.iter().all(is_equal);
-    if !output::document(format, &json!({ "equal": are_equal, "tables": reports }))? {
-        show(reports)?;
+    let window = policy.spec.source.window();
+    if !output::document(format, &json!({ "equal": are_equal, "window": window, "tables": reports }))? {
+        show(reports, window)?;
     }
     Ok(if are_equal { Exit::Success } else { Exit::NotCommitted })
 }
@@ -156,7 +159,7 @@ fn is_about_copying(kind: &NoteKind) -> bool {
     matches!(kind, NoteKind::Iceberg(RequiredColumns { .. } | FixedLengthColumns { .. } | SortOrder))
 }
 
-fn show(mut reports: Vec<Report>) -> Result<()> {
+fn show(mut reports: Vec<Report>, window: Option<&str>) -> Result<()> {
     for report in &mut reports {
         let warnings: Vec<Warning> =
             changed_values(report).map(|change| Warning::ChangedInReading { change: change.clone() }).collect();
@@ -166,7 +169,7 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
     reports.sort_by_key(is_equal);
     let unequal = reports.partition_point(|report| !is_equal(report));
     let tone = if reports.iter().all(|report| report.omissions.is_empty()) { Tone::Good } else { Tone::Attention };
-    output::verdict(if unequal == 0 { tone } else { Tone::Bad }, &verdict(&reports))?;
+    output::verdict(if unequal == 0 { tone } else { Tone::Bad }, &verdict(&reports, window))?;
     tell_problems(&reports);
     let listed = if output::is_verbose() { reports.len() } else { LISTED_TABLES.max(unequal) };
     let mut table = Table::new(&["TABLE", ">SOURCE ROWS", ">TABLE ROWS", "CHECKSUM EXPECTED", "RESULT"]);
@@ -221,7 +224,7 @@ fn tell_problems(reports: &[Report]) {
     }
 }
 
-fn verdict(reports: &[Report]) -> String {
+fn verdict(reports: &[Report], window: Option<&str>) -> String {
     let count = |is_counted: fn(&Report) -> bool| reports.iter().filter(|report| is_counted(report)).count() as u64;
     let different = count(|report| !is_equal(report) && report.comparison.is_some());
     let stopped = count(|report| !is_equal(report) && report.comparison.is_none());
@@ -233,6 +236,7 @@ fn verdict(reports: &[Report]) -> String {
     let parts = parts.into_iter().filter(|(count, ..)| *count > 0);
     let text =
         parts.map(|(count, one, several)| output::counted_as(count, one, several)).collect::<Vec<_>>().join(". ");
+    let text = with_window(text, window);
     match count(|report| is_equal(report) && changed_values(report).next().is_some()) {
         0 => format!("{text}."),
         changed => format!("{text} ({changed} with {CHANGED_IN_READING})."),

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use serde_json::{Map, Value, json};
+use skein_model::expr::{Expression, ExpressionErrors, Kind};
 use skein_policy::Policy;
 
 use super::address::is_catalog;
@@ -18,6 +19,7 @@ pub(super) struct PolicyArguments<'a> {
     pub(super) reading: &'a SourceArgs,
     pub(super) policy: Option<&'a Path>,
     pub(super) file_types: bool,
+    pub(super) partitions: Option<&'a str>,
 }
 
 /// The policy of the command: the file's rules, with the command's source and target, and without an approval of its plans.
@@ -61,6 +63,16 @@ fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(Str
         spec["source"]["include"] = json!(["*.*"]);
     }
     (spec["source"]["connection"], spec["target"]["connection"]) = ("legacy".into(), "lake".into());
+    if let Some(window) = arguments.partitions {
+        if let Err(ExpressionErrors(errors)) = Expression::parse(window, Kind::Row) {
+            let messages: Vec<String> = errors.iter().map(|error| one_line(&error.message)).collect();
+            bail!(
+                "--partitions: {}\nnext: write a condition, such as --partitions \"dt >= '2025-01-01'\"",
+                messages.join("; ")
+            );
+        }
+        spec["source"]["partitions"] = window.into();
+    }
     if arguments.file_types {
         let rule = json!({ "datasets": ["*.*"], "fileTypes": true });
         match &mut spec["source"]["read"] {

@@ -28,7 +28,9 @@ use skein_model::note::{ColumnNote, DeltaNote, TimestampNote};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::FilePositions;
-use skein_model::source::{DeletedRows, DeltaFormat, DescribedBy, HIVE_NULL_PARTITION, SourceFiles, SourceFormat};
+use skein_model::source::{
+    DeletedRows, DeltaFormat, DescribedBy, HIVE_NULL_PARTITION, ReadOptions, SourceFiles, SourceFormat,
+};
 
 use super::columns::unread::TypedColumns;
 use super::description::TableDescription;
@@ -42,6 +44,7 @@ use super::read::transactional::TableFiles;
 use super::seen::Seen;
 use super::seen_files::Tails;
 use super::unlisted;
+use super::window::{self, WindowFilter};
 use actions::LogDetail;
 use definition::DeltaDefinition;
 use footprint::LoggedFiles;
@@ -67,6 +70,7 @@ struct DeltaFiles {
     stated_rows: HashMap<String, u64>,
     /// Labels that stand both for null and for a string that is spelt like Hive's null folder.
     ambiguous_labels: BTreeSet<Partition>,
+    outside_window: BTreeSet<Partition>,
 }
 
 impl<'a> DeltaTable<'a> {
@@ -86,11 +90,21 @@ impl<'a> DeltaTable<'a> {
         Ok(is_delta.then_some(Self { source, dataset, roots, location: located.path, created_at }))
     }
 
-    fn read(&self, log: &DeltaLog<'_>, detail: LogDetail) -> Result<(DeltaDefinition, DeltaFiles), Problem> {
+    fn read(
+        &self,
+        log: &DeltaLog<'_>,
+        detail: LogDetail,
+        window: Option<&str>,
+    ) -> Result<(DeltaDefinition, DeltaFiles), Problem> {
         let snapshot = log.replay(detail, &self.source.progress)?;
         let zone = self.source.writer_zone(self.dataset);
         let definition = DeltaDefinition::of(&snapshot.protocol, &snapshot.metadata, zone)?;
-        let files = DeltaFiles::of(log, &definition, snapshot.files)?;
+        let mut live = snapshot.files;
+        let outside_window = match window {
+            Some(window) => keep_window(&mut live, &definition, window)?,
+            None => BTreeSet::new(),
+        };
+        let files = DeltaFiles { outside_window, ..DeltaFiles::of(log, &definition, live)? };
         Ok((definition, files))
     }
 
@@ -98,16 +112,19 @@ impl<'a> DeltaTable<'a> {
     pub(super) fn inspect(
         &self,
         scope: &PartitionScope,
-        dropped: &[String],
+        reading: &ReadOptions,
         seen: &mut Seen,
         findings: &mut Findings,
     ) -> Result<(), Problem> {
         seen.location = self.location.display().to_string();
         let log = DeltaLog::list(self.roots, &self.location)?;
         let detail = if *scope == PartitionScope::NoFiles { LogDetail::Definition } else { LogDetail::Counts };
-        let (definition, mut files) = self.read(&log, detail)?;
+        let (definition, mut files) = self.read(&log, detail, reading.window.as_deref())?;
         for field in &definition.untyped.unsupported {
-            field.report(dropped, findings);
+            field.report(&reading.dropped, findings);
+        }
+        if let Some(text) = &reading.window {
+            findings.omit(window::omission(text, &[], &files.outside_window));
         }
         if findings.prevented() {
             return Ok(());
@@ -174,12 +191,12 @@ impl<'a> DeltaTable<'a> {
     }
 
     /// Lists all files, unless the table still has the `known` version.
-    pub(super) fn list(&self, known: Option<&String>) -> Result<SourceListing, Problem> {
+    pub(super) fn list(&self, known: Option<&String>, window: Option<&str>) -> Result<SourceListing, Problem> {
         let log = DeltaLog::list(self.roots, &self.location)?;
         let stamp = log.stamp()?;
         let is_known = known == Some(&stamp);
         let (definition, mut files) =
-            self.read(&log, if is_known { LogDetail::Definition } else { LogDetail::Files })?;
+            self.read(&log, if is_known { LogDetail::Definition } else { LogDetail::Files }, window)?;
         Ok(SourceListing {
             definition: definition.hash(),
             identity: format!("{}/{}", self.created_at, definition.id),
@@ -188,6 +205,7 @@ impl<'a> DeltaTable<'a> {
             has_labels: true,
             files: files.with_vectors(),
             ambiguous_labels: files.ambiguous_labels,
+            outside_window: files.outside_window,
             skipped: if is_known { vec![Vec::new()] } else { Vec::new() },
             ..SourceListing::default()
         })
@@ -198,7 +216,9 @@ impl<'a> DeltaTable<'a> {
         if self.location != Path::new(&planned.location) {
             return Err(changed(self.dataset, &format!("it is stored in {} now", self.location.display())));
         }
-        let listing = self.list(None).map_err(|problem| location::failure(problem.of(self.dataset)))?;
+        let listing = self
+            .list(None, planned.reading.window.as_deref())
+            .map_err(|problem| location::failure(problem.of(self.dataset)))?;
         match planned.described_by {
             DescribedBy::Delta { said, .. } if said == listing.definition => Ok(listing.files),
             _ => Err(changed(
@@ -222,6 +242,34 @@ pub(super) fn columns_in_log(roots: &Roots, folder: &Path) -> Result<TypedColumn
 
 fn has_log(roots: &Roots, table: &Path) -> Result<bool, Problem> {
     roots.places().has_subfolder(table, LOG_FOLDER).map_err(|error| unreadable(table, &error))
+}
+
+fn labels(definition: &DeltaDefinition, values: &[Option<String>]) -> Partition {
+    let label = |(name, value): (&String, &Option<String>)| {
+        Some(format!("{name}={}", value.as_deref().unwrap_or(HIVE_NULL_PARTITION)))
+    };
+    definition.format.partition_columns.iter().zip(values).map(label).collect()
+}
+
+/// Keeps the files whose partitions are in the window, and returns the labels of the others.
+fn keep_window(
+    live: &mut Vec<LiveFile>,
+    definition: &DeltaDefinition,
+    window: &str,
+) -> Result<BTreeSet<Partition>, Problem> {
+    let typed = |name: &String| definition.columns.iter().find(|column| column.name == *name);
+    let keys = definition.format.partition_columns.iter().map_while(typed);
+    let keys: Vec<_> = keys.map(|column| (column.name.clone(), column.data_type.clone())).collect();
+    let mut filter = WindowFilter::new(window);
+    for file in std::mem::take(live) {
+        let values = definition.partition(&file.values)?;
+        if filter.contains(&keys, &values) == Some(false) {
+            filter.leave_out(labels(definition, &values));
+        } else {
+            live.push(file);
+        }
+    }
+    filter.finish(&keys)
 }
 
 impl DeltaFiles {
@@ -255,10 +303,7 @@ impl DeltaFiles {
                 return Err(Problem::new(Code::FileDamaged, what, why, "Restore the file from its origin"));
             }
             let values = definition.partition(&file.values)?;
-            let label = |(name, value): (&String, &Option<String>)| {
-                Some(format!("{name}={}", value.as_deref().unwrap_or(HIVE_NULL_PARTITION)))
-            };
-            let partition = definition.format.partition_columns.iter().zip(&values).map(label).collect();
+            let partition = labels(definition, &values);
             if !values.is_empty() {
                 files.partition_values.insert(relative.clone(), values);
             }

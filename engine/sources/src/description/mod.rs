@@ -103,6 +103,8 @@ pub(crate) struct TableDescription {
     pub(super) created_at: Option<i32>,
     /// Partitions that the metastore has and was not asked about.
     pub(super) skipped: Vec<skein_model::lifecycle::Partition>,
+    /// Further such partitions, which are outside the window.
+    pub(super) outside_window: Vec<skein_model::lifecycle::Partition>,
     /// The reader of one of Spark's own CSV and JSON tables, or why it is not supported.
     pub(super) spark_reader: Option<Result<LineReader, String>>,
     /// Present for CSV or JSON lines that are read without Hive's rules.

@@ -26,6 +26,7 @@ use skein_model::source::{DeletedRows, SourceFile, SourceFiles};
 
 use super::deletes::{COMPACT, DeleteIndex, EntryFacts};
 use super::table::{Table, damaged, locate, read_file};
+use super::window::{self, FilesOutside};
 use super::{copies, counts, specs};
 use crate::findings::Findings;
 use crate::listing::{Found, FoundFiles, Listing, MAX_DETAILED_FILES};
@@ -39,6 +40,7 @@ pub(super) struct DataFiles {
     pub(super) deletes: DeleteIndex,
     /// Labels that files of different partitions have.
     pub(super) ambiguous_labels: BTreeSet<Partition>,
+    pub(super) outside_window: FilesOutside,
 }
 
 /// What a manifest says of a file.
@@ -61,10 +63,14 @@ pub(super) struct Promised {
 }
 
 /// A file of which only the manifest is known.
-struct Named {
-    labels: Partition,
+pub(super) struct Named {
+    pub(super) labels: Partition,
     unlabelled: Vec<Unlabelled>,
-    promised: Promised,
+    /// The values of its partition fields with the transform `day`, by the ids of their columns.
+    pub(super) days: Vec<(i32, Option<PrimitiveLiteral>)>,
+    /// When the snapshot that added it was committed, in milliseconds since 1970. 0 if that snapshot has expired.
+    pub(super) added_at: u64,
+    pub(super) promised: Promised,
 }
 
 /// The facts about a partition value that its label does not show.
@@ -77,14 +83,20 @@ struct Unlabelled {
 }
 
 impl DataFiles {
-    /// All data files, or those that `scope` names. One that is missing is a problem.
-    pub(super) fn of(table: &Table, roots: &Roots, scope: &PartitionScope, findings: &mut Findings) -> Option<Self> {
-        Self::found(table, roots, scope, findings, true)
+    /// The data files in the `window`, or those that `scope` names. One that is missing is a problem.
+    pub(super) fn of(
+        table: &Table,
+        roots: &Roots,
+        scope: &PartitionScope,
+        window: Option<&str>,
+        findings: &mut Findings,
+    ) -> Option<Self> {
+        Self::found(table, roots, scope, window, findings, true)
     }
 
     /// The data files that are there.
-    pub(super) fn present(table: &Table, roots: &Roots, findings: &mut Findings) -> Option<Self> {
-        Self::found(table, roots, &PartitionScope::All, findings, false)
+    pub(super) fn present(table: &Table, roots: &Roots, window: Option<&str>, findings: &mut Findings) -> Option<Self> {
+        Self::found(table, roots, &PartitionScope::All, window, findings, false)
     }
 
     /// The files with the deletes that apply to them.
@@ -93,7 +105,14 @@ impl DataFiles {
         files.map(|(file, promised)| SourceFile { deleted: promised.deleted.clone(), ..file }).collect()
     }
 
-    fn found(table: &Table, roots: &Roots, scope: &PartitionScope, findings: &mut Findings, all: bool) -> Option<Self> {
+    fn found(
+        table: &Table,
+        roots: &Roots,
+        scope: &PartitionScope,
+        window: Option<&str>,
+        findings: &mut Findings,
+        all: bool,
+    ) -> Option<Self> {
         let mut deletes = DeleteIndex::default();
         if *scope == PartitionScope::NoFiles {
             return Some(Self {
@@ -101,6 +120,7 @@ impl DataFiles {
                 promised: Vec::new(),
                 deletes,
                 ambiguous_labels: BTreeSet::new(),
+                outside_window: FilesOutside::default(),
             });
         }
         let named = match scope {
@@ -128,6 +148,13 @@ impl DataFiles {
                 file.promised.facts.location.rsplit('/').next().is_some_and(|name| names.contains(name))
             });
         }
+        let outside_window = match (scope, window) {
+            (PartitionScope::MayMatch(window), _) => window::keep_possible(&mut named, table, window),
+            (_, Some(window)) => {
+                window::keep_window(&mut named, table, window).map_err(|problem| findings.add(problem)).ok()?
+            }
+            (_, None) => FilesOutside::default(),
+        };
         let known = match in_store(table, roots, &named) {
             Ok(known) => known,
             Err(problem) => {
@@ -183,6 +210,7 @@ impl DataFiles {
             promised,
             deletes,
             ambiguous_labels,
+            outside_window,
         })
     }
 }
@@ -301,7 +329,10 @@ fn in_manifests(
             let labels = parsed(location, || Ok(labels(&manifest.spec, file)))?;
             let facts = EntryFacts::of(&listed, entry)?;
             let promised = promised(&manifest.spec, &pruning_fields, file, &labels, facts, other_spec)?;
-            named.push(Named { unlabelled: unlabelled(&manifest.spec, file, &labels), labels, promised });
+            let unlabelled = unlabelled(&manifest.spec, file, &labels);
+            let snapshot = metadata.snapshot_by_id(entry.snapshot_id().unwrap_or(listed.added_snapshot_id));
+            let added_at = snapshot.map_or(0, |snapshot| snapshot.timestamp_ms().max(0).cast_unsigned());
+            named.push(Named { labels, unlabelled, days: days(&manifest.spec, file), added_at, promised });
         }
     }
     deletes.finish();
@@ -345,6 +376,12 @@ pub(super) fn encrypted(location: &str) -> Problem {
 fn labels(spec: &ManifestSpec, file: &DataFile) -> Partition {
     let values = spec.fields.iter().zip(file.partition().iter());
     values.map(|(one, value)| Some(specs::partition_label(&one.field.name, value, one.kind.clone()))).collect()
+}
+
+fn days(spec: &ManifestSpec, file: &DataFile) -> Vec<(i32, Option<PrimitiveLiteral>)> {
+    let values = spec.fields.iter().zip(file.partition().iter());
+    let days = values.filter(|(one, _)| one.field.transform == Transform::Day);
+    days.map(|(one, value)| (one.field.source_id, value.and_then(Literal::as_primitive_literal))).collect()
 }
 
 fn unlabelled(spec: &ManifestSpec, file: &DataFile, labels: &Partition) -> Vec<Unlabelled> {

@@ -16,6 +16,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod text;
+mod window;
 
 use std::sync::Arc;
 
@@ -34,7 +35,7 @@ use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::note::IcebergNote;
 use skein_model::plan::{Plan, source_changes};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::{DescribedBy, IcebergFormat, SourceFile, SourceFiles, SourceFormat};
+use skein_model::source::{DescribedBy, IcebergFormat, ReadOptions, SourceFile, SourceFiles, SourceFormat};
 
 use super::findings::{Findings, changed, whole};
 use super::location::{self, Roots};
@@ -115,16 +116,16 @@ impl IcebergSource {
         target: TargetState,
         scope: &PartitionScope,
     ) -> Result<Inspection, Failure> {
-        self.inspect_dropping(dataset, target, scope, &[])
+        self.inspect_reading(dataset, target, scope, &ReadOptions::default())
     }
 
-    /// The same for a policy whose `dropped` columns need not be readable.
-    pub(crate) fn inspect_dropping(
+    /// The same for a policy that may have a window, and whose dropped columns need not be readable.
+    pub(crate) fn inspect_reading(
         &self,
         dataset: &TableName,
         target: TargetState,
         scope: &PartitionScope,
-        dropped: &[String],
+        reading: &ReadOptions,
     ) -> Result<Inspection, Failure> {
         let metadata = match scope.file_names() {
             // Only a target is read by file, and its rows stay in it.
@@ -160,11 +161,16 @@ impl IcebergSource {
         };
         if let Some(table) = table {
             for field in table.unsupported.values() {
-                field.report(dropped, &mut findings);
+                field.report(&reading.dropped, &mut findings);
             }
             columns::report_ambiguous(&table.columns, &mut findings);
-            let files = if findings.prevented() { None } else { DataFiles::of(&table, &roots, scope, &mut findings) };
+            let window = reading.window.as_deref();
+            let files =
+                if findings.prevented() { None } else { DataFiles::of(&table, &roots, scope, window, &mut findings) };
             if let Some(mut files) = files {
+                if let Some(window) = window {
+                    findings.omit(crate::window::omission(window, &[], &files.outside_window.labels));
+                }
                 let mut format = IcebergFormat { metadata, fields: table.fields.clone(), ..IcebergFormat::default() };
                 format.reused_fields = specs::reused_fields(&table.metadata);
                 let spec_ids = files.promised.iter().filter_map(|promised| promised.facts.spec_id()).collect();
@@ -220,8 +226,9 @@ impl IcebergSource {
         let mut findings = Findings::new(dataset);
         let roots = self.roots_of(&metadata);
         let table = Table::read(&roots, &metadata, &mut findings);
+        let window = plan.source.reading.window.as_deref();
         let files = table.as_ref().and_then(|table| {
-            if findings.prevented() { None } else { DataFiles::present(table, &roots, &mut findings) }
+            if findings.prevented() { None } else { DataFiles::present(table, &roots, window, &mut findings) }
         });
         let (problems, _) = findings.finish();
         if let Some(problem) = problems.into_iter().next() {
@@ -231,8 +238,15 @@ impl IcebergSource {
             return Err(changed(dataset, "its metadata cannot be read"));
         };
         let listed = files.listed();
+        let is_as_planned = match (table.described_by(), &plan.source.described_by) {
+            // Jobs may go on writing the partitions outside a window.
+            (DescribedBy::Iceberg { said, .. }, DescribedBy::Iceberg { said: planned, .. }) if window.is_some() => {
+                said == *planned
+            }
+            (now, planned) => now == *planned,
+        };
         // Files that differ are told one by one; here all are the same, and the table is not.
-        if table.described_by() != plan.source.described_by && source_changes::changes(plan, &listed).is_none() {
+        if !is_as_planned && source_changes::changes(plan, &listed).is_none() {
             return Err(changed(dataset, "it has another snapshot, or other columns or partitions, than was planned"));
         }
         Ok(listed)
@@ -250,7 +264,8 @@ impl IcebergSource {
         let is_known = request.known_version.as_ref() == Some(&metadata);
         let files = table.as_ref().filter(|_| !is_known && !findings.prevented());
         // A lost file must fail the listing: a round would take its absence for a delete.
-        let files = files.and_then(|table| DataFiles::of(table, &roots, &PartitionScope::All, &mut findings));
+        let window = request.reading.window.as_deref();
+        let files = files.and_then(|table| DataFiles::of(table, &roots, &PartitionScope::All, window, &mut findings));
         if let Some(problem) = findings.finish().0.into_iter().next() {
             return Err(location::failure(problem));
         }
@@ -265,6 +280,8 @@ impl IcebergSource {
             is_atomic: true,
             has_labels: true,
             files: files.as_ref().map(DataFiles::listed).unwrap_or_default(),
+            outside_window: files.as_ref().map(|files| files.outside_window.labels.clone()).unwrap_or_default(),
+            written_outside: files.as_ref().map(|files| files.outside_window.written_at.clone()).unwrap_or_default(),
             ambiguous_labels: files.map(|files| files.ambiguous_labels).unwrap_or_default(),
             reused_fields: specs::reused_fields(&table.metadata),
             skipped: if is_known { vec![Vec::new()] } else { Vec::new() },
@@ -304,7 +321,10 @@ fn omit_unlisted(table: &Table, files: &DataFiles, roots: &Roots, findings: &mut
     let deletes = files.deletes.file_names();
     let is_current = |path: &str| {
         files.listing.files.list.position_of(path).is_some()
-            || path.rsplit('/').next().is_some_and(|name| deletes.contains(name))
+            || path
+                .rsplit('/')
+                .next()
+                .is_some_and(|name| deletes.contains(name) || files.outside_window.names.contains(name))
     };
     for path in unlisted::below(roots, &table.location, &["metadata"], is_current, findings) {
         unlisted::omit(

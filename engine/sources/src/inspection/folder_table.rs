@@ -5,8 +5,8 @@ use skein_engine_formats::magic::Magic;
 use skein_engine_formats::schema::reading::{Reading, Typing};
 use skein_engine_formats::text::plain::PlainSettings;
 use skein_model::connection::FolderKind;
-use skein_model::problem::Code;
-use skein_model::source::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat, empty_window};
 use skein_model::types::DataType;
 
 use super::stored_types::{self, ChosenTypes, StoredTypes};
@@ -17,6 +17,7 @@ use crate::listing::{self, Partitions};
 use crate::location::unrelated;
 use crate::seen::Seen;
 use crate::seen_files::{Tails, first_magic};
+use crate::window;
 
 impl Inspector<'_> {
     pub(super) fn at_folder(&self, seen: &mut Seen, findings: &mut Findings) {
@@ -62,6 +63,10 @@ impl Inspector<'_> {
                 return;
             }
             None if findings.prevented() => return,
+            None if !listing.outside_window.is_empty() => {
+                let problem = empty_window(self.coverage.window.unwrap_or_default());
+                return findings.add(Problem { code: Code::NoSchema, ..problem });
+            }
             None => {
                 let why =
                     "it has no data file to read them from; empty files and names that begin with _ or . are left out";
@@ -148,6 +153,11 @@ impl Inspector<'_> {
             columns::parquet_types::of_partitions(&listing.keys, &tails.known, &seen.files, typing, findings);
         if let Some(known) = self.reading.known.as_deref().filter(|_| typing == Typing::FileTypes) {
             known_columns::keep_partition_types(&mut keys, known, &seen.files);
+        }
+        if let Some(text) = self.coverage.window.filter(|_| typing == Typing::FileTypes)
+            && let Err(problem) = window::check_types(text, &keys, seen.files.partitions(), &listing.outside_window)
+        {
+            findings.add(problem);
         }
         seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
         seen.misread =

@@ -70,7 +70,7 @@ impl Inspector<'_> {
             (_, Some(table)) if self.source.is_opaque(table, self.reading) => {}
             (Err(problem), _) => findings.add(problem),
             (Ok(Some(delta)), _) => delta
-                .inspect(self.coverage.scope, &self.reading.dropped, &mut seen, findings)
+                .inspect(self.coverage.scope, self.reading, &mut seen, findings)
                 .unwrap_or_else(|problem| findings.add(problem)),
             (Ok(None), Some(table)) => self.at_described(table, &mut seen, findings),
             (Ok(None), None) => self.at_folder(&mut seen, findings),
@@ -424,7 +424,7 @@ impl Inspector<'_> {
     }
 
     fn compare_statistics(&self, table: &TableDescription, seen: &Seen, findings: &mut Findings) {
-        if self.reading.sampled_files.is_none() {
+        if self.reading.sampled_files.is_none() && self.reading.window.is_none() {
             metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
         }
     }

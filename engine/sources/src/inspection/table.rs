@@ -11,6 +11,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::source::{InspectionPurpose, ReadOptions, SourceFormat};
 
 use super::Inspector;
+use crate::description::metastore::AskedPartitions;
 use crate::description::{self, Description};
 use crate::findings::{self, Findings};
 use crate::hive::HiveSource;
@@ -32,7 +33,8 @@ impl HiveSource {
         target: TargetState,
         (scope, reading): (&PartitionScope, &ReadOptions),
     ) -> Result<Inspection, Failure> {
-        let (mut description, described_by) = self.told(dataset, true, scope)?;
+        let window = reading.window.as_deref();
+        let (mut description, described_by) = self.told_within(dataset, true, AskedPartitions { scope, window })?;
         if let Some(encoding) = &reading.encoding
             && let Some(mut table) = description.as_ref().and_then(|all| all.tables.get(dataset)).cloned()
         {
@@ -46,7 +48,7 @@ impl HiveSource {
             description: description.as_deref(),
             described_by,
             roots: self.roots(),
-            coverage: Coverage { scope, ..Coverage::ALL },
+            coverage: Coverage { scope, window, ..Coverage::ALL },
             reading,
         };
         let seen = look.at_table(&mut findings);

@@ -34,10 +34,11 @@ pub(crate) fn of<'a>(
         return Partitions::Placed {
             columns,
             placed: placed.map_err(|problem| findings.add(problem)).unwrap_or_default().into(),
+            outside_window: &[],
         };
     }
     if let Some(placed) = &table.placed {
-        return Partitions::Placed { columns, placed: placed.into() };
+        return Partitions::Placed { columns, placed: placed.into(), outside_window: &table.outside_window };
     }
     let lists = classes::is_of_lists(table.input_format.as_deref());
     let Some(texts) = table.partitions.as_ref().filter(|_| !columns.is_empty()) else {

@@ -212,9 +212,15 @@ pub(super) struct UnloadManifests {
     manifests: Vec<(String, Vec<String>)>,
     /// A manifest also lists the parts without a byte, which are no data files.
     pub(super) empty_files: BTreeSet<String>,
+    /// The relative paths of the folders outside the window, whose files are not missed.
+    pub(super) unread_folders: BTreeSet<String>,
 }
 
 impl UnloadManifests {
+    fn is_unread(&self, path: &str) -> bool {
+        path.match_indices('/').any(|(slash, _)| self.unread_folders.contains(&path[..slash]))
+    }
+
     /// Notes where the sorted `files` differ from the manifests.
     pub(super) fn compare(&self, files: &SourceFiles, findings: &mut Findings) {
         if self.manifests.is_empty() {
@@ -227,6 +233,9 @@ impl UnloadManifests {
                 // The export may have been moved, so only the end of an address tells where its file is.
                 let mut paths =
                     address.match_indices('/').map(|(slash, _)| format!("{folder}{}", &address[slash + 1..]));
+                if paths.clone().any(|path| self.is_unread(&path)) {
+                    continue;
+                }
                 match paths.find(|path| files.position_of(path).is_some() || self.empty_files.contains(path)) {
                     Some(path) => _ = listed.insert(path),
                     None => missing.push(address.as_str()),

@@ -6,6 +6,7 @@
 //! another format knows which files count (`marks`, `databricks`). Those that may hold rows are listed as omissions (`unread`).
 
 pub(crate) mod beside;
+mod coverage;
 mod databricks;
 pub(crate) mod described_partitions;
 mod found;
@@ -27,7 +28,7 @@ use std::sync::Arc;
 
 use skein_engine_formats::schema::partitions::{self, KeyValue};
 use skein_engine_storage::fingerprint::Identity;
-use skein_engine_storage::places::{Entry, object};
+use skein_engine_storage::places::Entry;
 use skein_model::lifecycle::{Partition, PartitionScope, Writer};
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -35,12 +36,13 @@ use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
 
 use super::description::known::keepers::ManagedFormat;
-use super::description::metastore::{self, PlacedPartition};
+use super::description::metastore::PlacedPartition;
 use super::description::own_format::OwnFormat;
 use super::findings::Findings;
-use super::location::side_files::COMMITTED;
 use super::location::tree::{Kind, Tree};
 use super::location::{Located, Roots, unreadable};
+use super::window::WindowFilter;
+use coverage::ahead::{list_in_scope, will_open};
 pub(crate) use found::{Found, FoundFiles};
 use free_layout::UnloadManifests;
 use lists::Lists;
@@ -82,6 +84,8 @@ pub(super) enum Partitions<'a> {
         columns: Vec<(String, DataType)>,
         /// All partitions.
         placed: Cow<'a, [PlacedPartition]>,
+        /// Further ones that the metastore was not asked about, because they are outside the window.
+        outside_window: &'a [Partition],
     },
 }
 
@@ -105,6 +109,7 @@ pub(crate) struct Subfolders {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Coverage<'a> {
     pub(crate) scope: &'a PartitionScope,
+    pub(crate) window: Option<&'a str>,
     /// Whether it searches for the signs of running jobs.
     pub(crate) finds_signs: bool,
     /// The walk ends with a refusal when it finds more data files.
@@ -114,7 +119,7 @@ pub(crate) struct Coverage<'a> {
 impl Coverage<'_> {
     /// Every partition, and no signs.
     pub(crate) const ALL: Coverage<'static> =
-        Coverage { scope: &PartitionScope::All, finds_signs: false, most_files: MAX_FILES };
+        Coverage { scope: &PartitionScope::All, window: None, finds_signs: false, most_files: MAX_FILES };
 }
 
 /// So many partitions of a store are listed together by their locations. For more, the names in the table's folder are listed.
@@ -134,7 +139,9 @@ pub(crate) struct Listing {
     pub(super) acid: AcidFiles,
     /// Partitions that exist outside of the scope.
     pub(super) skipped: Vec<Partition>,
-    /// As in [`skein_model::lifecycle::SourceListing`], if signs were searched for.
+    /// As in [`skein_model::lifecycle::SourceListing`].
+    pub(super) outside_window: BTreeSet<Partition>,
+    /// The same, if signs were searched for.
     pub(super) emptied: BTreeSet<Partition>,
     pub(super) writers: Vec<Writer>,
     /// The relative folder of each partition, if all subfolders are read.
@@ -196,6 +203,7 @@ pub(super) fn list(
         is_refused: false,
         looked_at: BTreeSet::new(),
         scope: coverage.scope,
+        window: coverage.window.map(|window| (window, WindowFilter::new(window))),
         signs: coverage.finds_signs.then(writers::Signs::default),
     };
     walk.look_around(&table.path);
@@ -211,55 +219,6 @@ pub(super) fn list(
         walk.note_sink(&log);
     }
     walk.finish()
-}
-
-/// Whether a walk is expected to open the side file at this relative path. A wrong guess only costs requests or time.
-fn will_open(path: &Path, partitions: &Partitions<'_>, coverage: Coverage<'_>, subfolders: &Subfolders) -> bool {
-    let first_hidden = path.iter().filter_map(|name| name.to_str()).find(|name| name.starts_with(['.', '_']));
-    let has_lists = match partitions {
-        Partitions::FromFolders => false,
-        Partitions::Described { lists, .. } => *lists,
-        Partitions::Placed { placed, .. } => placed.first().is_some_and(|partition| partition.lists),
-    };
-    match first_hidden {
-        _ if *coverage.scope != PartitionScope::All => false,
-        Some(name) => name.starts_with(COMMITTED) && !coverage.finds_signs,
-        None => has_lists || subfolders.may_be_export,
-    }
-}
-
-/// Lists in advance what a walk will read. A wrong guess only costs requests, because the walk lists the folders that it lacks.
-fn list_in_scope(
-    table: &Path,
-    roots: &Roots,
-    partitions: &Partitions<'_>,
-    scope: &PartitionScope,
-) -> std::io::Result<Tree> {
-    let places = roots.places();
-    if *scope == PartitionScope::All || object(table).is_none() || places.is_listed(table) {
-        return Tree::list(places, table, MAX_OBJECTS, None);
-    }
-    let Partitions::Placed { columns, placed } = partitions else {
-        let is_wanted = |folder: &str| match partitions::specification(folder) {
-            Ok(levels) => !scope.skips(&levels.into_iter().map(|level| level.value).collect::<Partition>()),
-            Err(_) => true,
-        };
-        return Tree::list(places, table, MAX_OBJECTS, Some(&is_wanted));
-    };
-    let wanted = placed.iter().filter(|partition| !scope.skips(&partition.values));
-    if wanted.clone().count() <= LISTED_BY_LOCATION {
-        let key = columns.first().map_or("", |(name, _)| name);
-        return Tree::list_shallow(places, table, key, MAX_OBJECTS);
-    }
-    let folders: BTreeSet<PathBuf> =
-        wanted.filter_map(|partition| roots.path_of(&partition.location, metastore::root()).ok()).collect();
-    let is_wanted = |folder: &str| {
-        let path = table.join(folder);
-        !folder.contains('=')
-            || path.ancestors().any(|above| folders.contains(above))
-            || folders.range::<PathBuf, _>(&path..).next().is_some_and(|next| next.starts_with(&path))
-    };
-    Tree::list(places, table, MAX_OBJECTS, Some(&is_wanted))
 }
 
 const MOVE_IT_OUT: &str = "Move it out of the table's folder, or correct the table description";
@@ -309,11 +268,16 @@ struct Walk<'a> {
     /// Folders around the table and its partitions that were searched for marks, and whether for those of all formats.
     looked_at: BTreeSet<(PathBuf, bool)>,
     scope: &'a PartitionScope,
+    window: Option<(&'a str, WindowFilter<'a>)>,
     signs: Option<writers::Signs>,
 }
 
 impl Walk<'_> {
     fn folder(&mut self, folder: &Path, relative: &str, values: &mut Vec<Option<String>>) {
+        if self.is_outside_window(values) {
+            self.unloads.unread_folders.insert(relative.to_owned());
+            return;
+        }
         let names = match self.tree.open(self.roots.places(), folder).and_then(|()| self.tree.names(folder)) {
             Ok(names) => names,
             Err(error) => return self.findings.add(unreadable(folder, &error)),
@@ -541,6 +505,13 @@ impl Walk<'_> {
     }
 
     fn finish(mut self) -> Listing {
+        let missing_folders = match self.partitions {
+            Partitions::Described { known: Some(known), .. } => {
+                known.iter().filter(|one| !self.met.contains(*one) && !self.touches_outside(one)).count()
+            }
+            _ => 0,
+        };
+        self.finish_window();
         if self.is_refused {
             return Listing { keys: self.listing.keys, ..Listing::default() };
         }
@@ -566,14 +537,11 @@ impl Walk<'_> {
         if let Some((first_file, files)) = self.empty {
             self.findings.note(ListingNote::EmptyFiles { files, first_file });
         }
-        if let Partitions::Described { known: Some(known), .. } = self.partitions {
-            let missing = known.iter().filter(|partition| !self.met.contains(*partition)).count();
-            if missing > 0 {
-                self.findings.note(ListingNote::DescribedPartitionsWithoutFolder {
-                    partitions: missing,
-                    location: self.root.display().to_string(),
-                });
-            }
+        if missing_folders > 0 {
+            self.findings.note(ListingNote::DescribedPartitionsWithoutFolder {
+                partitions: missing_folders,
+                location: self.root.display().to_string(),
+            });
         }
         self.listing
     }

@@ -14,6 +14,7 @@ use skein_engine_storage::places;
 use skein_model::connection::is_hdfs;
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
+use skein_model::source::window_problem;
 
 use super::{LISTED_BY_LOCATION, MAX_OBJECTS, Partitions, Walk};
 use crate::description::metastore::{self, PlacedPartition};
@@ -28,6 +29,8 @@ type OwnTree = Result<Option<(Located, Tree)>, Problem>;
 struct Seen {
     /// Folders of partitions, links resolved.
     folders: BTreeSet<PathBuf>,
+    /// Folders of partitions outside the window, as far as they are known.
+    outside_window: Vec<PathBuf>,
     /// Partitions without a folder, and the first of them.
     missing: (usize, Option<String>),
     /// Partitions outside of the table's folder, and the first of them.
@@ -51,6 +54,7 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
     let mut seen = Seen::default();
     let (skipped, wanted): (Vec<_>, Vec<_>) = placed.iter().partition(|partition| walk.scope.skips(&partition.values));
     walk.listing.skipped.extend(skipped.into_iter().map(|partition| partition.values.clone()));
+    let wanted = within_window(walk, wanted, &mut seen);
     for partitions in wanted.chunks(LISTED_BY_LOCATION) {
         let mut trees = match list_ahead(walk, partitions) {
             Ok(trees) => trees,
@@ -85,9 +89,32 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
     let is_walked = seen.folders.contains(&table.path);
     if table.exists && !is_walked && *walk.scope == skein_model::lifecycle::PartitionScope::All && walk.signs.is_none()
     {
+        seen.folders.extend(seen.outside_window);
         beside.look(&walk.tree, &table.path, &seen.folders);
     }
     beside.tell(walk, &table.path);
+}
+
+/// The `partitions` in the window.
+fn within_window<'p>(
+    walk: &mut Walk<'_>,
+    mut partitions: Vec<&'p PlacedPartition>,
+    seen: &mut Seen,
+) -> Vec<&'p PlacedPartition> {
+    let Partitions::Placed { outside_window, .. } = walk.partitions else { return partitions };
+    // The description has left these out by the metastore's types, and Spark can record other ones.
+    if !outside_window.iter().all(|values| walk.is_outside_window(values)) {
+        let why = "the metastore and the table's own schema disagree about the partition columns that it reads";
+        walk.findings.add(window_problem(why, "cast the columns in the window, or remove the window"));
+    }
+    partitions.retain(|partition| {
+        let is_outside = walk.is_outside_window(&partition.values);
+        if is_outside {
+            seen.outside_window.extend(walk.roots.path_of(&partition.location, metastore::root()));
+        }
+        !is_outside
+    });
+    partitions
 }
 
 /// Lists those of the `partitions` in stores that the table's tree lacks: by ranges within the table's folder, and the others in
@@ -250,8 +277,12 @@ impl Beside {
     fn tell(self, walk: &mut Walk<'_>, root: &Path) {
         let relative = |path: &Path| path.strip_prefix(root).unwrap_or(path).display().to_string();
         let why = "they belong to no partition of the metastore, so Hive does not show their rows";
-        for folder in &self.folders {
-            walk.omit_unread(&format!("{}/", relative(folder)), why);
+        for folder in self.folders.iter().map(|folder| relative(folder)) {
+            let levels = partitions::specification(&folder).unwrap_or_default();
+            let values: Vec<Option<String>> = levels.into_iter().map(|level| level.value).collect();
+            if values.is_empty() || !walk.touches_outside(&values) {
+                walk.omit_unread(&format!("{folder}/"), why);
+            }
         }
         for file in self.files.iter().filter(|file| !file.to_string_lossy().ends_with(FOLDER_MARK)) {
             walk.omit_unread(&relative(file), why);

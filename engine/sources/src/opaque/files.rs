@@ -11,7 +11,7 @@ use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{FileId, Partition, PartitionScope, SourceListing, Writer};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceFile;
+use skein_model::source::{SourceFile, window_problem};
 use skein_model::types::DataType;
 
 use super::{OpaqueTable, cause, not_for_spark};
@@ -48,6 +48,13 @@ impl OpaqueTable<'_> {
         finds_signs: bool,
         findings: &mut Findings,
     ) -> Result<PseudoFiles, Failure> {
+        let window = self.window;
+        if window.is_some() && self.is_whole() {
+            findings.add(window_problem(
+                "Spark reads this table only as a whole",
+                "remove the window, or leave the table out",
+            ));
+        }
         if cause::logged(self.table).is_some() {
             let files = self.everything().map_err(|problem| findings.add(problem)).unwrap_or_default();
             return Ok(self.unite(
@@ -66,8 +73,11 @@ impl OpaqueTable<'_> {
             PartitionScope::Only(set) => PartitionScope::Only(set.iter().map(|one| self.canonical(one)).collect()),
             other => other.clone(),
         };
-        let stored =
-            self.partitions(self.table, Coverage { scope, finds_signs, most_files: MAX_DETAILED_FILES }, findings);
+        let stored = self.partitions(
+            self.table,
+            Coverage { scope, window, finds_signs, most_files: MAX_DETAILED_FILES },
+            findings,
+        );
         // A scope has `1` for the partition that the metastore knows as `01`.
         let mut missed = stored.skipped.iter().filter(|one| !wanted.skips(&self.canonical(one))).peekable();
         if missed.peek().is_none() {
@@ -79,8 +89,11 @@ impl OpaqueTable<'_> {
         };
         let description = self.source.told(self.dataset, false, &wider)?.0.unwrap_or_default();
         let table = description.tables.get(self.dataset).unwrap_or(self.table);
-        let stored =
-            self.partitions(table, Coverage { scope: &wider, finds_signs, most_files: MAX_DETAILED_FILES }, findings);
+        let stored = self.partitions(
+            table,
+            Coverage { scope: &wider, window, finds_signs, most_files: MAX_DETAILED_FILES },
+            findings,
+        );
         Ok(self.unite(table, stored, &wanted))
     }
 
@@ -187,6 +200,7 @@ impl OpaqueTable<'_> {
         let listing = SourceListing {
             files: files.into(),
             skipped,
+            outside_window: stored.outside_window.iter().map(|one| self.canonical(one)).collect(),
             emptied,
             writers: writers.collect(),
             ..SourceListing::default()

@@ -14,6 +14,7 @@ use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::note::{ListingNote, SourceNote};
+use skein_model::omission::OmissionKind;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
@@ -45,6 +46,7 @@ pub(super) struct OpaqueTable<'a> {
     keys: Vec<(String, DataType)>,
     /// Columns that are left out, and that the policy must drop.
     unsupported: Vec<UnsupportedField>,
+    window: Option<&'a str>,
 }
 
 impl HiveSource {
@@ -85,7 +87,10 @@ impl HiveSource {
                     field.report(&reading.dropped, &mut findings);
                 }
                 inspection.omissions.unite(findings.omissions());
-                opaque.inspect(&mut inspection, scope, &mut findings)?;
+                opaque.within(reading.window.as_deref()).inspect(&mut inspection, scope, &mut findings)?;
+                let of_window =
+                    findings.omissions().entries().iter().filter(|one| one.kind == OmissionKind::OutsideWindow);
+                inspection.omissions.extend(of_window.cloned());
             }
             Err(problem) => findings.add(problem),
         }
@@ -149,7 +154,12 @@ impl<'a> OpaqueTable<'a> {
         if cause::logged(table).is_none() && keys.iter().all(|(_, data_type)| is_selectable(data_type)) {
             columns.iter_mut().for_each(|column| column.partition = key_names.contains(&column.name));
         }
-        Ok(Self { source, dataset, table, roots, located, columns, keys, unsupported })
+        Ok(Self { source, dataset, table, roots, located, columns, keys, unsupported, window: None })
+    }
+
+    /// The same table, of which only the partitions in this window are listed.
+    pub(super) fn within(self, window: Option<&'a str>) -> Self {
+        Self { window, ..self }
     }
 
     /// Whether the whole table is one pseudo file.

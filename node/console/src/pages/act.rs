@@ -52,6 +52,7 @@ impl Asked {
             "policy",
             CONFIRMED,
             cutovers::IGNORE_WRITERS,
+            cutovers::WINDOW_ONLY,
             cutovers::SKIP_BLOCKED,
         ])?;
         let chosen = |value: &str| {

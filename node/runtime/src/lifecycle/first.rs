@@ -7,7 +7,7 @@ use skein_decisions::lifecycle::first::{self, Readiness};
 use skein_decisions::lifecycle::{SourceTables, guest};
 use skein_ledger::entry::RulesApproval;
 use skein_model::connection::Connection;
-use skein_model::data_plane::{Class, Failure};
+use skein_model::data_plane::{Class, Failure, InspectRequest};
 use skein_model::ids::Generation;
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{PartitionScope, SourceListing};
@@ -142,7 +142,20 @@ async fn comparison(
     if core.act(|plane| plane.load(connection.clone(), target.clone())).await?.is_none_or(|table| table.tombstone) {
         return Ok(skein_planner::comparison::missing(&dataset, &target));
     }
-    let table = core.act(|plane| plane.inspect_alone(connection.clone(), target.clone())).await?;
+    let table = match skein_planner::comparison::window_of_table(&policy, &dataset) {
+        None => core.act(|plane| plane.inspect_alone(connection.clone(), target.clone())).await?,
+        Some(window) => {
+            let request = InspectRequest {
+                connection: connection.clone(),
+                dataset: target.clone(),
+                target_connection: connection.clone(),
+                target: target.clone(),
+                scope: PartitionScope::MayMatch(window),
+                reading: Default::default(),
+            };
+            core.act(|plane| plane.inspect(request)).await?
+        }
+    };
     let known = skein_planner::comparison::known_columns(&policy, &dataset, &table.columns);
     let (mut copy, mut source) = copy_to_compare(core, &policy, subject, generation, Known::Compared(&known)).await?;
     // A filter or a computed column may fit only the types that a copy would infer.

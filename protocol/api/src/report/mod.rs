@@ -136,7 +136,10 @@ pub fn outsider(plan: &Plan, evidence: &TableEvidence) -> Option<OutsiderProof> 
     let found = evidence.spark.as_ref().filter(|_| plan.source.described_by.acid().is_none())?;
     let dataset = &plan.source.dataset;
     let columns = plan.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type));
-    let query = skein_model::witness::spark_query(&dataset.database, &dataset.table, columns)?;
+    let mut query = skein_model::witness::spark_query(&dataset.database, &dataset.table, columns)?;
+    if let Some(window) = plan.source.window_sql() {
+        query = format!("{query}\nWHERE {window}");
+    }
     Some(OutsiderProof { query, rows: found.rows, sum: found.sum.to_string() })
 }
 

@@ -149,6 +149,7 @@ fn plan(chance: &mut Random, migration: &Migration) -> PlanSummary {
         }),
         is_change: Default::default(),
         is_inference: false,
+        window: None,
         spark: None,
         without_rounds: Default::default(),
     }
@@ -186,7 +187,8 @@ fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
         Phase::Preparation if chance.one_in(12) => Entry::Postponed { fence, until: 1, why: "chance".to_owned() },
         Phase::Preparation | Phase::Validation | Phase::Commit if migration.round().is_some() && chance.one_in(3) => {
             let (record, is_committed) = (Hash256::of(b"evidence"), phase == Phase::Commit);
-            let recorded = RecordedRound { record, index: None, table: TableState::default(), is_committed };
+            let recorded =
+                RecordedRound { record, index: None, table: TableState::default(), is_committed, window: None };
             Entry::RoundClosed { fence, recorded: Some(recorded).filter(|_| !chance.one_in(4)), behind: Some(0) }
         }
         Phase::Committed if chance.one_in(2) => match chance.below(3) {

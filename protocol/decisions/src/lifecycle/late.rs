@@ -13,6 +13,7 @@ use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Plan, Rule};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
+use skein_model::source::with_window;
 
 use super::TableIndex;
 use super::verify::target_name;
@@ -75,7 +76,9 @@ pub fn partitions(
     let found: BTreeSet<String> = late.keys().map(|partition| index.name(partition)).collect();
     let why = match names.iter().find(|name| !found.contains(*name)) {
         Some(name) => format!("the old table has no partition {name} with a new file"),
-        None if late.is_empty() => "no partition of the old table has a new file".to_owned(),
+        None if late.is_empty() => {
+            with_window("no partition of the old table has a new file", index.rules.source.reading.window.as_deref())
+        }
         None => {
             let problem = removal(index, &found, &shrunk, names).or_else(|| moved_rows(index, listing, &late));
             return problem.map_or(Ok(late), Err);

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing, Writer};
+use skein_model::lifecycle::{ListRequest, Partition, PartitionScope, SourceListing, Writer};
 use skein_model::plan::merge::{add_contexts, partition_positions, united_file, united_partition};
 use skein_model::plan::{Plan, PlanSource};
 use skein_model::source::{ReadOptions, SparkReading};
@@ -169,6 +169,7 @@ impl SourceTables {
     pub fn unite(&self, mut listings: Vec<SourceListing>) -> SourceListing {
         for listing in listings.iter_mut().filter(|listing| listing.has_labels && !self.keeps_labels) {
             listing.files.update(|file| file.partition.clear());
+            listing.outside_window = listing.outside_window.iter().map(|_| Vec::new()).collect();
         }
         if !self.is_merge {
             return listings.pop().unwrap_or_default();
@@ -185,11 +186,14 @@ impl SourceTables {
             union.files.extend(own.files.iter().map(|file| united_file(dataset, positions, &file)));
             union.skipped.extend(own.skipped.iter().map(|partition| united(partition)));
             union.emptied.extend(own.emptied.iter().map(|partition| united(partition)));
-            union.writers.extend(own.writers.iter().map(|writer| {
-                // A job may show only the first values of its partitions.
-                let known = |own: &Vec<_>| positions.iter().map_while(|position| own.get(*position).cloned()).collect();
-                Writer { partition: writer.partition.as_ref().map(known), ..writer.clone() }
-            }));
+            // A job and a window may show only the first values of a partition.
+            let known = |own: &Partition| -> Partition {
+                positions.iter().map_while(|position| own.get(*position).cloned()).collect()
+            };
+            union.outside_window.extend(own.outside_window.iter().map(known));
+            let united_writer =
+                |writer: &Writer| Writer { partition: writer.partition.as_ref().map(known), ..writer.clone() };
+            union.writers.extend(own.writers.iter().map(united_writer));
             if own.acid.is_some_and(|acid| !acid.state.write_ids.open.is_empty()) {
                 union.writers.push(Writer { partition: None, path: None, modified_at: u64::MAX / 2 });
             }

@@ -49,6 +49,7 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
         is_change: plan.change.is_some(),
         is_inference: plan.inference.is_some(),
         spark: plan.strategy.spark_role(),
+        window: plan.source.reading.window.clone(),
     }
 }
 

@@ -37,6 +37,7 @@ fn planned(scenario: &mut Scenario, id: MigrationId) -> Scene {
         rules: None,
         is_change: Default::default(),
         is_inference: false,
+        window: None,
         spark: None,
         without_rounds: Default::default(),
     };

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
+use skein_policy::window_of_document;
 use skein_wire::Format;
 
 use super::{Stamp, rounds, tasks, unknown, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
 use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
-use crate::entry::Answer;
+use crate::entry::{Answer, AppliedPolicy};
 use crate::migration::history::{HistoryEvent, with_reason};
 use crate::migration::{Migration, Phase};
 use crate::policies::PolicyRecord;
@@ -48,6 +49,21 @@ impl State {
 fn awaits_version(record: &PolicyRecord) -> Problem {
     let why = format!("{} awaits approval", record.newest_name());
     Problem::new(Code::WrongPhase, "the cut-over", why, "have it approved or rejected first: `skein approvals --all`")
+}
+
+/// Refuses a policy with another window while it has an open cut-over, whose requester was asked only about the present window.
+pub(super) fn keeps_window(state: &State, policy: &AppliedPolicy) -> Result<(), Problem> {
+    let is_open = |cutover: &&Cutover| cutover.policy == policy.name && !cutover.step.is_end();
+    let Some(open) = state.cutovers.values().find(is_open) else { return Ok(()) };
+    if state.window_of(&policy.name) == window_of_document(&policy.document) {
+        return Ok(());
+    }
+    Err(Problem::new(
+        Code::WrongPhase,
+        format!("spec.source.partitions of policy {}", policy.name),
+        format!("the window cannot change while cut-over {} is under way", open.number),
+        "finish or abort the cut-over first: `skein cutovers` shows it",
+    ))
 }
 
 impl Cutover {
@@ -108,6 +124,10 @@ pub(super) fn requested(
         let why = "its tables are not those of one policy";
         return Err(Problem::new(Code::RequestInvalid, "the cut-over", why, "ask for one cut-over for each policy"));
     };
+    if !settings.accepts_window && state.window_of(&policy).is_some() {
+        let why = format!("policy {policy} got a window of partitions while the request was checked");
+        return Err(Problem::new(Code::PlanChanged, "the cut-over", why, "request it again"));
+    }
     let number = state.cutovers.last_key_value().map_or(1, |(last, _)| last + 1);
     let mut cutover = Cutover::new(number, policy, tables.iter().copied().collect(), settings, stamp.actor);
     cutover.began.insert(CutoverStep::Approval, stamp.at_millis);

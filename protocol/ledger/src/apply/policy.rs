@@ -88,6 +88,9 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
     if let Some(circle) = cycle_with(state, &policy.name, &policy.after) {
         return Answer::Refused(in_a_circle(policy, &circle));
     }
+    if let Err(problem) = super::cutovers::keeps_window(state, policy) {
+        return Answer::Refused(problem);
+    }
     let mut record = versions::next_record(state, stamp, policy, generation);
     record.migrations.iter().for_each(|id| state.migrations.mark_changed(*id));
     let (superseded, kept) = supersede(state, stamp, &record, policy, is_proposal);

@@ -144,6 +144,7 @@ pub(super) fn closed(
             following.unfolded = if recorded.index.is_some() { 0 } else { following.unfolded + 1 };
             following.index = recorded.index.or(following.index);
             following.table = Some(recorded.table);
+            following.window.clone_from(&recorded.window);
             if let Some(Task::CopyLate(names)) = &task
                 && let Some(files) = following.handover.as_mut().and_then(|handover| handover.late_files.as_mut())
             {

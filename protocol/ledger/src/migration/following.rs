@@ -56,6 +56,8 @@ pub struct Following {
     pub handover: Option<Handover>,
     /// Present while polls, schedules and the cut-overs of its policy leave it out.
     pub left_out: Option<LeftOut>,
+    /// The table's window of partitions after the last recorded round.
+    pub window: Option<String>,
 }
 
 /// Why a published table is left out.
@@ -132,6 +134,8 @@ pub struct RecordedRound {
     pub table: TableState,
     /// Whether the round's snapshot was committed, so that its data files are live.
     pub is_committed: bool,
+    /// The table's window of partitions afterwards.
+    pub window: Option<String>,
 }
 
 /// An earlier run whose finished batches the present one may keep.
@@ -189,6 +193,16 @@ impl Migration {
     #[must_use]
     pub fn first_publication(&self) -> Option<&Publication> {
         self.following.as_ref()?.first.as_ref()
+    }
+
+    /// The window of partitions that its published rows have, or else that of its plan. The policy may have another one by now.
+    #[must_use]
+    pub fn published_window(&self) -> Option<&str> {
+        match self.following.as_deref() {
+            Some(following) if following.rounds > 0 => following.window.as_deref(),
+            Some(Following { first: Some(first), .. }) => first.plan.window.as_deref(),
+            _ => self.plan.as_ref()?.window.as_deref(),
+        }
     }
 
     /// The migration with the plan, batches and intent of its first publication, unless a round needs a person.

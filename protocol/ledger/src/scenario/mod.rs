@@ -147,6 +147,7 @@ impl Scenario {
             rules: None,
             is_change: Default::default(),
             is_inference: false,
+            window: None,
             spark: None,
             without_rounds: Default::default(),
         };

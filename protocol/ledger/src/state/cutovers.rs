@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use skein_model::defects::{self, Defect};
+use skein_model::ids::PolicyName;
 
 use super::State;
 use crate::cutover::{Cutover, CutoverStep};
@@ -50,6 +51,12 @@ impl State {
     #[must_use]
     pub fn cutovers(&self) -> &BTreeMap<u64, Cutover> {
         &self.cutovers
+    }
+
+    /// The window of partitions in the version of a policy that is in force.
+    #[must_use]
+    pub fn window_of(&self, policy: &PolicyName) -> Option<String> {
+        skein_policy::window_of_document(&self.policies.get(policy)?.policy.document)
     }
 
     /// A table's last cut-over.

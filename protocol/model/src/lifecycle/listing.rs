@@ -48,6 +48,8 @@ pub enum PartitionScope {
     NoFiles,
     /// Like `Files`, but from any snapshot that has not expired.
     FormerFiles(BTreeSet<String>),
+    /// The data files of a compared Iceberg table, except those whose partitions show that they have no row in this window.
+    MayMatch(String),
 }
 
 impl PartitionScope {
@@ -64,7 +66,7 @@ impl PartitionScope {
     #[must_use]
     pub fn skips(&self, values: &[Option<String>]) -> bool {
         match self {
-            Self::All | Self::Files(_) | Self::FormerFiles(_) => false,
+            Self::All | Self::Files(_) | Self::FormerFiles(_) | Self::MayMatch(_) => false,
             Self::Only(set) => set.first().is_some_and(|one| one.len() == values.len()) && !set.contains(values),
             Self::Except(set) => set.contains(values),
             Self::Cold(set) => set.contains(values),
@@ -137,6 +139,11 @@ pub struct SourceListing {
     pub formats: BTreeMap<Partition, u64>,
     /// Partitions that exist and were not listed. One without values stands for all.
     pub skipped: Vec<Partition>,
+    /// Partitions that the window leaves out. An entry may have only the first values, and then stands for all that begin so.
+    pub outside_window: BTreeSet<Partition>,
+    /// Of an Iceberg table: when each of those partitions got its newest file, in milliseconds since 1970. For other sources, the
+    /// contents of their folders show that.
+    pub written_outside: BTreeMap<Partition, u64>,
     /// Partitions that exist, have no data file, and have no mark of a finished job.
     pub emptied: BTreeSet<Partition>,
     /// Signs of running jobs.
@@ -148,6 +155,12 @@ impl SourceListing {
     #[must_use]
     pub fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
         PartitionFiles::of(&self.files, self.acid.as_ref(), &self.formats)
+    }
+
+    /// Whether the window leaves out files that belong to this partition, or may belong to it.
+    #[must_use]
+    pub fn is_outside_window(&self, partition: &[Option<String>]) -> bool {
+        (0..=partition.len()).any(|length| self.outside_window.contains(&partition[..length]))
     }
 }
 

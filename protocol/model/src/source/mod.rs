@@ -11,6 +11,7 @@ mod plain;
 mod reading;
 mod records;
 mod text;
+mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +36,7 @@ pub use plain::{CsvDialect, PlainFormat, Quoting};
 pub use reading::{Notations, ReadOptions, RecordedReading, RuleInputs};
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
+pub use window::{WindowCondition, empty_window, parse_window, window_label, window_problem, with_window};
 
 /// The name of the folder that stands for a null partition value in Hive's layout.
 pub const HIVE_NULL_PARTITION: &str = "__HIVE_DEFAULT_PARTITION__";

@@ -26,6 +26,9 @@ pub struct ReadOptions {
     /// Whether Parquet without a description keeps its files' types for instants, UUIDs and partition columns.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub file_types: bool,
+    /// The condition that selects the partitions which are read. Of a compared table, it selects rows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
     /// Whether Spark reads them in Skein's place.
     #[serde(default, skip_serializing_if = "super::SparkReading::is_never")]
     pub spark: super::SparkReading,

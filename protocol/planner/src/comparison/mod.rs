@@ -14,7 +14,8 @@ use skein_model::plan::{Batch, Origin, Plan, PlanSource, Planned, Refusal, Strat
 use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceFormat;
 
-use super::{script, stages};
+pub use super::window::window_of_table;
+use super::{script, stages, window};
 pub use known::known_columns;
 
 /// The sentence that reports have in place of a rollback.
@@ -62,7 +63,8 @@ fn convert(plan: &mut Plan, mut found: Inspection, scratch: Option<String>) -> R
         let of_target = |problem: Problem| Problem { what: format!("{subject}: {}", problem.what), ..problem };
         return Err(found.problems.into_iter().map(|problem| of_target(plan.masking.hide_paths(problem))).collect());
     };
-    let table = PlanSource { files: found.files, ..table };
+    let mut table = PlanSource { files: found.files, ..table };
+    window::narrow_table(plan, &mut table).map_err(|problem| vec![problem])?;
     let mut matched = columns::matched(plan, &table.columns);
     if matched.columns.is_empty() {
         let why = format!("no column can be compared: {}", matched.differences.join("; "));

@@ -253,6 +253,7 @@ fn options(plan: &Plan) -> Parts {
     let reading = &plan.source.reading;
     let rejects = plan.rejects.as_ref();
     let all = [
+        ("window of partitions", reading.window.clone()),
         ("subfolders", reading.subfolders.then(|| "files in subfolders are read".to_owned())),
         ("fileTypes", reading.file_types.then(|| "the files' own types are kept".to_owned())),
         ("encoding", reading.encoding.clone()),

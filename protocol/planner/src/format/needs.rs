@@ -36,6 +36,7 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
         (checks.tolerates_changed_keys, Format::WHOLE_INPUT, "changedKeys"),
         (plan.keep_one_order().any(|term| term.is_cast), Format::WHOLE_INPUT, "ordering by a column that is cast"),
         (!source.reading.is_empty(), Format::EXTENDED_READERS, "source.read"),
+        (source.reading.window.is_some(), Format::WINDOWS, "source.partitions"),
         (plan.follow.is_some(), Format::ROUNDS, "following"),
         (computes || !plan.masking.is_empty(), Format::TRANSFORMS, "computed or masked columns"),
         (hides_dropped, Format::TRANSFORMS, "a witness that leaves out dropped columns"),

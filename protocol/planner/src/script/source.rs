@@ -54,7 +54,9 @@ pub(super) fn declare(
     };
     let is_hive = !source.described_by.is_table_format();
     let values = lines(source.columns.iter().map(|column| value(column, is_hive)));
-    let only = condition(source).map(|condition| format!("\nWHERE {condition}")).unwrap_or_default();
+    // The condition of a range names partitions within the window.
+    let only = condition(source).or_else(|| source.window_sql());
+    let only = only.map(|condition| format!("\nWHERE {condition}")).unwrap_or_default();
     script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} AS\nSELECT\n{values}\nFROM {from}{only}"));
     external
 }

@@ -53,6 +53,7 @@ const FIELDS: &[Field] = &[
     field("spec.source.connection", Shape::Text, ""),
     field("spec.source.include", Shape::Lines, ""),
     field("spec.source.exclude", Shape::Lines, ""),
+    field("spec.source.partitions", Shape::Text, ""),
     field("spec.target.connection", Shape::Text, ""),
     field("spec.target.name", Shape::Text, "{database}.{table}"),
     field("spec.target.partitioning", Shape::Mode, "keep"),

@@ -39,6 +39,7 @@ fn the_whole_document_is_read_as_it_is_meant() {
         spec.source.selects(&"playlists.daily".parse().unwrap())
             && !spec.source.selects(&"playlists.tmp_1".parse().unwrap())
     );
+    assert_eq!(spec.source.window(), Some("dt >= '2025-01-01'"));
     assert_eq!(spec.strategy, Strategy::Auto);
     let Partitioning::Fields(fields) = &spec.target.partitioning else { panic!("a list is expected") };
     assert_eq!(fields.iter().map(|field| field.field_name()).collect::<Vec<_>>(), ["dt", "user_bucket"]);

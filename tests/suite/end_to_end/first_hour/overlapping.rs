@@ -85,6 +85,17 @@ fn sources_share_a_ledger_whose_tables_keep_their_files_and_rules() {
 }
 
 #[test]
+fn the_verdict_of_verify_names_the_tables_that_a_narrower_copy_has_left_out() {
+    let world = World::with(&[("a.db/first/x", FEW), ("a.db/second/x", FEW)]);
+    let run = |line: &str, code| without_node(&world, line, code);
+    run("skein copy legacy/warehouse new && skein copy legacy/warehouse new --include a.first", 0);
+    world.write(&[("a.db/second/y", FEW)]);
+    let said = run("skein verify copy --ledger new 2>/dev/null", 0);
+    assert_eq!(said.lines().next(), Some("1 of 1 table equal to the source. Not verified: a.second."));
+    assert!(run("skein verify a.second --ledger new", 3).contains("0 of 1 table equal"));
+}
+
+#[test]
 fn the_rules_of_a_later_copy_never_unmask_an_earlier_table() {
     let world = World::empty();
     let run = |line: &str, code| without_node(&world, line, code);

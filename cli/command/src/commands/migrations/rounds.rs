@@ -7,6 +7,7 @@ use anyhow::Result;
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Code;
+use skein_model::source::with_window;
 use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationDetail, MigrationRow, RoundRow, SyncRequest};
 
 use super::act::{MIGRATIONS_PER_REQUEST, refusals};
@@ -54,9 +55,10 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
     } else {
         let in_sync = rows.iter().filter(|row| is_in_sync(row)).count();
         let all = rows.len() + answer.refused.len() + skipped_lacking;
+        let state = within_windows("in sync", &rows);
         match removals::verdict(&removals) {
-            Some(removed) => output::verdict(Tone::Attention, &format!("{} in sync. {removed}", share(in_sync, all)))?,
-            None => print_share(in_sync, all, "in sync")?,
+            Some(removed) => output::verdict(Tone::Attention, &format!("{} {state}. {removed}", share(in_sync, all)))?,
+            None => print_share(in_sync, all, &state)?,
         }
         output::print(&removals::details(&removals))?;
         output::tell(&rows.iter().map(warnings::of_row).collect::<String>());
@@ -145,8 +147,14 @@ pub(crate) fn rounds_after(client: &Client, row: &MigrationRow, number: u64) -> 
     Ok(Vec::new())
 }
 
-fn share(part: usize, all: usize) -> String {
+pub(super) fn share(part: usize, all: usize) -> String {
     format!("{} of {}", output::number(part as u64), output::counted(all as u64, "table"))
+}
+
+/// A verdict about these tables, followed by each window of partitions that limits it.
+pub(super) fn within_windows(verdict: &str, rows: &[MigrationRow]) -> String {
+    let windows: BTreeSet<&str> = rows.iter().filter_map(|row| row.follow.as_ref()?.window.as_deref()).collect();
+    windows.into_iter().fold(verdict.to_owned(), |text, window| with_window(text, Some(window)))
 }
 
 /// Prints a verdict such as "2 of 3 tables in sync".

@@ -34,7 +34,7 @@ impl fmt::Display for OtherRules {
 /// The parts of a policy that decide a table's rows and types.
 pub(in crate::local) struct KeptRules {
     spec: Value,
-    /// The policy's `source.read`.
+    /// The policy's `source.read`, and its window if it has one.
     reading: String,
     has_file_types: bool,
 }
@@ -49,7 +49,8 @@ impl KeptRules {
         spec["run"] = Value::Null;
         let read = &policy.spec.source.read;
         let has_file_types = read.iter().any(|rule| rule.file_types == Some(true));
-        Ok(Self { spec, reading: serde_json::to_string(read)?, has_file_types })
+        let reading = serde_json::to_string(read)? + policy.spec.source.window().unwrap_or_default();
+        Ok(Self { spec, reading, has_file_types })
     }
 
     /// The hash of these rules and of the options in `connections`.

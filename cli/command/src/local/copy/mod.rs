@@ -63,6 +63,7 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         reading: &arguments.reading,
         policy: arguments.policy.as_deref(),
         file_types: arguments.file_types,
+        partitions: arguments.partitions.as_deref(),
     })?;
     let reading = &arguments.reading;
     let ledgers = Ledgers::of(&target, arguments.catalog.as_deref(), arguments.state.as_deref())?;

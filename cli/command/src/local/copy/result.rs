@@ -9,6 +9,7 @@ use skein_decisions::lifecycle::verify::VerificationReport;
 use skein_ledger::Phase;
 use skein_model::plan::{Plan, PlanSource, Planned};
 use skein_model::problem::Code;
+use skein_model::source::with_window;
 use skein_policy::UnusedMask;
 use skein_protocol::api::{MigrationRow, PlannedDataset, Report};
 
@@ -217,6 +218,7 @@ fn verdict(done: &[&CopiedTable], stopped: &[&CopiedTable]) -> String {
     let rules = if are_equal && has_rules { " under the rules" } else { "" };
     let rows: Option<u64> = done.iter().map(|table| table.row().rows_now()).sum();
     let rows = rows.map(|rows| format!(": {}", counted(rows, "row"))).unwrap_or_default();
+    let rows = with_window(rows, done.iter().find_map(|table| table.report.window.as_deref()));
     let failed = counted_as(stopped.len() as u64, "table needs", "tables need");
     match (done, stopped) {
         ([], []) => "No table is selected.".to_owned(),

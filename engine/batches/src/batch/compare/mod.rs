@@ -3,6 +3,7 @@
 mod conform;
 mod placement;
 mod sums;
+mod window;
 
 use std::collections::BTreeMap;
 
@@ -19,6 +20,7 @@ use crate::batch::work::Work;
 use crate::checks;
 use conform::Conformer;
 use sums::SideSums;
+use window::WindowRows;
 
 pub(super) fn compare(
     work: &Work<'_>,
@@ -86,7 +88,9 @@ fn run_checks(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
 
     let all = (0..).take(planned.table.files.len()).map(|file| BatchInput { file, row_groups: None });
     let mut sources = Sources::of(&reading, all.collect(), TextForm::Plain);
-    let rows = std::iter::from_fn(|| sources.next().transpose()).map(|read| conformer.apply(&read?.0).map_err(failed));
+    let window = WindowRows::of(&planned.table)?;
+    let rows = std::iter::from_fn(|| sources.next().transpose());
+    let rows = rows.map(|read| conformer.apply(&window.select(read?.0)?).map_err(failed));
     let mut checks = checks::evaluate(&plan.checks.sql, &conformer.schema, rows, work.memory())?;
     if !plan.masking.hidden.is_empty() {
         // The error of an expression can quote a value.
@@ -108,10 +112,14 @@ fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
     let mut sources = Sources::of(&reading, inputs.collect(), TextForm::Dictionary);
     let mut sums = SideSums::new(work, planned, &conformer.schema)?;
     let mut misplaced = BTreeMap::new();
+    let window = WindowRows::of(&planned.table)?;
     while let Some((rows, place)) = sources.next()? {
-        sums.add(first + place.file, &conformer.apply(&rows).map_err(failed)?)?;
         let found = placement::wrong_partition(plan, planned, place.file, &rows)?;
         misplaced.extend(found.map(|found| (place.file, found)));
+        let rows = window.select(rows)?;
+        if rows.num_rows() > 0 {
+            sums.add(first + place.file, &conformer.apply(&rows).map_err(failed)?)?;
+        }
     }
     let checks = changed_values("table", &sources.readings);
     Ok(VerifiedBatch { damaged: misplaced.into_values().collect(), checks, ..sums.finish(false) })

@@ -10,9 +10,8 @@ use skein_model::connection::{GlueSource, HiveVersion};
 use skein_model::data_plane::Failure;
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::PartitionScope;
 
-use super::{Own, Said, description, hash, name_of};
+use super::{AskedPartitions, Own, Said, UnaskedPartitions, description, hash, name_of};
 use crate::description::{Description, TableDescription};
 
 #[derive(Debug)]
@@ -80,17 +79,21 @@ impl GlueTables {
     pub(super) fn describe(
         &self,
         dataset: &TableName,
-        scope: &PartitionScope,
+        asked: AskedPartitions<'_>,
         version: HiveVersion,
     ) -> Result<Option<Said>, Failure> {
         let Some(table) = self.glue.table(dataset)? else { return Ok(None) };
         self.glue.check_lake_formation(&table)?;
-        let (table, mut partitions, mut skipped) = (Table::from(table), Vec::new(), Vec::new());
+        let table = Table::from(table);
+        let mut partitions = Vec::new();
+        let mut unasked = UnaskedPartitions::of(&table, asked);
         if !table.partition_columns.is_empty() {
             let mut own = Own::of(&table.storage, &table.properties, version);
-            let listed = self.glue.partitions(dataset, |partition| match own.place(partition) {
-                placed if scope.skips(&placed.values) => skipped.push(placed.values),
-                placed => partitions.push(placed),
+            let listed = self.glue.partitions(dataset, |partition| {
+                let placed = own.place(partition);
+                if !unasked.takes(&placed.values) {
+                    partitions.push(placed);
+                }
             });
             match listed {
                 // It was dropped between the calls, as a backup is by a revert.
@@ -99,8 +102,7 @@ impl GlueTables {
             }
         }
         partitions.sort_unstable();
-        skipped.sort_unstable();
         let hash = hash(&table, &partitions);
-        Ok(Some(Said { table: TableDescription { skipped, ..description(table, partitions) }, hash }))
+        Ok(Some(Said { table: unasked.add_to(description(table, partitions)), hash }))
     }
 }

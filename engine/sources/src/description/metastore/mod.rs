@@ -5,6 +5,7 @@
 
 mod glue;
 mod statistics;
+mod unasked;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,7 +20,7 @@ use skein_model::data_plane::Failure;
 use skein_model::glob::DatabaseScope;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{EntryFacts, PartitionScope};
+use skein_model::lifecycle::EntryFacts;
 use skein_model::note::SourceNote;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
@@ -33,6 +34,8 @@ use crate::findings::Findings;
 pub(crate) use glue::GlueTables;
 pub(crate) use statistics::{compare_statistics, without_statistics};
 use statistics::{is_incidental, rows};
+pub(crate) use unasked::AskedPartitions;
+use unasked::UnaskedPartitions;
 
 /// A metastore as a source of descriptions.
 #[derive(Debug)]
@@ -225,11 +228,11 @@ impl MetastoreTables {
         &self,
         dataset: &TableName,
         with_attachments: bool,
-        scope: &PartitionScope,
+        asked: AskedPartitions<'_>,
     ) -> Result<Option<Said>, Failure> {
-        let ask = || self.read(self.session()?, dataset, with_attachments, scope).map_err(MetastoreError::into_failure);
+        let ask = || self.read(self.session()?, dataset, with_attachments, asked).map_err(MetastoreError::into_failure);
         let said = match &self.glue {
-            Some(glue) => glue.describe(dataset, scope, self.config.hive_version),
+            Some(glue) => glue.describe(dataset, asked, self.config.hive_version),
             // An unreadable answer stops the table for good, so it counts only if a new connection gives one too.
             None => ask().or_else(|failure| {
                 if failure.code() != Code::FrameInvalid {
@@ -247,7 +250,7 @@ impl MetastoreTables {
         mut session: Session,
         dataset: &TableName,
         with_attachments: bool,
-        scope: &PartitionScope,
+        asked: AskedPartitions<'_>,
     ) -> Result<Option<Said>, MetastoreError> {
         let catalog = self.config.catalog.as_deref();
         let Some(table) = session.table_of(catalog, dataset)? else { return Ok(None) };
@@ -256,7 +259,8 @@ impl MetastoreTables {
             Some(kind) => session.acid_state(dataset, kind == ManagedFormat::InsertOnly)?,
             None => None,
         };
-        let (mut partitions, mut skipped) = (Vec::new(), Vec::new());
+        let mut partitions = Vec::new();
+        let mut unasked = UnaskedPartitions::of(&table, asked);
         let classes = [&table.storage.input_format, &table.storage.serde].map(Option::as_deref);
         // Such a table is refused or read as a whole, however many partitions it has.
         let kept = ManagedFormat::of(&merged(&table.properties, &table.storage.serde_properties), classes).is_some()
@@ -267,13 +271,14 @@ impl MetastoreTables {
             let mut named = 0;
             let is_wanted = |name: &String| {
                 named += 1;
-                let levels = (*scope != PartitionScope::All).then(|| specification(name).ok()).flatten();
-                let values = levels.map(|levels| levels.into_iter().map(|level| level.value).collect::<Vec<_>>());
-                values.filter(|values| scope.skips(values)).map(|values| skipped.push(values)).is_none()
+                unasked.asks_for_all()
+                    || !specification(name).is_ok_and(|levels| {
+                        unasked.takes(&levels.into_iter().map(|level| level.value).collect::<Vec<_>>())
+                    })
             };
             session.partitions(&name, is_wanted, |partition| partitions.push(own.place(partition)))?;
             // A table that was renamed or dropped between the calls has no partitions, and must not pass for an empty one.
-            let may_be_gone = named == 0 || partitions.len() + skipped.len() < named;
+            let may_be_gone = named == 0 || partitions.len() + unasked.count() < named;
             if may_be_gone && session.table_of(catalog, dataset)?.is_none() {
                 return Ok(None);
             }
@@ -281,12 +286,12 @@ impl MetastoreTables {
         // Their order in the answers says nothing.
         partitions.sort_unstable();
         let hash = hash(&table, &partitions);
-        let asked = with_attachments.then(|| session.attachments(catalog, dataset, table.owner.as_deref()));
+        let attached = with_attachments.then(|| session.attachments(catalog, dataset, table.owner.as_deref()));
         // They do not decide on rows, so a metastore that withholds them does not stop a migration.
         let unknown =
             |error| (vec![format!("any constraints and grants, which could not be read ({error})")], Vec::new());
-        let (attachments, grants) = asked.map(|answer| answer.unwrap_or_else(unknown)).unwrap_or_default();
-        let mut table = TableDescription { acid, attachments, skipped, ..description(table, partitions) };
+        let (attachments, grants) = attached.map(|answer| answer.unwrap_or_else(unknown)).unwrap_or_default();
+        let mut table = unasked.add_to(TableDescription { acid, attachments, ..description(table, partitions) });
         table.documentation.grants = grants;
         Ok(Some(Said { table, hash }))
     }

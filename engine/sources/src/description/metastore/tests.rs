@@ -148,7 +148,7 @@ fn listed(root: &Path, partitions: &[(Option<&str>, &str)]) -> (Listing, Vec<Cod
     let columns = vec![("n".to_owned(), DataType::Int)];
     let roots = Roots::under(&[root.display().to_string()], &Places::local());
     let located = roots.resolve(&root.join("t")).unwrap();
-    let partitions = Partitions::Placed { columns, placed: placed.collect() };
+    let partitions = Partitions::Placed { columns, placed: placed.collect(), outside_window: &[] };
     let listing = listing::list(
         &located,
         &roots,

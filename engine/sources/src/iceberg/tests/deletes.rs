@@ -25,7 +25,7 @@ impl Site {
         let roots = self.source.roots_of(&metadata);
         let mut findings = Findings::new(&name());
         let table = Table::read(&roots, &metadata, &mut findings).unwrap();
-        DataFiles::present(&table, &roots, &mut findings).unwrap().promised.remove(0).facts.location
+        DataFiles::present(&table, &roots, None, &mut findings).unwrap().promised.remove(0).facts.location
     }
 
     fn delete_file(&self, content: DataContentType, columns: Vec<Written<'_>>) -> DataFileBuilder {

@@ -1,6 +1,7 @@
 //! Columns and fields of unsupported types that a policy drops.
 
 use skein_model::omission::{Omission, OmissionKind};
+use skein_model::source::ReadOptions;
 
 use super::*;
 use crate::tests::column_types::rows;
@@ -22,7 +23,8 @@ fn a_dropped_column_or_field_of_any_type_is_not_read() {
         });
         let inspect = |dropped: &[String]| {
             let target = TargetState { location: String::new(), occupied_by: None };
-            site.source.inspect_dropping(&name(), target, &PartitionScope::All, dropped).unwrap()
+            let reading = ReadOptions { dropped: dropped.to_vec(), ..ReadOptions::default() };
+            site.source.inspect_reading(&name(), target, &PartitionScope::All, &reading).unwrap()
         };
         let dropped = ["T", "s.v"].map(str::to_owned);
         assert!(inspect(&dropped[..1]).problems[0].next.contains("s.v"));

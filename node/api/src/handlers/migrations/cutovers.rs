@@ -18,6 +18,7 @@ use skein_model::connection::Connection;
 use skein_model::ids::{ConnectionName, MigrationId};
 use skein_model::lifecycle::{EntryChange, EntryRequest};
 use skein_model::problem::{Code, Problem};
+use skein_model::source::with_window;
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
@@ -55,8 +56,14 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
         reason = format!("{reason} ({})", refusal.why).trim_start().to_owned();
         problem = problem.or((!asked.ignore_writers).then_some(refusal));
     }
+    if let Some(refusal) = preview.window.as_deref().map(window_problem) {
+        reason = format!("{reason} ({})", refusal.why).trim_start().to_owned();
+        problem = problem.or((!asked.window_only).then_some(refusal));
+        preview.settings.accepts_window = asked.window_only;
+    }
     if asked.dry_run {
-        let summary = if problem.is_some() { "it cannot begin" } else { "it can begin" }.to_owned();
+        let summary = if problem.is_some() { "it cannot begin" } else { "it can begin" };
+        let summary = with_window(summary, preview.window.as_deref());
         return Ok(CutoverView { summary, problem, waits_for: None, ..preview });
     }
     problem.map_or(Ok(()), Err)?;
@@ -143,6 +150,15 @@ fn obstacle(state: &LedgerState, table: &Migration, asked: &CutoverRequest) -> O
 fn writers_problem(writers: &[String]) -> Option<Problem> {
     let next = format!("{MOVE_WRITERS}. Or go on with --ignore-writers (`ignoreWriters` in the API)");
     (!writers.is_empty()).then(|| Problem::new(Code::WrongPhase, "the cut-over", writers_in_words(writers), next))
+}
+
+fn window_problem(window: &str) -> Problem {
+    let why = format!(
+        "the new tables have only the partitions in the window {window}, so jobs will no longer see the others"
+    );
+    let next = "`skein report TABLE` lists them as omitted. To copy them too, remove source.partitions from the policy. Or go on with \
+                --window-only (`windowOnly` in the API)";
+    Problem::new(Code::WrongPhase, "the cut-over", why, next)
 }
 
 /// Why tables cannot take their sources' names.

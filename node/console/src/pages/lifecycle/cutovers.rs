@@ -30,6 +30,7 @@ const AT: &str = place::CUTOVERS;
 
 /// The field of the form that overrides the writers that have not moved.
 pub(crate) const IGNORE_WRITERS: &str = "ignore_writers";
+pub(crate) const WINDOW_ONLY: &str = "window_only";
 /// The field of the form that leaves out the tables that are held up.
 pub(crate) const SKIP_BLOCKED: &str = "skip_blocked";
 
@@ -234,9 +235,15 @@ pub(crate) async fn request(
     back: &str,
 ) -> Result<Response, ApiError> {
     let dry_run = !fields.has(CONFIRMED);
-    // The preview asks about the writers, so they do not refuse it.
-    let (ignore_writers, reason) = (dry_run || fields.has(IGNORE_WRITERS), fields.one("reason").to_owned());
-    let asked = CutoverRequest { migrations, dry_run, ignore_writers, skip_blocked: fields.has(SKIP_BLOCKED), reason };
+    // The preview asks about the writers and the window, so they do not refuse it.
+    let asked = CutoverRequest {
+        migrations,
+        dry_run,
+        ignore_writers: dry_run || fields.has(IGNORE_WRITERS),
+        window_only: dry_run || fields.has(WINDOW_ONLY),
+        skip_blocked: fields.has(SKIP_BLOCKED),
+        reason: fields.one("reason").to_owned(),
+    };
     let mut cutover = cutovers::request(api, &visitor.caller, asked.clone()).await?;
     if dry_run && cutover.problem.is_some() {
         cutover = cutovers::request(api, &visitor.caller, CutoverRequest { skip_blocked: true, ..asked }).await?;
@@ -258,6 +265,11 @@ pub(crate) async fn request(
             h2 { "Tables that are held up" }
             ul { @for table in &cutover.skipped { li { (table.dataset) @if let Some(problem) = &table.problem { ": " (problem.why) } } } }
             p { label { input type="checkbox" name=(SKIP_BLOCKED) value="true" required; " Cut over without them" } }
+        }
+        @if let Some(window) = &cutover.window {
+            h2 { "Partitions outside the window" }
+            p { "The new tables have only the partitions for which " code { (window) } " is true. Each table's report lists the others, which stay only in the source." }
+            p { label { input type="checkbox" name=(WINDOW_ONLY) value="true" required; " Cut over without the other partitions" } }
         }
         @if !cutover.unmoved_writers.is_empty() {
             h2 { "Writers that have not moved" }

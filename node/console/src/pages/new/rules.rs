@@ -197,6 +197,7 @@ fn columns(sheet: &Sheet, known: &Known) -> Markup {
 fn rows(sheet: &Sheet) -> Markup {
     let (list, conditions) = ("spec.clean", "spec.validate.rows");
     let content = html! {
+        (text(sheet, "spec.source.partitions", "Read only partitions for which this holds", Look { hint: "An SQL expression over partition columns. The files of other partitions are not opened.", example: "dt >= '2025-01-01'", ..Look::default() }))
         (text(sheet, "spec.filter", "Keep only rows for which this holds", Look { hint: "An SQL expression over the columns of the source.", example: "country is not null and plays >= 0", lines: Some(2), list: None }))
         fieldset { legend { "Duplicates" }
             p.hint { "Rules are applied in order." }
@@ -213,7 +214,7 @@ fn rows(sheet: &Sheet) -> Markup {
     folded(
         "Rows",
         "leave some out, remove duplicates, reject bad ones",
-        sheet.says(&["spec.filter", list, conditions, "spec.rejects"]),
+        sheet.says(&["spec.source.partitions", "spec.filter", list, conditions, "spec.rejects"]),
         content,
     )
 }

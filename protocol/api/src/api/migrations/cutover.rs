@@ -10,6 +10,7 @@ use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::Problem;
 use skein_model::shown;
+use skein_model::source::with_window;
 
 use crate::readiness::ReadinessItem;
 
@@ -23,6 +24,9 @@ pub struct CutoverRequest {
     pub dry_run: bool,
     /// Go on although scans found writers that have not moved. The history names them.
     pub ignore_writers: bool,
+    /// Go on although the new tables have only the partitions in the policy's window. The history names the window.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub window_only: bool,
     /// Leave out the tables that would keep it from beginning, or that cannot be compared with their sources.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub skip_blocked: bool,
@@ -86,6 +90,9 @@ pub struct CutoverView {
     /// In a dry run: the code that still writes the sources, by the last scans.
     #[serde(default)]
     pub unmoved_writers: Vec<String>,
+    /// The window of partitions. The new tables lack the others, so a request needs `windowOnly`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
     /// In a dry run: what should hold before it.
     #[serde(default)]
     pub readiness: Vec<ReadinessItem>,
@@ -188,12 +195,19 @@ impl CutoverView {
         };
         let mut tables: Vec<CutoverTable> = cutover.migrations(state).map(table).collect();
         tables.sort_by(|one, other| one.dataset.cmp(&other.dataset));
+        // Until the cut-over ends, its last round gives the tables the policy's window, and the policy cannot change that.
+        let window = if step.is_end() {
+            cutover.migrations(state).find_map(Migration::published_window).map(str::to_owned)
+        } else {
+            state.window_of(&cutover.policy)
+        };
         Self {
             number: cutover.number,
             policy: cutover.policy.clone(),
             team: state.policies().get(&cutover.policy).map(|record| record.policy.owner.clone()).unwrap_or_default(),
             step,
-            summary: standing + &waited.unwrap_or_default(),
+            summary: with_window(standing + &waited.unwrap_or_default(), window.as_deref()),
+            window,
             steps: steps.into_iter().filter(is_shown).map(view).collect(),
             tables,
             settings,

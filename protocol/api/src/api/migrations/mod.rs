@@ -236,6 +236,9 @@ pub struct Report {
     pub omissions: skein_model::omission::Omissions,
     /// The verdict in one sentence.
     pub verdict: String,
+    /// The window of partitions that the verdict is about. Absent if it is about the whole source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
     /// Evidence of the whole table, once validated.
     pub table: Option<TableEvidence>,
     /// The same as rows for people.

@@ -14,6 +14,7 @@ use skein_model::lifecycle::PartitionChanges;
 use skein_model::note::Notes;
 use skein_model::problem::Problem;
 use skein_model::shown::{self, partitions};
+use skein_model::source::with_window;
 
 use super::cutover::HandoverStatus;
 use super::missing_rows::MissingRows;
@@ -70,6 +71,9 @@ pub struct FollowStatus {
     /// Present while the table lacks rows that were written to its source after the cut-over. `resume` does not clear it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missing_rows: Option<MissingRows>,
+    /// The window of partitions that the table has. Changes outside it are not copied, and do not count as `behind`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
 }
 
 impl FollowStatus {
@@ -109,6 +113,7 @@ impl FollowStatus {
             task_problem: following.task_problem.as_deref().cloned(),
             verified: VerificationStatus::of(migration),
             missing_rows: MissingRows::of(migration),
+            window: migration.published_window().map(str::to_owned),
             cutover: state.cutover_of(migration).map(|cutover| (cutover.number, cutover.step)),
             handover: migration.handover().map(|handover| HandoverStatus {
                 at_millis: handover.at_millis,
@@ -152,7 +157,7 @@ impl FollowStatus {
             Some(missing) => format!("{}; {summary}", missing.label()),
             None => summary,
         };
-        Self { summary, ..self }
+        Self { summary: with_window(summary, self.window.as_deref()), ..self }
     }
 }
 

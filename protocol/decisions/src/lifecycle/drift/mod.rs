@@ -140,6 +140,9 @@ impl RulesInForce {
         let is_read_otherwise = self.plan.source.reading != revised.plan.source.reading;
         let mut how = match (is_rewritten, is_read_otherwise) {
             (true, _) => "the table is rewritten: every partition is copied again",
+            (false, true) if self.plan.source.reading.window != revised.plan.source.reading.window => {
+                "partitions that enter the window are copied. Those that leave it are removed only after a further approval"
+            }
             (false, true) => "files that are now read in another way are copied again",
             (false, false) => "no row is copied for that",
         }

@@ -31,12 +31,14 @@ pub fn of_table(first: &Plan, evidence: Option<&TableEvidence>, index: Option<&T
     }
     hidden.add_to(&mut list);
     // The description may have gained a column since.
-    let columns = &index.map_or(first, |index| &*index.rules).source.columns;
+    let source = &index.map_or(first, |index| &*index.rules).source;
+    let columns = &source.columns;
     let was_read = |name: &String| first.source.columns.iter().any(|column| column.name == *name);
     let is_gained = |name: &String| columns.iter().any(|column| column.name == *name) && !was_read(name);
     list.retain(|omission| {
         omission.kind != OmissionKind::MissingColumn || !omission.column.as_ref().is_some_and(is_gained)
     });
+    list.keep_window(source.reading.window.as_deref());
     list
 }
 
@@ -53,6 +55,8 @@ pub(super) fn add_round(index: &mut TableIndex, record: &RoundRecord) {
         }
     }
     index.omissions.unite(&record.omissions);
+    let rules = record.rules.as_ref().unwrap_or(&index.rules);
+    index.omissions.keep_window(rules.source.reading.window.as_deref());
     // Rows that a round replaces were read before, so their skipped parts would count twice.
     if record.rows_removed == 0 && !record.is_rollback {
         index.omissions.add_all(&record.evidence.skipped);

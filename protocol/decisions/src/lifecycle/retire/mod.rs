@@ -116,6 +116,7 @@ pub fn advise(facts: &HandoverFacts, surroundings: &Surroundings) -> RetirementR
 
 fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> {
     let mut obstacles = facts.doubts();
+    obstacles.extend(outside_window(facts));
     obstacles.extend(statements::obstacle(facts));
     obstacles.extend(set_aside::obstacles(facts));
     if facts.contents.is_migrated_in_place && !surroundings.are_hive_neighbours_known {
@@ -142,7 +143,7 @@ fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> 
         let mut inner = other.contents.folder_keys();
         inner.retain(|key| key.parent().is_within(&folders));
         let has_strays = other.strays().iter().any(|file| file.key.is_within(&inner));
-        if is_affected && (has_strays || !other.doubts().is_empty()) {
+        if is_affected && (has_strays || !other.doubts().is_empty() || outside_window(other).is_some()) {
             obstacles.push(format!("{label} uses its folders and is retired, but is not proved to be migrated"));
             foreign_folders.extend(inner);
         }
@@ -153,6 +154,20 @@ fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> 
         obstacles.push(format!("never migrated: {} in its folders ({})", files(paths.len() as u64), listed(&paths)));
     }
     obstacles
+}
+
+/// Every statement removes the whole source, and the new table has only its window.
+fn outside_window(facts: &HandoverFacts) -> Option<String> {
+    let window = facts.index.rules.source.reading.window.as_deref()?;
+    let outside = &facts.listing.as_ref()?.outside_window;
+    let names: Vec<String> = outside.iter().map(|partition| facts.index.shown_name(partition)).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "never migrated: {} outside the window ({window}): {}",
+            shown::partitions(names.len() as u64),
+            listed(&names)
+        )
+    })
 }
 
 /// The first items, and the number of the others.

@@ -52,7 +52,11 @@ fn omitted(facts: &HandoverFacts) -> Vec<String> {
     let source = &facts.index.rules.source.dataset;
     list.retain(|omission| omission.table.as_ref().is_none_or(|table| table == source));
     list.retain(|omission| {
-        omission.kind != OmissionKind::FilesBesideTables && !(is_table_format && omission.kind.is_of_files())
+        match omission.kind {
+            // The reasons against a removal name the partitions that are outside the window now.
+            OmissionKind::FilesBesideTables | OmissionKind::OutsideWindow => false,
+            kind => !(is_table_format && kind.is_of_files()),
+        }
     });
     let stored = &facts.contents.files;
     list.forget_files(|path| {

@@ -1,7 +1,7 @@
 //! The alerts of a probation: writes to the old folders, and damage to the new table.
 
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::StoredFile;
+use skein_model::lifecycle::{LocationKey, StoredFile};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::partitions;
 
@@ -13,8 +13,22 @@ use super::{HandoverFacts, files, listed, only_in_source};
 pub fn new_strays(facts: &HandoverFacts, since: u64) -> Vec<StoredFile> {
     let is_hidden = |name: &str| name.starts_with('.') || name.starts_with('_') && !name.contains('=');
     let mut strays = facts.strays();
-    strays.retain(|file| file.changed_at >= since && !file.path.split('/').any(is_hidden));
+    strays.retain(|file| !file.path.split('/').any(is_hidden));
+    strays.extend(outside_window(facts));
+    strays.retain(|file| file.changed_at >= since);
     strays
+}
+
+/// The contents of an Iceberg source have no files, so each partition outside its window stands for its newest file.
+fn outside_window(facts: &HandoverFacts) -> Vec<StoredFile> {
+    let mut newest = Vec::new();
+    for (partition, written_at) in facts.listing.iter().flat_map(|listing| &listing.written_outside) {
+        let path = facts.index.shown_name(partition);
+        let id = Hash256::of(format!("{partition:?} {written_at}").as_bytes()).first_word();
+        let key = LocationKey::of(&facts.index.rules.source.location).join(&path);
+        newest.push(StoredFile { key, path, id, bytes: 0, changed_at: *written_at, is_manifest: false });
+    }
+    newest
 }
 
 /// The problem that pauses a table on probation, and a fingerprint that changes when there is news.
@@ -37,12 +51,14 @@ pub fn alert(facts: &HandoverFacts, new_strays: &[StoredFile]) -> Option<(u64, P
         .to_owned();
     if !new_strays.is_empty() {
         let paths: Vec<String> = new_strays.iter().map(|file| file.path.clone()).collect();
-        found.push(format!(
-            "its folders got {} outside of its partitions: {}",
-            files(paths.len() as u64),
-            listed(&paths)
-        ));
-        next.push_str(" once the old table has their partitions");
+        if let Some(window) = &facts.index.rules.source.reading.window {
+            found.push(format!("it got files outside of the partitions in its window ({window}): {}", listed(&paths)));
+            next.push_str(". That command copies no row outside the window");
+        } else {
+            let count = files(paths.len() as u64);
+            found.push(format!("its folders got {count} outside of its partitions: {}", listed(&paths)));
+            next.push_str(" once the old table has their partitions");
+        }
     }
     if found.is_empty() {
         return None;

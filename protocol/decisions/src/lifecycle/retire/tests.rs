@@ -1,5 +1,6 @@
 mod two_steps;
 mod users;
+mod window;
 
 use skein_model::ids::{Run, TableName, TableUuid};
 use skein_model::lifecycle::{

@@ -2,6 +2,7 @@
 
 mod choice;
 mod guest;
+mod narrowing;
 mod relocation;
 mod replacement;
 mod sampling;
@@ -214,6 +215,9 @@ impl RoundPlanner {
         if may_mix || (is_rewritten || change.outdates_rejects) && choice.blocks_rewrite {
             return self.postponed_rewrite(&choice, &known);
         }
+        if self.window_waits(&listing, &choice, &known) {
+            return self.postponed_rewrite(&choice, &known);
+        }
         if let Some(tied) = choice.tied_to_held.as_ref().filter(|_| choice.ready.is_empty())
             && let Some(problem) = self.held_back(&choice, &format!("the change of {}", self.index.shown_name(tied)))
         {
@@ -256,6 +260,7 @@ impl RoundPlanner {
             return if is_complete { RoundPlanning::Paused(problem) } else { RoundPlanning::NeedsAll };
         }
         rules::mark(&mut plan, &self.policy, &listing, &partitions);
+        self.omit_outside_window(&mut plan, &listing);
         if !has_seen_all {
             reading::add_published(&mut plan, approved);
         }
@@ -275,7 +280,12 @@ impl RoundPlanner {
             ..PlannedRound::empty(self.number, self.base.clone())
         };
         let copied = known.len() + self.index.unloaded_partitions();
-        let question = self.question(&change, round.partitions.dropped.len(), copied);
+        let is_gone = |(partition, fingerprint): &(&Partition, &Fingerprint)| {
+            **fingerprint == 0 && !listing.is_outside_window(partition)
+        };
+        let of_source = self.question(&change, choice.ready.iter().filter(is_gone).count(), copied);
+        let of_window = self.window_question(&listing, &choice, &partitions);
+        let question = of_source.into_iter().chain(of_window).reduce(|one, other| format!("{one}; {other}"));
         plan.notes.extend(question.clone().map(|question| RoundNote::Question { question }));
         if is_rewritten {
             plan.notes.push(RoundNote::CopiesEveryPartition);

@@ -55,6 +55,8 @@ impl RoundPlanner {
             version: listing.version.clone(),
             acid: listing.acid.clone(),
             formats: listing.formats.clone(),
+            outside_window: listing.outside_window.clone(),
+            written_outside: listing.written_outside.clone(),
             emptied: listing.emptied.clone(),
             writers: listing.writers.clone(),
             ambiguous_labels: listing.ambiguous_labels.clone(),

@@ -7,6 +7,7 @@ use skein_model::data_plane::RowDetails;
 use skein_model::plan::comparison::CHANGED_IN_READING;
 use skein_model::shown;
 use skein_model::shown::partitions;
+use skein_model::source::with_window;
 
 use super::{Findings, SAMPLE_ROWS, Verification, causes};
 use super::{SampleRow, VerificationReport};
@@ -50,7 +51,8 @@ impl Findings {
     pub fn finish(mut self, depth: Depth, at_millis: u64) -> Verification {
         self.all.sort_by_key(|(finding, _)| std::cmp::Reverse(finding.result));
         let result = self.all.first().map_or(Comparison::Equal, |(finding, _)| finding.result);
-        let mut summary = self.summary(depth);
+        let window = self.index.rules.source.reading.window.clone();
+        let mut summary = with_window(self.summary(depth), window.as_deref());
         if self.has_forgotten_rounds {
             summary.push_str(
                 ". The ledger has no record of the table's current files; `skein verify --repair` lets it sync again",
@@ -64,6 +66,7 @@ impl Findings {
             depth,
             result,
             summary,
+            window,
             snapshot: self.suspects.version.snapshot.map(|id| id.to_string()),
             behind,
             has_other_rows: self.index.has_rows_of_others(),

@@ -19,6 +19,9 @@ pub struct VerificationReport {
     pub result: Comparison,
     /// The result in a sentence.
     pub summary: String,
+    /// The window of partitions that was compared. Absent if the whole source was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
     /// Id of the snapshot that was compared.
     pub snapshot: Option<String>,
     /// Partitions whose source has changed since they were copied.

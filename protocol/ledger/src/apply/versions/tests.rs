@@ -106,6 +106,7 @@ impl Team {
             is_change: false,
             spark: None,
             is_inference: false,
+            window: None,
         };
         self.scenario.fact(Entry::Planned { fence, plan, kept: Vec::new() });
         hash

@@ -12,8 +12,8 @@ use skein_model::shown;
 use skein_protocol::api::{FollowStatus, MigrationRow, VerifyRequest};
 
 use super::super::act::refusals;
-use super::super::rounds::print_share;
-use super::super::selection::{Selection, unless_published};
+use super::super::rounds::{print_share, share, within_windows};
+use super::super::selection::{Selection, SkippedTable, unless_published};
 use super::{TaskOutcome, handover, run_tasks};
 use crate::args::VerifyArgs;
 use crate::client::Client;
@@ -21,7 +21,7 @@ use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
 use crate::output::Format;
-use crate::output::{self, Table, field, note, one_line};
+use crate::output::{self, Table, Tone, field, note, one_line};
 
 /// Tables whose findings are printed; `-o json` has those of all.
 const EXPLAINED: usize = 10;
@@ -61,8 +61,8 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
     let unequal: Vec<&MigrationRow> = done.iter().filter(|row| result(row) != Some(Comparison::Equal)).collect();
     let mut has_own_rows = false;
     if format == Format::Table {
-        let lacking = skipped.iter().filter(|table| table.lacks_rows).count();
-        print_share(done.len() - unequal.len(), done.len() + refused.len() + lacking, "equal to the source")?;
+        let state = within_windows("equal to the source", &done);
+        print_verdict(done.len() - unequal.len(), done.len() + refused.len(), &state, &skipped)?;
         let lists_all = output::is_verbose() || *last || unequal.is_empty() && done.len() <= EXPLAINED;
         let equal = done.iter().filter(|row| lists_all && result(row) == Some(Comparison::Equal));
         output::print(&verdicts(unequal.iter().copied().chain(equal)))?;
@@ -98,6 +98,17 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
         (true, false) => Exit::NotCommitted,
         (true, true) => Exit::Success,
     })
+}
+
+/// Names the skipped tables too, because a reader of standard output alone would take "1 of 1" for all tables.
+fn print_verdict(equal: usize, asked: usize, state: &str, skipped: &[SkippedTable]) -> Result<()> {
+    if skipped.is_empty() {
+        return print_share(equal, asked, state);
+    }
+    let all = asked + skipped.iter().filter(|table| table.lacks_rows).count();
+    let names: Vec<String> = skipped.iter().map(|table| table.dataset.to_string()).collect();
+    let text = format!("{} {state}. Not verified: {}.", share(equal, all), output::some_of(&names));
+    output::verdict(Tone::Attention, &text)
 }
 
 fn can_catch_up(follow: &FollowStatus) -> bool {

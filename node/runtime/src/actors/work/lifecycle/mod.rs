@@ -68,8 +68,12 @@ impl Worker {
             let folded = Self::published(&migration)?.index_after(&self.core, record).await?;
             index = Some(store_index(&self.core, folded).await?);
         }
+        let window = match &record.rules {
+            Some(rules) => rules.source.reading.window.clone(),
+            None => migration.published_window().map(str::to_owned),
+        };
         let recorded =
-            RecordedRound { record: blob, index, table: record.table, is_committed: record.staged.is_some() };
+            RecordedRound { record: blob, index, table: record.table, is_committed: record.staged.is_some(), window };
         let behind = if self.needs_next_round(&migration, record).await? { None } else { Some(record.postponed) };
         Ok(Entry::RoundClosed { fence: self.context.fence, recorded: Some(recorded), behind })
     }

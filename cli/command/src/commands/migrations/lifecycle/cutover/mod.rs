@@ -58,14 +58,23 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         }
     }
     let migrations = tables.iter().map(|row| row.id).collect();
-    let request = CutoverRequest {
+    let mut request = CutoverRequest {
         migrations,
         dry_run: true,
         ignore_writers: arguments.ignore_writers,
+        window_only: arguments.window_only,
         skip_blocked: arguments.skip_blocked,
         reason: arguments.reason.clone(),
     };
     let mut preview: CutoverView = client.post("/v1/cutovers", &request)?;
+    let may_ask = is_dialogue(format) && !arguments.yes && !arguments.dry_run;
+    if let Some(window) = preview.window.as_deref().filter(|_| may_ask && !request.window_only) {
+        note!("The new tables have only the partitions in the window {window}. `skein report TABLE` lists the others.");
+        if confirm("cut over without the other partitions?", false)? {
+            request.window_only = true;
+            preview = client.post("/v1/cutovers", &request)?;
+        }
+    }
     preview.skipped.extend(skipped.into_iter().map(left_out));
     // A table that has become ready since the preview stays out: nobody expects its writers to be stopped.
     let spared: BTreeSet<_> = preview.skipped.iter().map(|table| table.migration).collect();
