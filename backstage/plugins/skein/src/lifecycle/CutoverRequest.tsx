@@ -12,12 +12,15 @@ type Props = { migrations: string[]; onClose: () => void; children?: ReactNode }
 
 /** Shows the dry run of a cut-over, and requests it once the person confirms. */
 export function CutoverRequest({ migrations, onClose, children }: Props): JSX.Element {
+  // Earlier releases refuse the field, so it is sent only once the person has accepted a window.
+  const [windowOnly, setWindowOnly] = useState(false);
+  const request = windowOnly ? { migrations, windowOnly } : { migrations };
   // The preview asks about the writers, so they do not refuse it.
-  const preview = useRead<CutoverView>('/cutovers', { body: { migrations, dryRun: true, ignoreWriters: true } });
+  const preview = useRead<CutoverView>('/cutovers', { body: { ...request, dryRun: true, ignoreWriters: true } });
   const [ignoreWriters, setIgnoreWriters] = useState(false);
   const writers = preview.value?.unmovedWriters ?? [];
   const mayBegin = preview.value && !preview.value.problem && (writers.length === 0 || ignoreWriters);
-  const body = mayBegin ? { migrations, ignoreWriters } : undefined;
+  const body = mayBegin ? { ...request, ignoreWriters } : undefined;
   return (
     <Confirm verb="Cut over" path="/cutovers" body={body} onClose={onClose}>
       {children}
@@ -32,6 +35,11 @@ export function CutoverRequest({ migrations, onClose, children }: Props): JSX.El
           </>
         )}
       </Await>
+      {(windowOnly || preview.value?.window) && (
+        <Checkbox isSelected={windowOnly} onChange={setWindowOnly}>
+          Cut over without the partitions outside the window
+        </Checkbox>
+      )}
       {writers.length > 0 && (
         <>
           <Rows title="Writers that have not moved" heads={['Writer']} rows={writers.map(writer => [writer])} />
