@@ -13,6 +13,7 @@ mod rollback;
 mod row_totals;
 mod timestamps;
 mod verifying;
+mod window;
 
 use std::fs;
 
