@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from life import STOPPED, Life
 from model import difference
-from policy import SOURCE, SOURCE_COLUMNS, Json, Rows
+from policy import SOURCE, SOURCE_COLUMNS, Json, Rows, Window
 from rig import Node, require
 
 RENAMED = "renamed.first"
@@ -73,7 +73,8 @@ def with_other_source(life: Life, node: Node) -> Life:
     """A migration like that of the life, of another folder with other rows."""
     strategy = "merge" if life.policy.has_origin else "auto"
     rules = life.policy.rules - {"rejects"}  # The first migration has the name of the table of rejects.
-    other = Life(node, replace(life.policy, strategy=strategy, rules=rules, is_from_iceberg=False, is_from_delta=False), life.random)
+    policy = replace(life.policy, strategy=strategy, rules=rules, is_from_iceberg=False, is_from_delta=False, window=Window())
+    other = Life(node, policy, life.random)
     other.source.sequence = life.source.sequence
     other.source.new_columns = sorted((life.model.columns | life.their_columns) - set(SOURCE_COLUMNS))
     other.source.write(SOURCE, life.random.choice(["elsewhere", life.source.files[0].dt]), other.source.draw_rows(life.random))

@@ -42,6 +42,7 @@ class Life:
         self.node = node
         self.policy = policy  # as applied
         self.random = random
+        self.window_random = Random(0)  # for every draw that only a window needs, so that it shifts no other
         self.lake = Lake(node.lake, policy)
         self.source = Source(node.warehouse, self.lake, policy)
         self.model = Model(policy)
@@ -241,6 +242,7 @@ class Life:
         result: str = found["result"]
         require(result in expected, f"`{' '.join(answer.words)}` should say {' or '.join(expected)}, and says: {found['summary']}")
         answer.expect(0 if result == "equal" else 3)
+        require(found.get("window") == self.policy.window_sql, f"the verification names the window {found.get('window')}")
         self.note(f"verification: {result}")
         return result
 
@@ -280,7 +282,7 @@ class Life:
         has_new_rules = self.policy.rules != before.policy.rules
         has_new_columns = after.columns != before.columns
         dropped = before.partitions() - after.partitions()
-        is_policy_changed = has_new_rules or self.policy.tables != before.policy.tables
+        is_policy_changed = has_new_rules or self.policy.tables != before.policy.tables or self.policy.window != before.policy.window
         accepts_columns = self.policy.follow_every and self.policy.adds_new_columns and after.columns > before.columns
         asks_for_columns = has_new_columns and not accepts_columns
         needs_approval = self.policy.needs_approval and not (has_new_rules and self.policy.rules == self.approved_rules)

@@ -14,6 +14,7 @@ from model import WHOLE_TABLE, Model, difference, is_theirs
 from policy import NAME, RULES, SOURCE, Row, Rows
 from rig import Answer, require, wait_until
 from source import SHARED_KEYS, Partition, SourceFile, can_share_rows
+from windows import add_older_partitions, cutover_request, require_cutover_refused, write_late_outside
 
 Move = Callable[[Life], None]
 
@@ -88,6 +89,8 @@ def begin(life: Life) -> None:
         life.source.change_spec(life.source.first_spec)
     for _ in range(3):
         life.source.write(life.random.choice(life.source.tables), life.source.new_partition(), life.source.draw_rows(life.random))
+    if policy.window_sql:
+        add_older_partitions(life)
     if policy.if_exists:
         life.lake.create(policy.target, policy.names.schema(policy.target_columns(), "cast" in policy.rules), policy.target_partition)
         add_their_rows(life)
@@ -166,7 +169,7 @@ def unfollow(life: Life) -> None:
         return
     life.run("unfollow", SOURCE).expect(0)
     add_partition(life)
-    life.run("cutover", "--policy", NAME, "--yes").expect(1)
+    life.run(*cutover_request(life, "--policy", NAME)).expect(1)
     life.judge()
     life.run("unfollow", SOURCE, "--undo").expect(0)
     life.note("unfollow")
@@ -862,7 +865,9 @@ def cutover_step(life: Life) -> str:
 
 
 def begin_cutover(life: Life) -> None:
-    life.run("cutover", SOURCE, "--yes").expect(3)
+    if life.policy.window_sql:
+        require_cutover_refused(life)
+    life.run(*cutover_request(life, SOURCE)).expect(3)
     if life.policy.needs_approval:
         life.run("cutover", SOURCE, "--approve").expect(0)
     wait_until(lambda: cutover_step(life) == "stop", "the cut-over's verification")
@@ -891,6 +896,11 @@ def cut_over(life: Life) -> None:
     if answer is None and life.status()["follow"]["cutover"][1] == "stop":
         answer = life.run("cutover", SOURCE, "--confirm")
     wait_until(lambda: life.status()["follow"]["cutover"][1] in ("done", "aborted"), "the end of the cut-over")
+    if life.status()["problem"] == "RULE_INAPPLICABLE" and life.their_leaving_keys():
+        life.note("cut-over given up: an upsert would delete their keys")
+        life.restore_their_keys()
+        cut_over(life)
+        return
     if life.status()["follow"]["cutover"][1] == "aborted":
         # Under several specs, one change can drop so many partitions that the last round needs an approval.
         may_ask = life.source.has_had_other_specs or life.may_ask_about_keys()
@@ -1026,18 +1036,25 @@ def retire(life: Life) -> None:
     """Deletes the source if Skein advises it. The table must not need it."""
     await_end_of_probation(life)
     sources = life.run("retire", SOURCE, "--yes", "-o", "json").expect(0).json()["tables"]
-    is_advised = all(source["commands"] or source["drop"] for source in sources)
-    require(is_advised != shares_files(life), f"the advice does not fit the files that the table shares: {sources}")
-    if is_advised:
-        for table in life.source.tables:
-            shutil.rmtree(life.source.folder(table))
+    advised = {source["dataset"] for source in sources if source["commands"] or source["drop"] or source["statements"]}
+    needed = {file.table for file in life.source.outside}
+    if needed:
+        require(not advised & needed, f"it advises to remove partitions outside the window: {sources}")
+        require("window" in str([source["withheld"] for source in sources]), f"it does not name the window as its reason: {sources}")
+        life.note("no removal advised: partitions outside the window")
+    else:
+        is_advised = all(source["commands"] or source["drop"] for source in sources)
+        require(is_advised != shares_files(life), f"the advice does not fit the files that the table shares: {sources}")
+        if is_advised:
+            for table in life.source.tables:
+                shutil.rmtree(life.source.folder(table))
     life.judge()
     life.note("retire")
 
 
 def end(life: Life) -> None:
     if life.model.held:
-        life.run("cutover", SOURCE, "--yes").expect(1)
+        life.run(*cutover_request(life, SOURCE)).expect(1)
         life.note("cut-over refused: held partitions")
         resume(life)
     life.verify_healthy()
@@ -1051,7 +1068,9 @@ def end(life: Life) -> None:
     for summary in life.rounds().values():
         if summary.startswith("compacted"):
             life.note("compaction by Skein", summary)
-    if life.random.random() < 0.35 or write_late(life):
+    if write_late_outside(life):
+        require_missing_rows(life)
+    elif life.random.random() < 0.35 or write_late(life):
         retire(life)
 
 

@@ -85,6 +85,24 @@ def combined(left: Any, right: Any) -> Any:
 
 
 @dataclass(frozen=True)
+class Window:
+    """The values of `dt` that a policy selects. The default has them all, and stands for a policy without a window."""
+
+    since: str = ""
+    gaps: frozenset[str] = frozenset()
+
+    def contains(self, dt: str) -> bool:
+        return dt >= self.since and dt not in self.gaps
+
+    def sql(self, column: str) -> str | None:
+        terms = [f"`{column}` >= '{self.since}'"] if self.since else []
+        if self.gaps:
+            values = ", ".join(f"'{dt}'" for dt in sorted(self.gaps))
+            terms.append(f"`{column}` not in ({values})")
+        return " and ".join(terms) or None
+
+
+@dataclass(frozen=True)
 class Policy:
     rules: frozenset[str]
     strategy: str
@@ -107,6 +125,7 @@ class Policy:
     has_earlier_spec: bool = False  # The source's first file is written under another partition spec.
     names_partitioning: bool = False  # even where it is the source's
     text_format: str | None = None  # "csv" or "json", if the source's folders have text in place of Parquet
+    window: Window = Window()
 
     @staticmethod
     def draw(random: Random) -> "Policy":
@@ -164,6 +183,13 @@ class Policy:
         """Whether the source is an Iceberg or a Delta table."""
         return self.is_from_iceberg or self.is_from_delta
 
+    @property
+    def window_sql(self) -> str | None:
+        return self.window.sql(self.names.dt)
+
+    def allows_window(self) -> bool:
+        return self.is_source_partitioned and (self.if_exists != "replacePartitions" or self.target_partition == "dt")
+
     def allows(self, rule: str) -> bool:
         if self.strategy == "adopt":
             return RULES[rule].only_checks
@@ -197,6 +223,7 @@ class Policy:
             "awkward names": self.names != Names(),
             "target beside the source": self.target.startswith("old."),
             "earlier spec": self.has_earlier_spec,
+            "window from the start": self.window_sql,
             "unpartitioned source": not self.is_source_partitioned,
             "repartitioned": self.is_repartitioned(),
             "follow": self.follow_every,
@@ -232,6 +259,8 @@ class Policy:
             "approval": {"required": self.needs_approval},
             "cutover": {"quiet": "1s", "probation": "1s"},
         }
+        if self.window_sql:
+            spec["source"]["partitions"] = self.window_sql
         if self.follow_every:
             spec["follow"] = {"every": self.follow_every, "settle": "1s", "newColumns": "add" if self.adds_new_columns else "ask"}
             if self.compacts_early:

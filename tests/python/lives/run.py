@@ -15,7 +15,7 @@ import warnings
 from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from multiprocessing import get_context
 from pathlib import Path
@@ -23,9 +23,10 @@ from random import Random
 
 from ledgers import lose_state, use_second_ledger
 from life import Disturbance, KeysProtected, Life
-from moves import MOVES, begin, end
+from moves import MOVES, Move, begin, end
 from policy import SOURCE, Policy
 from rig import Fault, Node
+from windows import WINDOW_MOVES, draw_first_window
 
 
 @dataclass(frozen=True)
@@ -35,24 +36,37 @@ class Outcome:
     counts: dict[str, Counter[str]]
 
 
-def play(life: Life, seed: int) -> None:
+def draw_disturbance(random: Random) -> Disturbance | None:
+    return random.choices([None, Disturbance.KILL, Disturbance.COMMIT], [13, 3, 4])[0]
+
+
+def make(life: Life, move: Move, title: str) -> None:
+    life.log.append(f"{title} {move.__name__}")
+    try:
+        move(life)
+    except KeysProtected:
+        life.restore_their_keys()
+    life.require_all_files()
+
+
+def play(life: Life, seed: int, has_windows: bool) -> None:
     plan = Random(f"{seed} moves")
     moves = plan.choices(list(MOVES), list(MOVES.values()), k=plan.randint(9, 14))
     second_ledger_after = Random(f"{seed} ledgers").randint(0, len(moves))
+    window_plan = Random(f"{seed} window moves")
     for number, move in enumerate([begin, *moves, end]):
         # A generator for each move, so that an outcome that depends on timing does not shift later draws.
         life.random = Random(f"{seed} move {number}")
-        life.disturbance = plan.choices([None, Disturbance.KILL, Disturbance.COMMIT], [13, 3, 4])[0]
+        life.window_random = Random(f"{seed} window {number}")
+        life.disturbance = draw_disturbance(plan)
         if move is begin and life.disturbance is Disturbance.COMMIT:
             life.disturbance = None
-        life.log.append(f"{number}. {move.__name__}")
-        try:
-            move(life)
-        except KeysProtected:
-            life.restore_their_keys()
-        life.require_all_files()
+        make(life, move, f"{number}.")
         if number == second_ledger_after:
             use_second_ledger(life)
+        if has_windows and move is not end and window_plan.random() < 0.4:
+            life.disturbance = draw_disturbance(window_plan)
+            make(life, window_plan.choices(list(WINDOW_MOVES), list(WINDOW_MOVES.values()))[0], f"{number}a.")
     lose_state(life)
 
 
@@ -64,10 +78,14 @@ def live(options: argparse.Namespace, seed: int) -> Outcome:
     folder = Path(tempfile.mkdtemp(prefix=f"skein-life-{seed}-")).resolve()
     node = Node(options.programs.resolve(), folder, granularity="tiny" if seed % 2 else "normal")
     policy = Policy.draw(Random(f"{seed} policy"))
+    windows = Random(f"{seed} windows")
+    has_windows = windows.random() < 0.4 and policy.allows_window()
+    if has_windows:
+        policy = replace(policy, window=draw_first_window(windows))
     life = Life(node, policy, Random(seed))
     failure = None
     try:
-        play(life, seed)
+        play(life, seed, has_windows)
     except Exception as error:  # A reader that fails on Skein's table is a finding too.
         failure = str(error) if isinstance(error, Fault) else traceback.format_exc(limit=-6)
         with suppress(Fault):

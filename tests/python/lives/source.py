@@ -3,7 +3,8 @@
 import itertools
 import os
 import shutil
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
@@ -13,7 +14,7 @@ import pyarrow.parquet as pq
 from deletes import delete_by_equality, delete_by_position
 from delta_log import DeltaLog
 from lake import Lake
-from policy import SOURCE_COLUMNS, Json, Policy, Row, Rows
+from policy import SOURCE_COLUMNS, Json, Policy, Row, Rows, Window
 from pyiceberg.table.update import SetCurrentSchemaUpdate
 from pyiceberg.types import StringType
 from text_files import text_of
@@ -53,7 +54,9 @@ class Source:
         self.lake = lake
         self.policy = policy
         self.tables: list[str] = []
-        self.files: list[SourceFile] = []
+        self.window = policy.window
+        self.files: list[SourceFile] = []  # those inside the window, which are all that moves and the model see
+        self.outside: list[SourceFile] = []
         self.names = policy.names
         self.new_columns: list[str] = []
         self.dropped_columns: set[tuple[str, str]] = set()  # a table, and one of `new_columns` that only this table has dropped
@@ -72,6 +75,20 @@ class Source:
 
     def new_partition(self) -> str:
         return f"p{next(self.partition_numbers)}{self.names.suffix}"
+
+    def set_window(self, window: Window) -> None:
+        files = self.files + self.outside
+        self.window = window
+        self.files = [file for file in files if window.contains(file.dt)]
+        self.outside = [file for file in files if not window.contains(file.dt)]
+
+    @contextmanager
+    def whole(self) -> Iterator[None]:
+        """Lets a change reach the files outside the window too."""
+        window = self.window
+        self.set_window(Window())
+        yield
+        self.set_window(window)
 
     def partition_options(self, partitions: Iterable[Partition]) -> list[str]:
         """Names these partitions on the command line."""
@@ -130,7 +147,8 @@ class Source:
             self.lake.catalog.drop_table(table)
         self.delta_logs.pop(table, None)
         self.tables.remove(table)
-        self.files = [file for file in self.files if file.table != table]
+        with self.whole():
+            self.files = [file for file in self.files if file.table != table]
 
     def change_spec(self, spec: tuple[str, ...]) -> None:
         """Partitions the later files of Iceberg tables in another way."""
@@ -140,7 +158,9 @@ class Source:
             self.lake.set_spec(table, spec)
 
     def other_specs(self) -> list[tuple[str, ...]]:
-        return [spec for spec in [(), ("dt",), ("dt", "country")] if spec != self.spec]
+        """A window needs `dt` in the partition of every file."""
+        specs: list[tuple[str, ...]] = [(), ("dt",), ("dt", "country")]
+        return [spec for spec in specs if spec != self.spec and (spec or self.window == Window())]
 
     def add_column(self) -> None:
         """Files have it from now on."""
@@ -154,6 +174,7 @@ class Source:
     def drop_column(self, table: str, column: str) -> Callable[[], None]:
         """Drops a column of an Iceberg or Delta table. Returns the function that undoes this."""
         earlier = list(self.files)
+        earlier_outside = list(self.outside)
         self.dropped_columns.add((table, column))
         self.change_rows(table, lambda row: {name: value for name, value in row.items() if name != column})
         if self.policy.is_from_iceberg:
@@ -165,6 +186,7 @@ class Source:
         def undo() -> None:
             self.dropped_columns.remove((table, column))
             self.files = earlier
+            self.outside = earlier_outside
             if self.policy.is_from_iceberg:
                 update = SetCurrentSchemaUpdate.model_validate({"schema-id": schema_id})
                 self.lake.catalog.commit_table(self.lake.load(table), (), (update,))
@@ -187,13 +209,14 @@ class Source:
 
     def change_rows(self, table: str, change: Callable[[Row], Row]) -> None:
         """Records that the table's files show other values now."""
-        for number, old in enumerate(self.files):
-            if old.table == table:
-                new = self.files[number] = replace(old, rows=[change(row) for row in old.rows])
-                if self.policy.is_from_iceberg:
-                    self.iceberg_entries[new] = self.iceberg_entries[old]
-                else:
-                    self.delta_entries[new] = self.delta_entries[old]
+        with self.whole():
+            for number, old in enumerate(self.files):
+                if old.table == table:
+                    new = self.files[number] = replace(old, rows=[change(row) for row in old.rows])
+                    if self.policy.is_from_iceberg:
+                        self.iceberg_entries[new] = self.iceberg_entries[old]
+                    else:
+                        self.delta_entries[new] = self.delta_entries[old]
 
     def path(self, file: SourceFile) -> Path:
         folder = self.folder(file.table)
