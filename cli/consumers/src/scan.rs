@@ -29,6 +29,7 @@ use crate::repository::source::Source;
 use crate::repository::variables::Variables;
 use crate::repository::versions::{self, CommonSql, SPARK_SINCE};
 use crate::sql::Use;
+use crate::sql::writes::MODE_KEY;
 use crate::{jobs, sharing, surroundings};
 
 /// The stack of a thread: enough for the tree of the longest statement.
@@ -65,6 +66,14 @@ pub struct Finding {
     /// The mark that settles it once the engine gives the same result, if nothing else is open.
     #[serde(skip)]
     pub(crate) mark_to_earn: Option<String>,
+}
+
+impl Finding {
+    /// Whether it has moved, and no verification has missed it in newer code.
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        self.consumer.state == ConsumerState::Moved && self.consumer.level != Some(ProofLevel::Parses)
+    }
 }
 
 /// A file, or a part of one, that is not understood. It may use any table.
@@ -315,6 +324,7 @@ impl<'a, 'm> Analysis<'a, 'm> {
             hive: tables.on(LegacyEngine::Hive, placeholders),
             common_sql: CommonSql::of_files(files),
             programs_set_mode: files.iter().any(host::sets_mode),
+            names_mode: files.iter().any(|file| file.language != Language::Prose && file.text.contains(MODE_KEY)),
             read_label_keys: surroundings::read_label_keys(files),
         };
         let (graphs, mut unread) = dbt::graphs(files);

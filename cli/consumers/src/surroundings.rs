@@ -60,7 +60,9 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>, only_r
     let is_bare_word = qualifier.is_none() && !around.follows_sign_of_table();
     let why = match (named, writes) {
         (Named::Other, _) | (Named::Moved(_) | Named::PerhapsMoved(_), false) => return Vec::new(),
-        (Named::PerhapsMoved(_), true) if is_bare_word => return Vec::new(),
+        (Named::PerhapsMoved(_), true) if is_bare_word => {
+            "it has the new table's name, and no rule can check what it means: if it is no use, mark its line with skein:ignore"
+        }
         (Named::Moved(_) | Named::PerhapsMoved(_), true) => {
             "it names the new table in a way that no rule can check, and may write it"
         }

@@ -359,6 +359,20 @@ fn a_writer_is_not_proved_by_moving_it_to_a_new_file() {
 }
 
 #[test]
+fn a_deleted_writer_is_named_and_leaves_the_code_unproved() {
+    for table in ["shop.plain", "skein.shop_v2.plain"] {
+        let script = format!(
+            "echo \"INSERT INTO {table} SELECT 9, 'z', 'a'\" >b.sql && git add b.sql \
+             && git -c user.name=a -c user.email=a@example.org commit -qm writer && rm b.sql \
+             && echo 'SELECT id FROM skein.shop_v2.plain' >a.sql \
+             && skein consumers verify . --since HEAD {{policy}} {{engine}}"
+        );
+        let verified = SHOP.in_repository("shop", ("a.sql", "SELECT id FROM shop.plain"), &script).ended_with(3);
+        assert!(verified.stdout.contains("deleted or renamed"), "{verified:?}");
+    }
+}
+
+#[test]
 fn a_writer_is_verified_in_the_mode_that_its_command_sets() {
     let old = "spark-sql -e 'INSERT OVERWRITE shop.plain PARTITION (dt) SELECT 9, \"z\", \"a\"'";
     let conf = "--conf spark.sql.sources.partitionOverwriteMode=dynamic";

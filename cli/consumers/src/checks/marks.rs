@@ -1,7 +1,7 @@
 //! Comments that settle a statement which Skein cannot check from its text.
 //!
-//! A mark has a fingerprint of the statement, of the mode and the temporary views that it relies on, and of its tables' rules.
-//! It stops counting when any of them changes.
+//! A mark has a fingerprint of the statement, of the mode, the `DELETE` and the temporary views that it relies on, and of its
+//! tables' rules. It stops counting when any of them changes.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -39,13 +39,13 @@ impl Mark {
         }
     }
 
-    /// Whether a comment of the file has it, or one of `.skein-engines`, for files that have no comments.
+    /// Whether a comment of the file has it. For a file without comments, `.skein-engines` has it with the file's path.
     pub(crate) fn is_in(self, source: &Source<'_>, fingerprint: &str) -> bool {
         let mark = self.text(fingerprint);
-        [&*source.text, &source.stated.text].into_iter().any(|text| {
-            let mut places = text.match_indices(&mark).map(|(at, _)| text[..at].trim_end_matches([' ', '\t']));
-            places.any(|before| ["--", "#", "//", "/*"].iter().any(|opener| before.ends_with(opener)))
-        })
+        let text = &*source.text;
+        let mut places = text.match_indices(&mark).map(|(at, _)| text[..at].trim_end_matches([' ', '\t']));
+        places.any(|before| ["--", "#", "//", "/*"].iter().any(|opener| before.ends_with(opener)))
+            || source.stated.has_mark(&mark, source.stated_path)
     }
 }
 
@@ -70,7 +70,8 @@ pub(crate) fn fingerprint(code: &str, unit: &Unit<'_>) -> String {
     let uses = &unit.rewrite.uses;
     let rules = rules_digest(uses.iter().map(|one| one.table));
     let session = uses.iter().any(|one| one.writes).then_some((&unit.known_mode, unit.has_outer_cause));
-    Hash256::of(json!([digest(code), unit.view_digests, rules, session]).to_string().as_bytes()).short()
+    let deletion = unit.deletion_before.as_deref().map(digest);
+    Hash256::of(json!([digest(code), unit.view_digests, rules, session, deletion]).to_string().as_bytes()).short()
 }
 
 /// Gives the code that a mark vouches for where no parser knows the statement: its line, and the whole file around it.

@@ -1,6 +1,6 @@
 //! Calls the program `git`. A token reaches it only through its environment.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -53,9 +53,10 @@ impl Git {
 struct Differences {
     git: Git,
     commit: String,
-    modified: HashSet<PathBuf>,
+    /// Those that the commit has with another content, also the deleted ones.
+    modified: BTreeSet<PathBuf>,
     /// Those that the commit lacks. Ignored files are not among them.
-    added: HashSet<PathBuf>,
+    added: BTreeSet<PathBuf>,
 }
 
 impl Differences {
@@ -64,18 +65,23 @@ impl Differences {
         let mut git = Git { folder: folder.to_owned(), settings: Vec::new(), author: Author::default() };
         git.folder = git.run(&["rev-parse", "--show-toplevel"])?.into();
         let commit = git.run(&["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")])?;
-        let paths = |arguments: &[&str]| -> Result<HashSet<PathBuf>> {
-            Ok(git.run(arguments)?.split('\0').map(PathBuf::from).collect())
+        let paths = |arguments: &[&str]| -> Result<BTreeSet<PathBuf>> {
+            Ok(git.run(arguments)?.split_terminator('\0').map(PathBuf::from).collect())
         };
-        let modified = paths(&["diff", "--name-only", "--no-renames", "--diff-filter=M", "-z", &commit])?;
+        let modified =
+            paths(&["diff", "--name-only", "--no-renames", "--diff-filter=MDT", "--ignore-submodules", "-z", &commit])?;
         let mut added = paths(&["diff", "--name-only", "--no-renames", "--diff-filter=A", "-z", &commit])?;
         added.extend(paths(&["ls-files", "--others", "--exclude-standard", "-z"])?);
         Ok(Self { git, commit, modified, added })
     }
+
+    fn old_content(&self, name: &Path) -> Result<Vec<u8>> {
+        self.git.bytes(&["cat-file", "blob", &format!("{}:{}", self.commit, name.display())])
+    }
 }
 
 impl Files {
-    /// The same files as a revision of their git repository has them. Those that it lacks are empty.
+    /// The same files as a revision of their git repository has them. Those that it lacks are empty, and those that were deleted since are back.
     ///
     /// # Errors
     /// When a file is in no repository with that revision.
@@ -87,15 +93,36 @@ impl Files {
             if !repositories.iter().any(|one| path.starts_with(&one.git.folder)) {
                 repositories.push(Differences::since(revision, path.parent().unwrap_or(&path))?);
             }
-            for Differences { git, commit, modified, added } in &repositories {
-                let Ok(name) = path.strip_prefix(&git.folder) else { continue };
-                if modified.contains(name) {
-                    file.replace(git.bytes(&["cat-file", "blob", &format!("{commit}:{}", name.display())])?);
-                } else if added.contains(name) {
+            for repository in &repositories {
+                let Ok(name) = path.strip_prefix(&repository.git.folder) else { continue };
+                if repository.modified.contains(name) {
+                    file.replace(repository.old_content(name)?);
+                } else if repository.added.contains(name) {
                     file.replace(Vec::new());
                 }
             }
         }
+        let mut restored = BTreeSet::new();
+        for scanned in self.paths.iter().map(|path| self.root.join(path)).filter(|path| path.is_dir()) {
+            let folder = scanned.canonicalize()?;
+            let overlaps =
+                |one: &Differences| folder.starts_with(&one.git.folder) || one.git.folder.starts_with(&folder);
+            if !repositories.iter().any(overlaps) {
+                repositories.push(Differences::since(revision, &folder)?);
+            }
+            for repository in &repositories {
+                for name in &repository.modified {
+                    let path = repository.git.folder.join(name);
+                    let Ok(below) = path.strip_prefix(&folder) else { continue };
+                    // A scan follows no link, so a file that has become one is gone too.
+                    let is_there = path.symlink_metadata().is_ok_and(|kind| kind.is_file());
+                    if !is_there && restored.insert(path.clone()) {
+                        files.add_deleted(&scanned, below, || repository.old_content(name))?;
+                    }
+                }
+            }
+        }
+        files.read.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(files)
     }
 }

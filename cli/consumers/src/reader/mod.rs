@@ -38,6 +38,8 @@ pub(crate) struct Unit<'m> {
     pub(crate) temporary: Option<String>,
     /// The digests of the earlier temporary views that it reads.
     pub(crate) view_digests: String,
+    /// The statement before it, if that deletes rows of the table that it writes.
+    pub(crate) deletion_before: Option<String>,
     /// Its SQL as the engine gets it, or why that is not known.
     pub(crate) sql: Option<Result<String, String>>,
     /// An open mention has none.
@@ -101,6 +103,8 @@ pub(crate) struct Repository<'a, 'm> {
     pub(crate) common_sql: Option<CommonSql>,
     /// Whether any program changes the mode of overwriting in a running session.
     pub(crate) programs_set_mode: bool,
+    /// Whether any code or setting names that mode at all.
+    pub(crate) names_mode: bool,
     /// The keys of labels whose values some code reads.
     pub(crate) read_label_keys: HashSet<String>,
 }

@@ -13,6 +13,7 @@ use crate::mentions::{self, BEFORE_TABLES};
 use crate::names::{Legacy, Named, WILDCARD};
 use crate::repository::engine::{Engine, Evidence};
 use crate::repository::runner::Runner;
+use crate::sql::deletion::Deletion;
 use crate::sql::statement::{self, Effect, Statement};
 use crate::sql::writes::MODE;
 use crate::sql::{self, Rewrite, Session, Site, Use};
@@ -139,6 +140,7 @@ impl<'m> Reader<'_, 'm> {
                 Ok(parsed) => parsed,
                 Err(why) => {
                     reader.unparsed(code, bytes, &why, reading);
+                    reading.session.deletion = None;
                     continue;
                 }
             };
@@ -178,13 +180,21 @@ impl<'m> Reader<'_, 'm> {
                 unit.temporary = Some(tokens[name.end - 1].content().to_lowercase());
             }
             unit.defines = tokens[0].is("CREATE|REPLACE|ALTER|DROP") && unit.rewrite.uses.iter().any(|one| one.writes);
+            let written = unit.rewrite.uses.iter().find(|one| one.is_moved && one.writes).map(|one| one.table);
+            let deletion = match written {
+                Some(table) if tokens[0].is("DELETE") => Some(Deletion::of(site, table, parsed.clauses.is_empty())),
+                _ => None,
+            };
+            let earlier = site.session.deletion.as_ref().filter(|one| written.is_some_and(|own| own.old == one.table));
+            unit.deletion_before = earlier.map(|one| one.text.clone());
             if let Some(after) = site.after(statement) {
                 reading.session = after;
             }
-            let deletion = unit.rewrite.uses.iter().find(|one| one.is_moved && one.writes && tokens[0].is("DELETE"));
-            reading.session.deleted_from = deletion.map(|one| one.table.old.clone());
+            reading.session.deletion = deletion;
             reading.units.push(unit);
         }
+        // Before the next script, the program may branch or change a variable.
+        reading.session.deletion = None;
         reading.session.database_variable = None;
     }
 

@@ -167,6 +167,9 @@ pub struct Files {
     pub read: Vec<File>,
     /// Those that could not be.
     pub unread: Vec<Unread>,
+    /// The folder that names are relative to, and the paths from it that were read.
+    pub(crate) root: PathBuf,
+    pub(crate) paths: Vec<PathBuf>,
 }
 
 impl Files {
@@ -175,7 +178,7 @@ impl Files {
     /// # Errors
     /// When one of the paths does not exist or is a file of no known kind, or a `.skein-engines` has a mistake.
     pub fn read(root: &Path, paths: &[PathBuf]) -> Result<Self> {
-        let mut files = Self::default();
+        let mut files = Self { root: root.to_owned(), paths: paths.to_vec(), ..Self::default() };
         for path in paths {
             let whole = root.join(path);
             let kind = whole.metadata().with_context(|| format!("{} cannot be read", path.display()))?;
@@ -184,7 +187,7 @@ impl Files {
             }
             let first = files.read.len();
             files.add(root, &whole, kind.is_dir());
-            attach_stated(root, &whole, &mut files.read[first..])?;
+            attach_stated(root, &whole, &mut files.read[first..], real)?;
         }
         files.read.sort_by(|one, other| one.name.cmp(&other.name));
         let mut seen = std::collections::HashSet::new();
@@ -216,7 +219,7 @@ impl Files {
             |path| path.to_string_lossy().into_owned(),
             |path| contents.get(path).cloned().ok_or_else(|| std::io::ErrorKind::NotFound.into()),
         );
-        Ok(Self { read, unread: Vec::new() })
+        Ok(Self { read, ..Self::default() })
     }
 
     /// The likely mistakes in the names and the lines of `.skein-engines`.
@@ -236,8 +239,7 @@ impl Files {
     }
 
     fn add(&mut self, root: &Path, path: &Path, is_folder: bool) {
-        let relative = path.strip_prefix(root).unwrap_or(path);
-        let name = relative.strip_prefix(".").unwrap_or(relative).to_string_lossy().into_owned();
+        let name = shown_name(root, path);
         let outcome = if is_folder { self.add_folder(root, path) } else { self.add_file(&name, path) };
         if let Err(error) = outcome {
             self.unread.push(Unread::of_file(name, error.to_string()));
@@ -247,25 +249,62 @@ impl Files {
     fn add_folder(&mut self, root: &Path, folder: &Path) -> Result<()> {
         for entry in folder.read_dir()? {
             let entry = entry?;
-            let (kind, path, name) = (entry.file_type()?, entry.path(), entry.file_name());
-            let is_output = || name == "target" && BUILDS.iter().any(|build| folder.join(build).exists());
-            let is_skipped =
-                || SKIPPED.iter().any(|one| name == *one) || is_output() || path.join("pyvenv.cfg").exists();
-            if kind.is_file() || (kind.is_dir() && !is_skipped()) {
+            let kind = entry.file_type()?;
+            let path = entry.path();
+            if kind.is_file() || (kind.is_dir() && !is_skipped(&path)) {
                 self.add(root, &path, kind.is_dir());
             }
         }
         Ok(())
     }
 
+    /// Adds a file that no longer exists at the path `below` the folder `scanned`, unless a scan would have skipped it.
+    pub(crate) fn add_deleted(
+        &mut self,
+        scanned: &Path,
+        below: &Path,
+        bytes: impl FnOnce() -> Result<Vec<u8>>,
+    ) -> Result<()> {
+        let mut folders = below.ancestors().skip(1).filter(|folder| folder.file_name().is_some());
+        if Language::of(below) == Language::Prose || folders.any(|folder| is_skipped(&scanned.join(folder))) {
+            return Ok(());
+        }
+        let path = scanned.join(below);
+        let name = shown_name(&self.root, &path);
+        let real = scanned.canonicalize()?.join(below);
+        let may_build_table =
+            real.extension().is_some_and(|ending| ["sql", "py", "csv"].iter().any(|one| ending == *one));
+        if may_build_table && real.ancestors().any(|folder| folder.join("dbt_project.yml").exists()) {
+            let why = "it was deleted or renamed in a dbt project, so the table that it built was not compared";
+            self.unread.push(Unread::of_file(name, why.to_owned()));
+            return Ok(());
+        }
+        let bytes = bytes()?;
+        let first = self.read.len();
+        if let Err(error) = self.add_content(&name, &path, bytes.len() as u64, None, || Ok(&bytes[..])) {
+            self.unread.push(Unread::of_file(name, error.to_string()));
+        }
+        attach_stated(&self.root, scanned, &mut self.read[first..], |_| Ok(real.clone()))
+    }
+
     fn add_file(&mut self, name: &str, path: &Path) -> Result<()> {
-        let mut language = Language::of(path);
         let metadata = path.metadata()?;
-        let size = metadata.len();
+        self.add_content(name, path, metadata.len(), metadata.modified().ok(), || std::fs::File::open(path))
+    }
+
+    fn add_content<R: Read>(
+        &mut self,
+        name: &str,
+        path: &Path,
+        size: u64,
+        modified: Option<SystemTime>,
+        open: impl FnOnce() -> std::io::Result<R>,
+    ) -> Result<()> {
+        let mut language = Language::of(path);
         if language == Language::Prose || language == Language::Data && size > MAX_FILE_BYTES {
             return Ok(());
         }
-        let mut file = std::fs::File::open(path)?;
+        let mut file = open()?;
         let mut bytes = Vec::new();
         (&mut file).take(HEAD_BYTES).read_to_end(&mut bytes)?;
         let is_utf16 = bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff");
@@ -284,19 +323,33 @@ impl Files {
             language = Language::Other;
         }
         file.read_to_end(&mut bytes)?;
-        self.read.push(File {
-            language,
-            path: path.to_owned(),
-            modified: metadata.modified().ok(),
-            ..File::new(name, bytes)
-        });
+        self.read.push(File { language, path: path.to_owned(), modified, ..File::new(name, bytes) });
         Ok(())
     }
 }
 
+fn shown_name(root: &Path, path: &Path) -> String {
+    let relative = path.strip_prefix(root).unwrap_or(path);
+    relative.strip_prefix(".").unwrap_or(relative).to_string_lossy().into_owned()
+}
+
+fn is_skipped(folder: &Path) -> bool {
+    let name = folder.file_name().unwrap_or_default();
+    let is_output = name == "target" && BUILDS.iter().any(|build| folder.with_file_name(build).exists());
+    is_output || SKIPPED.iter().any(|one| name == *one) || folder.join("pyvenv.cfg").exists()
+}
+
+fn real(path: &Path) -> Result<PathBuf> {
+    path.canonicalize().with_context(|| format!("{} cannot be read", path.display()))
+}
+
 /// Gives each file below `scanned` the nearest `.skein-engines` of its git repository, or the place where one belongs.
-fn attach_stated(root: &Path, scanned: &Path, files: &mut [File]) -> Result<()> {
-    let real = |path: &Path| path.canonicalize().with_context(|| format!("{} cannot be read", path.display()));
+fn attach_stated(
+    root: &Path,
+    scanned: &Path,
+    files: &mut [File],
+    locate: impl Fn(&Path) -> Result<PathBuf>,
+) -> Result<()> {
     let root = real(&root.join("."))?;
     let scanned = real(scanned)?;
     let outermost = scanned.ancestors().find(|folder| folder.is_dir()).unwrap_or(&root);
@@ -305,7 +358,7 @@ fn attach_stated(root: &Path, scanned: &Path, files: &mut [File]) -> Result<()> 
     let shown = |path: &Path| path.strip_prefix(&root).unwrap_or(path).to_string_lossy().into_owned();
     let mut by_home: HashMap<PathBuf, Arc<Stated>> = HashMap::new();
     for file in files {
-        let path = real(&file.path)?;
+        let path = locate(&file.path)?;
         let is_home = |folder: &&Path| file_in(folder).is_some() || folder.join(".git").exists();
         let home = path.ancestors().skip(1).find(is_home).unwrap_or(outermost);
         if !by_home.contains_key(home) {

@@ -8,6 +8,7 @@ use regex::Regex;
 use skein_model::shown::shortened;
 
 use super::runner::Runner;
+use crate::sql::writes::{MODE, MODE_KEY};
 
 /// The file's name, and the one that Notepad gives it.
 pub(crate) const NAMES: [&str; 2] = [".skein-engines", ".skein-engines.txt"];
@@ -23,9 +24,18 @@ pub(crate) struct Stated {
     pub(crate) name: String,
     pub(crate) airflow: Option<Version>,
     pub(crate) spark: Option<Version>,
-    /// Its whole content. Comments in it can settle statements.
-    pub(crate) text: String,
+    /// Whether every session of Spark begins in the static mode of overwriting.
+    pub(crate) is_mode_static: bool,
+    marks: Vec<StatedMark>,
     lines: Vec<Line>,
+}
+
+/// A comment that settles a statement of another file.
+#[derive(Debug)]
+struct StatedMark {
+    number: usize,
+    text: String,
+    path: String,
 }
 
 #[derive(Debug)]
@@ -39,7 +49,14 @@ pub(crate) struct Line {
 
 impl Stated {
     pub(crate) fn empty(name: &str) -> Self {
-        Self { name: name.to_owned(), airflow: None, spark: None, text: String::new(), lines: Vec::new() }
+        Self {
+            name: name.to_owned(),
+            airflow: None,
+            spark: None,
+            is_mode_static: false,
+            marks: Vec::new(),
+            lines: Vec::new(),
+        }
     }
 
     /// Reads the file at `path`, and checks that the folders that it names exist.
@@ -64,8 +81,12 @@ impl Stated {
     }
 
     pub(super) fn parse(name: &str, bytes: &[u8]) -> Result<Self> {
-        let mut stated = Self { text: decoded(bytes), ..Self::empty(name) };
+        let mut stated = Self::empty(name);
         for (number, line) in (1..).zip(decoded(bytes).replace("\r\n", "\n").split(['\n', '\r'])) {
+            if let Some(found) = pattern!(r"#\s*(skein:(?:checked|verified) \w+)(.*)").captures(line) {
+                let path = found[2].trim().replace('\\', "/").trim_start_matches("./").to_owned();
+                stated.marks.push(StatedMark { number, text: found[1].to_owned(), path });
+            }
             let line = pattern!(r"(?:^|\s)#.*").replace(line.trim_start_matches('\u{feff}'), "");
             if !line.trim().is_empty() {
                 stated
@@ -92,6 +113,10 @@ impl Stated {
             "hive" => Runner::Hive,
             "trino" | "presto" | "athena" | "impala" => Runner::OtherEngine,
             "other" | "mysql" | "postgres" | "postgresql" | "oracle" => Runner::OtherDatabase,
+            "static" | "dynamic" if subject == MODE_KEY || subject == MODE => {
+                self.is_mode_static = value == "static";
+                return Ok(());
+            }
             _ if subject.eq_ignore_ascii_case("airflow") => {
                 self.airflow = Some(version(&value).ok_or("expected a version like `airflow: 2.7`")?);
                 return Ok(());
@@ -116,7 +141,7 @@ impl Stated {
         Ok(())
     }
 
-    /// A warning for each function and each pattern that none of the files, given by path and text, has.
+    /// A warning for each function and each pattern that none of the files, given by path and text, has, and for each mark without a path.
     pub(super) fn unused(&self, files: &[(&str, Cow<'_, str>)]) -> Vec<String> {
         let is_used = |line: &Line| match line.subject.strip_suffix("()") {
             Some(name) => {
@@ -125,9 +150,18 @@ impl Stated {
             None => !line.subject.contains('*') || files.iter().any(|(path, _)| line.matcher.is_match(path)),
         };
         let unused = self.lines.iter().filter(|line| !is_used(line));
+        let pathless = self.marks.iter().filter(|mark| mark.path.is_empty()).map(|mark| {
+            format!("{}:{}: the mark has no effect: add the path of its file after it", self.name, mark.number)
+        });
         unused
             .map(|line| format!("{}:{}: {} matches nothing in the scanned files", self.name, line.number, line.subject))
+            .chain(pathless)
             .collect()
+    }
+
+    /// Whether it has a mark for the file with this path below its folder.
+    pub(crate) fn has_mark(&self, text: &str, path: &str) -> bool {
+        self.marks.iter().any(|mark| mark.text == text && mark.path == path)
     }
 
     pub(crate) fn runners(&self) -> impl Iterator<Item = Runner> {

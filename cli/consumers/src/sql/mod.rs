@@ -1,6 +1,7 @@
 //! Finds the tables of a statement, and the edits that make it work on the new ones.
 
 mod columns;
+pub(crate) mod deletion;
 pub(crate) mod moved;
 mod parse;
 mod scopes;
@@ -11,7 +12,6 @@ pub(crate) mod writes;
 use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 
-use skein_model::ids::TableName;
 use skein_protocol::consumers::TableMapping;
 
 use crate::code::{Code, Hole, open_blocks};
@@ -19,6 +19,7 @@ use crate::edit::{self, Edit};
 use crate::lexer::{self, Kind, Span, Token};
 use crate::names::{Named, Tables};
 use crate::repository::variables::Value;
+use deletion::Deletion;
 use statement::{Effect, Statement};
 
 const UNCERTAIN_NAME: &str =
@@ -44,8 +45,8 @@ pub(crate) struct Session {
     pub(crate) mode_set_at: usize,
     /// The value that the enclosing command or program gives to it. Edits do not rely on that, but checks do.
     pub(crate) outer_mode: Option<String>,
-    /// The table from whose new version the last statement deleted rows.
-    pub(crate) deleted_from: Option<TableName>,
+    /// The last statement of the current script, if it deletes rows of a new table.
+    pub(crate) deletion: Option<Deletion>,
 }
 
 /// A statement in its place.

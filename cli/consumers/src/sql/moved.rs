@@ -7,21 +7,25 @@ use super::statement::{Insert, Statement, Verb};
 use super::writes::{MODE, SHOW_COLUMNS, has_same_layout};
 use super::{Site, Use};
 use crate::checks::rules::{self, computed_columns};
+use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token};
 use crate::names::{Legacy, Tables, has_column, lost_name, was_partitioned};
 use crate::repository::runner::Runner;
 
 const UNKNOWN_VERB: &str = "Skein cannot check this statement on the new table: MSCK, ADD PARTITION and LOAD DATA fail on Iceberg, and a table that is created anew loses its layout";
 const STALE_ON_HIVE: &str =
-    "on Hive, the partition's old rows stay when it gets none: delete them in the statement before";
+    "on Hive, the partition's old rows stay when it gets none: delete them in the statement before, in the same script";
+const OTHER_DELETION: &str = "the DELETE before it must remove the rows of exactly this partition: compare each partition column with its value in the PARTITION clause, and with nothing else";
+const READS_OWN_ON_HIVE: &str = "on Hive, the partition's old rows stay when it gets none, and its query reads the table, so a DELETE before it may remove its input: put the query's rows into a staging table first";
 
-pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, found: &mut Use<'_>) {
+/// `others` are the statement's uses of tables in its queries.
+pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, others: &[Use<'_>], found: &mut Use<'_>) {
     let is_spark = site.tables.engine == LegacyEngine::Spark;
     if erases_all_partitions(site, statement, verb, found.table) {
         found.doubts.insert("it erases all partitions: delete only the rows that the old code replaced".to_owned());
     }
     match verb {
-        Verb::Insert(insert) => check_insert(site, statement, insert, found),
+        Verb::Insert(insert) => check_insert(site, statement, insert, others, found),
         Verb::Change => check_change(site.tokens, statement, found),
         Verb::Delete(_) => found.object("Iceberg has no partitions to drop: use DELETE FROM with a condition"),
         Verb::ShowPartitions(_) if is_spark => found.object("Iceberg has no SHOW PARTITIONS: query the table instead"),
@@ -54,7 +58,7 @@ pub(crate) fn check_catalog(tables: &Tables<'_>, runner: Runner, found: &mut Use
     }
 }
 
-fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, found: &mut Use<'_>) {
+fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, others: &[Use<'_>], found: &mut Use<'_>) {
     let (table, tokens) = (found.table, site.tokens);
     let items = |list: &Option<Span>| list.clone().map(|list| Cursor { tokens, at: 0 }.items(list)).unwrap_or_default();
     let name = |item: &Span| tokens[item.start].content();
@@ -68,13 +72,12 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, foun
     if insert.overwrites {
         let mut keys = table.columns.iter().filter(|column| column.partition);
         let names_partition = keys.all(|key| key.successor().is_some_and(is_fixed));
-        let is_emptied = site.session.deleted_from.as_ref() == Some(&table.old);
         found.faults.extend(match site.tables.engine {
             LegacyEngine::Spark => overwrite_fault(table, names_partition, site.known_mode()),
             // Hive always overwrites the partitions that get rows.
             LegacyEngine::Hive if table.is_repartitioned => Some(repartitioned(table)),
-            LegacyEngine::Hive if was_partitioned(table) && names_partition && !is_emptied => {
-                Some(STALE_ON_HIVE.to_owned())
+            LegacyEngine::Hive if was_partitioned(table) && names_partition => {
+                fault_on_hive(site, table, &partition, others).map(str::to_owned)
             }
             LegacyEngine::Hive => None,
         });
@@ -113,6 +116,25 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, foun
     }
 }
 
+/// What is wrong with an overwrite of one partition on Hive.
+fn fault_on_hive(
+    site: Site<'_, '_>,
+    table: &TableMapping,
+    partition: &[Span],
+    others: &[Use<'_>],
+) -> Option<&'static str> {
+    if others.iter().any(|one| one.is_moved && one.table.old == table.old) {
+        return Some(READS_OWN_ON_HIVE);
+    }
+    let is_in_same_branch = |end: usize| open_blocks(&site.code.original[end..site.tokens[0].start]) == Some(0);
+    match &site.session.deletion {
+        Some(deletion) if deletion.table == table.old && is_in_same_branch(deletion.end) => {
+            (!deletion.empties(site, table, partition)).then_some(OTHER_DELETION)
+        }
+        _ => Some(STALE_ON_HIVE),
+    }
+}
+
 /// What is wrong with an overwrite on Spark in `mode`. With `names_partition`, it gives a value to each old partition column.
 pub(crate) fn overwrite_fault(table: &TableMapping, names_partition: bool, mode: Option<&str>) -> Option<String> {
     let is_dynamic = mode == Some("dynamic");
@@ -134,7 +156,7 @@ pub(crate) fn repartitioned(table: &TableMapping) -> String {
     )
 }
 
-/// Whether it is a `TRUNCATE`, or a `DELETE` without a condition, of a partitioned table.
+/// Whether it is a `TRUNCATE`, or a `DELETE` without a condition on a column, of a partitioned table.
 ///
 /// The job may always have done that, or an edit may have put it in the place of an overwrite. The new code does not show which.
 pub(super) fn erases_all_partitions(
@@ -146,7 +168,11 @@ pub(super) fn erases_all_partitions(
     let cursor = Cursor { tokens: site.tokens, at: statement.verb_at };
     let is_whole = match verb {
         Verb::Same { writes } => *writes,
-        Verb::Change => cursor.sees("DELETE") && cursor.find("WHERE").is_none(),
+        Verb::Change => {
+            let condition = cursor.find("WHERE").map_or(&[][..], |keyword| &site.tokens[keyword + 1..]);
+            let may_be_column = |token: &Token<'_>| token.is_name() && !token.is("TRUE|FALSE|NULL|NOT|AND|OR|IS");
+            cursor.sees("DELETE") && !condition.iter().any(may_be_column)
+        }
         _ => false,
     };
     is_whole && was_partitioned(table)

@@ -16,6 +16,8 @@ use crate::names::{Legacy, has_same_shape, quoted};
 /// In `static` mode an overwrite of Iceberg replaces all that its `PARTITION` clause does not exclude; in `dynamic` mode, only
 /// partitions that get rows.
 pub(crate) const MODE: &str = "spark.sql.sources.partitionOverwriteMode";
+/// Its last part, which is also an option of a DataFrame's writer and a key of `.skein-engines`.
+pub(crate) const MODE_KEY: &str = "partitionOverwriteMode";
 
 pub(super) const SHOW_COLUMNS: &str = "Spark has no SHOW COLUMNS for Iceberg tables: use DESCRIBE";
 
@@ -85,7 +87,7 @@ pub(super) fn rewrite<'m>(
     let Some(mut found) = site.find(name, verb.writes(), rewrite) else { return };
     found.gives_rows &= statement::gives_rows(site.tokens) && !matches!(verb, Verb::CreateIfMissing);
     if found.is_moved {
-        moved::check(site, statement, verb, &mut found);
+        moved::check(site, statement, verb, &rewrite.uses, &mut found);
     } else if found.obstacles.is_empty() {
         let table = found.table;
         let mut writer = Writer { site, statement, name, found: &mut found, rewrite };
@@ -121,7 +123,7 @@ pub(super) fn rewrite<'m>(
 fn change(site: Site<'_, '_>, statement: &Statement, found: &mut Use<'_>) {
     found.gives_rows = statement::gives_rows(site.tokens);
     if found.is_moved {
-        moved::check(site, statement, &Verb::Change, found);
+        moved::check(site, statement, &Verb::Change, &[], found);
     } else if found.gives_rows && (computed_columns(found.table).next().is_some() || found.table.kept_rows.is_some()) {
         found.refuse("it updates or merges rows, to which no edit applies the policy's rules");
     } else {

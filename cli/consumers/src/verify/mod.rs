@@ -7,11 +7,12 @@ mod results;
 mod steps;
 mod writers;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use anyhow::Result;
 use skein_ledger::consumers::{ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
+use skein_model::ids::TableName;
 
 use crate::names::Tables;
 use crate::{Finding, Options, Scan};
@@ -143,6 +144,7 @@ impl Verifier<'_> {
             let is_plain = |step: &Step<'_>| step.setup.is_empty() && !matches!(step.body, Body::Writes(..));
             clean = before.iter().chain(&after).all(is_plain).then_some(sessions);
         }
+        note_removed(old, new);
         // Calls of DataFrames and sensors are no SQL. Their files were read again without a fault.
         for one in old
             .uses
@@ -152,8 +154,10 @@ impl Verifier<'_> {
             (one.consumer.level, one.evidence) =
                 (Some(ProofLevel::Parses), Some("it is no query or write that the engine could compare".to_owned()));
         }
-        note_uncompared(old, new, "it is changed or removed, and was not compared with new code");
-        note_uncompared(new, old, "it is new or changed, and was not compared with old code");
+        // A use that had moved already, and has changed, is shown with the new code.
+        let unmoved = old.uses.iter_mut().filter(|one| one.consumer.state != ConsumerState::Moved);
+        note_uncompared(unmoved, new, "it is changed or removed, and was not compared with new code");
+        note_uncompared(new.uses.iter_mut(), old, "it is new or changed, and was not compared with old code");
         new.uses.iter_mut().for_each(settle);
         Ok(())
     }
@@ -182,10 +186,36 @@ impl Verifier<'_> {
     }
 }
 
+/// The fingerprints of the uses, by file, table and whether they write.
+fn accesses(scan: &Scan) -> BTreeMap<(String, TableName, bool), Vec<String>> {
+    let mut all: BTreeMap<_, Vec<String>> = BTreeMap::new();
+    for Finding { consumer, fingerprint, .. } in &scan.uses {
+        all.entry((consumer.file.clone(), consumer.table.clone(), consumer.writes))
+            .or_default()
+            .push(fingerprint.clone());
+    }
+    all
+}
+
+/// Gives the lowest level to each use that was not run and is gone, where its file has fewer such uses than before.
+fn note_removed(old: &mut Scan, new: &Scan) {
+    let before = accesses(old);
+    let after = accesses(new);
+    for one in old.uses.iter_mut().filter(|one| one.evidence.is_none()) {
+        let access = (one.consumer.file.clone(), one.consumer.table.clone(), one.consumer.writes);
+        let remaining = after.get(&access).map_or(&[][..], Vec::as_slice);
+        if remaining.len() >= before[&access].len() || remaining.contains(&one.fingerprint) {
+            continue;
+        }
+        one.consumer.level = Some(ProofLevel::Parses);
+        one.evidence = Some("it was removed, or its file was deleted or renamed, so it was not compared".to_owned());
+    }
+}
+
 /// Gives the lowest level to each settled use that was not run, unless the other scan has the same code.
-fn note_uncompared(scan: &mut Scan, other: &Scan, evidence: &str) {
+fn note_uncompared<'a>(uses: impl Iterator<Item = &'a mut Finding>, other: &Scan, evidence: &str) {
     let known: HashSet<(&str, &str)> = other.uses.iter().map(|one| (&*one.consumer.file, &*one.fingerprint)).collect();
-    for one in scan.uses.iter_mut().filter(|one| one.consumer.level.is_none() && !one.consumer.state.is_left()) {
+    for one in uses.filter(|one| one.consumer.level.is_none() && !one.consumer.state.is_left()) {
         if !known.contains(&(&*one.consumer.file, &*one.fingerprint)) {
             one.consumer.level = Some(ProofLevel::Parses);
             one.evidence = Some(evidence.to_owned());

@@ -28,7 +28,8 @@ pub(crate) fn unpartitioned() -> Options {
 
 fn scan(options: &Options, name: &str, text: &str) -> Scan {
     let text = text.replace("WRITE_ALL", MOVED_OVERWRITE).replace("NEW", "lake.music_v2.cities").replace("MODE", MODE);
-    Scan::of(&files(&[(name, &text), ON_SPARK]), options)
+    let stated = if name.ends_with(".hql") { (STATED, "*: hive") } else { ON_SPARK };
+    Scan::of(&files(&[(name, &text), stated]), options)
 }
 
 fn mark_of(scan: &Scan) -> Option<String> {
@@ -120,11 +121,73 @@ fn an_overwrite_that_only_got_the_new_name_stays_open_until_its_mode_is_certain(
 }
 
 #[test]
+fn the_delete_before_an_overwrite_on_hive_must_remove_exactly_its_partition() {
+    let other = "exactly this partition";
+    for (condition, partition, reason) in [
+        ("dt = '1'", "dt='1'", ""),
+        ("(`DT` = '01')", "dt=01", ""),
+        ("dt = '${day}'", "dt='${day}'", ""),
+        ("dt IS NULL", "dt='__HIVE_DEFAULT_PARTITION__'", ""),
+        ("dt = '2'", "dt='1'", other),
+        ("dt = 'A'", "dt='a'", other),
+        ("dt >= '1'", "dt='1'", other),
+        ("dt = '1' OR true", "dt='1'", other),
+        ("dt = '1' AND id = '2'", "dt='1'", other),
+        ("id = '1'", "dt='1'", other),
+        ("1 = 1", "dt='1'", other),
+        ("dt = '${old}'", "dt='${day}'", other),
+        ("dt = ${day}", "dt='${day}'", other),
+        ("dt = '1' ${more}", "dt='1'", other),
+        ("dt = CAST('1' AS int)", "dt='1'", other),
+    ] {
+        let text = format!(
+            "DELETE FROM music_v2.cities WHERE {condition}; INSERT OVERWRITE TABLE music_v2.cities PARTITION ({partition}) SELECT 1"
+        );
+        judged(&options(), &[("a.hql", &text, reason)]);
+    }
+    let delete = "DELETE FROM music_v2.cities WHERE dt = '${day}';";
+    let insert = "INSERT OVERWRITE TABLE music_v2.cities PARTITION (dt='${day}') SELECT id FROM";
+    judged(
+        &options(),
+        &[
+            ("a.hql", &format!("{{% if a %}} {delete} {{% endif %}} {insert} x.y"), "old rows stay"),
+            ("a.sh", &format!("hive -e \"{delete}\"\nday=$2\nhive -e \"{insert} x.y\""), "old rows stay"),
+            ("a.hql", &format!("{delete} {insert} music_v2.cities"), "reads the table"),
+            ("a.sql", "DELETE FROM NEW WHERE 1 = 1", "erases all partitions"),
+            ("a.sql", "DELETE FROM NEW WHERE true", "erases all partitions"),
+        ],
+    );
+    let text = format!("{} {insert} x.y", delete.replace(" = ", " >= "));
+    let marked = format!("-- {}\n{text}", mark_of(&scan(&options(), "a.hql", &text)).unwrap());
+    assert!(scan(&options(), "a.hql", &marked).is_clean());
+    assert!(!scan(&options(), "a.hql", &marked.replace(">=", "<=")).is_clean());
+}
+
+#[test]
+fn the_rules_own_delete_fits_a_partition_of_any_type() {
+    for data_type in ["string", "int", "bigint", "date", "decimal(4,2)"] {
+        let mut options = options();
+        for column in &mut options.mapping.tables[1].columns {
+            column.partition = true;
+        }
+        options.mapping.tables[1].columns[1].data_type = data_type.to_owned();
+        for value in ["'1'", "01", "-1", "${day}", "'${day}'", "\"a-${day}\"", "NULL"] {
+            let old = format!("INSERT OVERWRITE TABLE music.towns PARTITION (id='a', dt={value}) SELECT 1");
+            let (scan, new) = rewrite_with(&options, &[("a.hql", &old), (STATED, "*: hive")]);
+            assert_eq!(states(&scan)[0].0, NeedsEdit, "{old}");
+            judged(&options, &[("a.hql", &new[0], ""), ("a.hql", &new[0].replace("id = 'a' AND", ""), "exactly")]);
+        }
+    }
+}
+
+#[test]
 fn a_writer_does_not_leave_the_list_by_getting_the_new_name() {
     judged(
         &options(),
         &[
             ("a.py", "load('NEW')", "no rule can check"),
+            ("a.py", "load('cities')", "no rule can check"),
+            ("a.sh", "./load.sh cities", "no rule can check"),
             ("a.sql", "OPTIMIZE NEW", "no rule can check"),
             ("a.sql", "MSCK REPAIR TABLE NEW", "fail on Iceberg"),
             ("a.sql", "ALTER TABLE NEW DROP PARTITION (dt='a')", "use DELETE"),
@@ -383,7 +446,14 @@ fn a_baseline_hides_no_writer_that_has_become_dangerous() {
 fn a_file_without_comments_has_its_mark_in_the_stated_engines() {
     let job = ("job.json", r#"{"target": "lake.music_v2.cities"}"#);
     let mark = Scan::of(&files(&[job]), &options()).uses[0].mark.clone().unwrap();
-    assert!(Scan::of(&files(&[job, (STATED, &format!("# {mark}"))]), &options()).is_clean());
+    let stated = format!("# {mark} job.json\r\n");
+    assert!(Scan::of(&files(&[job, (STATED, &stated)]), &options()).is_clean());
+    for copy in ["other.json", "old/job.json", "job.json.json"] {
+        assert!(!Scan::of(&files(&[(copy, job.1), (STATED, &stated)]), &options()).is_clean(), "{copy}");
+    }
+    let without_path = files(&[job, (STATED, &format!("# {mark}"))]);
+    assert!(!Scan::of(&without_path, &options()).is_clean());
+    assert!(without_path.warnings()[0].contains("add the path"));
 }
 
 #[test]

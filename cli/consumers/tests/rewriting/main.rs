@@ -350,7 +350,7 @@ fn a_table_that_keeps_its_name_is_marked_once_its_statement_is_edited() {
 #[test]
 fn bytes_that_are_no_utf8_and_a_byte_order_mark_stay() {
     let text = |name: &str| [b"\xef\xbb\xbf-- gr\xf6\xdfe\r\nSELECT id FROM ", name.as_bytes(), b"\r\n"].concat();
-    let files = Files { read: vec![File::new("a.sql", text("music.plays"))], unread: Vec::new() };
+    let files = Files::of(vec![File::new("a.sql", text("music.plays"))]).unwrap();
     assert_eq!(Scan::of(&files, &options()).rewritten(&files).read[0].bytes, text("lake.music_v2.plays"));
 }
 

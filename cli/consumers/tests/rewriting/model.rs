@@ -1,6 +1,7 @@
 //! A model's edit passes the same checks as any other, and stays open until an engine has verified it.
 
 use std::cell::RefCell;
+use std::process::Command;
 
 use skein_consumers::verify::{EngineSession, Rows, Verifier};
 use skein_consumers::{Files, Options, Scan};
@@ -120,5 +121,38 @@ fn changed_code_that_has_no_counterpart_is_shown_as_not_compared() {
         verifier(&options).verify(&mut before, &mut after).unwrap();
         assert_eq!(levels(&before), old_levels, "{old}");
         assert_eq!(levels(&after), new_levels, "{new}");
+    }
+}
+
+#[test]
+fn a_writer_that_was_deleted_or_renamed_since_the_revision_is_shown_as_not_compared() {
+    let old = "INSERT INTO music.towns SELECT 1, 2";
+    let moved = "INSERT INTO lake.music_v2.cities SELECT 1, 2";
+    for (options, writer, change) in [
+        (options(), old, "rm -r jobs/etl"),
+        (options(), old, "git mv jobs/etl/a.sql jobs/b.sql"),
+        (options(), old, "git mv jobs/etl/a.sql a.sql"),
+        (options(), old, "ln -sf ../../other.sql jobs/etl/a.sql"),
+        (options(), "MSCK REPAIR TABLE music.towns", "rm -r jobs/etl"),
+        (options(), moved, "rm -r jobs/etl"),
+        (options(), moved, "echo 'SELECT 1 FROM lake.music_v2.cities' >jobs/etl/a.sql"),
+        (kept_names(), old, "rm -r jobs/etl"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let script = format!(
+            "git init -q && mkdir -p jobs/etl jobs/node_modules && echo '*: spark' >{STATED} \
+             && echo '{writer}' | tee jobs/etl/a.sql jobs/node_modules/a.sql jobs/a.md other.sql outside.sql \
+             && git add . && git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -qm old \
+             && rm -r outside.sql jobs/node_modules jobs/a.md && {change}"
+        );
+        let ended = Command::new("sh").args(["-c", &script]).current_dir(&folder).output().unwrap();
+        assert!(ended.status.success(), "{ended:?}");
+        let now = Files::read(folder.path(), &["jobs".into()]).unwrap();
+        let mut before = Scan::of(&now.at_revision("HEAD").unwrap(), &options);
+        verifier(&options).verify(&mut before, &mut Scan::of(&now, &options)).unwrap();
+        let [gone] = &before.uses[..] else { panic!("{change}: {before:?}") };
+        assert_eq!(gone.consumer.file, "jobs/etl/a.sql");
+        assert_eq!(gone.consumer.level, Some(ProofLevel::Parses), "{writer}, {change}");
+        assert!(gone.evidence.as_ref().unwrap().contains("deleted or renamed"), "{gone:?}");
     }
 }

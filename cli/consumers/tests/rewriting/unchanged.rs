@@ -110,3 +110,23 @@ fn a_reader_waits_only_for_a_writer_and_a_writer_for_any_use_of_its_table() {
         );
     }
 }
+
+#[test]
+fn an_overwrite_of_one_partition_needs_no_set_where_every_session_is_stated_to_be_static() {
+    let job = |partition: &str| {
+        format!("STEPS = {{'a': \"INSERT OVERWRITE TABLE music.towns PARTITION ({partition}) SELECT 1\"}}")
+    };
+    let stated = "*: spark\npartitionOverwriteMode: static";
+    let dynamic = "spark-submit --conf spark.sql.sources.partitionOverwriteMode=dynamic a.py";
+    for (partition, stated, launcher, state) in [
+        ("dt='a'", stated, "", NeedsEdit),
+        ("dt='a'", "*: spark", "", NeedsPerson),
+        ("dt='a'", stated, dynamic, NeedsPerson),
+        ("dt", stated, "", NeedsPerson),
+    ] {
+        let job = job(partition);
+        let all = [("a.py", job.as_str()), ("run.sh", launcher), (crate::STATED, stated)];
+        let (scan, _) = crate::rewrite_with(&kept_names(), &all);
+        assert_eq!(crate::states(&scan)[0].0, state, "{all:?}");
+    }
+}

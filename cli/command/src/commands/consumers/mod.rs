@@ -337,8 +337,8 @@ fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifi
 
 /// Whether each use of an old table gave the same result, and nothing is open or uncompared in the new code.
 fn is_proved(old: &Scan) -> Result<bool> {
-    let uses = || old.uses.iter().map(|one| &one.consumer).filter(|one| one.state != ConsumerState::Moved);
-    if uses().next().is_none() && old.new_code.is_empty() {
+    let uses = || old.uses.iter().filter(|one| !one.is_done()).map(|one| &one.consumer);
+    if uses().next().is_none() && old.new_code.is_empty() && old.unread.is_empty() {
         bail!(
             "the old code has no use of an old table, so nothing was compared\nnext: if it is rewritten already, give --since REVISION"
         );

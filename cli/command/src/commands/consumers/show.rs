@@ -19,8 +19,7 @@ pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
     if output::document(format, scan)? {
         return Ok(());
     }
-    let mut text: String =
-        scan.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved).map(finding).collect();
+    let mut text: String = scan.uses.iter().filter(|one| !one.is_done()).map(finding).collect();
     if !scan.new_code.is_empty() {
         text += "\nIn the new code:\n";
         text.extend(scan.new_code.iter().map(finding));
@@ -36,7 +35,7 @@ pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
         fine.flat_map(|one| one.consumer.note.split("; ")).filter(|note| !note.is_empty()).collect();
     text.extend(notes.into_iter().map(|note| output::hanging("note: ", &one_line(note))));
     let mut levels = BTreeMap::<ProofLevel, usize>::new();
-    for one in scan.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved) {
+    for one in scan.uses.iter().filter(|one| !one.is_done()) {
         one.consumer.level.into_iter().for_each(|level| *levels.entry(level).or_default() += 1);
     }
     text += &set_aside(&scan.set_aside);

@@ -95,8 +95,7 @@ impl Checkout {
             let consumer = &one.consumer;
             json!({ "file": consumer.file, "oldLine": consumer.line, "table": consumer.table, "level": consumer.level, "evidence": one.evidence })
         };
-        let mut compared: Vec<&Finding> =
-            old.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved).collect();
+        let mut compared: Vec<&Finding> = old.uses.iter().filter(|one| !one.is_done()).collect();
         compared.sort_by_key(|one| one.consumer.level);
         Ok(json!({
             "proved": is_proved(&old)?, "results": Vec::from_iter(compared.into_iter().map(result)),

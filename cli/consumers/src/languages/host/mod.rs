@@ -233,8 +233,12 @@ impl<'a, 'm> Host<'a, 'm> {
                 return program.fit(text, unit);
             }
             program.fit(text, unit);
+            if mode::relies_on_stated_mode(*reader, unit) {
+                return;
+            }
             if unit.rewrite.mode.is_some() && self.is_exported(&flow) {
-                unit.rewrite.hold("another file can run it, without the mode of overwriting that it needs");
+                let why = "another file can run it, without the mode of overwriting that it needs";
+                unit.rewrite.hold(&format!("{why}{}", mode::alternative(unit)));
             }
             program.set_mode(&flow, unit, session, reader.repository.programs_set_mode);
         });

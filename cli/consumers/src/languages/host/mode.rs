@@ -5,8 +5,8 @@ use super::lexer::Program;
 use crate::code::indentation;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::Kind;
-use crate::reader::Unit;
 use crate::reader::script::mode_statements;
+use crate::reader::{Reader, Unit};
 use crate::repository::files::Language;
 use crate::repository::source::Source;
 use crate::sql::Session;
@@ -20,6 +20,29 @@ pub(crate) fn sets_mode(file: &Source<'_>) -> bool {
     matches!(file.language, Language::Python | Language::Scala | Language::Notebook) && file.text.lines().any(changes)
 }
 
+/// Drops a unit's need for the static mode, if the user states that every session has it and no code may change it.
+pub(super) fn relies_on_stated_mode(reader: Reader<'_, '_>, unit: &mut Unit<'_>) -> bool {
+    let stated = reader.source().stated;
+    if unit.rewrite.mode != Some("static") || !stated.is_mode_static || reader.repository.names_mode {
+        return false;
+    }
+    unit.rewrite.mode = None;
+    for found in unit.rewrite.uses.iter_mut().filter(|one| one.writes) {
+        found.change(format!("{} says that every session has that mode", stated.name));
+    }
+    true
+}
+
+/// The advice that ends the reason why a unit's mode cannot be set.
+pub(super) fn alternative(unit: &Unit<'_>) -> &'static str {
+    match unit.rewrite.mode {
+        Some("static") => {
+            "; if no cluster or code sets that mode, add `partitionOverwriteMode: static` to .skein-engines"
+        }
+        _ => "",
+    }
+}
+
 impl Program<'_> {
     /// Sets the mode around each `spark.sql(…)` that gets a statement. With `must_save`, the mode before it is known only at run time.
     pub(super) fn set_mode(&self, flow: &Flow, unit: &mut Unit<'_>, session: &Session, must_save: bool) {
@@ -30,7 +53,7 @@ impl Program<'_> {
         };
         match edits {
             Ok(edits) => unit.rewrite.edits.extend(edits.into_iter().flatten()),
-            Err(why) => unit.rewrite.hold(&format!("it needs `{set}` in its session, and {why}")),
+            Err(why) => unit.rewrite.hold(&format!("it needs `{set}` in its session, and {why}{}", alternative(unit))),
         }
     }
 

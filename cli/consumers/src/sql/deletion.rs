@@ -1,0 +1,122 @@
+//! Compares the `DELETE` before an overwrite on Hive with the partition that the overwrite names.
+//!
+//! Before `PARTITION (dt='${day}', hour=3)`, the condition `hour = 3 AND dt = '${day}'` fits. `dt = '${day}'` alone erases the
+//! other hours, and a further term leaves old rows behind.
+
+use skein_model::ids::TableName;
+use skein_protocol::consumers::{OldColumn, TableMapping};
+
+use super::Site;
+use crate::lexer::{Cursor, Kind, Span};
+use crate::names::Legacy;
+
+/// A `DELETE` from a new table.
+#[derive(Debug, Clone)]
+pub(crate) struct Deletion {
+    pub(crate) table: TableName,
+    /// The statement as the file has it.
+    pub(crate) text: String,
+    /// The position of its end in the file.
+    pub(crate) end: usize,
+    /// The terms of its condition, if it has only equalities of partition columns.
+    terms: Option<Vec<Equality>>,
+}
+
+#[derive(Debug, Clone)]
+struct Equality {
+    column: String,
+    /// Without quotes, and with the names of its variables. `None` is null.
+    value: Option<String>,
+    is_quoted: bool,
+    /// Whether it is a number that means the same with quotes.
+    is_number: bool,
+}
+
+impl Deletion {
+    /// With `is_whole`, no variable adds a clause to the statement.
+    pub(crate) fn of(site: Site<'_, '_>, table: &TableMapping, is_whole: bool) -> Self {
+        let bytes = site.bytes(&(0..site.tokens.len()));
+        let terms = match (Cursor { tokens: site.tokens, at: 0 }).find("WHERE") {
+            Some(keyword) if is_whole => conjunction(site, table, keyword + 1..site.tokens.len()),
+            _ => None,
+        };
+        Self { table: table.old.clone(), end: bytes.end, text: site.code.original[bytes].to_owned(), terms }
+    }
+
+    /// Whether it deletes exactly the rows of the partition with these items.
+    pub(super) fn empties(&self, site: Site<'_, '_>, table: &TableMapping, partition: &[Span]) -> bool {
+        let items: Option<Vec<Equality>> = partition.iter().map(|item| equality(site, table, item.clone())).collect();
+        let (Some(terms), Some(items)) = (&self.terms, items) else { return false };
+        // Without its quotes, 2025-01-02 is a subtraction.
+        let selects = |term: &Equality, item: &Equality| {
+            term.column == item.column
+                && term.value == item.value
+                && (term.is_quoted || term.is_number || !item.is_quoted)
+        };
+        terms.len() == items.len() && items.iter().all(|item| terms.iter().any(|term| selects(term, item)))
+    }
+}
+
+fn conjunction(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Vec<Equality>> {
+    let mut cursor = Cursor { tokens: &site.tokens[..span.end], at: span.start };
+    if let Some(and) = cursor.find("AND") {
+        let mut terms = conjunction(site, table, span.start..and)?;
+        terms.extend(conjunction(site, table, and + 1..span.end)?);
+        return Some(terms);
+    }
+    match cursor.group() {
+        Some(inner) if cursor.at == span.end => conjunction(site, table, inner),
+        _ => Some(vec![equality(site, table, span)?]),
+    }
+}
+
+/// Reads `column = value` or `column IS NULL`.
+fn equality(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Equality> {
+    let tokens = &site.tokens[..span.end];
+    let operator = Cursor { tokens, at: span.start }.find("=|==|IS")?;
+    let is_named = |old: &&OldColumn| {
+        let name = &tokens[without_cast(site, old, span.start..operator)];
+        matches!((name, old.successor()), ([name], Some(new)) if name.is_name() && name.content().eq_ignore_ascii_case(new))
+    };
+    let column = table.columns.iter().filter(|old| old.partition).find(is_named)?;
+    let value = without_cast(site, column, operator + 1..span.end);
+    let first = tokens[value.clone()].first()?;
+    let is_single = value.len() == 1;
+    let is_quoted = is_single && first.kind == Kind::Text;
+    let bytes = site.bytes(&value);
+    // Two placeholders that are filled by position need not get the same value.
+    let mut holes = site.code.holes_in(&bytes).iter();
+    if holes.any(|hole| ["{}", "%s", "%d", "?"].contains(&&site.code.original[hole.range.clone()])) {
+        return None;
+    }
+    let text = site.code.filled(bytes, |hole| Some(format!("${{{}}}", hole.name)));
+    let text = if is_quoted { text.get(1..text.len().saturating_sub(1))? } else { &text };
+    let is_null = is_single && first.is("NULL") || text == "__HIVE_DEFAULT_PARTITION__";
+    // A PARTITION clause names null with `=`, which in a condition selects no row.
+    let is_in_clause = (Cursor { tokens: site.tokens, at: 0 }).find("INSERT").is_some();
+    if tokens[operator].is("IS") != (is_null && !is_in_clause) {
+        return None;
+    }
+    Some(Equality {
+        column: column.name.clone(),
+        value: (!is_null).then(|| text.to_owned()),
+        is_quoted: is_quoted || is_null,
+        is_number: is_single && first.kind == Kind::Number && column.cast_type() != "string",
+    })
+}
+
+/// The operand of a cast to the column's own type, or else the whole span.
+fn without_cast(site: Site<'_, '_>, column: &OldColumn, span: Span) -> Span {
+    let mut cursor = Cursor { tokens: &site.tokens[..span.end], at: span.start };
+    if cursor.eat("CAST")
+        && let Some(inner) = cursor.group()
+        && cursor.at == span.end
+        && let Some(keyword) = (Cursor { at: inner.start, ..cursor }).find("AS")
+    {
+        let target: String = site.tokens[keyword + 1..inner.end].iter().map(|token| token.text).collect();
+        if target.eq_ignore_ascii_case(&column.cast_type().replace(' ', "")) {
+            return inner.start..keyword;
+        }
+    }
+    span
+}
