@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from mcp_session import connected
+from mcp_session import Skein, connected
 
 DYNAMIC = "SET spark.sql.sources.partitionOverwriteMode=dynamic;\n"
 
@@ -58,6 +58,31 @@ async def move() -> None:
         assert day["equal"], day
         assert "'a'" in day["window"], day
         assert "nowhere" in await skein.call("compare", fails=True, source="/nowhere", target=sides["target"])
+        assert "expression" in await skein.call("compare", fails=True, partitions="dt =", **sides)
+        assert "NOTHING_SELECTED" in await skein.call("compare", fails=True, include="none.*", **sides)
+        await compare_hides_contents(skein)
+
+
+async def compare_hides_contents(skein: Skein) -> None:
+    """Errors quote the files that they are about, and text files give names and types to their columns."""
+    files = {
+        "keys/0.json": ('{"id": 1, "by": {"a": 1}}', '{"id": 1, "by": {"secret1": 1}, "secret2": 2}'),
+        "headless/0.csv": ("id,name\n1,a\n", "id,secret3\n1,a\n"),
+        "damaged/0.csv": ("id,name\n1,a\n", 'id,name\n1,a,secret4\n2,"secret5\n'),
+    }
+    for name, (copied, _) in files.items():
+        Path("text/a.db", name).parent.mkdir(parents=True)
+        Path("text/a.db", name).write_text(copied)
+    subprocess.run(["skein", "copy", "text", "copied"], check=True, capture_output=True)
+    for name, (_, changed) in files.items():
+        Path("text/a.db", name).write_text(changed)
+    answer = await skein.call("compare", source="text", target="copied")
+    assert not answer["equal"]
+    assert len(answer["tables"]) == len(files), answer
+    assert "secret" not in json.dumps(answer), answer
+    for name in files:
+        error = await skein.call("compare", fails=True, source="text", target="copied", policy=f"text/a.db/{name}")
+        assert "secret" not in error, error
 
 
 async def verify() -> None:

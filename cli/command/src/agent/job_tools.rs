@@ -5,6 +5,8 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
+use skein_model::expr::{Expression, ExpressionErrors, Kind};
+use skein_model::problem::Code;
 
 use super::mcp::{McpTool, Server, ToolArguments, cut};
 use crate::args::TablesArgs;
@@ -18,6 +20,7 @@ const DATABASE: (&str, &str) = ("database", "The database of names that have non
 const VARIABLES: (&str, &str) =
     ("variables", "Values of variables that are set elsewhere, as NAME=VALUE, separated by commas");
 const ENGINE: (&str, &str) = ("engine", "`hive` if Hive runs the code whose engine is not known, and verifies it");
+const TEXT_COLUMNS: &str = "the names or types of the columns differ; text files give them from their contents, so ask the user to run `skein compare`";
 
 pub(super) static TOOLS: [McpTool; 4] = [
     McpTool {
@@ -93,6 +96,7 @@ fn checkout(server: &Server, given: &ToolArguments) -> Result<Checkout> {
 
 /// Runs `skein compare` as another process, because that command prints and handles Ctrl-C.
 fn compare(given: &ToolArguments) -> Result<Value> {
+    check_comparison(given)?;
     let mut command = Command::new(std::env::current_exe().context("this program's own path is not known")?);
     command.args(["compare", "--output=json"]).stdin(Stdio::null());
     for flag in ["include", "partitions", "policy", "catalog"] {
@@ -101,7 +105,15 @@ fn compare(given: &ToolArguments) -> Result<Value> {
     let ended = command.args(["--", given.text("source"), given.text("target")]).output();
     let ended = ended.context("`skein compare` cannot be started")?;
     if ended.stdout.is_empty() {
-        bail!("{}", String::from_utf8_lossy(&ended.stderr).trim());
+        // An error can quote any file that an argument names, so only a known code is taken from it.
+        let said = String::from_utf8_lossy(&ended.stderr);
+        let code = said.split(['[', ']']).rev().find_map(Code::named);
+        bail!(
+            "`skein compare` failed{}, and its message is withheld because it may quote values\n\
+             next: check that `policy` is a file of rules, and that `include` matches tables; a catalog needs `include`. \
+             Otherwise ask the user to run `skein compare` with the same arguments",
+            code.map(|code| format!(" with {code}")).unwrap_or_default()
+        );
     }
     let answer: Value = serde_json::from_slice(&ended.stdout).context("`skein compare` printed no document")?;
     let mut tables: Vec<Value> = answer["tables"].as_array().into_iter().flatten().map(without_values).collect();
@@ -109,15 +121,46 @@ fn compare(given: &ToolArguments) -> Result<Value> {
     Ok(cut(json!({ "equal": answer["equal"], "window": answer["window"], "tables": tables }), "tables"))
 }
 
+/// Explains the mistakes that the arguments show by themselves, since the command's own errors are withheld.
+fn check_comparison(given: &ToolArguments) -> Result<()> {
+    for name in ["source", "target", "policy", "catalog"] {
+        if let Some(place) = optional(given, name)
+            && !place.contains(':')
+            && !Path::new(&place).exists()
+        {
+            bail!("the {name} {place} does not exist\nnext: give an absolute path");
+        }
+    }
+    if let Some(window) = optional(given, "partitions")
+        && let Err(ExpressionErrors(errors)) = Expression::parse(&window, Kind::Row)
+    {
+        let messages: Vec<&str> = errors.iter().map(|error| error.message.as_str()).collect();
+        bail!("partitions: {}\nnext: write a condition, such as dt >= '2025-01-01'", messages.join("; "));
+    }
+    Ok(())
+}
+
 /// The parts of a table's report that have no values. The command reads the files directly, so it cannot know what a node would hide.
 fn without_values(report: &Value) -> Value {
+    let items = |list: &Value| list.as_array().cloned().unwrap_or_default();
+    // The keys of JSON, and a first line that is taken for a header, become the names of columns and fields.
+    let is_text = items(&report["noteKinds"]).iter().any(|note| note["topic"] == "text");
     let comparison = &report["comparison"];
-    let finding = |one: &Value| json!({ "partition": one["partition"], "what": one["what"], "cause": one["cause"], "columns": one["columns"] });
-    let findings: Vec<Value> = comparison["findings"].as_array().into_iter().flatten().map(finding).collect();
+    let finding = |one: &Value| {
+        let is_about_columns = one["partition"].is_null();
+        let what = if is_text && is_about_columns { &json!(TEXT_COLUMNS) } else { &one["what"] };
+        json!({ "partition": one["partition"], "what": what, "cause": one["cause"], "columns": one["columns"] })
+    };
+    let omission = |one: &Value| {
+        let column = if is_text || one["kind"] == "skippedText" { &Value::Null } else { &one["column"] };
+        json!({ "kind": one["kind"], "column": column, "count": one["count"], "examples": one["examples"] })
+    };
+    let findings: Vec<Value> = items(&comparison["findings"]).iter().map(finding).collect();
+    let omissions: Vec<Value> = items(&report["omissions"]).iter().map(omission).collect();
     let table = json!({
         "table": report["migration"]["row"]["dataset"], "result": comparison["result"], "findings": findings,
         "moreFindings": comparison["more"],
-        "errorCode": report["migration"]["problem"]["code"], "omissions": report["omissions"],
+        "errorCode": report["migration"]["problem"]["code"], "omissions": omissions,
     });
     cut(table, "findings")
 }
