@@ -27,7 +27,7 @@ async def move() -> None:
 
         diff = (await skein.call("edits", file="count.sql", **place))["diff"]
         subprocess.run(["git", "apply"], input=diff, text=True, cwd=folder, check=True)
-        needed = await skein.call("edits", file="load.sql", line="1", **place)
+        needed = await skein.call("edits", file="load.sql", line=scan["open"][0]["line"], **place)
         mask = next(column["sql"] for column in needed["tables"][0]["newColumns"] if column["name"] == "song")
         assert f"write song as {mask}" in needed["uses"][0]["edits"], needed
         assert "the table is lake.music.plays" in needed["uses"][0]["edits"], needed

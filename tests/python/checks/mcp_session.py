@@ -17,7 +17,7 @@ class Skein:
     instructions: str
     tools: list[str]
 
-    async def call(self, tool: str, fails: bool = False, **given: str) -> Any:
+    async def call(self, tool: str, fails: bool = False, **given: str | int) -> Any:
         result = await self.session.call_tool(tool, given)
         assert result.is_error == fails, result
         text = result.content[0].text

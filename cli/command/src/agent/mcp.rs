@@ -294,7 +294,11 @@ impl ServerHandler for Server {
         let unknown = || ErrorData::invalid_params(format!("there is no tool {}{hint}", one_line(&request.name)), None);
         let tool = self.tools().find(|tool| tool.name == request.name).ok_or_else(unknown)?;
         let server = self.clone();
-        let given = ToolArguments(request.arguments.unwrap_or_default());
+        let mut given = ToolArguments(request.arguments.unwrap_or_default());
+        // `scan` gives a line as a number.
+        if let Some(line) = given.0.get_mut("line").filter(|line| line.is_number()) {
+            *line = line.to_string().into();
+        }
         let answer = tokio::task::spawn_blocking(move || tool.call(&server, &given)).await;
         Ok(CallToolResponse::Complete(
             match answer.map_err(|error| ErrorData::internal_error(error.to_string(), None))? {

@@ -1,9 +1,10 @@
 //! The policy's rules that a job must apply once it writes the new table itself.
 
-use skein_protocol::consumers::{ColumnFate, NewColumn, TableMapping};
+use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use crate::lexer::{self, Cursor, FILLER, Kind, Token};
 use crate::names::Legacy;
+use crate::sql::Use;
 
 /// Describes an edit of a writer that leaves out the policy's filter and cleaning.
 pub(crate) const UNFILTERED: &str =
@@ -20,6 +21,30 @@ pub(crate) fn computed_columns(table: &TableMapping) -> impl Iterator<Item = &Ne
         // The default of an added column is only for the rows that were copied.
         None => new.sql.as_ref().is_none_or(|sql| sql.contains('`')),
     })
+}
+
+/// The source's columns whose values the policy masks or otherwise changes.
+pub(crate) fn changed_columns(table: &TableMapping) -> impl Iterator<Item = &OldColumn> {
+    table.columns.iter().filter(|old| matches!(old.now, ColumnFate::Changed(_)))
+}
+
+/// The fault of code that may take the new values of such a column for the old ones.
+pub(crate) fn computes_with(column: &OldColumn) -> String {
+    let name = column.successor().unwrap_or(&column.name);
+    format!(
+        "it computes with {name}, whose values the policy changes: write `{name} =` and then the policy's expression of the other value"
+    )
+}
+
+/// Why no rule can tell whether a writer of `table` must mask its rows, if it reads values that are masked already.
+pub(crate) fn reads_masked_values(table: &TableMapping, reads: &[Use<'_>]) -> Option<String> {
+    let is_read = |column: &&OldColumn| {
+        reads.iter().flat_map(|one| changed_columns(one.table)).any(|other| other.name == column.name)
+    };
+    let name = &changed_columns(table).find(is_read)?.name;
+    Some(format!(
+        "it reads a table whose {name} the policy has changed already: do not apply the rule a second time, but do apply it to rows from elsewhere"
+    ))
 }
 
 /// How a job must compute a column.

@@ -1,7 +1,7 @@
 //! Checks a statement that names the new table, whoever edited it: its overwrite, the order of its columns, and the policy's rules.
 
 use skein_model::connection::LegacyEngine;
-use skein_protocol::consumers::{ColumnFate, NewColumn, TableMapping};
+use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use super::statement::{Insert, Statement, Verb};
 use super::writes::{MODE, SHOW_COLUMNS, has_same_layout};
@@ -92,10 +92,18 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
     let positions = Positions { table, tokens, filled: &filled, earlier: &earlier };
     let lists = statement.body.clone().and_then(|body| select_lists(tokens, body));
     if has_same_layout(table) {
-        if lists.iter().flatten().any(|list| positions.misplaces_new_name(list)) {
+        let has_variable = |item: &Span| item.clone().any(|at| site.has_hole(at) && tokens[at].is_name());
+        let is_wrong = |list: &Vec<Span>| {
+            let is_whole = !statement.is_opaque && !list.iter().any(has_variable);
+            positions.misplaces_new_name(list) || is_whole && positions.contradicts(list)
+        };
+        if lists.iter().flatten().any(is_wrong) {
             found.doubts.insert(positions.demand());
         }
         return;
+    }
+    if let Some(why) = rules::reads_masked_values(table, others) {
+        return found.object(why);
     }
     // A partition's value that only changes its form is converted by the clause that gives it.
     let is_converted = |new: &NewColumn| {
@@ -114,6 +122,26 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
             found.doubts.insert(rules::unapplied(new));
         }
     }
+    for (item, new) in lists.iter().flat_map(|list| list.iter().zip(&filled)) {
+        let is_foreign = |old: &&OldColumn| !is_input(old, new) && has_name(&tokens[item.clone()], old);
+        for old in rules::changed_columns(table).filter(is_foreign) {
+            found.doubts.insert(format!("it may write the clear value of {} into {}", old.name, new.name));
+        }
+    }
+}
+
+/// Whether the policy makes a new column from this old one.
+fn is_input(old: &OldColumn, new: &NewColumn) -> bool {
+    old.successor() == Some(&new.name) || new.sql.as_ref().is_some_and(|sql| sql.contains(&format!("`{}`", old.name)))
+}
+
+fn has_name(tokens: &[Token<'_>], column: &OldColumn) -> bool {
+    tokens.iter().any(|token| token.is_name() && token.content().eq_ignore_ascii_case(&column.name))
+}
+
+/// Whether a condition has a word that may be a column or a variable.
+fn may_select(condition: &[Token<'_>]) -> bool {
+    condition.iter().any(|token| token.is_name() && !token.is("TRUE|FALSE|NULL|NOT|AND|OR|IS"))
 }
 
 /// What is wrong with an overwrite of one partition on Hive.
@@ -170,8 +198,7 @@ pub(super) fn erases_all_partitions(
         Verb::Same { writes } => *writes,
         Verb::Change => {
             let condition = cursor.find("WHERE").map_or(&[][..], |keyword| &site.tokens[keyword + 1..]);
-            let may_be_column = |token: &Token<'_>| token.is_name() && !token.is("TRUE|FALSE|NULL|NOT|AND|OR|IS");
-            cursor.sees("DELETE") && !condition.iter().any(may_be_column)
+            cursor.sees("DELETE") && !may_select(condition)
         }
         _ => false,
     };
@@ -181,7 +208,13 @@ pub(super) fn erases_all_partitions(
 fn check_change(tokens: &[Token<'_>], statement: &Statement, found: &mut Use<'_>) {
     let table = found.table;
     let clauses = statement.body.as_ref().map_or(0, |body| body.end)..tokens.len();
-    if was_partitioned(table) && clauses.clone().any(|at| Cursor { tokens, at }.eat("BY SOURCE THEN DELETE")) {
+    let deletes_all = |at: usize| {
+        let mut cursor = Cursor { tokens, at };
+        let action = if cursor.eat("BY SOURCE") { cursor.find("THEN") } else { None };
+        action
+            .is_some_and(|then| Cursor { tokens, at: then + 1 }.sees("DELETE") && !may_select(&tokens[cursor.at..then]))
+    };
+    if was_partitioned(table) && clauses.clone().any(deletes_all) {
         found.object("it would erase all other partitions: give NOT MATCHED BY SOURCE a condition");
     }
     if !found.gives_rows {
@@ -276,6 +309,29 @@ impl Positions<'_> {
         list.len() == self.filled.len() && list.iter().enumerate().all(fits)
     }
 
+    /// Whether a list has too many or too few items, or has a column's name elsewhere than in that column's place.
+    fn contradicts(&self, list: &[Span]) -> bool {
+        if list
+            .iter()
+            .any(|item| self.tokens[item.end - 1].is("*") || self.tokens[item.start].is("TRANSFORM|MAP|REDUCE"))
+        {
+            return false;
+        }
+        if list.len() != self.filled.len() {
+            // A function such as `explode` can give several columns.
+            let has_call = list.iter().flat_map(|item| &self.tokens[item.clone()]).any(|token| token.is("("));
+            return list.len() > self.filled.len() || !has_call;
+        }
+        let place = |item: &Span| {
+            let name = self.name_of(item)?;
+            let old = self.table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(&name));
+            let name = old.and_then(Legacy::successor).unwrap_or(&name);
+            self.filled.iter().position(|new| new.name.eq_ignore_ascii_case(name))
+        };
+        let places: Vec<Option<usize>> = list.iter().map(place).collect();
+        places.iter().flatten().any(|own| places[*own].is_some_and(|other| other != *own))
+    }
+
     /// Whether an item has the new name of another column. Only an edit can have given it that.
     fn misplaces_new_name(&self, list: &[Span]) -> bool {
         list.iter().zip(self.filled).any(|(item, column)| {
@@ -294,5 +350,8 @@ fn computes(tokens: &[Token<'_>], table: &TableMapping, column: &NewColumn, item
         [.., close, alias] if close.is(")") && alias.is_name() && !alias.is("END") => &item[..item.len() - 1],
         _ => item,
     };
-    rules::is_expression_of(table, column, value)
+    // The input may have any name, but not only that of another of the table's columns.
+    let named: Vec<&OldColumn> = table.columns.iter().filter(|old| has_name(value, old)).collect();
+    let has_own_input = named.is_empty() || named.iter().any(|old| is_input(old, column));
+    has_own_input && rules::is_expression_of(table, column, value)
 }

@@ -7,7 +7,7 @@ use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping, ViewMapping
 
 use super::statement::{self, DEFINES, Insert, Statement, Verb};
 use super::{Rewrite, Site, Use, moved};
-use crate::checks::rules::{UNFILTERED, computed_columns};
+use crate::checks::rules::{self, UNFILTERED, computed_columns};
 use crate::code::Code;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, Kind, Span};
@@ -322,6 +322,9 @@ impl<'m> Writer<'_, '_, 'm> {
                 (false, false) if table.partitioning.is_empty() => {}
                 (false, false) => self.mode("static", "in static mode, or old rows would stay when it has none"),
             }
+        }
+        if let Some(why) = rules::reads_masked_values(table, &self.rewrite.uses) {
+            return Err(why);
         }
         if table.kept_rows.is_some() {
             self.found.change(UNFILTERED);

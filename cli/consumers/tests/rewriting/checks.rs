@@ -11,7 +11,7 @@ const MASK: &str = "CAST(concat('*\\\\', right(`id`, 2)) AS string)";
 const MOVED_OVERWRITE: &str = "INSERT OVERWRITE TABLE lake.music_v2.cities PARTITION (dt) SELECT 1, 2";
 
 /// `music.towns` with its `id` masked by this SQL, or by a keyed hash.
-fn masked(sql: Option<&str>) -> Options {
+pub(crate) fn masked(sql: Option<&str>) -> Options {
     let mut options = options();
     let towns = &mut options.mapping.tables[1];
     towns.columns[0].now = serde_json::from_value(json!({ "changed": "id" })).expect("it is a fate");
@@ -26,19 +26,19 @@ pub(crate) fn unpartitioned() -> Options {
     options
 }
 
-fn scan(options: &Options, name: &str, text: &str) -> Scan {
+pub(crate) fn scan(options: &Options, name: &str, text: &str) -> Scan {
     let text = text.replace("WRITE_ALL", MOVED_OVERWRITE).replace("NEW", "lake.music_v2.cities").replace("MODE", MODE);
     let stated = if name.ends_with(".hql") { (STATED, "*: hive") } else { ON_SPARK };
     Scan::of(&files(&[(name, &text), stated]), options)
 }
 
-fn mark_of(scan: &Scan) -> Option<String> {
+pub(crate) fn mark_of(scan: &Scan) -> Option<String> {
     scan.uses.iter().map(|one| &one.mark).chain(scan.unread.iter().map(|one| &one.mark)).flatten().next().cloned()
 }
 
 /// Checks that each code is clean if its reason is empty, and otherwise needs a person for that reason.
 #[track_caller]
-fn judged(options: &Options, cases: &[(&str, &str, &str)]) {
+pub(crate) fn judged(options: &Options, cases: &[(&str, &str, &str)]) {
     for (name, text, reason) in cases {
         let scan = scan(options, name, text);
         let states = states(&scan);
@@ -73,6 +73,7 @@ fn an_overwrite_that_only_got_the_new_name_stays_open_until_its_mode_is_certain(
                 "MERGE INTO NEW t USING (SELECT 1 AS id) s ON false WHEN NOT MATCHED BY SOURCE THEN DELETE",
                 erases,
             ),
+            ("a.sql", "MERGE INTO NEW t USING x.y s ON false WHEN NOT MATCHED BY SOURCE AND true THEN DELETE", erases),
             ("a.sh", "spark-sql -e 'WRITE_ALL'", erases),
             ("a.sh", "spark-sql --conf MODE=dynamic -e 'WRITE_ALL'", ""),
             ("a.py", "spark.sql('WRITE_ALL')", erases),
@@ -112,6 +113,7 @@ fn an_overwrite_that_only_got_the_new_name_stays_open_until_its_mode_is_certain(
         &[
             ("a.sql", "SET MODE=dynamic; INSERT OVERWRITE TABLE NEW SELECT 1, 2", "has no partitions"),
             ("a.py", "df.writeTo('NEW').overwritePartitions()", "has no partitions"),
+            ("a.py", "df.writeTo('NEW').overwrite(day)", "only the rows that the old code replaced"),
         ],
     );
     judged(
@@ -170,7 +172,14 @@ fn the_rules_own_delete_fits_a_partition_of_any_type() {
         for column in &mut options.mapping.tables[1].columns {
             column.partition = true;
         }
-        options.mapping.tables[1].columns[1].data_type = data_type.to_owned();
+        let towns = &mut options.mapping.tables[1];
+        towns.columns[1].data_type = data_type.to_owned();
+        towns
+            .columns
+            .insert(0, serde_json::from_value(json!({ "name": "n", "type": "int", "now": { "kept": "n" } })).unwrap());
+        towns
+            .new_columns
+            .insert(0, serde_json::from_value(json!({ "name": "n", "type": "int", "sql": "`n`" })).unwrap());
         for value in ["'1'", "01", "-1", "${day}", "'${day}'", "\"a-${day}\"", "NULL"] {
             let old = format!("INSERT OVERWRITE TABLE music.towns PARTITION (id='a', dt={value}) SELECT 1");
             let (scan, new) = rewrite_with(&options, &[("a.hql", &old), (STATED, "*: hive")]);

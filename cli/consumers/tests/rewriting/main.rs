@@ -5,6 +5,7 @@ mod dbt;
 mod engines;
 mod hosts;
 mod listing;
+mod masks;
 mod mentions;
 mod model;
 mod unchanged;

@@ -26,6 +26,10 @@ fn described(finding: &Finding) -> Value {
         value["mark"] = Value::Null;
     }
     if let Some(fields) = value.as_object_mut() {
+        // In a list of open uses, the name `open` would mislead.
+        if let Some(is_mention) = fields.remove("open") {
+            fields.insert("isMention".to_owned(), is_mention);
+        }
         fields.retain(|_, value| !value.is_null());
     }
     value

@@ -157,7 +157,10 @@ pub(super) fn read<'m>(
     if unit.rewrite.uses.iter().any(|one| one.writes) {
         unit.known_mode = program.mode_at(call.method);
     }
-    unit.checked_text = Some(statement(program, call).to_owned());
+    // Any line of the program can change a DataFrame, so a mark vouches for the whole file.
+    if !unit.rewrite.uses.iter().any(|one| one.writes || !one.faults.is_empty()) {
+        unit.checked_text = Some(statement(program, call).to_owned());
+    }
     let name = program.function_name(call.method + 1);
     // Other libraries have a method `table` too.
     let is_shown = method != "table" || program.runner(call.method + 1) == Some(Runner::Spark);
@@ -199,8 +202,28 @@ fn list(items: impl IntoIterator<Item = String>) -> String {
 
 /// Whether the program has a name as a word.
 fn is_named(program: &Program<'_>, name: &str) -> bool {
-    let mut words = program.code.original.split(|c: char| !c.is_alphanumeric() && c != '_');
-    words.any(|word| word.eq_ignore_ascii_case(name))
+    has_word(program.code.original, name)
+}
+
+fn has_word(code: &str, name: &str) -> bool {
+    code.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word.eq_ignore_ascii_case(name))
+}
+
+/// The columns of the DataFrame that a call is made on, if the call before it lists them all as strings.
+fn listed_columns(program: &Program<'_>, call: &Call) -> Option<Vec<String>> {
+    let close = call.method - 2;
+    let open = program.parents[close]
+        .filter(|open| program.tokens[close].is(")") && program.calls(*open, "select|selectExpr|toDF"))?;
+    let name = |item: Range<usize>| {
+        let text = program
+            .text_at(item.start)
+            .filter(|text| text.tokens == item && program.code.holes_in(&text.range).is_empty())?;
+        let found = pattern!(r"(?:^|[\s.])`?(\w+)`?$").captures(&program.code.text[text.range.clone()])?;
+        Some(found[1].to_owned())
+    };
+    let names: Vec<String> =
+        program.cursor(open).items(open + 1..close).into_iter().map(name).collect::<Option<_>>()?;
+    (!names.is_empty()).then_some(names)
 }
 
 /// The whole statement that has a call.
@@ -348,19 +371,40 @@ fn check_moved(program: &Program<'_>, call: &Call, found: &mut Use<'_>) {
     let method = program.tokens[call.method].text;
     let mut after = program.cursor(call.arguments.end + 1);
     if !found.writes {
-        if method == "table" && !after.eat(". selectExpr") {
+        if method != "table" {
+            return;
+        }
+        let converts = after.eat(". selectExpr") && after.group().is_some();
+        if !converts {
             let named = table.columns.iter().filter(|old| is_named(program, &old.name));
             found.faults.extend(named.filter_map(|old| lost_name(table, &old.name)));
         }
+        let own = program.bytes(&(call.method..after.at));
+        let others = [&program.code.original[..own.start], &program.code.original[own.end..]];
+        for column in rules::changed_columns(table) {
+            let names = [column.name.as_str(), column.successor().unwrap_or(&column.name)];
+            if names.iter().any(|name| others.iter().any(|code| has_word(code, name))) {
+                found.object(rules::computes_with(column));
+            }
+        }
         return;
+    }
+    if let Some(names) = listed_columns(program, call) {
+        found.faults.extend(names.iter().filter_map(|name| lost_name(table, name)));
+        let kept = table.columns.iter().filter_map(Legacy::successor);
+        let missing = kept.filter(|new| !names.iter().any(|name| name.eq_ignore_ascii_case(new)));
+        found.faults.extend(missing.map(|new| format!("its DataFrame lacks the column {new}")));
     }
     let mode = chain(program, call).map(|(_, mode)| mode);
     found.faults.extend(match (method, mode.as_deref()) {
         ("writeTo", _) if after.eat(". append (") => None,
         ("writeTo", _) if after.eat(". overwritePartitions (") => table.is_repartitioned.then(|| repartitioned(table)),
         ("writeTo", _) if after.eat(". overwrite (") => was_partitioned(table).then(|| {
-            "its overwrite may erase other partitions: call overwritePartitions(), unless its condition is meant"
-                .to_owned()
+            let advice = match table.is_repartitioned {
+                true => "check that its condition selects only the rows that the old code replaced",
+                false => "call overwritePartitions(), unless its condition is meant",
+            };
+            format!("its overwrite may erase other partitions: {advice}")
         }),
         ("insertInto", Some("overwrite")) => {
             overwrite_fault(table, !was_partitioned(table), program.mode_at(call.method).as_deref())

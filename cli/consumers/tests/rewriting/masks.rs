@@ -1,0 +1,70 @@
+//! Moved code that would leak a masked value, mask it twice, or compare it with a clear one.
+
+use crate::checks::{judged, mark_of, masked, scan};
+use crate::options;
+
+const HASH: &str = "CAST(sha2(`id`, 256) AS string)";
+
+#[test]
+fn moved_code_that_computes_with_a_masked_column_stays_open() {
+    let changed = "whose values the policy changes";
+    judged(
+        &masked(Some(HASH)),
+        &[
+            ("a.sql", "SELECT dt FROM NEW WHERE id = 'a'", changed),
+            ("a.sql", "DELETE FROM NEW WHERE id IN ('a')", changed),
+            ("a.sql", "SELECT 1 FROM NEW c JOIN x.y s ON c.id = s.id", changed),
+            ("a.sql", "SELECT 1 FROM (SELECT id FROM NEW) c WHERE id = 'a'", changed),
+            ("a.sql", "SELECT upper(id) FROM NEW", changed),
+            ("a.py", "spark.table('NEW').filter(\"id = 'a'\")", changed),
+            ("a.py", "spark.table('NEW').selectExpr('id').filter(\"id = 'a'\")", changed),
+            ("a.sql", "SELECT id, c.id AS code FROM NEW c WHERE dt = 'a'", ""),
+            ("a.sql", "SELECT 1 FROM NEW c JOIN x.y s ON c.id = sha2(s.id, 256)", ""),
+            ("a.sql", "DELETE FROM NEW WHERE id = sha2('a', 256)", ""),
+            ("a.py", "spark.table('NEW').count()", ""),
+        ],
+    );
+}
+
+#[test]
+fn a_mask_must_get_its_own_clear_value_once() {
+    judged(
+        &masked(Some(HASH)),
+        &[
+            ("a.sql", "INSERT INTO NEW SELECT sha2(dt, 256) AS id, dt FROM x.y", "write id as"),
+            ("a.sql", "INSERT INTO NEW SELECT sha2(id, 256) AS id, id AS dt FROM x.y", "clear value of id"),
+            ("a.sql", "INSERT INTO NEW SELECT sha2(id, 256) AS id, 'b' FROM NEW", "a second time"),
+            ("a.sql", "INSERT INTO NEW SELECT id, 'b' FROM NEW", "a second time"),
+            ("a.sql", "INSERT INTO music.towns SELECT id, 'b' FROM music.towns", "a second time"),
+        ],
+    );
+}
+
+#[test]
+fn a_mark_on_a_dataframe_ends_when_the_code_that_makes_its_rows_changes() {
+    let options = masked(Some(HASH));
+    let job = "rows = df.selectExpr('sha2(id, 256) AS id', 'dt')\nrows.writeTo('NEW').append()";
+    let marked = format!("# {}\n{job}", mark_of(&scan(&options, "a.py", job)).unwrap());
+    assert!(scan(&options, "a.py", &marked).is_clean());
+    assert!(!scan(&options, "a.py", &marked.replace("sha2(id, 256) AS ", "")).is_clean());
+}
+
+#[test]
+fn a_writer_of_a_table_that_only_renames_columns_must_fill_each_with_its_own_values() {
+    let mut renamed = options();
+    renamed.mapping.tables[0].new_columns.remove(2);
+    let by_position = "goes by position";
+    judged(
+        &renamed,
+        &[
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT song, id, dt FROM x.y", by_position),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT id, dt FROM x.y", by_position),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT id, song, dt, more FROM x.y", by_position),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT a.id, b.id, dt FROM x.a, x.b", ""),
+            ("a.sql", "INSERT INTO lake.music_v2.plays SELECT explode(m), dt FROM x.y", ""),
+            ("a.py", "df.toDF('id', 'song', 'dt').writeTo('lake.music_v2.plays').append()", "use title"),
+            ("a.py", "df.select('id', 'dt').writeTo('lake.music_v2.plays').append()", "lacks the column title"),
+            ("a.py", "df.selectExpr('id', 'song AS title', 'dt').writeTo('lake.music_v2.plays').append()", ""),
+        ],
+    );
+}
