@@ -282,6 +282,16 @@ fn a_cutover_has_a_countdown_only_while_its_writers_wait() {
 }
 
 #[test]
+fn a_cutover_names_the_table_whose_round_waits_for_an_approval() {
+    let (mut scenario, ids) = published(&["a"], "{}");
+    let cutover = Cutover::new(1, "q".into(), ids.clone(), CutoverSettings::default(), "ann");
+    let problem = |scenario: &Scenario| CutoverView::of(&scenario.state, &cutover, 0).tables[0].problem.clone();
+    assert_eq!(problem(&scenario), None);
+    change(&mut scenario, ids[0], |table| table.phase = Phase::Approval);
+    assert_eq!(problem(&scenario).unwrap().why, "a round of the table waits for an approval");
+}
+
+#[test]
 fn a_kind_of_a_later_release_is_read() {
     assert_eq!(serde_json::from_str::<NextKind>(r#""celebrate""#).unwrap(), NextKind::Unknown);
 }

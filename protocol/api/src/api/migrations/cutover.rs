@@ -8,7 +8,7 @@ use skein_decisions::lifecycle::staging;
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_model::source::with_window;
 
@@ -157,7 +157,11 @@ impl CutoverView {
             dataset: table.dataset.clone(),
             target: if settings.rename { &table.dataset } else { &table.target }.clone(),
             summary: summary(state, table, &settings),
-            problem: table.problem.as_deref().filter(|_| table.phase != Phase::Committed).cloned(),
+            problem: match table.phase {
+                Phase::Committed => None,
+                Phase::Approval if !step.is_end() => Some(awaits_approval(table)),
+                _ => table.problem.as_deref().cloned(),
+            },
         };
         let is_given_up = matches!(step, S::Resume | S::Aborted);
         let is_shown = |one: &S| match one {
@@ -234,6 +238,13 @@ impl CutoverView {
     pub(crate) fn end_of_quiet_time(cutover: &Cutover) -> Option<u64> {
         (cutover.step == CutoverStep::Quiet).then(|| cutover.since().saturating_add(cutover.settings.quiet_millis))
     }
+}
+
+/// The obstacle of a table whose round waits for a person, which the cut-over would otherwise wait for in silence.
+fn awaits_approval(table: &Migration) -> Problem {
+    let next = "`skein show TABLE` shows what the round would do. Approve or reject it";
+    Problem::new(Code::WrongPhase, "the cut-over", "a round of the table waits for an approval", next)
+        .of(&table.dataset)
 }
 
 fn summary(state: &State, table: &Migration, settings: &CutoverSettings) -> String {

@@ -152,7 +152,8 @@ fn suggest_after_preview(client: &Client, preview: &CutoverView, tables: &[Migra
     let step = if preview.problem.is_none() {
         next_step::matching(client, NextKind::CutOver, tables)
     } else {
-        if preview.tables.len() > 1 && preview.tables.iter().any(|table| table.problem.is_none()) {
+        let blocked = preview.tables.iter().filter(|table| table.problem.is_some()).count();
+        if (1..preview.tables.len()).contains(&blocked) {
             note!("\nWith --skip-blocked, the other tables go ahead.");
         }
         let blocked = preview.tables.iter().find(|table| table.problem.is_some()).or(preview.tables.first());
