@@ -28,7 +28,7 @@ fn spoil_other_days(table: &Path) -> usize {
     let mut files = contents(table);
     files.retain(|path, bytes| bytes.starts_with(b"PAR1") && !path.to_string_lossy().contains(PLANTED_DAY));
     for (path, bytes) in &files {
-        fs::write(path, vec![b'x'; bytes.len()]).unwrap();
+        fs::write(path, vec![b'x'; bytes.len()]).expect("the file can be written");
     }
     files.len()
 }

@@ -173,7 +173,10 @@ impl StepSubject<'_> {
         let mut summary = format!("{lacks} rows that a job wrote to the old table. Move that job to the new table.");
         let refusal = self.first.following.as_ref().and_then(|following| following.task_problem.as_deref());
         if self.first.late_files().is_some_and(|files| files.stray_count > 0) {
-            summary.push_str(" Some files belong to no partition, so first add their partitions to the old table.");
+            summary.push_str(match self.first.published_window() {
+                None => " Some files belong to no partition, so first add their partitions to the old table.",
+                Some(_) => " Skein copies no rows outside the window: write those yourself, and remove them from the old table.",
+            });
         } else if let Some(problem) = refusal.filter(|problem| Some(*problem) != self.first.problem.as_deref()) {
             summary.push_str(&format!(" The last request was refused: {}.", problem.why));
         }

@@ -84,8 +84,11 @@ pub fn partitions(
             return problem.map_or(Ok(late), Err);
         }
     };
-    let next =
+    let mut next =
         "removals are never copied. If a job wrote by path, add its partitions to the old table first".to_owned();
+    if index.rules.source.reading.window.is_some() {
+        next.insert_str(0, "write rows outside the window to the new table yourself. Inside it, ");
+    }
     Err(Problem { next, ..refusal(why) })
 }
 

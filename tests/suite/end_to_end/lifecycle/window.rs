@@ -26,8 +26,8 @@ fn source_file(world: &World, day: u32) -> PathBuf {
 
 /// Overwrites a file with as many bytes of garbage, and returns what it had.
 fn spoil(file: &Path) -> Vec<u8> {
-    let bytes = fs::read(file).unwrap();
-    fs::write(file, vec![0; bytes.len()]).unwrap();
+    let bytes = fs::read(file).expect("the file exists");
+    fs::write(file, vec![0; bytes.len()]).expect("the file can be written");
     bytes
 }
 
@@ -45,7 +45,7 @@ fn with_window(world: &World, verb: &str, window: &str, more: &str) -> Answer {
 
 /// Evaluates a Python expression over the table as pyiceberg loads it from `catalog`.
 fn eval(world: &World, catalog: &Path, expression: &str) -> Value {
-    world.readers.document("lake.py", &["--catalog", catalog.to_str().unwrap(), "eval", PLAYS, expression])
+    world.readers.document("lake.py", &["--catalog", &catalog.to_string_lossy(), "eval", PLAYS, expression])
 }
 
 fn rows_by_day(world: &World, catalog: &Path) -> Value {
@@ -161,6 +161,17 @@ fn a_comparison_takes_the_windows_rows_from_a_table_that_is_partitioned_otherwis
 }
 
 #[test]
+fn a_comparison_blames_keep_one_for_rows_that_lost_to_rows_outside_the_window() {
+    let world = World::empty();
+    write(&world, &[("dt=1/a", 100), ("dt=2/a", 100)], "");
+    let rules = "--policy - <<<'{ clean: [{ keepOne: { key: [id], orderBy: [{ column: dt, direction: desc }] } }], \
+        schema: { cast: [{ column: dt, type: int }] }, validate: { tolerances: { removedRowsPercent: 60 } } }'";
+    alone(&world, &format!("copy legacy/warehouse lake {rules}")).ended_with(0);
+    let found = with_window(&world, "compare", "dt = 1", rules).ended_with(3).stdout;
+    assert!(found.contains("keepOne, which sees only the window"), "{found}");
+}
+
+#[test]
 fn a_window_that_cannot_be_kept_is_refused_by_name() {
     let world = four_days();
     assert_refused(&with_window(&world, "copy", "id > 300", ""), "id is not one of the table's partition columns");
@@ -195,6 +206,8 @@ fn a_cutover_asks_about_the_window_and_the_retirement_keeps_the_partitions_outsi
 
     let narrower = policy_with(SINCE_3, "").replace("settle: 1s", "settle: 1s, maxDropPercent: 100");
     cli.apply(&narrower);
+    let behind = cli.run(&["verify", PLAYS]).ended_with(3).stdout;
+    assert!(behind.contains("it has left the window"), "{behind}");
     cli.run(&["sync", PLAYS]);
     until("the round asks", || (cli.phase(PLAYS) == "approval").then_some(()));
     assert!(follow(cli)["question"].to_string().contains("outside the window"), "{:#}", follow(cli));
@@ -228,7 +241,10 @@ fn a_cutover_asks_about_the_window_and_the_retirement_keeps_the_partitions_outsi
     cli.apply(&narrower);
     write(&world, &[("dt=1/late", 1_000)], "");
     until("the probation alerts", || (cli.outcome(PLAYS).1 == "LATE_WRITE").then_some(()));
-    assert_refused(&cli.run(&["sync", PLAYS, "--late"]), "window");
+    assert_refused(&cli.run(&["sync", PLAYS, "--late"]), "write rows outside the window to the new table yourself");
+    assert!(follow(cli)["missingRows"]["next"].to_string().contains("remove their files from the old table"));
+    fs::remove_file(world.warehouse().join("music.db/plays/dt=1/late")).unwrap();
+    until("no rows are missing", || follow(cli)["missingRows"].is_null().then_some(()));
     assert_eq!(rows_by_day(&world, &world.catalog()), three);
 }
 

@@ -38,7 +38,15 @@ impl MissingRows {
         let table = if is_plain_name(&migration.dataset) { migration.dataset.to_string() } else { "TABLE".to_owned() };
         let mut next = format!("copy the rows with `skein sync {table} --late`");
         if files.is_some_and(|files| files.stray_count > 0) {
-            next.insert_str(0, "add the files' partitions to the old table, then ");
+            match migration.published_window() {
+                None => next.insert_str(0, "add the files' partitions to the old table, then "),
+                Some(window) => {
+                    next = format!(
+                        "write the rows outside the window ({window}) to the new table yourself if it needs them, and \
+                         remove their files from the old table. For the others, {next}"
+                    );
+                }
+            }
         }
         Some(Self { summary, next, files: files.cloned() })
     }

@@ -5,7 +5,7 @@ use skein_model::data_plane::VerifiedBatch;
 use skein_model::ids::{Run, TableName};
 use skein_model::lifecycle::TargetVersion;
 use skein_model::plan::comparison::{FURTHER_PARTITIONS, PlannedComparison, WHOLE_TABLE};
-use skein_model::plan::{Origin, Plan};
+use skein_model::plan::{Origin, Plan, Rule};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_model::source::DescribedBy;
@@ -14,6 +14,8 @@ use skein_model::sums::RowSum;
 use super::causes::{self, PartitionSides};
 use super::{Findings, SampleRow, VerificationReport, counts, target_name};
 use crate::lifecycle::TableIndex;
+
+const KEYS_ACROSS_WINDOW: &str = "keepOne, which sees only the window: the table may have kept rows of other partitions instead. Compare the whole table";
 
 impl Findings {
     /// The findings of a comparison, from the results of its last stage.
@@ -35,6 +37,8 @@ impl Findings {
         findings.sums = vec![("source, after the rules".to_owned(), total(0)), ("table".to_owned(), total(1))];
         sides.retain(|_, [source, table]| source.all != table.all);
         let moved = causes::of_moved_rows(&sides);
+        let has_keys_across_window = plan.source.reading.window.is_some()
+            && plan.rules.iter().any(|planned| matches!(planned.rule, Rule::KeepOne { .. }));
         for (partition, both @ [source, table]) in &sides {
             let mut name = target_name(&findings.index, partition);
             // The table may have a value that should be masked in any column.
@@ -44,7 +48,9 @@ impl Findings {
             findings.add_of(Comparison::Differs, name, counts(source.all, table.all), Some((*partition).to_owned()));
             if source.all.rows != table.all.rows {
                 let of_files = || causes::of_files(both, |file| file_name(plan, planned, file));
-                findings.blame_last(moved.map(str::to_owned).or_else(of_files));
+                let by_window =
+                    (has_keys_across_window && table.all.rows < source.all.rows).then_some(KEYS_ACROSS_WINDOW);
+                findings.blame_last(moved.or(by_window).map(str::to_owned).or_else(of_files));
             }
         }
         for file in batches.iter().flat_map(|batch| &batch.damaged) {

@@ -223,9 +223,11 @@ impl Findings {
     /// Notes source partitions that have changed.
     pub fn changed<'a>(&mut self, changed: impl IntoIterator<Item = &'a Partition>) {
         let known = self.index.partitions();
+        let has_window = self.index.rules.source.reading.window.is_some();
         for partition in changed {
             let what = match known.contains_key(partition) {
                 _ if self.index.held.contains(partition) => "it is rolled back",
+                true if has_window => "its source files have changed since they were copied, or it has left the window",
                 true => "its source files have changed since they were copied",
                 false => "it is not copied yet",
             };
