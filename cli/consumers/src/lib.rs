@@ -21,6 +21,7 @@ mod languages;
 mod lexer;
 mod mentions;
 mod model;
+mod model_proof;
 mod names;
 mod reader;
 pub mod report;

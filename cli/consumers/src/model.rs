@@ -8,88 +8,41 @@ use skein_model::ids::TableName;
 use skein_model::shown::shortened;
 use skein_protocol::consumers::{RewriteQuestion, RewriteReply, TableMapping};
 
-use crate::checks::marks::{BY_MODEL, Mark, fingerprint};
+use crate::checks::marks::{BY_MODEL, fingerprint};
 use crate::checks::verdict::Outcome;
 use crate::code::{Code, indentation};
 use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::Span;
 use crate::names::{MOVED_MARK, Tables};
+use crate::reader::mark::Mark;
 use crate::reader::{Reader, Unit};
 use crate::repository::runner::Runner;
 use crate::sql::{self, Session, Use};
-use crate::verify::{Verdict, Verifier};
-use crate::{Files, Options, Scan};
 
 /// Most replies for one statement.
 const MAX_REPLIES: usize = 3;
 
-type Ask<'a> = &'a dyn Fn(&RewriteQuestion) -> Result<RewriteReply>;
+pub(crate) type Ask<'a> = &'a dyn Fn(&RewriteQuestion) -> Result<RewriteReply>;
 
 /// The replies so far, by the positions of the file and of the statement.
 pub(crate) struct Consultation<'a> {
-    ask: Ask<'a>,
-    exchanges: HashMap<(usize, usize), Exchange>,
+    pub(crate) ask: Ask<'a>,
+    pub(crate) exchanges: HashMap<(usize, usize), Exchange>,
 }
 
 #[derive(Default)]
-struct Exchange {
+pub(crate) struct Exchange {
     /// Each rejected reply, with the reason.
-    rejected: Vec<(String, String)>,
+    pub(crate) rejected: Vec<(String, String)>,
     /// Why the model has given up.
     declined: Option<String>,
     /// The last reply, if it has failed no check.
-    accepted: Option<String>,
+    pub(crate) accepted: Option<String>,
     /// The engine's verdict on that reply.
-    proof: Option<Verdict>,
-}
-
-impl Scan {
-    /// Scans with the model's edits for statements that no rule can rewrite. With a verifier, each such edit runs on the engine.
-    ///
-    /// # Errors
-    /// When `ask` fails, or the engine cannot be reached.
-    pub fn with_model(files: &Files, options: &Options, ask: Ask<'_>, verifier: Option<&Verifier<'_>>) -> Result<Self> {
-        let mut model = Consultation { ask, exchanges: HashMap::new() };
-        loop {
-            let scan = Self::consulting(files, options, &mut model)?;
-            match verifier {
-                Some(verifier) if scan.uses.iter().any(|one| model.is_untried(one)) => {
-                    model.verify(scan, files, verifier)?
-                }
-                _ => return Ok(scan),
-            }
-        }
-    }
+    pub(crate) proof: Option<(ProofLevel, String)>,
 }
 
 impl Consultation<'_> {
-    fn is_untried(&self, finding: &crate::Finding) -> bool {
-        let is_open = |exchange: &Exchange| exchange.accepted.is_some() && exchange.proof.is_none();
-        finding.consumer.by_model && self.exchanges.get(&finding.place).is_some_and(is_open)
-    }
-
-    /// Gives each untried reply a verdict, or rejects it.
-    fn verify(&mut self, mut scan: Scan, files: &Files, verifier: &Verifier<'_>) -> Result<()> {
-        let mut new = Scan::of(&scan.rewritten(files), verifier.options);
-        let edited: BTreeSet<String> =
-            scan.uses.iter().filter(|one| self.is_untried(one)).map(|one| one.consumer.file.clone()).collect();
-        scan.scripts.retain(|name, _| edited.contains(name));
-        // The reasons go to the model, which must see no values.
-        Verifier { conceals_values: true, ..*verifier }.verify(&mut scan, &mut new)?;
-        for finding in &scan.uses {
-            if !self.is_untried(finding) {
-                continue;
-            }
-            let exchange = self.exchanges.entry(finding.place).or_default();
-            let evidence = finding.evidence.clone().unwrap_or_else(|| "it was not run".to_owned());
-            match finding.consumer.level.unwrap_or(ProofLevel::Parses) {
-                ProofLevel::Differs => exchange.rejected.extend(exchange.accepted.take().map(|sql| (sql, evidence))),
-                level => exchange.proof = Some((level, evidence)),
-            }
-        }
-        Ok(())
-    }
-
     /// Gives a held statement the model's edit, if one passes the checks.
     pub(crate) fn consult(&mut self, reader: Reader<'_, '_>, unit: &mut Unit<'_>) -> Result<()> {
         let tables = reader.repository.tables(unit.runner());

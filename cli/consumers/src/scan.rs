@@ -11,8 +11,7 @@ use skein_protocol::consumers::TableMapping;
 
 use crate::Options;
 use crate::aside::{self, AsideReason, SetAside};
-use crate::checks::marks::{self, FileCode, Mark};
-use crate::checks::unchanged;
+use crate::checks::marks::{self, FileCode};
 use crate::checks::verdict::Outcome;
 use crate::code::{indentation, line_start};
 use crate::edit::{self, COMMENT, Edit, Nesting};
@@ -21,15 +20,17 @@ use crate::languages::{self, dbt, host};
 use crate::mentions::{self, Finder};
 use crate::model::Consultation;
 use crate::names::Tables;
+use crate::reader::mark::Mark;
+use crate::reader::unchanged;
 use crate::reader::{Reader, Reading, Repository, Unit};
 use crate::repository::engine::{self, Engine, Question};
 use crate::repository::files::{Files, Language};
 use crate::repository::runner::Runner;
 use crate::repository::source::Source;
+use crate::repository::stated::MODE_KEY;
 use crate::repository::variables::Variables;
 use crate::repository::versions::{self, CommonSql, SPARK_SINCE};
 use crate::sql::Use;
-use crate::sql::writes::MODE_KEY;
 use crate::{jobs, sharing, surroundings};
 
 /// The stack of a thread: enough for the tree of the longest statement.

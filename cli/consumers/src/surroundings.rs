@@ -6,10 +6,10 @@ use std::ops::Range;
 use skein_protocol::consumers::TableMapping;
 
 use crate::aside::AsideReason;
-use crate::checks::unchanged;
 use crate::code::{Hole, line_start, range_in};
 use crate::mentions::{BEFORE_TABLES, expects_table, is_word_char, may_write, words_before};
 use crate::names::{Named, WILDCARD, fits, path};
+use crate::reader::unchanged;
 use crate::reader::{Reader, Reading};
 use crate::repository::files::Language;
 use crate::repository::settings::is_comment;

@@ -1,4 +1,4 @@
-//! Comments that settle a statement which Skein cannot check from its text.
+//! Applies the marks that settle a statement which Skein cannot check from its text.
 //!
 //! A mark has a fingerprint of the statement, of the mode, the `DELETE` and the temporary views that it relies on, and of its
 //! tables' rules. It stops counting when any of them changes.
@@ -10,44 +10,19 @@ use serde_json::json;
 use skein_model::hash::Hash256;
 use skein_protocol::consumers::TableMapping;
 
-use super::rules;
 use crate::code::line_start;
 use crate::mentions::is_word_char;
 use crate::names::MOVED_MARK;
+use crate::reader::mark::Mark;
 use crate::reader::{Reader, Reading, Unit};
 use crate::repository::source::Source;
 use crate::sql::Use;
+use crate::sql::rules;
 
 /// The comment above a statement that a model wrote.
 pub(crate) const BY_MODEL: &str = "skein: a model wrote this statement";
 const UNVERIFIED: &str =
     "a model wrote it, and no engine has verified it: run `skein consumers verify --since REVISION`";
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mark {
-    /// A person vouches for the statement.
-    Checked,
-    /// `verify` gave the same result as for the old statement.
-    Verified,
-}
-
-impl Mark {
-    pub(crate) fn text(self, fingerprint: &str) -> String {
-        match self {
-            Self::Checked => format!("skein:checked {fingerprint}"),
-            Self::Verified => format!("skein:verified {fingerprint}"),
-        }
-    }
-
-    /// Whether a comment of the file has it. For a file without comments, `.skein-engines` has it with the file's path.
-    pub(crate) fn is_in(self, source: &Source<'_>, fingerprint: &str) -> bool {
-        let mark = self.text(fingerprint);
-        let text = &*source.text;
-        let mut places = text.match_indices(&mark).map(|(at, _)| text[..at].trim_end_matches([' ', '\t']));
-        places.any(|before| ["--", "#", "//", "/*"].iter().any(|opener| before.ends_with(opener)))
-            || source.stated.has_mark(&mark, source.stated_path)
-    }
-}
 
 /// Layout and Skein's own comments do not count.
 fn digest(code: &str) -> Hash256 {

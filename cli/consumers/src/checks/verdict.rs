@@ -4,15 +4,16 @@ use std::collections::BTreeSet;
 
 use skein_ledger::consumers::ConsumerState;
 
-use super::marks::Mark;
-use super::rules::{self, UNFILTERED, computed_columns};
-use super::unchanged;
 use crate::names::{Tables, has_same_shape, lost_name, was_partitioned};
 use crate::reader::Unit;
+use crate::reader::mark::Mark;
+use crate::reader::unchanged;
 use crate::repository::runner::Runner;
+use crate::repository::stated::MODE;
 use crate::sql::Use;
 use crate::sql::moved::repartitioned;
-use crate::sql::writes::{MODE, has_same_layout};
+use crate::sql::rules::{self, UNFILTERED, computed_columns};
+use crate::sql::writes::has_same_layout;
 
 pub(crate) struct Outcome {
     pub(crate) state: ConsumerState,

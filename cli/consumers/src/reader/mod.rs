@@ -1,6 +1,8 @@
 //! Reads one file into units: statements and calls, each of which is rewritten whole or not at all.
 
+pub(crate) mod mark;
 pub(crate) mod script;
+pub(crate) mod unchanged;
 
 use std::collections::HashSet;
 use std::ops::Range;
@@ -8,7 +10,6 @@ use std::ops::Range;
 use skein_ledger::consumers::ProofLevel;
 
 use crate::aside::AsideReason;
-use crate::checks::marks::Mark;
 use crate::code::{Code, Hole, indentation, line_start, range_in};
 use crate::edit::{Edit, on_one_line};
 use crate::lexer::Token;
@@ -21,6 +22,7 @@ use crate::repository::source::{Cell, Source};
 use crate::repository::variables::{Place, Value, Variables};
 use crate::repository::versions::CommonSql;
 use crate::sql::{Binding, Rewrite, Session, Site, Use};
+use mark::Mark;
 use script::{Script, surround};
 
 /// Most values of a variable that are tried.

@@ -5,17 +5,17 @@ use std::ops::Range;
 use skein_model::connection::LegacyEngine;
 
 use super::{Reader, Reading, Unit};
-use crate::checks::unchanged;
 use crate::code::{Code, Hole, indentation, open_blocks, range_in};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, FILLER, Kind, Token};
 use crate::mentions::{self, BEFORE_TABLES};
 use crate::names::{Legacy, Named, WILDCARD};
+use crate::reader::unchanged;
 use crate::repository::engine::{Engine, Evidence};
 use crate::repository::runner::Runner;
+use crate::repository::stated::MODE;
 use crate::sql::deletion::Deletion;
 use crate::sql::statement::{self, Effect, Statement};
-use crate::sql::writes::MODE;
 use crate::sql::{self, Rewrite, Session, Site, Use};
 
 /// How SQL begins, and a word that must follow.

@@ -8,12 +8,16 @@ use regex::Regex;
 use skein_model::shown::shortened;
 
 use super::runner::Runner;
-use crate::sql::writes::{MODE, MODE_KEY};
 
 /// The file's name, and the one that Notepad gives it.
 pub(crate) const NAMES: [&str; 2] = [".skein-engines", ".skein-engines.txt"];
 pub(crate) const ENGINES: &str = "spark, hive, trino, or other for another database";
 const MAX_BYTES: u64 = 1 << 20;
+/// In `static` mode an overwrite of Iceberg replaces all that its `PARTITION` clause does not exclude; in `dynamic` mode, only
+/// partitions that get rows.
+pub(crate) const MODE: &str = "spark.sql.sources.partitionOverwriteMode";
+/// Its last part, which is also an option of a DataFrame's writer and a key of `.skein-engines`.
+pub(crate) const MODE_KEY: &str = "partitionOverwriteMode";
 
 /// A major and a minor version.
 pub(crate) type Version = (u32, u32);

@@ -11,10 +11,10 @@ use sqlparser::ast::{
 
 use super::parse::token_of;
 use super::scopes::{Column, Walker};
-use crate::checks::rules;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Kind};
 use crate::names::{Legacy, quoted};
+use crate::sql::rules;
 
 /// Columns that tell where a row is stored.
 const VIRTUAL_COLUMNS: &str = "input__file__name|block__offset__inside__file|row__id";

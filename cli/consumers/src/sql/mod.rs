@@ -4,6 +4,7 @@ mod columns;
 pub(crate) mod deletion;
 pub(crate) mod moved;
 mod parse;
+pub(crate) mod rules;
 mod scopes;
 pub(crate) mod statement;
 mod tables;
@@ -18,6 +19,7 @@ use crate::code::{Code, Hole, open_blocks};
 use crate::edit::{self, Edit};
 use crate::lexer::{self, Kind, Span, Token};
 use crate::names::{Named, Tables};
+use crate::repository::stated::MODE;
 use crate::repository::variables::Value;
 use deletion::Deletion;
 use statement::{Effect, Statement};
@@ -37,7 +39,7 @@ pub(crate) struct Session {
     pub(crate) temporary: HashSet<String>,
     /// Those that other functions create, which may not have run.
     pub(crate) perhaps_temporary: HashSet<String>,
-    /// The value that the file gave to [`writes::MODE`].
+    /// The value that the file gave to [`MODE`].
     pub(crate) mode: Option<String>,
     /// Whether that value depends on a branch or a variable.
     pub(crate) is_mode_unknown: bool,
@@ -110,7 +112,7 @@ pub(crate) struct Rewrite<'m> {
     pub(crate) edits: Vec<Edit>,
     /// Edits of the files that set its variables.
     pub(crate) remote: Vec<(usize, Edit)>,
-    /// The value of [`writes::MODE`] that it needs.
+    /// The value of [`MODE`] that it needs.
     pub(crate) mode: Option<&'static str>,
     /// A statement that must run before it.
     pub(crate) prelude: Option<String>,
@@ -283,8 +285,8 @@ impl<'m> Site<'_, 'm> {
                 let setting = self.code.text[self.tokens[0].end()..range.end].replace('`', "");
                 // Spark's keys are case-sensitive, and `RESET` alone resets all of them.
                 session.mode = match setting.split_once('=') {
-                    Some((key, value)) if key.trim() == writes::MODE => Some(value.trim().to_lowercase()),
-                    None if self.tokens[0].is("RESET") && ["", writes::MODE].contains(&setting.trim()) => None,
+                    Some((key, value)) if key.trim() == MODE => Some(value.trim().to_lowercase()),
+                    None if self.tokens[0].is("RESET") && ["", MODE].contains(&setting.trim()) => None,
                     _ => return None,
                 };
                 session.mode_set_at = range.end;

@@ -4,13 +4,14 @@ use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use super::statement::{Insert, Statement, Verb};
-use super::writes::{MODE, SHOW_COLUMNS, has_same_layout};
+use super::writes::{SHOW_COLUMNS, has_same_layout};
 use super::{Site, Use};
-use crate::checks::rules::{self, computed_columns};
 use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token};
 use crate::names::{Legacy, Tables, has_column, lost_name, was_partitioned};
 use crate::repository::runner::Runner;
+use crate::repository::stated::MODE;
+use crate::sql::rules::{self, computed_columns};
 
 const UNKNOWN_VERB: &str = "Skein cannot check this statement on the new table: MSCK, ADD PARTITION and LOAD DATA fail on Iceberg, and a table that is created anew loses its layout";
 const STALE_ON_HIVE: &str =

@@ -7,17 +7,12 @@ use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping, ViewMapping
 
 use super::statement::{self, DEFINES, Insert, Statement, Verb};
 use super::{Rewrite, Site, Use, moved};
-use crate::checks::rules::{self, UNFILTERED, computed_columns};
 use crate::code::Code;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, Kind, Span};
 use crate::names::{Legacy, has_same_shape, quoted};
-
-/// In `static` mode an overwrite of Iceberg replaces all that its `PARTITION` clause does not exclude; in `dynamic` mode, only
-/// partitions that get rows.
-pub(crate) const MODE: &str = "spark.sql.sources.partitionOverwriteMode";
-/// Its last part, which is also an option of a DataFrame's writer and a key of `.skein-engines`.
-pub(crate) const MODE_KEY: &str = "partitionOverwriteMode";
+use crate::repository::stated::MODE;
+use crate::sql::rules::{self, UNFILTERED, computed_columns};
 
 pub(super) const SHOW_COLUMNS: &str = "Spark has no SHOW COLUMNS for Iceberg tables: use DESCRIBE";
 

@@ -6,9 +6,9 @@ use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::Cursor;
 use crate::names::{Legacy, Tables, quoted};
+use crate::repository::stated::MODE;
 use crate::scan::Runnable;
 use crate::sql::statement::{Effect, Statement, Verb};
-use crate::sql::writes::MODE;
 use crate::sql::{self, Session, Site, Use};
 
 /// Stands for the scratch table in a write. It is no valid name, so a statement with it cannot run by mistake.

@@ -9,7 +9,8 @@ use super::results::{Digest, digest, digest_query, nondeterminism};
 use super::steps::{SCRATCH, Write};
 use super::{EngineSession, Sessions, Verdict};
 use crate::names::{Tables, quoted};
-use crate::sql::writes::{MODE, new_values};
+use crate::repository::stated::MODE;
+use crate::sql::writes::new_values;
 
 /// The copies get this many rows of each partition, so that an erased partition shows.
 const ROWS_OF_PARTITION: u32 = 100;

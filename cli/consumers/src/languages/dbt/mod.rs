@@ -8,11 +8,10 @@ use std::ops::Range;
 use skein_protocol::consumers::TableMapping;
 
 use crate::Unread;
-use crate::checks::rules::{self, computed_columns};
-use crate::checks::unchanged;
 use crate::code::{Hole, range_in};
 use crate::mentions::{expects_table, words_before};
 use crate::names::{Named, Tables, catalog_in, has_same_shape};
+use crate::reader::unchanged;
 use crate::reader::{Reader, Reading, Repository, Unit};
 use crate::repository::dbt::{Manifest, Node, PROJECT_FILE, Project};
 use crate::repository::engine::{Engine, Evidence};
@@ -22,6 +21,7 @@ use crate::repository::source::Source;
 use crate::repository::variables::{Setting, Value};
 use crate::sql::Use;
 use crate::sql::moved::check_catalog;
+use crate::sql::rules::{self, computed_columns};
 
 /// A project whose manifest describes its files.
 pub(crate) struct Graph<'a> {

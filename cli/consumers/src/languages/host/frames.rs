@@ -6,15 +6,15 @@ use std::ops::Range;
 use skein_protocol::consumers::{ColumnFate, TableMapping};
 
 use super::lexer::{Program, Text, variable};
-use crate::checks::rules::{self, UNFILTERED, computed_columns};
-use crate::checks::unchanged;
 use crate::edit::{Edit, Nesting};
 use crate::lexer;
 use crate::names::{Legacy, Named, has_same_shape, lost_columns, lost_name, old_shape, quoted, was_partitioned};
+use crate::reader::unchanged;
 use crate::reader::{Reader, Reading};
 use crate::repository::engine::Engine;
 use crate::repository::runner::Runner;
 use crate::sql::moved::{check_catalog, overwrite_fault, repartitioned};
+use crate::sql::rules::{self, UNFILTERED, computed_columns};
 use crate::sql::writes::{has_same_layout, new_items};
 use crate::sql::{Rewrite, Use};
 

@@ -9,8 +9,8 @@ use crate::reader::script::mode_statements;
 use crate::reader::{Reader, Unit};
 use crate::repository::files::Language;
 use crate::repository::source::Source;
+use crate::repository::stated::MODE;
 use crate::sql::Session;
-use crate::sql::writes::MODE;
 
 const NO_PLACE: &str = "no rule finds a place for that";
 

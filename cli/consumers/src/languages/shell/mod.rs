@@ -13,9 +13,9 @@ use crate::reader::{Reader, Reading, Unit};
 use crate::repository::engine::Engine;
 use crate::repository::runner::Runner;
 use crate::repository::settings;
+use crate::repository::stated::MODE;
 use crate::repository::variables::{Definition, UNKNOWN};
 use crate::sql::Session;
-use crate::sql::writes::MODE;
 use lexer::{Command, Quoting, Word};
 
 /// Words before a command that are no part of it.

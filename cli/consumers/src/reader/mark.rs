@@ -1,0 +1,29 @@
+//! The comments with which a person or `verify` settles a statement.
+
+use crate::repository::source::Source;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mark {
+    /// A person vouches for the statement.
+    Checked,
+    /// `verify` gave the same result as for the old statement.
+    Verified,
+}
+
+impl Mark {
+    pub(crate) fn text(self, fingerprint: &str) -> String {
+        match self {
+            Self::Checked => format!("skein:checked {fingerprint}"),
+            Self::Verified => format!("skein:verified {fingerprint}"),
+        }
+    }
+
+    /// Whether a comment of the file has it. For a file without comments, `.skein-engines` has it with the file's path.
+    pub(crate) fn is_in(self, source: &Source<'_>, fingerprint: &str) -> bool {
+        let mark = self.text(fingerprint);
+        let text = &*source.text;
+        let mut places = text.match_indices(&mark).map(|(at, _)| text[..at].trim_end_matches([' ', '\t']));
+        places.any(|before| ["--", "#", "//", "/*"].iter().any(|opener| before.ends_with(opener)))
+            || source.stated.has_mark(&mark, source.stated_path)
+    }
+}
