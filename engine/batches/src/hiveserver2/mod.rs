@@ -1,7 +1,7 @@
 //! A client of HiveServer2 (and of Spark's Thrift server): the legacy engine is asked to compute what its tables hold.
 //!
 //! In: a plan with a witness. Out: the engine's [`Answer`]. Holds: how many queries run at once on each connection, and since when nobody
-//! could reach it. Not here: what is asked and what answers mean (`protocol::witness`).
+//! could reach it. `witness_query` makes the queries.
 
 mod error;
 mod message;
@@ -11,6 +11,9 @@ mod statements;
 mod tests;
 mod transport;
 mod turns;
+mod witness_query;
+#[cfg(test)]
+mod witness_tests;
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -24,12 +27,13 @@ use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{Failure, WitnessRequest};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
-use skein_model::witness::{Answer, Facts, Query, Scope, queries, strict_queries};
+use skein_model::witness::{Answer, Facts, Scope};
 
 pub(crate) use error::ServerError;
 pub(crate) use session::{QueryDeadline, Rows, Session};
 pub use statements::SqlSession;
 use turns::Turns;
+use witness_query::{Query, queries, strict_queries};
 
 /// Words with which Hive's strict mode refuses a query over all partitions.
 const STRICT_MODE: [&str; 2] = ["without a partition filter", "No partition predicate"];

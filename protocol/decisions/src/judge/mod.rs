@@ -5,8 +5,6 @@
 //! nothing, source = read back directly.
 
 mod only_nulls;
-#[cfg(test)]
-mod witness_tests;
 
 use skein_model::data_plane::TableReading;
 use skein_model::defects::{self, Defect};

@@ -5,7 +5,6 @@
 
 use crate::expr::typed::{NotPlanned, Term};
 use crate::expr::{Expression, Kind};
-use crate::plan::PlanSource;
 use crate::problem::{Code, Problem};
 use crate::types::{DataType, is_same_name};
 
@@ -92,26 +91,5 @@ pub fn with_window(text: impl Into<String>, window: Option<&str>) -> String {
     match window {
         Some(window) => format!("{} {}", text.into(), window_label(window)),
         None => text.into(),
-    }
-}
-
-impl PlanSource {
-    /// The table's window over its columns, if it has one.
-    ///
-    /// # Errors
-    /// The window does not fit the columns. The planner refuses such a table.
-    pub fn window_condition(&self) -> Result<Option<WindowCondition>, Problem> {
-        let columns: Vec<(&str, &DataType)> =
-            self.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
-        self.reading.window.as_deref().map(|window| WindowCondition::of(window, &columns)).transpose()
-    }
-
-    /// The same as Spark SQL. A window that does not fit stays as it was written, so that no query covers the whole table.
-    #[must_use]
-    pub fn window_sql(&self) -> Option<String> {
-        match self.window_condition() {
-            Ok(condition) => condition.map(|condition| condition.sql),
-            Err(_) => self.reading.window.clone(),
-        }
     }
 }

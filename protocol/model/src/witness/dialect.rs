@@ -16,17 +16,22 @@ const ASKED_CHARACTERS: usize = 1_024;
 
 /// One aggregate of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Cell {
+pub enum Cell {
     /// How many values there are that are not null.
     Values,
+    /// Their sum.
     Sum,
+    /// The least value.
     Least,
+    /// The greatest value.
     Greatest,
+    /// The sum of their hashes.
     Checksum,
 }
 
 /// The aggregates that columns of this type have.
-pub(super) fn cells(engine: LegacyEngine, kind: &DataType) -> Vec<Cell> {
+#[must_use]
+pub fn cells(engine: LegacyEngine, kind: &DataType) -> Vec<Cell> {
     let cells = [
         (Cell::Values, true),
         (Cell::Sum, has_sum(kind)),
@@ -56,7 +61,8 @@ fn is_hashed_alike(kind: &DataType) -> bool {
 }
 
 /// A column as the aggregates see it. Times become what the engine shows its users: Spark keeps instants, and shows them in its own zone.
-pub(super) fn value(engine: LegacyEngine, name: &str, kind: &DataType) -> String {
+#[must_use]
+pub fn value(engine: LegacyEngine, name: &str, kind: &DataType) -> String {
     match (engine, kind) {
         (_, DataType::Char { .. }) => format!("rtrim({name})"),
         (LegacyEngine::Spark, _) => hashable(name, kind, 0, Times::Shown),
@@ -85,7 +91,8 @@ fn hive_text(value: &str, kind: &DataType) -> String {
 
 impl Cell {
     /// In words.
-    pub(super) fn name(self) -> &'static str {
+    #[must_use]
+    pub fn name(self) -> &'static str {
         match self {
             Self::Values => "number of values",
             Self::Sum => "sum",
@@ -96,7 +103,8 @@ impl Cell {
     }
 
     /// The aggregate over `value`, as a text.
-    pub(super) fn sql(self, engine: LegacyEngine, value: &str, kind: &DataType) -> String {
+    #[must_use]
+    pub fn sql(self, engine: LegacyEngine, value: &str, kind: &DataType) -> String {
         let aggregate = match self {
             Self::Values => format!("count({value})"),
             Self::Sum => format!("sum(cast({value} AS decimal(38,{})))", scale_of(kind)),
@@ -114,7 +122,8 @@ impl Cell {
     }
 
     /// Notes what the engine answered; none if it is no such answer.
-    pub(super) fn read(
+    #[must_use]
+    pub fn read(
         self,
         engine: LegacyEngine,
         kind: &DataType,

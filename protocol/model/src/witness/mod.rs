@@ -1,13 +1,11 @@
 //! The witness: the legacy engine computes itself what its table holds, and must come to the same as the new one.
 //!
-//! In: a plan, what batches computed, what the engine answered. Out: queries in the engine's dialect, [`Facts`], the first difference.
-//! Holds: every decision about it. Not here: asking (the engine's `hiveserver2`), computing over record batches (the engine's `checksum`).
+//! This module has what both sides share, and finds the first difference. The engine's `hiveserver2` makes and asks the queries.
 //!
 //! [`Scope`] says which rows and columns are compared, and where this side finds them: batches and queries both follow it, so they speak
 //! of the same. `dialect` has the expressions, which must give what `docs/reference/checksums.md` says of each type.
 
-mod dialect;
-mod query;
+pub mod dialect;
 mod spark_forms;
 mod spark_query;
 
@@ -16,6 +14,5 @@ pub use crate::evidence::testimonies::testimony::{Answer, Pair, Testimony, first
 pub use crate::evidence::testimonies::value::{MAX_SHOWN, Value, has_bounds, has_sum, scale_of};
 pub use crate::plan::witness_scope::{Column, Place, Rows, Scope, Witnessed};
 pub use dialect::has_hive_text;
-pub use query::{Query, queries, strict_queries};
 pub use spark_forms::spark_comparable;
 pub use spark_query::spark_query;

@@ -1,7 +1,6 @@
 mod difference;
 mod masks;
 mod pages;
-mod witness;
 
 use skein_model::note::{StringReason, TextNote};
 use skein_model::partitioning::{PartitionField, Transform};

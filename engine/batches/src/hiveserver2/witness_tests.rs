@@ -1,10 +1,15 @@
+//! The queries for a witness, and the verdict on its answer.
+
+use skein_decisions::judge;
 use skein_model::connection::LegacyEngine;
-use skein_model::evidence::BatchEvidence;
+use skein_model::evidence::{BatchEvidence, TableEvidence};
 use skein_model::plan::Plan;
+use skein_model::source::SourceFiles;
 use skein_model::sums::SignedSum;
 use skein_model::witness::*;
+use skein_planner::samples::ready as sample;
 
-use crate::samples::ready as sample;
+use super::witness_query::{Query, queries};
 
 const WITNESS: &str = "  validate: { witness: { connection: hs2 } }\n";
 
@@ -179,4 +184,38 @@ fn batches_that_found_nothing_out_are_told_from_empty_ones() {
     let scope = Scope::of(&plan).expect("it has a witness");
     assert_eq!(found(&scope, &[]).map(|facts| (facts.rows, facts.columns.len())), Some((0, 6)));
     assert_eq!(found(&scope, &[BatchEvidence::default()]), None);
+}
+
+#[test]
+fn the_first_difference_names_the_column_and_both_values() {
+    let plan = plan("");
+    let scope = Scope::of(&plan).expect("it has a witness");
+    let [query] = &queries(&plan, &scope, LegacyEngine::Spark, 9)[..] else { panic!("one query") };
+    let facts = query.read(&scope, LegacyEngine::Spark, &answer()).expect("it is an answer");
+    let said = Answer {
+        engine: LegacyEngine::Spark,
+        version: "3.5".to_owned(),
+        query: query.sql.clone(),
+        queries: 1,
+        facts: facts.clone(),
+    };
+    let judged = |found: Facts| {
+        let evidence =
+            TableEvidence { witness: Some(Testimony::of(&scope, said.clone(), found)), ..TableEvidence::default() };
+        let mut plan = plan.clone();
+        (plan.source.files, plan.checks.nulls) = (SourceFiles::new(), false);
+        judge::whole(&plan, &evidence)
+            .map(|difference| (difference.to_string(), judge::problem(&difference, &plan).next))
+    };
+    assert_eq!(judged(facts.clone()), None);
+    let mut other = facts.clone();
+    other.columns[3].least = Some("1970-01-01 01:00:00".to_owned());
+    let (difference, next) = judged(other).expect("they differ");
+    assert_eq!(
+        difference,
+        "the table, column ts: what the legacy engine computes, against the new table: least value: expected 1970-01-01 00:00:00, found 1970-01-01 01:00:00"
+    );
+    assert!(next.contains("time zone"), "{next}");
+    let (difference, _) = judged(Facts { rows: 3, ..facts }).expect("they differ");
+    assert!(difference.ends_with("rows: expected 2, found 3"), "{difference}");
 }

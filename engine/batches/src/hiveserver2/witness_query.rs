@@ -1,6 +1,6 @@
 //! The queries about a table, and what their answers say.
 //!
-//! In: a plan, the engine's dialect. Out: [`Query`]s, each about a part of the partitions and columns; together they are about everything.
+//! Each [`Query`] covers some of the partitions and columns, and together they cover the whole table.
 //!
 //! Partitions are told apart by the order of their first column, with an open beginning and end: rows that the engine has and this side
 //! does not know of are counted as well.
@@ -8,24 +8,21 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::dialect;
-use crate::connection::LegacyEngine;
-use crate::evidence::testimonies::facts::{ColumnFacts, Facts};
-use crate::evidence::testimonies::value::Value;
-use crate::expr::{legacy_name, legacy_text};
-use crate::plan::Plan;
-use crate::plan::witness_scope::{Column, Scope};
-use crate::source::HIVE_NULL_PARTITION;
-use crate::types::DataType;
+use skein_model::connection::LegacyEngine;
+use skein_model::expr::{legacy_name, legacy_text};
+use skein_model::plan::Plan;
+use skein_model::source::HIVE_NULL_PARTITION;
+use skein_model::types::DataType;
+use skein_model::witness::{Column, ColumnFacts, Facts, Scope, Value, dialect};
 
 /// Columns of one query: each gives up to five aggregates.
 const MAX_COLUMNS: usize = 100;
 
 /// One question to the legacy engine. Its answer is one row of texts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Query {
+pub(super) struct Query {
     /// The SQL.
-    pub sql: String,
+    pub(super) sql: String,
     /// Which columns of the scope it is about.
     columns: std::ops::Range<usize>,
     /// Whether another query counts the same rows.
@@ -34,14 +31,19 @@ pub struct Query {
 
 /// All queries about a table, each over about so many partitions at most.
 #[must_use]
-pub fn queries(plan: &Plan, scope: &Scope<'_>, engine: LegacyEngine, partitions_at_a_time: u32) -> Vec<Query> {
+pub(super) fn queries(plan: &Plan, scope: &Scope<'_>, engine: LegacyEngine, partitions_at_a_time: u32) -> Vec<Query> {
     over(plan, scope, engine, parts(plan, scope, partitions_at_a_time as usize))
 }
 
 /// The same rows in queries that each have a condition on a partition column, as Hive's strict mode demands. One condition
 /// that is always true would be optimised away.
 #[must_use]
-pub fn strict_queries(plan: &Plan, scope: &Scope<'_>, engine: LegacyEngine, partitions_at_a_time: u32) -> Vec<Query> {
+pub(super) fn strict_queries(
+    plan: &Plan,
+    scope: &Scope<'_>,
+    engine: LegacyEngine,
+    partitions_at_a_time: u32,
+) -> Vec<Query> {
     let mut parts = parts(plan, scope, partitions_at_a_time as usize);
     if let ([None], Some(column)) = (&parts[..], plan.source.columns.iter().find(|column| column.partition)) {
         parts = ["IS NOT NULL", "IS NULL"].map(|test| Some(format!("{} {test}", legacy_name(&column.name)))).into();
@@ -209,7 +211,12 @@ impl Query {
     ///
     /// # Errors
     /// It is no answer to this query; a sentence.
-    pub fn read(&self, scope: &Scope<'_>, engine: LegacyEngine, row: &[Option<String>]) -> Result<Facts, String> {
+    pub(super) fn read(
+        &self,
+        scope: &Scope<'_>,
+        engine: LegacyEngine,
+        row: &[Option<String>],
+    ) -> Result<Facts, String> {
         let mut texts = row.iter();
         let mut next = |what: &str| texts.next().ok_or_else(|| format!("the answer ends before {what}"));
         let count = |text: &Option<String>, what: &str| {
