@@ -67,6 +67,7 @@ pub const ADDITIONS: &[Addition] = &[
     unchanged(V0_4, "PlanLine", "readiness"),
     unchanged(ApiVersion::V0_6, "Action2", "rows_read"),
     replaced(ApiVersion::V0_6, "OmissionKind", "skippedText", r#""other""#),
+    replaced(ApiVersion::V0_6, "OmissionKind", "outsideWindow", r#""other""#),
     replaced(V0_5, "StageKind", "shuffle", r#"{"kind":"resolve"}"#),
     replaced(V0_5, "StageKind", "merge", r#"{"kind":"write"}"#),
     replaced(V0_5, "Code", "DOCUMENT_MISSING", r#""NOT_FOUND""#),
