@@ -103,6 +103,7 @@ pub fn migration_detail(state: &State, config: &Config, migration: &Migration, n
         batches: batch_rows(migration),
         metadata_location: published.map(|intent| intent.table.metadata_location.clone()),
         empty_until: migration.tombstone.as_ref().filter(|standing| standing.placed).map(|standing| standing.until),
+        window: migration.published_window().map(str::to_owned),
         history: state.shown_history(&migration.history),
         story: Vec::new(),
         next: None,

@@ -57,7 +57,8 @@ fn verdict(summary: &Summary) -> (Tone, String) {
     }
     let mut parts = vec![published];
     parts.extend(outcomes(&others));
-    let mut verdict = parts.join(", ") + ".";
+    let windows = summary.datasets.iter().filter_map(|line| line.window.as_deref());
+    let mut verdict = output::with_windows(&parts.join(", "), windows) + ".";
     if lacking > 0 {
         verdict.push_str(&format!(" {} rows.", output::counted_as(lacking, "table lacks", "tables lack")));
     }

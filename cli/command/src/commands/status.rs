@@ -152,7 +152,10 @@ pub(crate) fn verdict(status: &Status) -> String {
         parts.push(output::counted_as(count, one, several));
     }
     parts.extend(status.ends_in_seconds.map(|seconds| format!("about {} left", output::seconds(seconds))));
-    if all == 0 { "tables: none yet".to_owned() } else { parts.join(", ") }
+    if all == 0 {
+        return "tables: none yet".to_owned();
+    }
+    output::with_windows(&parts.join(", "), status.windows.iter().map(String::as_str))
 }
 
 /// Prints the fleet's trouble, the verdict and the rows in the lake.

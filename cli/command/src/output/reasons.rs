@@ -68,6 +68,18 @@ pub(crate) fn some_of(names: &[String]) -> String {
     }
 }
 
+/// A verdict, followed by the windows of partitions that limit it.
+pub(crate) fn with_windows<'a>(verdict: &str, windows: impl IntoIterator<Item = &'a str>) -> String {
+    let mut windows: Vec<String> = windows.into_iter().map(str::to_owned).collect();
+    windows.sort();
+    windows.dedup();
+    match windows.as_slice() {
+        [] => verdict.to_owned(),
+        [window] => format!("{verdict} {}", one_line(&skein_model::source::window_label(window))),
+        several => format!("{verdict} (windows: {})", some_of(several)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use skein_model::problem::Code;

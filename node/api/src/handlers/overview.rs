@@ -244,6 +244,7 @@ fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migratio
     let has_open_sync = migration.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
     status.cut_over += u32::from(migration.handover().is_some());
     status.retired += u32::from(migration.handover().is_some_and(|handover| handover.retired.is_some()));
+    status.windows.extend(migration.published_window().map(str::to_owned));
     status.held += u32::from(migration.held() > 0);
     status.lacking_rows += u32::from(migration.lacks_rows());
     let catches_up = matches!(migration.task(), Some(Task::Release | Task::CopyLate(_)));

@@ -244,6 +244,7 @@ mod tests {
         let dataset = TableName::new("=cmd|' /C calc'!A0", "t");
         let line = DatasetLine {
             missing_rows: None,
+            window: None,
             migration: MigrationId::derive(&"p".into(), Generation(1), &dataset),
             target: TableName::new("a\"b", "c,d\r\ne"),
             dataset,

@@ -22,7 +22,7 @@ mod quarantine;
 mod reports;
 mod views;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -222,6 +222,9 @@ pub struct Status {
     /// Policies whose newest version was rejected.
     #[serde(default)]
     pub rejected_versions: u32,
+    /// The windows of partitions to which some of those migrations are limited.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub windows: BTreeSet<String>,
     /// The most urgent next step of those migrations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,

@@ -350,6 +350,9 @@ pub struct DatasetLine {
     /// The rows that the table still lacks, if they were found before the end of the period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missing_rows: Option<super::MissingRows>,
+    /// The window of partitions that the table has now. Absent if it has the whole source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
 }
 
 /// The rows, bytes and files of a run.

@@ -161,6 +161,7 @@ fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wa
         evidence: migration.first_intent().filter(|_| present).map(|intent| intent.evidence),
         verified: verified.filter(|verified| verified.at_millis < wanted.to),
         missing_rows,
+        window: migration.published_window().map(str::to_owned),
     })
 }
 

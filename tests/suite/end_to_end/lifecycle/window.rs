@@ -196,6 +196,10 @@ fn a_cutover_asks_about_the_window_and_the_retirement_keeps_the_partitions_outsi
     let cli = &node.cli;
     let cutover = |more: &[&str]| cli.run(&[&["cutover", PLAYS, "--yes"], more].concat());
     cli.apply(&policy_with(SINCE_2, "").replace("settle: 1s", "settle: 1s, maxDropPercent: 100"));
+    assert_eq!(cli.show(PLAYS)["window"], SINCE_2);
+    for command in [["wait", "--policy", "music"], ["status", "--policy", "music"], ["report", "--policy", "music"]] {
+        assert_names(&cli.run(&command).ended_with(0).stdout, SINCE_2);
+    }
     write(&world, &[("dt=0/a", 0), ("dt=5/a", 500)], "");
     sync(cli);
     let four = json!({ "2": 100, "3": 100, "4": 100, "5": 100 });

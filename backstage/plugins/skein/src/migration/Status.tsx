@@ -57,6 +57,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
           [`Target, in ${row.targetConnection}`]: row.follow?.handover?.name ?? row.target,
           Policy: <Link href={withQuery(root, { policy: row.policy })}>{row.policy}</Link>,
           Team: <Link href={withQuery(root, { team: row.team })}>{row.team}</Link>,
+          Window: detail.window,
           Engine: detail.engine,
           'Rows in the plan':
             row.phase === 'approval' && !row.follow && row.rowsPlanned !== null && number(row.rowsPlanned),

@@ -7,7 +7,6 @@ use anyhow::Result;
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Code;
-use skein_model::source::with_window;
 use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationDetail, MigrationRow, RoundRow, SyncRequest};
 
 use super::act::{MIGRATIONS_PER_REQUEST, refusals};
@@ -153,8 +152,7 @@ pub(super) fn share(part: usize, all: usize) -> String {
 
 /// A verdict about these tables, followed by each window of partitions that limits it.
 pub(super) fn within_windows(verdict: &str, rows: &[MigrationRow]) -> String {
-    let windows: BTreeSet<&str> = rows.iter().filter_map(|row| row.follow.as_ref()?.window.as_deref()).collect();
-    windows.into_iter().fold(verdict.to_owned(), |text, window| with_window(text, Some(window)))
+    output::with_windows(verdict, rows.iter().filter_map(|row| row.follow.as_ref()?.window.as_deref()))
 }
 
 /// Prints a verdict such as "2 of 3 tables in sync".

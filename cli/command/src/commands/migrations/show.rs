@@ -113,6 +113,7 @@ fn text(detail: &MigrationDetail) -> String {
     }
     line("target", &row.present_name().to_string());
     line("policy", &row.policy.0);
+    detail.window.iter().for_each(|window| line("window", window));
     row.rows_text().iter().for_each(|rows| line("rows", rows));
     detail.engine.iter().for_each(|engine| line("engine", engine));
     if row.phase == Phase::Execution {

@@ -70,6 +70,8 @@ fn standing(detail: &MigrationDetail) -> Markup {
             (None, Phase::RollingBack) => { (row.target) " is being rolled back." }
             (None, _) => { "Continues automatically." }
         }
+        // The line about its rounds names the window too.
+        @if let (Some(window), None) = (&detail.window, &row.follow) { " It has only the window " code { (window) } "." }
         @if let Some(until) = detail.empty_until { " " (empty_until(until)) }
         " " small { "Changed " (time(row.changed_at)) }
     }

@@ -168,6 +168,9 @@ pub struct MigrationDetail {
     /// blocks late registrations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty_until: Option<u64>,
+    /// The window of partitions that the table has, or is planned to have. Absent if it has the whole source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<String>,
     /// Its history.
     pub history: Vec<HistoryItem>,
     /// The entries of its history that matter to the table's owners, oldest first. Absent in reports.
