@@ -87,8 +87,10 @@ fn a_models_rewrite_of_a_consumer_is_marked_and_one_that_touches_other_tables_is
         ),
     ] {
         std::fs::write(&file, "SELECT * FROM music.plays;").unwrap();
-        model.script([says(&json!({ "sql": reply, "cannot": "" }).to_string())]);
+        model.script(vec![says(&json!({ "sql": reply, "cannot": "" }).to_string()); 3]);
+        let sent_before = model.sent().len();
         let scan = node.cli.document(&["consumers", "rewrite", file.to_str().unwrap(), "--policy", "music"]);
+        assert_eq!(model.sent().len() - sent_before, if new.is_some() { 1 } else { 3 }, "{reply}");
         let text = std::fs::read_to_string(&file).unwrap();
         assert!(
             scan["uses"][0]["byModel"] == new.is_some()
