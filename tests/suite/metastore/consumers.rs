@@ -1,5 +1,7 @@
 //! Consumers on real Spark with Iceberg: the harm of code that only gets the new name, and the proof of Skein's rewrite.
 
+mod side_by_side;
+
 use std::sync::LazyLock;
 
 use serde_json::{Value, json};

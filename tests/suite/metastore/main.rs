@@ -14,7 +14,6 @@ mod migrating;
 mod moving;
 mod programme;
 mod scripts;
-mod side_by_side;
 mod site;
 #[expect(dead_code, unused_imports, reason = "this suite needs only fleets and their nodes")]
 #[path = "../fleet/support/mod.rs"]

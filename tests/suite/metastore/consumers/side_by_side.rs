@@ -8,7 +8,7 @@ use skein_tests::{Answer, Cli, Playbook, commands, contents, run};
 
 use crate::site::Metastore;
 
-const PAGE: &str = include_str!("../../../docs/migrate/window.md");
+const PAGE: &str = include_str!("../../../../docs/migrate/window.md");
 const DAYS: [&str; 3] = ["2025-01-01", "2025-01-02", "2025-01-03"];
 const PLANTED_DAY: &str = DAYS[1];
 
