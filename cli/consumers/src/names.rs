@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use skein_model::connection::LegacyEngine;
+use skein_model::expr::nearest::is_typo;
 use skein_model::expr::quote_identifier;
 use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
@@ -101,6 +102,21 @@ impl<'a> Tables<'a> {
                 self.namesakes(table).find(may_be).map_or_else(perhaps_moved, Named::Perhaps)
             }
         }
+    }
+
+    /// The new table whose name is one slip away from a name in the new tables' catalog.
+    pub(crate) fn misspelt(&self, name: &str, database: Option<&str>) -> Option<&'a TableMapping> {
+        let name = qualified(name, database).to_lowercase();
+        let (catalog, rest) = name.split_once('.')?;
+        let (database, table) = rest.split_once('.')?;
+        if !catalog.eq_ignore_ascii_case(self.catalog()?) {
+            return None;
+        }
+        self.options.mapping.tables.iter().find(|one| {
+            let is_same_database = database.eq_ignore_ascii_case(&one.new.database);
+            let is_same_table = table.eq_ignore_ascii_case(&one.new.table);
+            is_same_database && is_typo(table, &one.new.table) || is_same_table && is_typo(database, &one.new.database)
+        })
     }
 
     pub(crate) fn is_replaced(&self, word: &str) -> bool {

@@ -14,7 +14,6 @@ use super::scopes::{Column, Walker};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Kind};
 use crate::names::{Legacy, quoted};
-use crate::sql::rules;
 
 /// Columns that tell where a row is stored.
 const VIRTUAL_COLUMNS: &str = "input__file__name|block__offset__inside__file|row__id";
@@ -37,7 +36,7 @@ struct Hit<'m> {
 }
 
 /// The names that an expression begins with, if it is a column or a field of one.
-fn path(expr: &Expr) -> Vec<&Ident> {
+pub(super) fn path(expr: &Expr) -> Vec<&Ident> {
     match expr {
         Expr::Identifier(name) => vec![name],
         Expr::CompoundIdentifier(names) => names.iter().collect(),
@@ -173,36 +172,6 @@ impl<'m> Walker<'_, 'm> {
                 found.refuse(format!("it computes with {name}, whose values the policy changes"))
             }
             _ => {}
-        }
-    }
-
-    /// Objects to a changed column of a new table, unless it is only an output or is compared with the policy's expression.
-    fn check_moved_values(&mut self, path: &[&Ident]) {
-        let Some(first) = token_of(path[0].span).filter(|token| !self.done.contains(token)) else { return };
-        let relations = || self.scopes.iter().rev().flatten();
-        let is_named = |alias: &String| alias.eq_ignore_ascii_case(&path[0].value);
-        let qualified = relations().find(|one| one.alias.as_ref().is_some_and(is_named)).filter(|_| path.len() > 1);
-        let name = path[usize::from(qualified.is_some())].value.to_lowercase();
-        let candidates: Vec<_> = qualified.map_or_else(|| relations().collect(), |one| vec![one]);
-        // A subquery may pass the column on.
-        let is_passed_on =
-            candidates.iter().any(|one| one.table.is_none() && one.columns.iter().any(|column| column.name == name));
-        let tokens = self.site.tokens;
-        let mut other_side = Cursor { tokens, at: first + 2 * path.len() - 1 };
-        let start = other_side.at + 1;
-        let is_call = other_side.eat("=|==|<=>") && other_side.name().is_some() && other_side.group().is_some();
-        for (position, found) in self.rewrite.uses.iter_mut().enumerate().filter(|(_, one)| one.is_moved) {
-            let table = found.table;
-            let is_visible = candidates.iter().any(|one| one.moved == Some(position)) || is_passed_on && !found.writes;
-            let has_name = |old: &&OldColumn| old.successor().is_some_and(|new| new.eq_ignore_ascii_case(&name));
-            let Some(column) = rules::changed_columns(table).find(has_name) else { continue };
-            let mut new = table.new_columns.iter().filter(|new| new.name.eq_ignore_ascii_case(&name));
-            let is_compared_alike =
-                is_call && new.any(|new| rules::is_expression_of(table, new, &tokens[start..other_side.at]));
-            if is_visible && !is_compared_alike {
-                // A run cannot settle it: `verify` gives the old code the changed values too, so both would match nothing.
-                found.faults.insert(rules::computes_with(column));
-            }
         }
     }
 
@@ -411,7 +380,7 @@ impl Expressions<'_, '_, '_> {
         first.iter().for_each(|(token, _)| walker.check_fragment(*token));
         if first.as_ref().is_some_and(|(_, name)| !self.parameters.contains(name)) {
             walker.check_moved_column(&names, self.outputs);
-            walker.check_moved_values(&names);
+            walker.check_masked_values(expr);
         }
         let is_new = |(token, name): &(usize, String)| !walker.done.contains(token) && !self.parameters.contains(name);
         if let Some((_, name)) = first.filter(is_new)
@@ -446,7 +415,11 @@ impl Visitor for Expressions<'_, '_, '_> {
 
     fn pre_visit_query(&mut self, query: &Query) -> ControlFlow<Self::Break> {
         if self.depth == 0 {
-            self.walker.query(query);
+            let is_exists = self.walker.is_exists;
+            let result = self.walker.query(query);
+            if !is_exists {
+                self.walker.check_all_values(&result);
+            }
         }
         self.depth += 1;
         ControlFlow::Continue(())

@@ -1,14 +1,16 @@
-//! Compares the `DELETE` before an overwrite on Hive with the partition that the overwrite names.
+//! Reads which partitions a `DELETE` names, and compares them with the partition of the overwrite that follows it on Hive.
 //!
 //! Before `PARTITION (dt='${day}', hour=3)`, the condition `hour = 3 AND dt = '${day}'` fits. `dt = '${day}'` alone erases the
 //! other hours, and a further term leaves old rows behind.
+
+use std::collections::BTreeSet;
 
 use skein_model::ids::TableName;
 use skein_protocol::consumers::{OldColumn, TableMapping};
 
 use super::Site;
-use crate::lexer::{Cursor, Kind, Span};
-use crate::names::Legacy;
+use crate::lexer::{self, Cursor, Kind, Span, Token};
+use crate::names::{Legacy, has_column, quoted};
 
 /// A `DELETE` from a new table.
 #[derive(Debug, Clone)]
@@ -55,6 +57,70 @@ impl Deletion {
         };
         terms.len() == items.len() && items.iter().all(|item| terms.iter().any(|term| selects(term, item)))
     }
+}
+
+/// Whether a condition is true only within partitions of the old table that it names by their values.
+///
+/// With the partition columns `dt` and `hour`, `dt = '${day}' AND hour IN (1, 2)` is. `dt = '${day}'`, `dt < '2020'` and
+/// `dt IS NOT NULL` are not: any of them may be right, but the text does not show how many partitions it erases.
+pub(super) fn names_partitions(table: &TableMapping, condition: &[Token<'_>]) -> bool {
+    let fixed = fixed_columns(table, condition);
+    table.columns.iter().filter(|old| old.partition).all(|old| fixed.contains(old.name.as_str()))
+}
+
+/// The partition columns that have one of some stated values wherever the condition is true.
+fn fixed_columns<'m>(table: &'m TableMapping, tokens: &[Token<'_>]) -> BTreeSet<&'m str> {
+    let mut cursor = Cursor { tokens, at: 0 };
+    // An AND within CASE does not join two conditions of the statement.
+    if cursor.find("CASE").is_some() {
+        return BTreeSet::new();
+    }
+    if let Some(or) = cursor.find("OR") {
+        return &fixed_columns(table, &tokens[..or]) & &fixed_columns(table, &tokens[or + 1..]);
+    }
+    if let Some(and) = cursor.find("AND") {
+        return &fixed_columns(table, &tokens[..and]) | &fixed_columns(table, &tokens[and + 1..]);
+    }
+    if let Some(inner) = cursor.group().filter(|_| cursor.at == tokens.len()) {
+        return fixed_columns(table, &tokens[inner]);
+    }
+    let Some(operator) = (Cursor { tokens, at: 0 }).find("=|==|<=>|IN|IS") else { return BTreeSet::new() };
+    let value = &tokens[operator + 1..];
+    let is_stated =
+        if tokens[operator].is("IS") { matches!(value, [null] if null.is("NULL")) } else { is_constant(table, value) };
+    let is_fixed = |old: &&OldColumn| old.partition && is_stated && is_value_of(old, &tokens[..operator]);
+    table.columns.iter().filter(is_fixed).map(|old| old.name.as_str()).collect()
+}
+
+/// Whether a value is the same for all rows of the table, and is all that follows its operator.
+fn is_constant(table: &TableMapping, value: &[Token<'_>]) -> bool {
+    let is_column = |token: &Token<'_>| {
+        let name = token.content();
+        token.is_name()
+            && (has_column(table, &name) || table.columns.iter().any(|old| old.name.eq_ignore_ascii_case(&name)))
+    };
+    let may_vary = |(at, token): (usize, &Token<'_>)| {
+        let is_type_or_function =
+            at > 0 && value[at - 1].is("AS") || value.get(at + 1).is_some_and(|next| next.is("("));
+        token.is("SELECT|FROM|.") || is_column(token) && !is_type_or_function
+    };
+    let is_compared_again = Cursor { tokens: value, at: 0 }.find("=|==|<=>|<>|!=|<|>|<=|>=|IS|IN").is_some();
+    !is_compared_again && !value.iter().enumerate().any(may_vary)
+}
+
+/// Whether an expression is a partition column, under its old name or as the rules spell it for the new table.
+fn is_value_of(column: &OldColumn, expression: &[Token<'_>]) -> bool {
+    let words = |tokens: &[Token<'_>]| -> Vec<String> {
+        let is_qualifier = |at: usize| tokens[at].is(".") || tokens.get(at + 1).is_some_and(|next| next.is("."));
+        (0..tokens.len()).filter(|at| !is_qualifier(*at)).map(|at| tokens[at].content().to_lowercase()).collect()
+    };
+    let mut spellings = vec![quoted(&column.name)];
+    spellings.extend(column.successor().map(quoted));
+    if let Some(value) = column.value("") {
+        spellings.extend([format!("rtrim({value})"), value]);
+    }
+    let found = words(expression);
+    spellings.iter().any(|sql| lexer::lex(sql, 0..sql.len()).is_ok_and(|tokens| words(&tokens) == found))
 }
 
 fn conjunction(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Vec<Equality>> {

@@ -2,6 +2,7 @@
 
 mod columns;
 pub(crate) mod deletion;
+mod masked;
 pub(crate) mod moved;
 mod parse;
 pub(crate) mod rules;

@@ -3,6 +3,7 @@
 use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
+use super::deletion::names_partitions;
 use super::statement::{Insert, Statement, Verb};
 use super::writes::{SHOW_COLUMNS, has_same_layout};
 use super::{Site, Use};
@@ -13,6 +14,7 @@ use crate::repository::runner::Runner;
 use crate::repository::stated::MODE;
 use crate::sql::rules::{self, computed_columns};
 
+pub(super) const MAY_ERASE: &str = "it may erase any partition";
 const UNKNOWN_VERB: &str = "Skein cannot check this statement on the new table: MSCK, ADD PARTITION and LOAD DATA fail on Iceberg, and a table that is created anew loses its layout";
 const STALE_ON_HIVE: &str =
     "on Hive, the partition's old rows stay when it gets none: delete them in the statement before, in the same script";
@@ -22,8 +24,8 @@ const READS_OWN_ON_HIVE: &str = "on Hive, the partition's old rows stay when it 
 /// `others` are the statement's uses of tables in its queries.
 pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, others: &[Use<'_>], found: &mut Use<'_>) {
     let is_spark = site.tables.engine == LegacyEngine::Spark;
-    if erases_all_partitions(site, statement, verb, found.table) {
-        found.doubts.insert("it erases all partitions: delete only the rows that the old code replaced".to_owned());
+    if may_erase_partitions(site, statement, verb, found.table) {
+        found.doubts.insert(format!("{MAY_ERASE}: compare each partition column with its value, or verify the edit"));
     }
     match verb {
         Verb::Insert(insert) => check_insert(site, statement, insert, others, found),
@@ -185,37 +187,63 @@ pub(crate) fn repartitioned(table: &TableMapping) -> String {
     )
 }
 
-/// Whether it is a `TRUNCATE`, or a `DELETE` without a condition on a column, of a partitioned table.
+/// Whether a statement removes rows of a partitioned table without naming their partitions.
 ///
 /// The job may always have done that, or an edit may have put it in the place of an overwrite. The new code does not show which.
-pub(super) fn erases_all_partitions(
+pub(super) fn may_erase_partitions(
     site: Site<'_, '_>,
     statement: &Statement,
     verb: &Verb,
     table: &TableMapping,
 ) -> bool {
-    let cursor = Cursor { tokens: site.tokens, at: statement.verb_at };
-    let is_whole = match verb {
+    let tokens = site.tokens;
+    let cursor = Cursor { tokens, at: statement.verb_at };
+    let is_unbounded = match verb {
         Verb::Same { writes } => *writes,
-        Verb::Change => {
-            let condition = cursor.find("WHERE").map_or(&[][..], |keyword| &site.tokens[keyword + 1..]);
-            cursor.sees("DELETE") && !may_select(condition)
+        Verb::Change if cursor.sees("DELETE") => {
+            cursor.find("WHERE").is_none_or(|keyword| !names_partitions(table, &tokens[keyword + 1..]))
         }
+        Verb::Change => {
+            deleting_clauses(tokens, statement).into_iter().any(|clause| !names_partitions(table, clause.condition))
+        }
+        Verb::Delete(specs) => specs.iter().any(|spec| {
+            let items = cursor.items(spec.clone());
+            let is_equality = |item: &Span| item.len() > 2 && tokens[item.start + 1].is("=");
+            items.len() < table.columns.iter().filter(|old| old.partition).count() || !items.iter().all(is_equality)
+        }),
         _ => false,
     };
-    is_whole && was_partitioned(table)
+    is_unbounded && was_partitioned(table)
+}
+
+/// A clause of `MERGE` that ends with `THEN DELETE`.
+struct DeletingClause<'a> {
+    is_by_source: bool,
+    condition: &'a [Token<'a>],
+}
+
+fn deleting_clauses<'a>(tokens: &'a [Token<'a>], statement: &Statement) -> Vec<DeletingClause<'a>> {
+    let mut clauses = Vec::new();
+    let mut cursor = Cursor { tokens, at: statement.verb_at };
+    let mut open = None;
+    while let Some(keyword) = cursor.find("MATCHED|DELETE") {
+        cursor.at = keyword + 1;
+        if tokens[keyword].is("MATCHED") {
+            let is_by_source = cursor.eat("BY SOURCE");
+            cursor.eat("AND");
+            open = Some((is_by_source, cursor.at));
+        } else if let Some((is_by_source, start)) = open.take().filter(|(_, start)| *start < keyword) {
+            clauses.push(DeletingClause { is_by_source, condition: &tokens[start..keyword - 1] });
+        }
+    }
+    clauses
 }
 
 fn check_change(tokens: &[Token<'_>], statement: &Statement, found: &mut Use<'_>) {
     let table = found.table;
     let clauses = statement.body.as_ref().map_or(0, |body| body.end)..tokens.len();
-    let deletes_all = |at: usize| {
-        let mut cursor = Cursor { tokens, at };
-        let action = if cursor.eat("BY SOURCE") { cursor.find("THEN") } else { None };
-        action
-            .is_some_and(|then| Cursor { tokens, at: then + 1 }.sees("DELETE") && !may_select(&tokens[cursor.at..then]))
-    };
-    if was_partitioned(table) && clauses.clone().any(deletes_all) {
+    let deletes_all = |clause: &DeletingClause<'_>| clause.is_by_source && !may_select(clause.condition);
+    if was_partitioned(table) && deleting_clauses(tokens, statement).iter().any(deletes_all) {
         found.object("it would erase all other partitions: give NOT MATCHED BY SOURCE a condition");
     }
     if !found.gives_rows {

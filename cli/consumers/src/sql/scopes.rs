@@ -12,8 +12,9 @@ use sqlparser::ast::{
     SelectItemQualifiedWildcardKind, SetExpr, TableAlias, TableFactor, TableWithJoins, WildcardAdditionalOptions,
 };
 
+use super::masked::MaskedColumn;
 use super::parse::token_of;
-use super::statement::{Statement, Verb};
+use super::statement::{Effect, Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Span};
@@ -39,6 +40,8 @@ pub(super) struct Relation<'m> {
     pub(super) table: Option<usize>,
     /// Its use, if it is a new table.
     pub(super) moved: Option<usize>,
+    /// Its columns whose values come from a column of a new table that the policy has changed.
+    pub(super) masked: Vec<MaskedColumn<'m>>,
     /// Whether `*` leaves it out, as the right side of a semi join.
     is_hidden: bool,
 }
@@ -84,7 +87,13 @@ pub(super) fn reads<'m>(site: Site<'_, 'm>, statement: &Statement) -> Rewrite<'m
             is_exists,
             keeps_text: false,
         };
-        statement.queries.iter().for_each(|query| drop(walker.query(query)));
+        for query in &statement.queries {
+            let result = walker.query(query);
+            // Later statements would take the view's values for clear ones.
+            if matches!(statement.effect, Effect::Temporary(_)) {
+                walker.check_all_values(&result);
+            }
+        }
         walker.bridge_captures();
         if walker.to_bridge == walker.bridged {
             return walker.finish();
@@ -206,7 +215,9 @@ impl<'m> Walker<'_, 'm> {
             SetExpr::Query(query) => self.query(query),
             SetExpr::SetOperation { left, right, .. } => {
                 let mut relation = self.set(left, None);
-                for (column, other) in relation.columns.iter_mut().zip(self.set(right, None).columns) {
+                let right = self.set(right, None);
+                relation.masked.extend(right.masked_by_position(&relation));
+                for (column, other) in relation.columns.iter_mut().zip(right.columns) {
                     column.origin = column.origin.or(other.origin);
                 }
                 relation
@@ -236,7 +247,10 @@ impl<'m> Walker<'_, 'm> {
                 JoinConstraint::Using(names) => {
                     names.iter().filter_map(last_name).for_each(|name| self.using(&relations, &name))
                 }
-                JoinConstraint::Natural => self.bridge_whole(&relations),
+                JoinConstraint::Natural => {
+                    self.bridge_whole(&relations);
+                    relations.iter().for_each(|relation| self.check_all_values(relation));
+                }
                 JoinConstraint::None => {}
             }
             merges_columns |= matches!(constraint, JoinConstraint::Using(_) | JoinConstraint::Natural);
@@ -252,8 +266,8 @@ impl<'m> Walker<'_, 'm> {
                     output.is_open |= own.is_empty();
                     self.star(&own, (Some(name), star), false, &mut output);
                 }
-                SelectItem::UnnamedExpr(expr) => output.columns.push(self.output(expr, None)),
-                SelectItem::ExprWithAlias { expr, alias } => output.columns.push(self.output(expr, Some(alias))),
+                SelectItem::UnnamedExpr(expr) => self.add_output(expr, None, &mut output),
+                SelectItem::ExprWithAlias { expr, alias } => self.add_output(expr, Some(alias), &mut output),
                 other => {
                     self.expressions(other, &[]);
                     output.is_open = true;
@@ -286,8 +300,20 @@ impl<'m> Walker<'_, 'm> {
         output
     }
 
+    fn add_output(&mut self, expr: &Expr, alias: Option<&Ident>, output: &mut Relation<'m>) {
+        let column = self.output(expr, alias);
+        let masked: Vec<_> = self.masked_values(expr).iter().map(|one| one.named(Some(&column.name))).collect();
+        // Later items and HAVING can use the alias.
+        if let Some(scope) = self.scopes.last_mut().filter(|_| alias.is_some() && !masked.is_empty()) {
+            scope.push(Relation { masked: masked.clone(), ..Relation::default() });
+        }
+        output.masked.extend(masked);
+        output.columns.push(column);
+    }
+
     fn using(&mut self, relations: &[Relation<'m>], name: &str) {
         for relation in relations {
+            relation.masked.iter().filter(|one| one.may_be(name)).for_each(|one| self.object_to(one));
             let origin = relation.columns.iter().find(|column| column.name == name).and_then(|column| column.origin);
             if let Some((table, column)) = origin {
                 self.check_values(table, column, false);
@@ -304,6 +330,7 @@ impl<'m> Walker<'_, 'm> {
         output: &mut Relation<'m>,
     ) {
         output.columns.extend(relations.iter().flat_map(|relation| relation.columns.clone()));
+        output.masked.extend(relations.iter().flat_map(|relation| relation.masked.clone()));
         output.is_open |= relations.iter().any(|relation| relation.is_open);
         let tables: Vec<usize> = relations.iter().filter_map(|relation| relation.table).collect();
         let is_qualified = name.is_some() || relations.len() > 1;
@@ -389,12 +416,13 @@ impl<'m> Walker<'_, 'm> {
                 let mut inner = Vec::new();
                 self.joined(table_with_joins, &mut inner, constraints);
                 self.bridge_whole(&inner);
-                (open, alias)
+                (Relation { masked: inner.into_iter().flat_map(|one| one.masked).collect(), ..open }, alias)
             }
             TableFactor::Pivot { table, alias, .. } | TableFactor::Unpivot { table, alias, .. } => {
                 let mut inner = Vec::new();
                 self.factor(table, &mut inner, constraints);
                 self.bridge_whole(&inner);
+                inner.iter().for_each(|relation| self.check_all_values(relation));
                 (open, alias)
             }
             TableFactor::Table { alias, .. }
@@ -426,8 +454,10 @@ impl<'m> Walker<'_, 'm> {
             self.bridge_whole(std::slice::from_ref(&relation));
             let origins = relation.columns.iter().filter(|_| !relation.is_open).map(|column| column.origin);
             let named = alias.columns.iter().zip(origins.chain(std::iter::repeat(None)));
-            relation.columns =
-                named.map(|(column, origin)| Column { name: column.name.value.to_lowercase(), origin }).collect();
+            let columns = named.map(|(column, origin)| Column { name: column.name.value.to_lowercase(), origin });
+            let renamed = Relation { columns: columns.collect(), ..Relation::default() };
+            relation.masked = relation.masked_by_position(&renamed);
+            relation.columns = renamed.columns;
             relation.is_open = false;
         }
         relation
@@ -464,8 +494,10 @@ impl<'m> Walker<'_, 'm> {
         self.qualifying.extend((!is_known).then_some(position));
         Some(if is_known {
             Relation { alias, columns: columns.collect(), table: Some(position), ..Relation::default() }
+        } else if self.rewrite.uses[position].is_moved {
+            Relation { moved: Some(position), masked: MaskedColumn::of_table(table, position), ..other }
         } else {
-            Relation { moved: self.rewrite.uses[position].is_moved.then_some(position), ..other }
+            other
         })
     }
 }

@@ -65,6 +65,13 @@ impl<'m> Site<'_, 'm> {
         let bind =
             |hole: &Hole| Some(Binding { hole: hole.range.clone(), value: (self.value)(hole)?, named, is_whole });
         rewrite.bound.extend(self.whole_hole(&last).and_then(bind));
+        let is_other_writer = writes && matches!(named, Named::Other);
+        if is_other_writer && let Some(table) = self.tables.misspelt(&text, self.session.database.as_deref()) {
+            let mut found = Use::new(Named::Moved(table), range, writes)?;
+            found.catalog = self.tables.catalog().map(str::to_lowercase);
+            found.object(format!("its table may be a misspelling of {}", self.tables.new_name(table)));
+            return Some(found);
+        }
         let mut found = Use::new(named, range, writes)?;
         let used = self.session.database.as_deref().and_then(|name| name.split('.').next());
         let used = used.filter(|name| name.eq_ignore_ascii_case(&self.tables.options.mapping.catalog));

@@ -5,12 +5,13 @@ use std::ops::Range;
 use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping, ViewMapping};
 
+use super::moved::MAY_ERASE;
 use super::statement::{self, DEFINES, Insert, Statement, Verb};
 use super::{Rewrite, Site, Use, moved};
 use crate::code::Code;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, Kind, Span};
-use crate::names::{Legacy, has_same_shape, quoted};
+use crate::names::{Legacy, MOVED_MARK, has_same_shape, quoted};
 use crate::repository::stated::MODE;
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
 
@@ -126,10 +127,16 @@ fn change(site: Site<'_, '_>, statement: &Statement, found: &mut Use<'_>) {
     }
 }
 
-/// Says so if the edited statement will stay open in later scans.
+/// Holds a statement that may erase partitions and needs no edit, or says that its edit will stay open in later scans.
 fn announce_erasing(site: Site<'_, '_>, statement: &Statement, verb: &Verb, found: &mut Use<'_>) {
-    if !site.tables.keeps_name(found.table) && moved::erases_all_partitions(site, statement, verb, found.table) {
-        found.change("it erases all partitions, so `verify` or a person must check it afterwards");
+    if !moved::may_erase_partitions(site, statement, verb, found.table) {
+        return;
+    }
+    if site.tables.keeps_name(found.table) && found.changes.is_empty() {
+        // The table keeps its name, so this may be a person's edit of an overwrite.
+        found.refuse(format!("{MAY_ERASE}: if that is an edit, write{MOVED_MARK} after the name and verify it"));
+    } else {
+        found.change(format!("{MAY_ERASE}, so `verify` or a person must check it afterwards"));
     }
 }
 

@@ -87,8 +87,8 @@ fn an_overwrite_that_only_got_the_new_name_stays_open_until_its_mode_is_certain(
             ("a.py", "if a:\n    log()\n    b = b.config('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", erases),
             ("a.py", "b = b.config('MODE', 'dynamic') if a else b\nspark.sql('WRITE_ALL')", erases),
             ("a.py", "def make():\n    return b.config('MODE', 'dynamic')\nspark.sql('WRITE_ALL')", ""),
-            ("a.sql", "DELETE FROM NEW; INSERT INTO NEW SELECT 1, 2", "erases all partitions"),
-            ("a.sql", "TRUNCATE TABLE NEW; INSERT INTO NEW SELECT 1, 2", "erases all partitions"),
+            ("a.sql", "DELETE FROM NEW; INSERT INTO NEW SELECT 1, 2", "may erase any partition"),
+            ("a.sql", "TRUNCATE TABLE NEW; INSERT INTO NEW SELECT 1, 2", "may erase any partition"),
             ("a.sql", "DELETE FROM NEW WHERE dt = 2; INSERT INTO NEW SELECT 1, 2", ""),
             ("a.sh", "hive -e 'INSERT OVERWRITE TABLE music_v2.cities PARTITION (dt=1) SELECT 1'", "old rows stay"),
             (
@@ -155,14 +155,49 @@ fn the_delete_before_an_overwrite_on_hive_must_remove_exactly_its_partition() {
             ("a.hql", &format!("{{% if a %}} {delete} {{% endif %}} {insert} x.y"), "old rows stay"),
             ("a.sh", &format!("hive -e \"{delete}\"\nday=$2\nhive -e \"{insert} x.y\""), "old rows stay"),
             ("a.hql", &format!("{delete} {insert} music_v2.cities"), "reads the table"),
-            ("a.sql", "DELETE FROM NEW WHERE 1 = 1", "erases all partitions"),
-            ("a.sql", "DELETE FROM NEW WHERE true", "erases all partitions"),
+            ("a.sql", "DELETE FROM NEW WHERE 1 = 1", "may erase any partition"),
+            ("a.sql", "DELETE FROM NEW WHERE true", "may erase any partition"),
         ],
     );
-    let text = format!("{} {insert} x.y", delete.replace(" = ", " >= "));
+    let text = format!("{} {insert} x.y", delete.replace("${day}", "first"));
     let marked = format!("-- {}\n{text}", mark_of(&scan(&options(), "a.hql", &text)).unwrap());
     assert!(scan(&options(), "a.hql", &marked).is_clean());
-    assert!(!scan(&options(), "a.hql", &marked.replace(">=", "<=")).is_clean());
+    assert!(!scan(&options(), "a.hql", &marked.replace("first", "second")).is_clean());
+}
+
+#[test]
+fn a_deletion_stays_open_unless_it_names_its_partitions() {
+    let open = "may erase any partition";
+    for (condition, reason) in [
+        ("dt = '${day}'", ""),
+        ("(c.dt IN ('a', 'b') OR dt IS NULL) AND id > 3", ""),
+        ("dt = date_sub(current_date(), 1)", ""),
+        ("dt IS NOT NULL", open),
+        ("dt <> ''", open),
+        ("dt < '2020'", open),
+        ("dt = dt", open),
+        ("dt = 'a' OR id = 1", open),
+        ("NOT dt = 'a'", open),
+        ("dt NOT IN ('a')", open),
+        ("dt = 'a' IS NOT NULL", open),
+        ("CASE WHEN id = 1 AND dt = 'a' AND id = 1 THEN false ELSE true END", open),
+        ("id = 1", open),
+    ] {
+        let delete = format!("DELETE FROM NEW c WHERE {condition}");
+        let merge = "MERGE INTO NEW c USING x.y s ON c.id = s.id WHEN";
+        let unmatched = format!("{merge} NOT MATCHED BY SOURCE AND {condition} THEN DELETE");
+        let matched = format!("{merge} MATCHED AND {condition} THEN DELETE");
+        judged(&options(), &[("a.sql", &delete, reason), ("a.sql", &unmatched, reason), ("a.sql", &matched, reason)]);
+        // With a kept name, an edit looks like old code.
+        judged(&kept_names(), &[("a.sql", &delete.replace("NEW", "music.towns"), reason)]);
+    }
+    judged(&options(), &[("a.sql", "DELETE FROM NEW WHERE dt IN (SELECT day FROM x.y)", open)]);
+    judged(&kept_names(), &[("a.sql", "TRUNCATE TABLE music.towns", open)]);
+    for options in [options(), kept_names()] {
+        let (scan, _) =
+            rewrite_with(&options, &[("a.sql", "ALTER TABLE music.towns DROP PARTITION (dt < 'a')"), ON_SPARK]);
+        assert!(states(&scan)[0].1.contains(open), "{scan:?}");
+    }
 }
 
 #[test]
@@ -221,6 +256,8 @@ fn a_writer_that_may_name_the_new_table_is_listed_and_checked() {
             ("a.sql", "DELETE FROM iceberg.music_v2.cities WHERE id = 1", unknown),
             ("a.py", "df.writeTo('iceberg.music_v2.cities').append()", unknown),
             ("a.py", "load('iceberg.music_v2.cities')", unknown),
+            ("a.sql", "INSERT INTO lake.music_v2.citeis SELECT 1, 2", "misspelling of lake.music_v2.cities"),
+            ("a.sql", "INSERT INTO lake.musik_v2.cities SELECT 1, 2", "misspelling of lake.music_v2.cities"),
         ],
     );
     for other in ["INSERT INTO lake.other.cities SELECT 1", "INSERT INTO mysql.music_v2.cities SELECT 1"] {
@@ -376,7 +413,7 @@ fn a_filter_of_the_policy_keeps_a_rewritten_writer_open() {
     let mut options = options();
     options.mapping.tables[1].kept_rows = Some("SELECT * FROM skein_source WHERE `id` > 0".to_owned());
     let (_, new) = rewrite_with(&options, &[("a.sql", OVERWRITE)]);
-    judged(&options, &[("a.sql", &new[0], "WHERE `id` > 0"), ("a.sql", "DELETE FROM NEW WHERE id = 1", "")]);
+    judged(&options, &[("a.sql", &new[0], "WHERE `id` > 0"), ("a.sql", "DELETE FROM NEW WHERE dt = 1 AND id = 1", "")]);
 }
 
 #[test]
