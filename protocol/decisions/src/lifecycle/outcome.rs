@@ -155,7 +155,13 @@ impl RoundOutcome {
             rules.source.format = approved.source.format.clone();
         }
         let changes_rejects_schema = rules::rejects_columns(&rules) != rules::rejects_columns(approved);
+        // One partition of a merge or of a table format can have files on both sides of a window's border. If such a partition
+        // were rolled back, the next round would take the files outside the window for deleted ones, and remove their rows unasked.
+        let moves_border = rules.source.reading.window != approved.source.reading.window
+            && !round.partitions.changed.is_empty()
+            && (is_declared || !rules.merged.is_empty());
         let has_same_rows = is_same_schema
+            && !moves_border
             && !changes_rejects_schema
             && !(is_rewritten && reading::has_changed(approved, &rules))
             && source_columns::changes(approved, &rules).all(|(_, change)| change == ColumnChange::Unchanged)
@@ -416,4 +422,31 @@ fn with_published_files(leaving: &[&FileGroup], coming: &[FileGroup]) -> Option<
         }));
     }
     Some(groups)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lifecycle::fixture;
+
+    fn is_reversible(is_merge: bool, window: &str) -> bool {
+        let mut plan = fixture::plan(None);
+        if is_merge {
+            plan.merged.push(plan.source.clone());
+        }
+        plan.source.reading.window = Some("dt > 1".to_owned());
+        let index = TableIndex::before(&plan, Run(1));
+        plan.source.reading.window = Some(window.to_owned());
+        let mut round = PlannedRound::empty(1, fixture::head());
+        round.partitions.changed.push("region=eu".to_owned());
+        rules::into_round(&mut plan, round);
+        RoundOutcome::of(index, &plan, Run(2), Vec::new()).undo.is_some()
+    }
+
+    #[test]
+    fn a_round_that_moves_the_window_within_a_partition_cannot_be_rolled_back_in_part() {
+        assert!(!is_reversible(true, "dt > 2"));
+        assert!(is_reversible(true, "dt > 1"));
+        assert!(is_reversible(false, "dt > 2"));
+    }
 }
