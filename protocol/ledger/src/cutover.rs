@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Problem;
 use skein_policy::{Approval, CutoverRules, StopWriters};
@@ -86,9 +87,9 @@ pub struct CutoverSettings {
     pub timeout_millis: u64,
     /// The time between hand-over and retirement.
     pub probation_millis: u64,
-    /// Whether its requester has accepted that the tables have only a window of partitions.
+    /// The hash of the window of partitions that its requester has accepted.
     #[serde(default)]
-    pub accepts_window: bool,
+    pub accepted_window: Option<Hash256>,
 }
 
 impl CutoverSettings {
@@ -103,8 +104,14 @@ impl CutoverSettings {
             quiet_millis: rules.quiet.millis(),
             timeout_millis: rules.timeout.millis(),
             probation_millis: rules.probation.millis(),
-            accepts_window: false,
+            accepted_window: None,
         }
+    }
+
+    /// The value of `accepted_window` for a window.
+    #[must_use]
+    pub fn window_hash(window: &str) -> Hash256 {
+        Hash256::of(window.as_bytes())
     }
 }
 

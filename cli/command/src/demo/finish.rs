@@ -52,7 +52,7 @@ fn request(client: &Client, policy: &str) -> Result<Option<CutoverView>> {
         migrations: left.map(|row| row.id).take(WAVE_TABLES).collect(),
         dry_run: true,
         ignore_writers: false,
-        window_only: false,
+        accepted_window: None,
         skip_blocked: true,
         reason: REASON.to_owned(),
     };

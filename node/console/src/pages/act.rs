@@ -52,7 +52,7 @@ impl Asked {
             "policy",
             CONFIRMED,
             cutovers::IGNORE_WRITERS,
-            cutovers::WINDOW_ONLY,
+            cutovers::ACCEPTED_WINDOW,
             cutovers::SKIP_BLOCKED,
         ])?;
         let chosen = |value: &str| {

@@ -124,8 +124,8 @@ pub(super) fn requested(
         let why = "its tables are not those of one policy";
         return Err(Problem::new(Code::RequestInvalid, "the cut-over", why, "ask for one cut-over for each policy"));
     };
-    if !settings.accepts_window && state.window_of(&policy).is_some() {
-        let why = format!("policy {policy} got a window of partitions while the request was checked");
+    if settings.accepted_window != state.window_of(&policy).as_deref().map(CutoverSettings::window_hash) {
+        let why = format!("policy {policy} got another window of partitions while the request was checked");
         return Err(Problem::new(Code::PlanChanged, "the cut-over", why, "request it again"));
     }
     let number = state.cutovers.last_key_value().map_or(1, |(last, _)| last + 1);

@@ -68,6 +68,15 @@ fn outside_window(report: &Value) -> &Value {
     omissions.find(|omission| omission["kind"] == "outsideWindow").unwrap_or(&Value::Null)
 }
 
+/// The problem of a cut-over whose requester has accepted this window.
+fn obstacle_to_cutover(cli: &Cli, window: &str) -> Value {
+    let token = fs::read_to_string(cli.token_file.as_ref().expect("a token file")).expect("the token");
+    let body = json!({ "migrations": [cli.show(PLAYS)["row"]["id"]], "acceptedWindow": window, "dryRun": true });
+    let request = ureq::post(format!("{}/v1/cutovers", cli.server));
+    let answer = request.header("authorization", format!("Bearer {}", token.trim())).send_json(body);
+    answer.expect("an answer").body_mut().read_json::<Value>().expect("JSON")["problem"].take()
+}
+
 fn policy_with(window: &str, more: &str) -> String {
     let policy = followed(&format!("cutover: {{ quiet: 1s, probation: 1s }}\n{more}"));
     policy.replace("connection: legacy,", &format!("connection: legacy, partitions: \"{window}\","))
@@ -223,6 +232,8 @@ fn a_cutover_asks_about_the_window_and_the_retirement_keeps_the_partitions_outsi
     assert_eq!(cutover(&["--dry-run", "-o", "json"]).json()["window"], SINCE_3);
     let refused = cutover(&[]).ended_with(1);
     assert!((refused.stdout + &refused.stderr).contains("--window-only"));
+    assert!(obstacle_to_cutover(cli, SINCE_2).to_string().contains(SINCE_3));
+    assert_eq!(obstacle_to_cutover(cli, SINCE_3), Value::Null);
     assert_eq!(cli.document(&["cutovers"]), json!([]));
     cutover(&["--window-only"]).ended_with(3);
     cutover(&["--confirm"]).ended_with(0);

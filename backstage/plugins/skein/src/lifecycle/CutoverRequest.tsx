@@ -13,12 +13,13 @@ type Props = { migrations: string[]; onClose: () => void; children?: ReactNode }
 /** Shows the dry run of a cut-over, and requests it once the person confirms. */
 export function CutoverRequest({ migrations, onClose, children }: Props): JSX.Element {
   // Earlier releases refuse the field, so it is sent only once the person has accepted a window.
-  const [windowOnly, setWindowOnly] = useState(false);
-  const request = windowOnly ? { migrations, windowOnly } : { migrations };
+  const [acceptedWindow, setAcceptedWindow] = useState<string>();
+  const request = acceptedWindow ? { migrations, acceptedWindow } : { migrations };
   // The preview asks about the writers, so they do not refuse it.
   const preview = useRead<CutoverView>('/cutovers', { body: { ...request, dryRun: true, ignoreWriters: true } });
   const [ignoreWriters, setIgnoreWriters] = useState(false);
   const writers = preview.value?.unmovedWriters ?? [];
+  const shownWindow = preview.value ? preview.value.window : acceptedWindow;
   const mayBegin = preview.value && !preview.value.problem && (writers.length === 0 || ignoreWriters);
   const body = mayBegin ? { ...request, ignoreWriters } : undefined;
   return (
@@ -35,9 +36,12 @@ export function CutoverRequest({ migrations, onClose, children }: Props): JSX.El
           </>
         )}
       </Await>
-      {(windowOnly || preview.value?.window) && (
-        <Checkbox isSelected={windowOnly} onChange={setWindowOnly}>
-          Cut over without the partitions outside the window
+      {shownWindow && (
+        <Checkbox
+          isSelected={acceptedWindow === shownWindow}
+          onChange={isSelected => setAcceptedWindow(isSelected ? shownWindow : undefined)}
+        >
+          Cut over without the partitions outside the window {shownWindow}
         </Checkbox>
       )}
       {writers.length > 0 && (

@@ -58,8 +58,11 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
     }
     if let Some(refusal) = preview.window.as_deref().map(window_problem) {
         reason = format!("{reason} ({})", refusal.why).trim_start().to_owned();
-        problem = problem.or((!asked.window_only).then_some(refusal));
-        preview.settings.accepts_window = asked.window_only;
+        if asked.accepted_window == preview.window {
+            preview.settings.accepted_window = preview.window.as_deref().map(CutoverSettings::window_hash);
+        } else {
+            problem = problem.or(Some(refusal));
+        }
     }
     if asked.dry_run {
         let summary = if problem.is_some() { "it cannot begin" } else { "it can begin" };
@@ -157,7 +160,7 @@ fn window_problem(window: &str) -> Problem {
         "the new tables have only the partitions in the window {window}, so jobs will no longer see the others"
     );
     let next = "`skein report TABLE` lists them as omitted. To copy them too, remove source.partitions from the policy. Or go on with \
-                --window-only (`windowOnly` in the API)";
+                --window-only (`acceptedWindow` in the API)";
     Problem::new(Code::WrongPhase, "the cut-over", why, next)
 }
 

@@ -30,7 +30,7 @@ const AT: &str = place::CUTOVERS;
 
 /// The field of the form that overrides the writers that have not moved.
 pub(crate) const IGNORE_WRITERS: &str = "ignore_writers";
-pub(crate) const WINDOW_ONLY: &str = "window_only";
+pub(crate) const ACCEPTED_WINDOW: &str = "accepted_window";
 /// The field of the form that leaves out the tables that are held up.
 pub(crate) const SKIP_BLOCKED: &str = "skip_blocked";
 
@@ -236,15 +236,19 @@ pub(crate) async fn request(
 ) -> Result<Response, ApiError> {
     let dry_run = !fields.has(CONFIRMED);
     // The preview asks about the writers and the window, so they do not refuse it.
-    let asked = CutoverRequest {
+    let mut asked = CutoverRequest {
         migrations,
         dry_run,
         ignore_writers: dry_run || fields.has(IGNORE_WRITERS),
-        window_only: dry_run || fields.has(WINDOW_ONLY),
+        accepted_window: fields.has(ACCEPTED_WINDOW).then(|| fields.one(ACCEPTED_WINDOW).replace("\r\n", "\n")),
         skip_blocked: fields.has(SKIP_BLOCKED),
         reason: fields.one("reason").to_owned(),
     };
     let mut cutover = cutovers::request(api, &visitor.caller, asked.clone()).await?;
+    if dry_run && cutover.window.is_some() {
+        asked.accepted_window.clone_from(&cutover.window);
+        cutover = cutovers::request(api, &visitor.caller, asked.clone()).await?;
+    }
     if dry_run && cutover.problem.is_some() {
         cutover = cutovers::request(api, &visitor.caller, CutoverRequest { skip_blocked: true, ..asked }).await?;
     }
@@ -269,7 +273,7 @@ pub(crate) async fn request(
         @if let Some(window) = &cutover.window {
             h2 { "Partitions outside the window" }
             p { "The new tables have only the partitions for which " code { (window) } " is true. Each table's report lists the others, which stay only in the source." }
-            p { label { input type="checkbox" name=(WINDOW_ONLY) value="true" required; " Cut over without the other partitions" } }
+            p { label { input type="checkbox" name=(ACCEPTED_WINDOW) value=(window) required; " Cut over without the other partitions" } }
         }
         @if !cutover.unmoved_writers.is_empty() {
             h2 { "Writers that have not moved" }

@@ -24,9 +24,9 @@ pub struct CutoverRequest {
     pub dry_run: bool,
     /// Go on although scans found writers that have not moved. The history names them.
     pub ignore_writers: bool,
-    /// Go on although the new tables have only the partitions in the policy's window. The history names the window.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub window_only: bool,
+    /// Go on although the new tables have only the partitions in this window, which must be the `window` of a dry run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub accepted_window: Option<String>,
     /// Leave out the tables that would keep it from beginning, or that cannot be compared with their sources.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub skip_blocked: bool,
@@ -90,7 +90,7 @@ pub struct CutoverView {
     /// In a dry run: the code that still writes the sources, by the last scans.
     #[serde(default)]
     pub unmoved_writers: Vec<String>,
-    /// The window of partitions. The new tables lack the others, so a request needs `windowOnly`.
+    /// The window of partitions. The new tables lack the others, so a request needs `acceptedWindow`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
     /// In a dry run: what should hold before it.

@@ -62,16 +62,21 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         migrations,
         dry_run: true,
         ignore_writers: arguments.ignore_writers,
-        window_only: arguments.window_only,
+        accepted_window: None,
         skip_blocked: arguments.skip_blocked,
         reason: arguments.reason.clone(),
     };
     let mut preview: CutoverView = client.post("/v1/cutovers", &request)?;
     let may_ask = is_dialogue(format) && !arguments.yes && !arguments.dry_run;
-    if let Some(window) = preview.window.as_deref().filter(|_| may_ask && !request.window_only) {
-        note!("The new tables have only the partitions in the window {window}. `skein report TABLE` lists the others.");
-        if confirm("cut over without the other partitions?", false)? {
-            request.window_only = true;
+    if let Some(window) = preview.window.clone() {
+        let asks = may_ask && !arguments.window_only;
+        if asks {
+            note!(
+                "The new tables have only the partitions in the window {window}. `skein report TABLE` lists the others."
+            );
+        }
+        if arguments.window_only || asks && confirm("cut over without the other partitions?", false)? {
+            request.accepted_window = Some(window);
             preview = client.post("/v1/cutovers", &request)?;
         }
     }
