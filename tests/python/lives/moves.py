@@ -374,7 +374,9 @@ def load_bad_rows(life: Life) -> None:
     _, code, values, count = life.random.choice(possible)
     dt = add_partition(life, [life.source.plain_row() | values for _ in range(count)])
     life.note("bad rows", values)
-    life.sync_must_stop(code)
+    # A word widens the inferred column of a CSV table to strings. That needs an approval, and only then does the cast fail.
+    widens_column = life.policy.text_format == "csv" and "amount" in values
+    life.sync_must_stop(code, may_ask=widens_column)
     life.judge()
     overwrite_partition(life, dt)
     life.run("retry", SOURCE).expect(0)
