@@ -13,9 +13,10 @@ use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::PartitionScope;
-use skein_model::plan::{Origin, Plan, TargetColumn};
+use skein_model::plan::{Origin, Plan, Refusal, TargetColumn};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::DescribedBy;
+use skein_policy::rules::MaskWith;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::{MaskSearch, Policy, UnusedMask};
 use skein_wire::Format;
@@ -100,16 +101,16 @@ async fn inspect(
     core.inspect_for(&policy.metadata.owner, request).await
 }
 
-/// The refusal of a first plan that would load clear values into a column that the team's approved table masks.
+/// The problem of a first copy or a round that would load clear values into a column that the team's approved table masks.
 pub async fn missing_in_load(core: &Core, policy: &Policy, plan: &Plan) -> Result<Option<Problem>, DocumentError> {
     for (other, hash) in core.ledger.read(|state| masking_policies(core, state, policy, plan)) {
         let approved = super::drift::plan_in_force(core, hash).await?;
         if let Some(name) = clear_column(&other, &approved, policy, plan) {
             let why = format!(
-                "policy {} masks it in {}, and this load would write clear values",
+                "policy {} masks it in {}, and this load would write clear values, or mask less of them",
                 other.metadata.name, plan.target.name
             );
-            let next = "add the mask to this policy. If the source's values are masked already, state that with a rule in \
+            let next = "add the same mask to this policy. If the source's values are masked already, state that with a rule in \
                         schema.compute whose `sql` is only the column's name";
             return Ok(Some(
                 Problem::new(Code::RuleInapplicable, format!("column {name}"), why, next).of(&plan.source.dataset),
@@ -119,18 +120,38 @@ pub async fn missing_in_load(core: &Core, policy: &Policy, plan: &Plan) -> Resul
     Ok(None)
 }
 
-/// The team's other policies that have published approved rows with masks in the plan's target, each with its first plan.
+/// The same for a round, because the table may have got a mask since the load's first copy, or the load may have lost one.
+pub(crate) async fn missing_in_round(
+    core: &Core,
+    policy: &Policy,
+    plan: &Plan,
+) -> Result<Option<Refusal>, DocumentError> {
+    if plan.source.files.is_empty() {
+        return Ok(None);
+    }
+    Ok(missing_in_load(core, policy, plan).await?.map(|problem| Refusal {
+        dataset: plan.source.dataset.clone(),
+        target: Some(plan.target.name.clone()),
+        problems: vec![problem],
+        notes: Default::default(),
+    }))
+}
+
+/// The team's other policies that have published approved rows with masks in the plan's target before this load, each with its
+/// first plan.
 fn masking_policies(core: &Core, state: &State, policy: &Policy, plan: &Plan) -> Vec<(Arc<Policy>, Hash256)> {
     let mut found = Vec::new();
     let Some(change) = &plan.change else { return found };
     if state.format() < Format::POLICY_VERSIONS {
         return found;
     }
+    let loaded_at = state.migration(plan.migration).and_then(|load| load.committed_at).unwrap_or(u64::MAX);
     // A new policy is the way to take over a table whose documents are lost.
     let readable = state.named(&plan.target.name).filter(|one| !state.lacks_essential_documents(one));
     for migration in readable.filter(|one| one.policy != plan.policy && one.is_published() && state.protects(one)) {
         if let Some(intent) = migration.first_intent()
             && intent.table.uuid == change.base.uuid
+            && migration.committed_at.is_none_or(|at| at <= loaded_at)
             && let Some(other) = state.policies().get(&migration.policy).and_then(|record| core.parsed_policy(record))
             && other.metadata.owner == policy.metadata.owner
             && !other.spec.schema_of(&migration.dataset).mask.is_empty()
@@ -142,14 +163,19 @@ fn masking_policies(core: &Core, state: &State, policy: &Policy, plan: &Plan) ->
 }
 
 fn clear_column<'a>(other: &Policy, approved: &Plan, policy: &Policy, plan: &'a Plan) -> Option<&'a str> {
-    for masked in approved.target.columns.iter().filter(|column| is_masked(other, approved, column)) {
+    for masked in &approved.target.columns {
+        let required = masks_of(other, approved, masked);
+        if required.is_empty() {
+            continue;
+        }
         let Some(column) = plan.target.columns.iter().find(|column| column.name == masked.name) else { continue };
         let is_harmless = match &column.origin {
             Origin::Source { .. } => false,
             Origin::Computed { replaces, .. } => {
                 let is_stated_as_masked =
                     replaces.as_ref().is_some_and(|name| is_computed_as_itself(policy, plan, name));
-                is_stated_as_masked || is_masked(policy, plan, column)
+                let own = masks_of(policy, plan, column);
+                is_stated_as_masked || required.iter().all(|wanted| own.iter().any(|mask| mask.covers(wanted)))
             }
             Origin::Constant { .. } | Origin::Table => true,
         };
@@ -167,14 +193,40 @@ fn is_computed_as_itself(policy: &Policy, plan: &Plan, name: &str) -> bool {
     rule.sql.render(resolver(&[name])).is_ok_and(|sql| sql == quote_identifier(name))
 }
 
-fn is_masked(policy: &Policy, plan: &Plan, column: &TargetColumn) -> bool {
+/// A mask of a column, or of one of its fields.
+struct ColumnMask {
+    /// The path below the column, in lower case. The column itself may have another name in each policy.
+    field: Vec<String>,
+    with: MaskWith,
+    /// The characters that stay in clear.
+    last: Option<u8>,
+}
+
+impl ColumnMask {
+    /// Whether it hides all that `other` hides.
+    fn covers(&self, other: &Self) -> bool {
+        let is_as_strong = self.with == MaskWith::Redact || self.with == other.with && self.last <= other.last;
+        is_as_strong && other.field.starts_with(&self.field)
+    }
+}
+
+fn masks_of(policy: &Policy, plan: &Plan, column: &TargetColumn) -> Vec<ColumnMask> {
     let name = column.origin.source_column().unwrap_or(&column.name);
-    policy.spec.schema_of(&plan.source.dataset).mask.iter().any(|mask| is_part_of(&mask.column, name))
+    let mut masks = Vec::new();
+    for rule in &policy.spec.schema_of(&plan.source.dataset).mask {
+        if is_part_of(&rule.column, name) {
+            let field = rule.column.split('.').skip(name.split('.').count()).map(str::to_lowercase).collect();
+            masks.push(ColumnMask { field, with: rule.with, last: rule.last });
+        }
+    }
+    masks
 }
 
 #[cfg(test)]
 mod tests {
-    use skein_planner::samples::{policy, ready};
+    use skein_model::plan::Planned;
+    use skein_model::source::SourceColumn;
+    use skein_planner::samples::{inspection, planned, policy, ready};
 
     use super::*;
 
@@ -192,6 +244,31 @@ mod tests {
             let load = ready(&spec(rules));
             let found = clear_column(&policy(&spec(MASK)), &ready(&spec(MASK)), &policy(&spec(rules)), &load);
             assert_eq!(found, expected, "{rules}");
+        }
+    }
+
+    #[test]
+    fn a_load_must_mask_the_same_fields_and_show_no_more_of_them() {
+        let mut table = inspection();
+        let data_type = "struct<street:string,zip:string>".parse().unwrap();
+        table.columns.insert(0, SourceColumn { name: "home".to_owned(), data_type, partition: false });
+        let with_mask = |mask: &str| {
+            let spec = format!("  schema: {{ mask: [{{ column: {mask} }}] }}\n");
+            let Planned::Ready(plan) = planned(&spec, &table) else { panic!("{mask} is refused") };
+            (policy(&spec), plan)
+        };
+        for (of_table, of_load, expected) in [
+            ("home.street, with: hash", "home.street, with: hash", None),
+            ("home.street, with: hash", "home, with: redact", None),
+            ("home.street, with: hash", "home.zip, with: hash", Some("home")),
+            ("home, with: redact", "home.zip, with: redact", Some("home")),
+            ("c, with: keepLast, last: 4", "c, with: keepLast, last: 2", None),
+            ("c, with: keepLast, last: 4", "c, with: keepLast, last: 64", Some("c")),
+            ("c, with: redact", "c, with: hash", Some("c")),
+        ] {
+            let (other, approved) = with_mask(of_table);
+            let (own, load) = with_mask(of_load);
+            assert_eq!(clear_column(&other, &approved, &own, &load), expected, "{of_load} into {of_table}");
         }
     }
 }

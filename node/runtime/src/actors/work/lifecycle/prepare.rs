@@ -18,6 +18,7 @@ use skein_model::source::InspectionPurpose;
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
 use crate::lifecycle::inputs::Reach;
+use crate::lifecycle::masks;
 use crate::lifecycle::published::Published;
 use crate::lifecycle::published::pages::with_sections;
 use crate::lifecycle::second_node::SecondView;
@@ -176,6 +177,10 @@ impl Worker {
             match self.with(&planner, move |planner| guarded_plan(planner, &narrowed, inspection, is_complete)).await? {
                 RoundPlanning::NeedsAll if !is_complete => is_complete = true,
                 RoundPlanning::Ready(plan, approval) => {
+                    if let Some(refusal) = Box::pin(masks::missing_in_round(&self.core, &planner.policy, &plan)).await?
+                    {
+                        return Ok(RoundPlanning::Refused(refusal));
+                    }
                     return match self.confirm_rewrite(&planner, sources, &listing, &plan).await? {
                         // A stale mount that was repaired looks like a writer, and its plan would remove rows. The mount is
                         // current now, so only a writer can overtake the next plan.
