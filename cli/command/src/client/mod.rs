@@ -14,13 +14,13 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use serde::Serialize;
 use skein_model::problem::Code;
 use skein_protocol::api::compatibility::{API_VERSION_HEADER, Answer, ApiVersion, UnknownValue};
-use skein_protocol::api::{AGE_HEADER, ProblemDocument};
+use skein_protocol::api::{AGE_HEADER, CURRENT_PARAMETER, ProblemDocument};
 use ureq::http::{Response, StatusCode};
 use ureq::{Agent, Body, RequestBuilder};
 
@@ -34,6 +34,9 @@ pub(crate) use trust::ca_file;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest answer that is read: lists are paged, plans of tables with a hundred thousand files have some tens of megabytes.
 const MAX_ANSWER_BYTES: u64 = 256 << 20;
+/// A read that must be current is repeated for this long while the fleet has no leader.
+const ELECTION_PATIENCE: Duration = Duration::from_secs(60);
+const ELECTION_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A problem that the node reported.
 #[derive(Debug)]
@@ -79,6 +82,8 @@ pub(crate) struct Client {
     /// What helps when the node does not take the token; its own advice is for programs.
     sign_in_advice: Option<&'static str>,
     deadline: Option<Duration>,
+    /// Whether a node must catch up with the leader before it answers a read.
+    reads_current: bool,
     /// Values of a later release that answers had.
     unknown: Arc<Mutex<BTreeSet<UnknownValue>>>,
 }
@@ -127,6 +132,12 @@ impl Client {
         Self { deadline: deadline.map(|deadline| deadline.clamp(CONNECT_TIMEOUT, 6 * CONNECT_TIMEOUT)), ..self.clone() }
     }
 
+    /// The same client, whose reads include every change that any node has acknowledged. A verdict needs that: a node that has not
+    /// heard of a request yet would show the outcome of the previous one.
+    pub(crate) fn current(&self) -> Self {
+        Self { reads_current: true, ..self.clone() }
+    }
+
     /// A client that sends no token, whatever the arguments name.
     pub(crate) fn without_token(connection: &Connection) -> Result<Self> {
         let servers: Arc<[String]> = addresses(&connection.server).into();
@@ -147,6 +158,7 @@ impl Client {
             token: None,
             sign_in_advice: None,
             deadline: None,
+            reads_current: false,
             unknown: Arc::default(),
         })
     }
@@ -199,14 +211,26 @@ impl Client {
     }
 
     fn fetch(&self, path: &str, query: &[(&str, String)]) -> Result<Response<Body>> {
-        // Asking twice changes nothing, whatever became of the first time.
-        self.with_another(true, |server| {
+        let call = |server: &str| {
             let mut request = self.agent.get(format!("{server}{path}"));
             for (key, value) in query {
                 request = request.query(key, value);
             }
+            if self.reads_current {
+                request = request.query(CURRENT_PARAMETER, "true");
+            }
             self.authorized(request).config().timeout_global(self.deadline).build().call()
-        })
+        };
+        let give_up = Instant::now() + self.deadline.unwrap_or(ELECTION_PATIENCE);
+        loop {
+            // Asking twice changes nothing, whatever became of the first time.
+            match self.with_another(true, call) {
+                Err(error) if self.reads_current && lacks_ledger(&error) && Instant::now() < give_up => {
+                    std::thread::sleep(ELECTION_INTERVAL);
+                }
+                answer => return answer,
+            }
+        }
     }
 
     /// Posts a document and gets one.
@@ -398,6 +422,10 @@ fn surely_not_sent(error: &ureq::Error) -> bool {
 /// node that is stopping alone says that it did nothing.
 fn is_doubtful(error: &anyhow::Error) -> bool {
     error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.code != Code::ShuttingDown)
+}
+
+fn lacks_ledger(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.code == Code::LedgerUnavailable)
 }
 
 fn text(answer: Response<Body>) -> Result<String> {

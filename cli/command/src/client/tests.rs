@@ -9,12 +9,20 @@ use super::*;
 
 /// A node that answers everything with `status` and `body`, one call a connection.
 pub(crate) fn node(status: &'static str, body: String) -> String {
+    node_with(move |_| (status, body.clone()))
+}
+
+/// A node that makes the status and the body of each answer from the request's first line.
+pub(crate) fn node_with(mut answer: impl FnMut(&str) -> (&'static str, String) + Send + 'static) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
     std::thread::spawn(move || {
         for stream in listener.incoming() {
             let mut stream = stream.unwrap();
             let mut reader = BufReader::new(stream.try_clone().unwrap());
+            let mut request = String::new();
+            reader.read_line(&mut request).unwrap();
+            let (status, body) = answer(&request);
             let mut length = 0;
             loop {
                 let mut line = String::new();
@@ -36,6 +44,10 @@ pub(crate) fn node(status: &'static str, body: String) -> String {
 }
 
 fn refusing(code: Code) -> String {
+    node("503 Service Unavailable", refusal(code))
+}
+
+fn refusal(code: Code) -> String {
     let problem = ProblemDocument {
         kind: String::new(),
         title: "the call".to_owned(),
@@ -46,7 +58,7 @@ fn refusing(code: Code) -> String {
         dataset: None,
         errors: Vec::new(),
     };
-    node("503 Service Unavailable", serde_json::to_string(&problem).unwrap())
+    serde_json::to_string(&problem).unwrap()
 }
 
 /// An address that nobody listens at.
@@ -58,7 +70,7 @@ fn good() -> String {
     node("200 OK", "[1]".to_owned())
 }
 
-fn client(servers: Vec<String>) -> Client {
+pub(crate) fn client(servers: Vec<String>) -> Client {
     Client::new(&Connection { server: servers, ..Connection::default() }).unwrap()
 }
 
@@ -89,6 +101,21 @@ fn a_call_that_may_have_been_carried_out_is_repeated_only_where_that_is_harmless
     assert_eq!(doubtful().get::<Value>("/v1/x", &[]).unwrap(), serde_json::json!([1]));
     assert_eq!(doubtful().post_policy::<Value>("/v1/x", &[], "", Some("key")).unwrap(), serde_json::json!([1]));
     assert!(doubtful().post_policy::<Value>("/v1/x", &[], "", None).is_err());
+}
+
+#[test]
+fn a_current_read_outlasts_an_election() {
+    let mut calls = 0;
+    let electing = node_with(move |request| {
+        calls += 1;
+        match calls {
+            1 | 2 => ("503 Service Unavailable", refusal(Code::LedgerUnavailable)),
+            _ => ("200 OK", request.contains("current=true").to_string()),
+        }
+    });
+    let client = client(vec![electing]);
+    assert!(client.get::<Value>("/v1/x", &[]).is_err());
+    assert_eq!(client.current().get::<Value>("/v1/x", &[]).unwrap(), Value::Bool(true));
 }
 
 #[test]

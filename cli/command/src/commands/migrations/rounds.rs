@@ -211,8 +211,9 @@ pub(super) fn await_tables(
     let (mut progress, mut done) = (Progress::new(), Vec::new());
     let mut outages = OutageNotices::default();
     let began = Instant::now();
+    let current = client.current();
     while !open.is_empty() {
-        for row in read_again(client, &std::mem::take(&mut open))? {
+        for row in read_again(&current, &std::mem::take(&mut open))? {
             let is_open =
                 row.phase == Phase::Committed && row.follow.as_ref().is_some_and(|follow| is_busy(row.id, follow));
             if is_open { open.push(row) } else { done.push(row) }
