@@ -28,7 +28,8 @@ pub(crate) const HELP: &str = "Exit codes:
   1   it failed
   2   `plan`: there is something to do; `show --diff`: something changed;
       `consumers scan`: code uses old tables, or is not understood
-  3   `wait`, `apply --wait`, `copy`: the work has ended, and not every table is fully published;
+  3   `wait`, `apply --wait`, `copy`: the work has ended, and not every table is fully published,
+      or a table lacks a mask of its policy;
       `sync --wait`: a table is still behind, lacks rows, has held partitions, or needs a person;
       `verify`, `compare`: a table is not equal; `cutover`: it needs a person, or was given up;
       `consumers verify`, `consumers views`: not all is proved, or created

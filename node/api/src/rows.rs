@@ -66,6 +66,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         changed_at: migration.changed_at,
         follow,
         old_rules: None,
+        unmasked: Vec::new(),
         warnings: MissingRows::of(migration).iter().map(MissingRows::warning).collect(),
     }
 }

@@ -9,11 +9,11 @@ use skein_protocol::api::{MigrationRow, Status};
 
 use super::migrations::attention;
 use crate::client::Client;
-use crate::commands::status;
+use crate::commands::{status, warnings};
 use crate::exit::Exit;
 use crate::next_step;
 use crate::output::Format;
-use crate::output::{self, note};
+use crate::output::{self, Tone, note};
 use crate::progress::Progress;
 
 /// The node is asked often at first, because small tables take a moment.
@@ -40,9 +40,9 @@ struct WaitResult<'a> {
 pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: Format) -> Result<Exit> {
     let (began, timeout) = (Instant::now(), timeout.map(Duration::from_secs));
     let client = &client.with_deadline(timeout);
-    let status = watch(client, policy, Some(SILENCE), |status| {
-        at_rest(status) || timeout.is_some_and(|timeout| began.elapsed() >= timeout)
-    })?;
+    let status = final_status(client, policy, || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
+    let outdated = if at_rest(&status) { attention::with_old_rules(&client.current(), policy)? } else { Vec::new() };
+    let lacks_masks = outdated.iter().any(|row| !row.unmasked.is_empty());
     let has = |phase: Phase| status.phases.get(&phase).is_some_and(|count| *count > 0);
     let (outcome, exit) =
         match [Phase::Quarantined, Phase::Paused, Phase::Approval].into_iter().find(|phase| has(*phase)) {
@@ -53,6 +53,7 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
             None if has(Phase::Cancelled) || has(Phase::RolledBack) => ("ended", Exit::NotCommitted),
             None if status.lacking_rows > 0 => ("missing_rows", Exit::NotCommitted),
             None if status.held > 0 => ("held", Exit::NotCommitted),
+            None if lacks_masks => ("unmasked", Exit::NotCommitted),
             None if has(Phase::Compared) => ("compared", Exit::Success),
             None => ("committed", Exit::Success),
         };
@@ -64,6 +65,9 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
         output::document(format, &WaitResult { outcome, waiting: waiting.items, status: &status })?;
         note!("{}", status::verdict(&status));
     } else {
+        if lacks_masks {
+            output::verdict(Tone::Bad, "Columns that the policy masks are still published in clear.")?;
+        }
         status::print_verdict(&status)?;
     }
     if matches!(exit, Exit::TimedOut) {
@@ -76,12 +80,27 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
         }
         return Ok(exit);
     }
-    attention::tell_old_rules(client, policy);
+    output::tell(&warnings::old_rules(outdated));
     attention::tell(client, &status, Some(policy));
     if format == Format::Table {
         next_step::print(status.next.as_ref(), Some(policy));
     }
     Ok(exit)
+}
+
+/// Waits until the policy's migrations rest, or the time is up. The leader must confirm a rest, because the node that answers may
+/// not have heard of the last `apply` or `sync` yet.
+fn final_status(client: &Client, policy: &str, is_time_up: impl Fn() -> bool) -> Result<Status> {
+    loop {
+        let seen = watch(client, policy, Some(SILENCE), |status| at_rest(status) || is_time_up())?;
+        if !at_rest(&seen) {
+            return Ok(seen);
+        }
+        let confirmed = status::get(&client.current(), Some(policy))?;
+        if at_rest(&confirmed) || is_time_up() {
+            return Ok(confirmed);
+        }
+    }
 }
 
 /// Shows progress until `done` holds. Returns the last status.
@@ -143,6 +162,20 @@ pub(crate) fn at_rest(status: &Status) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::tests::{client, node_with};
+
+    #[test]
+    fn a_node_that_is_behind_does_not_end_the_wait_with_its_old_state() {
+        let mut has_caught_up = false;
+        let lagging = node_with(move |request| {
+            has_caught_up |= request.contains("current=true");
+            let phase = if has_caught_up { Phase::Paused } else { Phase::Committed };
+            let status = Status { phases: [(phase, 1)].into(), ..Status::default() };
+            ("200 OK", serde_json::to_string(&status).unwrap())
+        });
+        let status = final_status(&client(vec![lagging]), "p", || false).unwrap();
+        assert_eq!(Vec::from_iter(status.phases), [(Phase::Paused, 1)]);
+    }
 
     #[test]
     fn polls_get_closer_as_the_last_migrations_end_and_further_apart_while_none_does() {

@@ -72,6 +72,7 @@ fn problem(number: u64) -> MigrationRow {
         changed_at: number,
         follow: None,
         old_rules: None,
+        unmasked: Vec::new(),
         warnings: Vec::new(),
     }
 }

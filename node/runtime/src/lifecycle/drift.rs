@@ -130,6 +130,7 @@ pub async fn of_policy(core: &Core, name: &PolicyName, proposed: Option<&Arc<Pol
 pub async fn annotate(core: &Core, row: &mut MigrationRow) {
     let Some(table) = Box::pin(of_migration(core, row.id)).await else { return };
     row.warnings.extend(table.warnings);
+    row.unmasked = table.unmasked;
     let waits = core.ledger.read(|state| Some(state.policies().get(&row.policy)?.pending()?.tables.contains(&row.id)));
     let summary = |text| if waits == Some(true) { "new rules wait for an approval" } else { text };
     row.old_rules = table.effect.summary().map(summary).map(str::to_owned);

@@ -88,8 +88,37 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
 
     apply("required: true", "");
     apply("required: true", MASK);
-    for command in [&APPROVE[..], &["wait", "crm"]] {
-        let said = approver.run(command).ended_with(0).stderr;
+    for (command, code) in [(&APPROVE[..], 0), (&["wait", "crm"], 3)] {
+        let said = approver.run(command).ended_with(code).stderr;
         assert!(said.contains("readers see email in clear"), "{command:?}: {said}");
     }
+    assert_eq!(outcome(), "unmasked");
+}
+
+#[test]
+fn a_load_stops_syncing_clear_values_once_its_table_has_a_mask() {
+    let world = World::with(&[("crm.db/people/day=1/a", PERSON), ("crm.db/news/day=2/a", PERSON)]);
+    let node = world.start();
+    let cli = &node.cli;
+    let load = |rules: &str| {
+        policy("news", "crm.news", rules)
+            .replace("connection: lake", "connection: lake, name: crm.people, ifExists: append")
+    };
+    let sync = |policy: &str| cli.run(&["sync", "--policy", policy, "--wait"]);
+    let clear_rows = || rows(&world, TABLE).iter().filter(|row| row[1] == "secret").count();
+    cli.migrate(&policy("crm", TABLE, ""));
+    cli.migrate(&load(""));
+    cli.migrate(&policy("crm", TABLE, MASK));
+    sync("crm").ended_with(0);
+    assert_eq!(clear_rows(), 1, "the table's own row is masked");
+
+    world.write(&[("crm.db/news/day=3/a", PERSON)]);
+    sync("news").ended_with(3);
+    cli.expect("crm.news", "quarantined", "RULE_INAPPLICABLE");
+    assert_eq!(clear_rows(), 1);
+
+    cli.migrate(&load(MASK));
+    sync("news").ended_with(0);
+    assert_eq!(rows(&world, TABLE).len(), 3);
+    assert_eq!(clear_rows(), 0);
 }

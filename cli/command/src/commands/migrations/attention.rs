@@ -33,7 +33,8 @@ pub(crate) fn tell_old_rules(client: &Client, policy: &str) {
     }
 }
 
-fn with_old_rules(client: &Client, policy: &str) -> Result<Vec<MigrationRow>> {
+/// The published tables that lack their policy's present rules.
+pub(crate) fn with_old_rules(client: &Client, policy: &str) -> Result<Vec<MigrationRow>> {
     let detail: PolicyDetail = client.get(&format!("/v1/policies/{policy}"), &[])?;
     if detail.row.generation.0 == 1 {
         return Ok(Vec::new());

@@ -93,6 +93,9 @@ pub struct MigrationRow {
     /// In a few words, that its published table lacks the policy's present rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_rules: Option<String>,
+    /// The columns that the policy masks, and that its published table still has in clear.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unmasked: Vec<String>,
     /// Missing rows, masks that an exception drops, rules that the published table lacks, and clear values that it keeps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,

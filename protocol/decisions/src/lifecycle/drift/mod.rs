@@ -97,6 +97,7 @@ impl RulesInForce {
                 .warnings
                 .push(format!("readers see {} in clear until the table has the new mask", unmasked.join(", ")));
         }
+        table.unmasked = unmasked;
         replaced.extend(self.replaced_columns.iter().cloned());
         table.masked_late = clear_values::masked_among(policy, &self.plan, &replaced);
         if !table.masked_late.is_empty() {

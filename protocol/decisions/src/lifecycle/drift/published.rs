@@ -18,6 +18,9 @@ pub struct PublishedTable {
     pub changes: Vec<PlanChange>,
     /// Masked columns that were published in clear.
     pub masked_late: Vec<String>,
+    /// Those of them that the table's present rows still have in clear.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unmasked: Vec<String>,
     /// The consequences in sentences, each with what to do.
     pub warnings: Vec<String>,
 }
@@ -31,6 +34,7 @@ impl PublishedTable {
             effect: RulesEffect::Unchanged,
             changes: Vec::new(),
             masked_late: Vec::new(),
+            unmasked: Vec::new(),
             warnings: Vec::new(),
         }
     }
