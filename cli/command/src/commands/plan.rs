@@ -48,6 +48,8 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
     // Only `apply` counts as something to do: scripts apply whenever the exit code says so.
     let code = match (totals.ready, totals.refused) {
         _ if changes_published => Exit::Changes,
+        // Settings that no plan shows, such as a tolerance, take effect only when they are applied.
+        (0, 0) if revises => Exit::Changes,
         (0, 0) => Exit::Success,
         (0, _) => Exit::Failure,
         _ => Exit::Changes,
@@ -87,7 +89,11 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
     let totals = PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals };
     let has_failures = totals.refused > 0 || behind.iter().any(|table| table.problem.is_some());
     let tone = if has_failures { Tone::Bad } else { Tone::Good };
-    print_verdict(tone, &format!("Plan: {}", verdict(&totals, warnings::counts(&published))), &unused_masks)?;
+    let mut headline = format!("Plan: {}", verdict(&totals, warnings::counts(&published)));
+    if revises && totals.ready == 0 && !changes_published {
+        headline += " The policy or its selection of tables has changed.";
+    }
+    print_verdict(tone, &headline, &unused_masks)?;
     output::print(&warnings::of_policy(&warnings, &published))?;
     output::print(&table(&planned))?;
     if let Some(diff) = &pending {
@@ -106,7 +112,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         let has_findings = totals.refused > 0 || readiness.iter().any(ReadinessItem::is_due_before_copy);
         let purpose = if has_findings { "edit the policy, or submit it as it is" } else { "submit the policy" };
         output::next(purpose, &["apply", &again(file), "--wait"]);
-    } else if changes_published || revises && pending.is_some() {
+    } else if revises {
         output::next("submit the policy", &["apply", &again(file)]);
     } else if let Some(first) = behind.iter().find(|table| table.problem.is_none()) {
         output::next("catch up", &["sync", &first.dataset.to_string(), "--wait"]);

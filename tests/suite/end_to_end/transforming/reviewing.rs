@@ -108,7 +108,7 @@ fn a_round_is_compared_with_the_last_approval() {
     sync(0);
 
     let same = typed("exceptions: [{ datasets: [sales.events], schema: { types: { timestamp: timestamptz } } }]");
-    cli.run_with(&["plan", "-"], &same).ended_with(0);
+    cli.run_with(&["plan", "-"], &same).ended_with(2);
     cli.apply(&same);
     sync(3);
     cli.approve(TABLE);
