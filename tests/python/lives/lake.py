@@ -16,6 +16,10 @@ def local_path(location: str) -> Path:
     return Path(location.removeprefix("file://"))
 
 
+class FilesReplaced(Exception):
+    """A file that a move has chosen has left the table since it was listed."""
+
+
 @dataclass(frozen=True)
 class LiveFile:
     entry: Any  # pyiceberg's DataFile
@@ -100,9 +104,9 @@ class Lake:
         table = self.load()
         return [entry.snapshot_id for entry in table.history()] if table else []
 
-    def paths(self) -> set[Path]:
-        """Those of the target's data files, which need not be readable."""
-        return {local_path(task.file.file_path) for task in self.load().scan().plan_files()}
+    def paths(self, name: str | None = None) -> set[Path]:
+        """Those of a table's data files, which need not be readable."""
+        return {local_path(task.file.file_path) for task in self.load(name).scan().plan_files()}
 
     def files(self, name: str | None = None) -> list[LiveFile]:
         """In an order that depends on their rows, and not on their random names."""
@@ -126,8 +130,13 @@ class Lake:
     def commit(self, removed: list[Any], added: list[Any], name: str | None = None) -> None:
         """Swaps data files in one snapshot. Tries again if Skein commits first."""
         while True:
+            table = self.load(name)
+            if removed and (name or self.target) in self.watched_tables:
+                live = {task.file.file_path for task in table.scan().plan_files()}
+                if any(entry.file_path not in live for entry in removed):
+                    raise FilesReplaced
             try:
-                with self.load(name).transaction() as transaction:
+                with table.transaction() as transaction:
                     update = transaction.update_snapshot()
                     with update.overwrite() if removed else update.fast_append() as snapshot:
                         for entry in removed:

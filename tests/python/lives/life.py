@@ -59,6 +59,7 @@ class Life:
         self.annotation: str | None = None
         self.has_rewritten_their_file = False  # which an upsert cannot undo
         self.first_poll_until = 0.0
+        self.rounds_at_listing = 0  # the newest round when a move last chose files
         self.judged_snapshots: set[int] = set()
         self.concurrent_rows: Rows = []
         self.their_numbers = itertools.count(1)
@@ -201,7 +202,21 @@ class Life:
         """The data files of a table that is in step. A sync first does the compaction that the poll after a restart would do."""
         if self.policy.follow_every and self.policy.compacts_early and time.monotonic() < self.first_poll_until:
             self.catch_up(self.model.held)
+        self.rounds_at_listing = max(self.rounds(), default=0)
         return self.lake.files(name)
+
+    def yield_to_compaction(self) -> None:
+        """Ends a move whose files Skein has compacted meanwhile, as an engine gives up a conflicting commit.
+
+        `stable_files` cannot prevent that if a round may replace the whole table, as in an upsert. A sync then skips the compaction,
+        and only a poll that finds no change does it.
+        """
+        self.catch_up(self.model.held)
+        rounds = self.rounds()
+        is_compacted = any(rounds[number].startswith("compacted") for number in rounds if number > self.rounds_at_listing)
+        require(is_compacted, f"files have left the table without a compaction: {rounds}")
+        self.note("conflict with Skein's compaction")
+        self.judge()
 
     def shared_files(self, dt: str) -> list[SourceFile]:
         """The files of a folder's partition that the table has adopted, and still refers to."""

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
-from lake import LiveFile
+from lake import FilesReplaced, LiveFile
 from life import Disturbance, Life
 from model import WHOLE_TABLE, Model, difference, is_theirs
 from policy import NAME, RULES, SOURCE, Row, Rows
@@ -644,6 +644,9 @@ def damage_file(life: Life) -> None:
     else:
         path.write_bytes(data[:20] + bytes(byte ^ 0xFF for byte in data[20:60]) + data[60:])
         life.note("damaged file", path)
+    if path not in life.lake.paths(name):
+        path.write_bytes(data)
+        raise FilesReplaced
     if life.random.random() < 0.5:
         change_source(life)
         life.note("damage with a changed source")

@@ -21,6 +21,7 @@ from multiprocessing import get_context
 from pathlib import Path
 from random import Random
 
+from lake import FilesReplaced
 from ledgers import lose_state, use_second_ledger
 from life import Disturbance, KeysProtected, Life
 from moves import MOVES, Move, begin, end
@@ -46,6 +47,8 @@ def make(life: Life, move: Move, title: str) -> None:
         move(life)
     except KeysProtected:
         life.restore_their_keys()
+    except FilesReplaced:
+        life.yield_to_compaction()
     life.require_all_files()
 
 
