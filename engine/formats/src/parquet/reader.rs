@@ -181,7 +181,7 @@ impl ParquetReader {
         if self.adapted.is_as_stored != Some(true) || self.repaired.is_some() {
             return Ok(Some(Err("Hive shows other values than it stores".to_owned())));
         }
-        let audited = audit.and_then(|audit| audit.finish(&self.watched));
+        let audited = audit.and_then(Audit::finish);
         self.watched.take_failure().map_or(Ok(Some(audited)), |error| Err(error.into()))
     }
 

@@ -3,8 +3,10 @@
 use arrow::array::{ArrayRef, AsArray};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType as ArrowType, Decimal128Type, Float32Type, Float64Type, Int64Type};
+use arrow::error::ArrowError;
 use parquet::basic::{ConvertedType, Type as PhysicalType};
 use parquet::schema::types::ColumnDescriptor;
+use skein_engine_rows::dictionaries;
 use skein_engine_rows::extremes::ValueSummary;
 
 use crate::parquet::int96;
@@ -59,15 +61,37 @@ impl Bound {
         }
     }
 
+    /// Whether `holds` accepts every value that is not null.
+    pub(super) fn all(values: &ArrayRef, holds: impl Fn(Self) -> bool) -> Result<bool, ArrowError> {
+        let values = dictionaries::unpack(values)?;
+        Ok(match values.data_type() {
+            ArrowType::Utf8 => values.as_string::<i32>().iter().flatten().all(|text| holds(Self::Bytes(text.into()))),
+            ArrowType::Binary => {
+                values.as_binary::<i32>().iter().flatten().all(|bytes| holds(Self::Bytes(bytes.into())))
+            }
+            ArrowType::Float32 | ArrowType::Float64 => {
+                let wide = cast(&values, &ArrowType::Float64)?;
+                wide.as_primitive::<Float64Type>().iter().flatten().map(Self::Float).all(holds)
+            }
+            ArrowType::Decimal128(..) => {
+                values.as_primitive::<Decimal128Type>().iter().flatten().map(Self::Integer).all(holds)
+            }
+            _ => {
+                let wide = cast(&values, &ArrowType::Int64)?;
+                wide.as_primitive::<Int64Type>().iter().flatten().all(|number| holds(Self::Integer(number.into())))
+            }
+        })
+    }
+
     pub(super) fn is_nan(&self) -> bool {
         matches!(self, Self::Float(value) if value.is_nan())
     }
 
     /// The bytes that a Bloom filter hashes for a value of the column.
-    pub(super) fn stored(&self, column: &ColumnDescriptor) -> Vec<u8> {
+    pub(super) fn into_stored(self, column: &ColumnDescriptor) -> Vec<u8> {
         match (self, column.physical_type()) {
-            (Self::Bytes(bytes), _) => bytes.clone(),
-            (Self::Float(value), PhysicalType::FLOAT) => (*value as f32).to_le_bytes().into(),
+            (Self::Bytes(bytes), _) => bytes,
+            (Self::Float(value), PhysicalType::FLOAT) => (value as f32).to_le_bytes().into(),
             (Self::Float(value), _) => value.to_le_bytes().into(),
             (Self::Integer(value), PhysicalType::BOOLEAN) => value.to_le_bytes()[..1].into(),
             (Self::Integer(value), PhysicalType::INT32) => value.to_le_bytes()[..4].into(),

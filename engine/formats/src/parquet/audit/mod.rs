@@ -3,6 +3,8 @@
 
 mod bound;
 mod claims;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +14,7 @@ use arrow::compute::{is_null, nullif};
 use arrow::datatypes::DataType as ArrowType;
 use arrow::error::ArrowError;
 use parquet::bloom_filter::Sbbf;
-use parquet::file::metadata::ParquetMetaData;
+use parquet::file::metadata::{ParquetMetaData, RowGroupMetaData};
 use parquet::schema::types::ColumnDescPtr;
 use skein_engine_rows::extremes::ValueSummary;
 
@@ -59,9 +61,11 @@ impl Audit {
             return Err(why.to_owned());
         }
         let claims = claims::read(file, schema).ok_or("its footer or page index has malformed counts or bounds")?;
-        let leaves =
-            schema.columns().iter().cloned().zip(claims).map(|(column, claims)| LeafAudit::new(column, claims));
-        Ok(Self { leaves: leaves.collect(), metadata })
+        let mut leaves = Vec::new();
+        for (position, claims) in claims.into_iter().enumerate() {
+            leaves.push(LeafAudit::new(schema.column(position), claims, bloom_filters(file, &metadata, position)?));
+        }
+        Ok(Self { metadata, leaves })
     }
 
     pub(super) fn add(&mut self, batch: &RecordBatch) -> Result<(), String> {
@@ -73,7 +77,7 @@ impl Audit {
         leaves.try_for_each(|(position, leaf)| leaf.add(batch.column(schema.get_column_root_idx(position))))
     }
 
-    pub(super) fn finish(self, file: &Watched) -> Audited {
+    pub(super) fn finish(self) -> Audited {
         let groups = self.metadata.row_groups();
         let mut audited = AuditedFile::default();
         for (position, leaf) in self.leaves.iter().enumerate() {
@@ -84,7 +88,6 @@ impl Audit {
             leaf.chunks.iter().try_for_each(|chunk| whole.values.merge(chunk)).map_err(unchecked)?;
             whole.compressed_bytes = groups.iter().map(|group| group.column(position).byte_range().1).sum();
         }
-        self.probe_bloom_filters(file)?;
         // Every chunk was decoded from its range. Engines read no byte before the first offset, so odd ones are left out.
         let starts = groups.iter().filter_map(|group| group.columns().iter().map(|chunk| chunk.byte_range().0).min());
         let starts: Vec<i64> = starts.map(u64::cast_signed).collect();
@@ -93,23 +96,16 @@ impl Audit {
         }
         Ok(audited)
     }
+}
 
-    /// Looks up the extremes of each chunk. That finds a filter that is empty or hashed otherwise, without a hash for every row.
-    fn probe_bloom_filters(&self, file: &Watched) -> Result<(), String> {
-        for (number, group) in self.metadata.row_groups().iter().enumerate() {
-            for (chunk, leaf) in group.columns().iter().zip(&self.leaves) {
-                let has_extremes = |filter: Sbbf| {
-                    let mut extremes = Bound::extremes(&leaf.chunks[number]).into_iter().flatten();
-                    extremes.all(|value| filter.check(&value.stored(&leaf.column)))
-                };
-                let probe = || Sbbf::read_from_column_chunk(chunk, file).map(|filter| filter.is_none_or(has_extremes));
-                if !matches!(guarded(probe), Ok(true)) {
-                    return Err(format!("its Bloom filter for {} is damaged or leaves values out", leaf.column.path()));
-                }
-            }
-        }
-        Ok(())
-    }
+/// The Bloom filters of the column at `position`, by row group.
+fn bloom_filters(file: &Watched, metadata: &ParquetMetaData, position: usize) -> Result<Vec<Option<Sbbf>>, String> {
+    let read = |group: &RowGroupMetaData| {
+        let chunk = group.column(position);
+        guarded(|| Sbbf::read_from_column_chunk(chunk, file))
+            .map_err(|_| format!("its Bloom filter for {} is damaged", chunk.column_path()))
+    };
+    metadata.row_groups().iter().map(read).collect()
 }
 
 fn unchecked(error: ArrowError) -> String {
@@ -120,6 +116,8 @@ fn unchecked(error: ArrowError) -> String {
 struct LeafAudit {
     column: ColumnDescPtr,
     claims: Vec<ChunkClaims>,
+    /// One for each row group, as `claims`.
+    filters: Vec<Option<Sbbf>>,
     /// The values of the finished row groups, of the finished pages of the current one, and of its current page.
     chunks: Vec<ValueSummary>,
     chunk: ValueSummary,
@@ -130,9 +128,18 @@ struct LeafAudit {
 }
 
 impl LeafAudit {
-    fn new(column: ColumnDescPtr, claims: Vec<ChunkClaims>) -> Self {
+    fn new(column: ColumnDescPtr, claims: Vec<ChunkClaims>, filters: Vec<Option<Sbbf>>) -> Self {
         let empty = ValueSummary::default;
-        Self { column, claims, chunks: Vec::new(), chunk: empty(), page: empty(), page_number: 0, page_rows: 0 }
+        Self {
+            column,
+            claims,
+            filters,
+            chunks: Vec::new(),
+            chunk: empty(),
+            page: empty(),
+            page_number: 0,
+            page_rows: 0,
+        }
     }
 
     /// Takes the next rows of the top-level column that holds the leaf.
@@ -144,6 +151,7 @@ impl LeafAudit {
             let rows = left.min(root.len() - done);
             let values = leaf_values(root.slice(done, rows), &self.column.path().parts()[1..]).map_err(unchecked)?;
             self.page.add(&values).map_err(unchecked)?;
+            self.probe_bloom_filter(&values)?;
             self.page_rows += rows;
             done += rows;
             if rows == left {
@@ -151,6 +159,17 @@ impl LeafAudit {
             }
         }
         Ok(())
+    }
+
+    /// Readers skip a row group whose filter lacks the value that they search for.
+    fn probe_bloom_filter(&self, values: &ArrayRef) -> Result<(), String> {
+        let Some(filter) = &self.filters[self.chunks.len()] else { return Ok(()) };
+        // NaN has many bit patterns, and equals no value that is searched for.
+        let is_found = |value: Bound| value.is_nan() || filter.check(&value.into_stored(&self.column));
+        if Bound::all(values, is_found).map_err(unchecked)? {
+            return Ok(());
+        }
+        Err(format!("its Bloom filter for {} leaves values out", self.column.path()))
     }
 
     fn end_page(&mut self) -> Result<(), String> {
