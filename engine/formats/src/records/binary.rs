@@ -50,6 +50,19 @@ impl<'a> Fields<'a> {
         self.index += 1;
         part(&mut self.rest, &[self.present], bit, column)
     }
+
+    /// The number of values that were not taken. It is a lower bound, because the next byte of presence bits cannot be found
+    /// without the types of the values before it.
+    pub(super) fn surplus(&self) -> u64 {
+        let present = match self.index % 8 {
+            0 => 0,
+            taken => self.present >> taken,
+        };
+        match present {
+            0 => self.rest.iter().any(|byte| *byte != 0).into(),
+            _ => present.count_ones().into(),
+        }
+    }
 }
 
 /// Takes a value of `column`'s type off `rest` if its bit is set, and gives it without its length.
@@ -129,6 +142,7 @@ pub(super) fn push(
                 let field = fields.next_of(child)?;
                 push(child, field, format, tally)?;
             }
+            tally.skipped += fields.surplus();
         }
     }
     Ok(())

@@ -4,6 +4,7 @@
 //! Not here: what text means (`text`), partition columns and checks for changed files (`read`).
 //!
 //! Neither container names its columns or counts its rows. Columns are found by position, and those that a file lacks are null.
+//! Values beyond the last column are counted as skipped.
 
 mod binary;
 mod binary_scalars;
@@ -41,6 +42,8 @@ enum Rows {
 pub struct RecordReader {
     rows: Rows,
     batch: BatchBuilder,
+    /// The number of described columns.
+    width: usize,
     /// The number of the current row, from 1.
     row: u64,
 }
@@ -71,7 +74,7 @@ impl RecordReader {
                 }
             },
         };
-        Ok(Self { rows, batch: BatchBuilder::new(columns), row: 0 })
+        Ok(Self { rows, batch: BatchBuilder::new(columns), width: columns.len(), row: 0 })
     }
 
     /// How the values were read so far, column by column.
@@ -79,7 +82,7 @@ impl RecordReader {
         self.batch.tallies()
     }
 
-    /// The fates of the fields so far, if the rows are text.
+    /// The fates of the fields so far.
     pub fn account(&mut self) -> &mut TextAccount {
         &mut self.batch.account
     }
@@ -118,6 +121,7 @@ impl RecordReader {
                     let pushed = fields.next_of(column).and_then(|field| binary::push(column, field, format, tally));
                     pushed.map_err(|failure| in_binary_column(name, failure))?;
                 }
+                self.batch.account.add_surplus(fields.surplus());
                 Ok(Some(row.len()))
             }
             Rows::TextCells(file, format) => {
@@ -126,6 +130,8 @@ impl RecordReader {
                     let pushed = column.push(file.cell(index), 1, format, tally);
                     pushed.map_err(|unfit| without_line(TextError::of(unfit, self.row, name)))?;
                 }
+                let is_value = |cell: &&[u8]| !cell.is_empty() && *cell != format.null_text.as_bytes();
+                self.batch.account.add_surplus(file.cells_after(self.width).filter(is_value).count() as u64);
                 Ok(Some(length))
             }
             Rows::BinaryCells(file, format) => {
@@ -134,6 +140,8 @@ impl RecordReader {
                     let field = file.cell(index).and_then(|cell| binary::of_cell(cell, column));
                     binary::push(column, field, format, tally).map_err(|failure| in_binary_column(name, failure))?;
                 }
+                let values = file.cells_after(self.width).filter(|cell| !cell.is_empty());
+                self.batch.account.add_surplus(values.count() as u64);
                 Ok(Some(length))
             }
         }

@@ -45,6 +45,11 @@ impl RcFile {
         self.columns.get(index).map(|column| &column.bytes[column.cell.clone()])
     }
 
+    /// The cells of the current row that follow the first `count`.
+    pub(super) fn cells_after(&self, count: usize) -> impl Iterator<Item = &[u8]> {
+        (count..).map_while(|index| self.cell(index))
+    }
+
     fn read_group(&mut self, record_length: usize) -> Result<()> {
         self.columns.clear();
         let mut budget = MAX_BLOCK_BYTES;

@@ -175,3 +175,37 @@ fn timestamp_keys_that_differ_only_in_nanoseconds_are_refused() {
     let refused = read(SequenceFile, "map<timestamp,int>", &row);
     assert!(matches!(&refused, Err(DecodeFailure::Value(why)) if why.contains("Hive shows both")), "{refused:?}");
 }
+
+/// The number of fields that are listed as skipped when the file's first `columns` are read as `int`.
+fn surplus(container: Container, format: &RecordFormat, columns: usize, bytes: &[u8]) -> u64 {
+    let mut file = tempfile::tempfile().unwrap();
+    file.write_all(bytes).unwrap();
+    let column = |at| SourceColumn { name: format!("c{at}"), data_type: "int".parse().unwrap(), partition: false };
+    let columns: Vec<_> = (0..columns).map(column).collect();
+    let mut reader = RecordReader::open(&Opened::local(file).unwrap(), container, &columns, format).unwrap();
+    while reader.next_batch(2).unwrap().is_some() {}
+    assert_eq!(reader.account().imbalance(), None);
+    reader.account().omissions("file").entries().iter().map(|omission| omission.count).sum()
+}
+
+#[test]
+fn values_beyond_the_last_column_are_counted_and_nulls_are_not() {
+    let binary = RecordFormat::Binary(BinaryFormat::default());
+    let text = RecordFormat::Text(TextFormat { null_text: "N".to_owned(), ..TextFormat::default() });
+    let cells = rc(&[3], &[1, !1, 0], b"7N");
+    assert_eq!(surplus(RcFile, &text, 0, &cells), 1);
+    assert_eq!(surplus(RcFile, &binary, 0, &cells), 2);
+    assert_eq!(surplus(RcFile, &binary, 1, &cells), 0);
+    for (row, columns, expected) in [
+        (&[0b1011, 7, 0, 9][..], 1, 2),
+        (&[0b1011, 7, 0, 9], 4, 0),
+        (&[1, 7, 0], 1, 0),
+        (&[1, 7, 0], 8, 0),
+        (&[1, 7, 1, 0], 1, 1),
+        (&[1, 7, 1, 0], 8, 1),
+    ] {
+        assert_eq!(surplus(SequenceFile, &binary, columns, &sequence(row)), expected, "{row:?}, {columns}");
+    }
+    let (values, tally) = read(RcFile, "struct<a:int>", &rc(&[1], &[3], &[0b11, 1, 2])).unwrap();
+    assert_eq!((values[0].as_str(), tally.skipped), ("{a: 1}", 1));
+}

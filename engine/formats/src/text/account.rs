@@ -129,6 +129,11 @@ impl TextAccount {
         }
     }
 
+    /// Lists values beyond the last column, in a format whose other fields are not counted.
+    pub(crate) fn add_surplus(&mut self, count: u64) {
+        self.omit(Skipped::SurplusField, count);
+    }
+
     /// Accounts for the members of a row's object that no column has taken. Returns the number of the others.
     pub(super) fn skip_keys(&mut self, members: &Members<'_>, taken: &TakenKeys) -> usize {
         let mut used = members.len();
