@@ -264,11 +264,19 @@ fn blank_lines_in_a_file_without_a_header_never_contradict_its_planned_rows() {
 }
 
 #[test]
-fn other_files_settle_whether_backslashes_are_escapes() {
-    for (other, expected) in [(r#""\"""#, Some(r"a\,b")), (r#""""""#, Some(r"a\\,b")), ("plain", None)] {
+fn only_a_file_of_the_same_spark_write_settles_that_backslashes_are_escapes() {
+    let one_write = ["part-00000-5b1c-77-c000.csv", "part-00001-5b1c-77-c000.csv"];
+    let two_writes = ["part-00000-5b1c-77-c000.csv", "part-00001-9e04-77-c000.csv"];
+    for ([doubtful, name], other, expected) in [
+        (one_write, r#""\"""#, Some(r"a\,b")),
+        (two_writes, r#""\"""#, None),
+        (["part-0.csv", "part-1.csv"], r#""\"""#, None),
+        (two_writes, r#""""""#, Some(r"a\\,b")),
+        (one_write, "plain", None),
+    ] {
         let warehouse = Warehouse::new(None);
-        warehouse.text("t/part-0.csv", "id,text\n1,\"a\\\\,b\"\n");
-        warehouse.text("t/part-1.csv", &format!("id,text\n2,{other}\n"));
+        warehouse.text(&format!("t/{doubtful}"), "id,text\n1,\"a\\\\,b\"\n");
+        warehouse.text(&format!("t/{name}"), &format!("id,text\n2,{other}\n"));
         let found = warehouse.inspect("t");
         match expected {
             Some(value) => assert_eq!(rows(&found), [format!("1|{value}"), "2|\"".to_owned()]),
