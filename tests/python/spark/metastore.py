@@ -159,7 +159,7 @@ def start_metastore(folder: Path, port: int) -> subprocess.Popen:
         "hive.async.log.enabled": "false",
     }
     lines = [f"<property><name>{name}</name><value>{value}</value></property>" for name, value in properties.items()]
-    (folder / "conf").mkdir()
+    (folder / "conf").mkdir(exist_ok=True)
     (folder / "conf/hive-site.xml").write_text("<configuration>" + "\n".join(lines) + "</configuration>")
     classes = f"{folder}/conf:{pyspark.__path__[0]}/jars/*"
     command = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", f"-Dderby.stream.error.file={folder}/derby.log", "-cp", classes,
