@@ -216,6 +216,7 @@ pub(crate) fn read_groups(
         groups.iter().map(|group| builder.metadata().row_group(*group)),
         &parquet::arrow::ProjectionMask::all(),
     );
+    file.hash_while_reading();
     let reader = builder.with_row_groups(groups).with_batch_size(READ_ROWS).build();
     let reader = reader.map_err(|error| lost(&error.to_string()))?;
     for batch in reader {
@@ -232,6 +233,11 @@ pub(crate) fn read_groups(
         }
         rows = rows.wrapping_add(batch.num_rows() as u64);
         take(&batch)?;
+    }
+    // The proof would not notice a damaged hash, row number or bound, because it accounts for any removed row as a duplicate.
+    let found = file.hash().map_err(|error| of_io("reading a scratch file", place, &error))?;
+    if found != (staged.bytes, staged.content) {
+        return Err(lost("it has other bytes than were written"));
     }
     if rows == staged.rows { Ok(()) } else { Err(lost(&format!("it has {rows} rows, {} were recorded", staged.rows))) }
 }

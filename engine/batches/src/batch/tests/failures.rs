@@ -140,3 +140,23 @@ fn scratch_with_fewer_rows_than_recorded_is_noticed() {
     let failure = warehouse.with_cancel(&request, &Cancel::default(), run_batch).unwrap_err();
     assert_eq!(failure.code(), Code::StagedFileChanged);
 }
+
+#[test]
+fn scratch_with_a_changed_byte_is_noticed_by_each_stage_that_reads_it() {
+    for stage in [1, 2] {
+        let warehouse = Warehouse::new();
+        warehouse.add("part-0", &table(vec![("n", Arc::new(Int64Array::from(vec![1, 2, 1])) as ArrayRef)]));
+        let plan = Arc::new(staged(warehouse.plan("  clean: [{ dropDuplicates: exact }]"), 1));
+        let first_of = |stage| BatchId { stage: StageNo(stage), batch: BatchNo(0) };
+        let mut files = warehouse.batch(&plan, FIRST, &Arc::default()).unwrap().files;
+        if stage == 2 {
+            files = warehouse.batch(&plan, first_of(1), &Arc::new(files)).unwrap().files;
+        }
+        // No decoder reads the magic number at the start, so only a checksum can see this.
+        let mut bytes = fs::read(&files[0].location).unwrap();
+        bytes[0] ^= 1;
+        fs::write(&files[0].location, bytes).unwrap();
+        let failure = warehouse.batch(&plan, first_of(stage), &Arc::new(files)).unwrap_err();
+        assert_eq!(failure.code(), Code::StagedFileChanged, "stage {stage}");
+    }
+}
