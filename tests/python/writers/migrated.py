@@ -5,6 +5,7 @@ import sys
 from pathlib import Path
 
 import duckdb
+import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg.catalog.sql import SqlCatalog
 
@@ -27,6 +28,7 @@ COPIES = {
     "added_twice": "FROM rows",
     "misplaced": "FROM rows",
     "nanoseconds": "FROM rows",
+    "repeated_key": "FROM rows",
     "missing": None,
 }
 
@@ -48,6 +50,9 @@ def main(folder: Path) -> None:
         if query is None:
             continue
         copy = duckdb.sql(query).to_arrow_table()
+        if name == "repeated_key":
+            tags = pa.array([[("k", -1), *entries] for entries in copy["tags"].to_pylist()], copy["tags"].type)
+            copy = copy.set_column(copy.column_names.index("tags"), "tags", tags)
         table = catalog.create_table(f"d.{name}", copy.schema)
         if name in ("value", "misplaced"):
             table.update_spec().add_identity("part").commit()

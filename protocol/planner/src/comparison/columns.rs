@@ -1,5 +1,8 @@
 //! Pairs the columns that the rules make with those of an existing table, and finds the types in which they are compared.
 
+use std::fmt::LowerExp;
+use std::str::FromStr;
+
 use skein_model::note::{ComparisonNote, Notes};
 use skein_model::plan::comparison::ComparedColumn;
 use skein_model::plan::{Origin, Plan, TargetColumn};
@@ -64,10 +67,36 @@ fn compared_type(plan: &Plan, column: &TargetColumn, found: &DataType) -> Option
     // Nothing gives such a folder a type, so `month=01` is the number 1 if the table says so.
     let is_untyped =
         source.partition && plan.source.described_by == DescribedBy::Footers && source.data_type == DataType::String;
-    if is_untyped && conversion::cast(&source.data_type, found).is_ok() {
+    if is_untyped && conversion::cast(&source.data_type, found).is_ok() && !rounds_a_folder(plan, source, found) {
         return Some(found.clone());
     }
     common(&source.data_type, found)
+}
+
+/// Whether two folders of the partition column `key` could get one value in the type `to`, as `16777216` and `16777217` do as floats.
+fn rounds_a_folder(plan: &Plan, key: &SourceColumn, to: &DataType) -> bool {
+    let is_rounded: fn(&str) -> bool = match to {
+        DataType::Float => is_rounded_in::<f32>,
+        DataType::Double => is_rounded_in::<f64>,
+        _ => return false,
+    };
+    let keys = plan.source.columns.iter().filter(|column| column.partition);
+    let level = keys.take_while(|column| column.name != key.name).count();
+    plan.source.files.partitions().into_iter().filter_map(|partition| partition.get(level)?.as_deref()).any(is_rounded)
+}
+
+/// Whether the number in `text` has other digits after it was stored as a `T`. The cast refuses a string that is no number.
+fn is_rounded_in<T: FromStr + LowerExp>(text: &str) -> bool {
+    let Ok(value) = text.trim().parse::<T>() else { return false };
+    let digits = significant_digits(text);
+    let shortest = format!("{value:e}");
+    let as_long = format!("{value:.*e}", digits.len().saturating_sub(1));
+    significant_digits(&shortest) != digits && significant_digits(&as_long) != digits
+}
+
+fn significant_digits(number: &str) -> String {
+    let mantissa = number.chars().take_while(|letter| !matches!(letter, 'e' | 'E'));
+    mantissa.filter(char::is_ascii_digit).collect::<String>().trim_matches('0').to_owned()
 }
 
 /// The type to which both sides convert without making different values equal.

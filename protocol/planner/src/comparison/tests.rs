@@ -55,3 +55,28 @@ fn the_tables_types_are_known_only_for_columns_whose_values_no_rule_changes() {
     let known = known_columns(&crate::samples::policy(spec), &inspection().dataset, &["B", "c", "d"].map(column));
     assert_eq!(known.columns, ["a", "d"].map(column));
 }
+
+#[test]
+fn a_folders_number_is_not_compared_in_a_type_that_rounds_it() {
+    for (value, data_type, is_compared) in [
+        ("0.1", DataType::Float, true),
+        ("-1.50E7", DataType::Float, true),
+        ("0.10000000149", DataType::Float, true),
+        ("0.0", DataType::Float, true),
+        ("NaN", DataType::Float, true),
+        ("16777217", DataType::Float, false),
+        ("0.123456781", DataType::Float, false),
+        ("1e-60", DataType::Float, false),
+        ("16777217", DataType::Double, true),
+        ("9007199254740993", DataType::Double, false),
+    ] {
+        let mut plan = crate::samples::ready("");
+        plan.source.described_by = skein_model::source::DescribedBy::Footers;
+        let mut files = plan.source.files.to_vec();
+        files[0].partition = vec![Some("1".to_owned())];
+        files[1].partition = vec![Some(value.to_owned())];
+        plan.source.files = files.into();
+        let table = [skein_model::source::SourceColumn { name: "dt".to_owned(), data_type, partition: false }];
+        assert_eq!(columns::matched(&plan, &table).columns.len(), usize::from(is_compared), "{value}");
+    }
+}

@@ -57,6 +57,7 @@ fn changed_values(side: &str, readings: &Readings) -> Vec<RuleCheck> {
             (reading.shortened, "values with more digits or characters than its type holds are compared without them"),
             (reading.rebased, "days before 1582-10-15 are compared after a conversion from the Julian calendar"),
             (reading.nulled, "values that do not fit its type are compared as null"),
+            (reading.skipped, "repeated map keys, and fields that its type lacks, are not compared"),
         ];
         checks.extend(changes.iter().filter(|(count, _)| *count > 0).map(|(_, change)| RuleCheck {
             rule: CHANGED_IN_READING.to_owned(),
@@ -66,6 +67,16 @@ fn changed_values(side: &str, readings: &Readings) -> Vec<RuleCheck> {
         }));
     }
     checks
+}
+
+/// Fails for each column of the table whose maps repeat a key. Skein has compared the last value, but Spark looks up the first.
+fn repeated_keys(readings: &Readings) -> impl Iterator<Item = RuleCheck> {
+    readings.iter().filter(|(_, reading)| reading.skipped > 0).map(|(column, reading)| RuleCheck {
+        rule: "unique map keys".to_owned(),
+        checked: format!("the number of repeated keys in the table's column {column}"),
+        holds: false,
+        found: format!("at least {}", reading.skipped),
+    })
 }
 
 /// The table is read as a source, so that its deletes, earlier schemas and name mapping apply.
@@ -121,6 +132,7 @@ fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
             sums.add(first + place.file, &conformer.apply(&rows).map_err(failed)?)?;
         }
     }
-    let checks = changed_values("table", &sources.readings);
+    let mut checks = changed_values("table", &sources.readings);
+    checks.extend(repeated_keys(&sources.readings));
     Ok(VerifiedBatch { damaged: misplaced.into_values().collect(), checks, ..sums.finish(false) })
 }

@@ -429,7 +429,7 @@ impl Adapter {
                 let entries = StructArray::try_new(fitted_all(parts, &columns), columns, None)?;
                 let (offsets, nulls) = (from.offsets().clone(), from.nulls().cloned());
                 let converted = MapArray::try_new(fitted(entry, &entries), offsets, entries, nulls, *sorted)?;
-                Arc::new(without_repeats(from, &converted, &mut lost.shortened)?)
+                Arc::new(without_repeats(from, &converted, &mut lost.skipped)?)
             }
         })
     }

@@ -269,8 +269,8 @@ fn times_outside_of_a_day_are_refused_as_time_and_kept_as_bigint() {
     }
 }
 
-/// Reads one map with `keys` and the values 0, 1 and so on. Returns the values that remain, and the count of shortened values.
-fn read_map(keys: impl Array + 'static, to: &str) -> Result<(Vec<i32>, u64), String> {
+/// Reads one map with `keys` and the values 0, 1 and so on. Returns the values that remain, and the counts of shortened and of skipped values.
+fn read_map(keys: impl Array + 'static, to: &str) -> Result<(Vec<i32>, u64, u64), String> {
     let count = keys.len();
     let parts = Fields::from(vec![
         Field::new("key", keys.data_type().clone(), false),
@@ -285,7 +285,7 @@ fn read_map(keys: impl Array + 'static, to: &str) -> Result<(Vec<i32>, u64), Str
     let adapter = Adapter::plan(map.data_type(), &to.parse().unwrap(), &context(&PROLEPTIC, false)).unwrap();
     let mut lost = ColumnReading::default();
     let read = adapter.apply(&map, &mut lost).map_err(|error| error.to_string())?;
-    Ok((read.as_map().values().as_primitive::<Int32Type>().values().to_vec(), lost.shortened))
+    Ok((read.as_map().values().as_primitive::<Int32Type>().values().to_vec(), lost.shortened, lost.skipped))
 }
 
 #[test]
@@ -300,11 +300,11 @@ fn map_keys_that_become_equal_in_reading_are_refused() {
         assert!(read.unwrap_err().contains("two keys of a map are equal"));
     }
     let apart = TimestampNanosecondArray::from(vec![1_001, 2_002]);
-    assert_eq!(read_map(apart, "map<timestamp,int>"), Ok((vec![0, 1], 2)));
+    assert_eq!(read_map(apart, "map<timestamp,int>"), Ok((vec![0, 1], 2, 0)));
 }
 
 #[test]
 fn a_map_key_that_the_file_repeats_keeps_its_last_value_and_is_counted() {
-    assert_eq!(read_map(StringArray::from(vec!["k", "l", "k"]), "map<string,int>"), Ok((vec![2, 1], 1)));
-    assert_eq!(read_map(StringArray::from(vec!["k", "l"]), "map<string,int>"), Ok((vec![0, 1], 0)));
+    assert_eq!(read_map(StringArray::from(vec!["k", "l", "k"]), "map<string,int>"), Ok((vec![2, 1], 0, 1)));
+    assert_eq!(read_map(StringArray::from(vec!["k", "l"]), "map<string,int>"), Ok((vec![0, 1], 0, 0)));
 }
