@@ -1,5 +1,6 @@
 """Types and rules give the same tables with Spark as with Skein's engine."""
 
+import gzip
 import json
 import shutil
 from collections.abc import Iterator
@@ -276,6 +277,13 @@ class Exporting(RulesCase):
         self.create("times", SERDE, "SELECT TIMESTAMP '2024-03-10 02:30:00' AS at, 'a' AS dt")
         [row] = self.rows(self.target(self.apply("zoned", "times", spark={"connection": "abroad"}).wait()))
         self.assertEqual(str(row["at"]), "2024-03-10 02:30:00")
+
+    def test_a_partition_with_files_and_without_rows_is_an_omission(self) -> None:
+        self.create("sparse", SERDE, "SELECT 1 AS id, 'a' AS dt")
+        self.sql("ALTER TABLE sparse ADD PARTITION (dt='b')")
+        (self.folder / "sparse/dt=b/part-0.gz").write_bytes(gzip.compress(b""))
+        report = " ".join(self.apply("sparse", "sparse", spark=ONE_RANGE).wait().run("report").split())
+        self.assertIn('in which Spark shows no rows: 1, the first in "dt=b"', report)
 
     def test_an_existing_table_is_compared_with_an_export(self) -> None:
         self.create("plain", PARQUET, orders())

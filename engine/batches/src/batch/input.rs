@@ -240,7 +240,10 @@ impl<'a> Sources<'a> {
                 self.skipped.add_all(&reader.skipped());
                 reader.unparsable()
             }
-            OpenInput::Export(reader) => reader.into_readings(),
+            OpenInput::Export(reader) => {
+                self.skipped.add_all(&reader.omissions());
+                reader.into_readings()
+            }
         };
         for (column, reading) in readings {
             let plan = self.work.plan();

@@ -9,6 +9,7 @@ use skein_engine_catalogs::iceberg::read::ListedFile;
 use skein_engine_storage::failure::{internal, of_io};
 use skein_model::data_plane::{BatchRequest, Failure, SparkExport, StagingId};
 use skein_model::sums::SignedSum;
+use skein_model::time::zone::Zone;
 
 use super::{StagingFolder, unusable};
 use crate::hiveserver2::Rows;
@@ -20,6 +21,18 @@ pub(crate) struct ExportRecord {
     pub(crate) rows: u64,
     /// `spark64` of the rows, then of each column. Empty without rows.
     pub(crate) sums: Vec<SignedSum>,
+    /// The zone in which Spark has parsed timestamps. Earlier releases did not record it.
+    #[serde(default)]
+    pub(crate) zone: Option<Zone>,
+}
+
+/// Asks for the session's zone, which an export's settings have made that of the JVM.
+pub(super) const ZONE_QUERY: &str = "SELECT current_timezone()";
+
+/// Reads the answer to [`ZONE_QUERY`].
+pub(super) fn zone(answer: &Rows) -> Result<Zone, Failure> {
+    let name = answer.first().and_then(|row| row.first()).cloned().flatten().unwrap_or_default();
+    Zone::try_from(name).map_err(|error| unusable(format!("the time zone of its JVM is unknown: {error}")))
 }
 
 /// Joins the answer to the query of checksums with the staging table's files.
@@ -48,7 +61,7 @@ pub(super) fn records(
 fn parse(row: &[Option<String>]) -> Option<(u32, ExportRecord)> {
     let [Some(file), Some(rows), sums @ ..] = row else { return None };
     let sums = sums.iter().map(|sum| sum.as_ref()?.parse().ok()).collect::<Option<_>>()?;
-    Some((file.parse().ok()?, ExportRecord { data_files: Vec::new(), rows: rows.parse().ok()?, sums }))
+    Some((file.parse().ok()?, ExportRecord { data_files: Vec::new(), rows: rows.parse().ok()?, sums, zone: None }))
 }
 
 fn location(folder: &StagingFolder<'_>, request: &BatchRequest, file: u32) -> String {

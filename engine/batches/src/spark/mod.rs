@@ -52,8 +52,10 @@ pub fn run(
         session.execute(&table.insert, false, deadline).map_err(failed)?;
         if let Some(export) = &table.export {
             let answer = session.execute(&export.checksums, true, deadline).map_err(failed)?;
-            for (file, record) in export::records(export, &answer, folder.data_files(table.id)?)? {
+            let zone = export::zone(&session.execute(export::ZONE_QUERY, true, deadline).map_err(failed)?)?;
+            for (file, mut record) in export::records(export, &answer, folder.data_files(table.id)?)? {
                 cancel.check()?;
+                record.zone = Some(zone.clone());
                 record.store(&folder, &request.batch, file)?;
             }
         }

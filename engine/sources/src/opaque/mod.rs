@@ -86,11 +86,10 @@ impl HiveSource {
                 for field in &opaque.unsupported {
                     field.report(&reading.dropped, &mut findings);
                 }
-                inspection.omissions.unite(findings.omissions());
                 opaque.within(reading.window.as_deref()).inspect(&mut inspection, scope, &mut findings)?;
-                let of_window =
-                    findings.omissions().entries().iter().filter(|one| one.kind == OmissionKind::OutsideWindow);
-                inspection.omissions.extend(of_window.cloned());
+                inspection.omissions.unite(findings.omissions());
+                // Spark may well read unfinished uploads, and files that Databricks' markers hide.
+                inspection.omissions.retain(|omission| omission.kind != OmissionKind::UncommittedFiles);
             }
             Err(problem) => findings.add(problem),
         }

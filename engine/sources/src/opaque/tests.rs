@@ -67,6 +67,13 @@ fn partitions_with_equal_values_are_one_pseudo_file_in_every_scope() {
 }
 
 #[test]
+fn files_that_spark_does_not_read_are_omissions() {
+    let found = inspect(&warehouse("int", &json!({}), &["p=1/a", "p=1/_SUCCESS", "p=1/_old/a", "p=1/b.tmp"]));
+    let listed: Vec<_> = found.omissions.entries().iter().map(|one| (one.kind, one.examples.join(" "))).collect();
+    assert_eq!(listed, [(OmissionKind::HiddenFiles, "p=1/_old/".to_owned())]);
+}
+
+#[test]
 fn a_table_whose_partitions_no_literal_selects_is_one_pseudo_file() {
     let warehouse = warehouse("double", &json!({}), &["p=1.5/a", "p=2/a", "_temporary/0"]);
     let found = inspect(&warehouse);

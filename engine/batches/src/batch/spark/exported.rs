@@ -11,9 +11,11 @@ use skein_engine_rows::types::source_schema;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::{ColumnReading, SparkSum};
 use skein_model::lifecycle::partition_name;
+use skein_model::omission::{Omission, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 
+use super::gaps::count_after_gaps;
 use super::{folder, open, unreadable};
 use crate::batch::failures::refused;
 use crate::batch::work::Work;
@@ -26,6 +28,8 @@ pub(crate) struct ExportReader<'a> {
     /// The same with bytes for strings, as Spark has hashed the rows.
     hashed_schema: SchemaRef,
     readings: Vec<ColumnReading>,
+    /// For each column, the timestamps that Spark may have moved.
+    after_gaps: Vec<u64>,
     record: ExportRecord,
     unread: std::vec::IntoIter<String>,
     open: Option<(String, ParquetRecordBatchReader)>,
@@ -49,7 +53,8 @@ impl<'a> ExportReader<'a> {
             sums.push((hasher, SparkSum::default()));
         }
         let unread = record.data_files.clone().into_iter();
-        Ok(Self { work, file, schema, hashed_schema, readings, record, unread, open: None, rows: 0, sums })
+        let after_gaps = vec![0; hashed.len()];
+        Ok(Self { work, file, schema, hashed_schema, readings, after_gaps, record, unread, open: None, rows: 0, sums })
     }
 
     pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, Failure> {
@@ -63,6 +68,11 @@ impl<'a> ExportReader<'a> {
                 for (hasher, sum) in &mut self.sums {
                     hasher.add(&rows, sum).map_err(|error| refused(self.work, error))?;
                 }
+                if let Some(zone) = self.record.zone.as_ref().filter(|zone| !zone.is_utc()) {
+                    for (count, values) in self.after_gaps.iter_mut().zip(rows.columns()) {
+                        *count += count_after_gaps(values, zone);
+                    }
+                }
                 let rows = decoded(&self.schema, &rows, &mut self.readings);
                 return rows.map(Some).map_err(|error| unreadable(location, &error));
             }
@@ -72,6 +82,22 @@ impl<'a> ExportReader<'a> {
             let reader = open(self.work, &location)?.build().map_err(|error| unreadable(&location, &error))?;
             self.open = Some((location, reader));
         }
+    }
+
+    /// The losses that Spark's reader may have caused, and that its checksums cannot show. The export must have been read.
+    pub(crate) fn omissions(&self) -> Omissions {
+        let mut omissions = Omissions::default();
+        let file = self.work.plan().source.files.at(self.file as usize);
+        // A file can have bytes and no rows, so this is no refusal.
+        if self.rows == 0 && file.bytes > 0 {
+            let what = "partitions that have files, and in which Spark shows no rows";
+            omissions.add(Omission::skipped_text(None, what, 1).in_file(&file.path));
+        }
+        for (field, count) in self.schema.fields().iter().zip(&self.after_gaps).filter(|(_, count)| **count > 0) {
+            let how = "just after a daylight saving gap in the zone of Spark's JVM, and may have been moved there from the gap";
+            omissions.add(Omission::changed_values(field.name(), how, *count));
+        }
+        omissions
     }
 
     /// How the values of each column were read.

@@ -1,6 +1,7 @@
 //! Reads the staging tables that Spark has filled: data files of the target, or an export of the source.
 
 mod exported;
+mod gaps;
 mod written;
 
 use parquet::arrow::ProjectionMask;
