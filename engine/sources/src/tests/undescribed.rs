@@ -57,6 +57,22 @@ fn a_doubtful_first_row_is_named_with_the_way_on() {
 }
 
 #[test]
+fn first_rows_that_may_be_data_are_counted_as_omissions() {
+    let warehouse = Warehouse::new(Some(r#""confirmed": { "csv": { "header": true } }"#));
+    warehouse.text("confirmed/a.csv", "name,city\nBo,Paris\n");
+    assert_eq!(warehouse.inspect("confirmed").omissions.entries(), []);
+
+    let warehouse = Warehouse::new(None);
+    warehouse.text("evident/a.csv", "name,age\nBo,3\n");
+    warehouse.text("doubtful/a.csv", "Anna,Berlin\nBo,Paris\n");
+    warehouse.text("doubtful/b.csv", "Anna,Berlin\n");
+    assert_eq!(warehouse.inspect("evident").omissions.entries(), []);
+    let omissions = warehouse.inspect("doubtful").omissions;
+    let counts: Vec<_> = omissions.entries().iter().map(|omission| (omission.kind, omission.count)).collect();
+    assert_eq!(counts, [(OmissionKind::SkippedText, 2)]);
+}
+
+#[test]
 fn hidden_data_files_are_noted_and_markers_are_not() {
     let said =
         said_of(&["a.csv", "_b.csv", ".c.csv.gz", "._a.csv", ".a.csv.crc", "_SUCCESS"].map(|name| (name, "n\n1\n")));

@@ -116,6 +116,9 @@ impl Inspector<'_> {
             if is_doubtful && !is_first_row_known {
                 findings
                     .first_note(TextNote::HeaderAssumed { columns: NameList::first(MAX_NOTED, survey.fields.names()) });
+                let files: usize = survey.formats.iter().map(|(_, files)| files.len()).sum();
+                let what = "first rows that were taken for a header and may be data";
+                findings.omit(Omission::skipped_text(None, what, files as u64).in_file(&survey.first_path));
             }
             inferred(&survey, known, &listing.keys, &settings.rules, findings)
         } else {
