@@ -31,7 +31,8 @@ fn a_bloom_filter_must_have_every_value_of_its_row_group() {
     let numbers = [Some(1), None, Some(2), Some(3), Some(4), Some(middle), None, Some(1 << 40)];
     let strings = [Some("a"), None, Some("b"), Some("c"), Some("d"), Some("mmmm"), None, Some("z")];
     let decimals: Decimal128Array = numbers.iter().map(|number| number.map(i128::from)).collect();
-    let doubles: Float64Array = numbers.iter().map(|bits| bits.map(|bits| f64::from_bits(bits as u64))).collect();
+    let doubles: Float64Array =
+        numbers.iter().map(|bits| bits.map(|bits| f64::from_bits(i64::cast_unsigned(bits)))).collect();
     let columns: [(&str, ArrayRef); 5] = [
         ("bigint", Arc::new(Int64Array::from(numbers.to_vec()))),
         ("decimal(30,0)", Arc::new(decimals.with_precision_and_scale(30, 0).unwrap())),
