@@ -105,6 +105,6 @@ fn plan_shows_the_format_of_a_failing_cast_and_a_file_that_lacks_the_accepted_fi
 
     // The same cure in the general rules needs no patch.
     std::fs::write(&file, document.replace("type: date", "type: date, format: MM/dd/yyyy")).unwrap();
-    person.enter("skein plan policy.yaml", 0);
+    person.enter("skein plan policy.yaml", 2).shows("The policy or its selection of tables has changed");
     assert_eq!(person.count("lacks"), 0);
 }
