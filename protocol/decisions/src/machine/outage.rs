@@ -28,7 +28,8 @@ pub fn has_tables(state: &State, connection: &ConnectionName, warehouse: &str) -
         is_object(warehouse) || location.starts_with(&folder)
     };
     let phases = [Phase::Committed, Phase::RollingBack, Phase::Paused, Phase::Quarantined];
-    state.published_in(connection).any(|one| phases.contains(&one.phase) && is_there(one))
+    // An open round takes a published table through the phases of a first copy.
+    state.published_in(connection).any(|one| (one.is_published() || phases.contains(&one.phase)) && is_there(one))
 }
 
 /// The tables that show whether a catalog refuses only `migration`'s. They are followed, so Skein must be allowed to commit to them.
@@ -135,6 +136,19 @@ mod tests {
         assert!(has_tables(&scenario.state, &lake, "/"));
         assert!(!has_tables(&scenario.state, &lake, "/a/new/warehouse"));
         assert!(!has_tables(&scenario.state, &"another".into(), "/"));
+    }
+
+    #[test]
+    fn a_warehouse_has_its_tables_while_their_rounds_are_open() {
+        let mut scenario = Scenario::default();
+        let seat = Seat { slots: 2, version: Seat::version_of("test", Format::NEWEST), ..Seat::default() };
+        scenario.fact(Entry::SessionOpened { node: NODE, session: SessionNo(1), seat });
+        let id = scenario.policy("p", &["t"], |policy| policy.approval_required = false)[0];
+        scenario.commit(id);
+        scenario.fact(Entry::Collected { fence: scenario.fence(id), files: 0, bytes: 0 });
+        scenario.fact(Entry::SyncRequested { migrations: vec![id] });
+        assert_ne!(scenario.migration(id).phase, Phase::Committed);
+        assert!(has_tables(&scenario.state, &scenario.migration(id).target_connection, "/"));
     }
 
     #[test]
