@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 /// No caller gets an inventory that was finished longer ago.
 const MAX_AGE: Duration = Duration::from_secs(10 * 60);
-/// An inventory that took this long serves every caller until [`MAX_AGE`]: a request could not wait for another.
+/// A request waits this long for an inventory. Its caller must then ask again.
 pub const SLOW: Duration = Duration::from_secs(60);
 
 /// A node's last inventory, and the demand for a new one. Times are monotonic.
@@ -27,6 +27,6 @@ pub(crate) struct DatedInventory {
 
 impl DatedInventory {
     pub(crate) fn serves(&self, since: Duration, now: Duration) -> bool {
-        now <= self.ended + MAX_AGE && (self.began >= since || self.ended >= self.began + SLOW)
+        now <= self.ended + MAX_AGE && self.began >= since
     }
 }

@@ -239,9 +239,12 @@ fn a_wave_of_retirements_reads_each_connection_once_however_long_that_takes() {
         assert_eq!((&pending["isPending"], &pending["commands"]), (&json!(true), &json!([])));
         sleep(3 * MINUTE).await;
         for name in names {
-            let advice = site.get(&format!("/v1/migrations/db.{name}/retirement")).await;
+            let advice = site.get(&format!("/v1/migrations/db.{name}/retirement?since={}", pending["since"])).await;
             assert!(advice["retiredAt"].is_u64() && advice["commands"][0].is_string(), "{advice}");
         }
         assert_eq!(site.world.calls(Call::Select) - before, 4);
+
+        site.get("/v1/migrations/db.a/retirement").await;
+        assert_eq!(site.world.calls(Call::Select) - before, 6, "a new request must see tables that were created since");
     });
 }

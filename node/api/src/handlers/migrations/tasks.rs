@@ -272,8 +272,11 @@ pub async fn retirement(
             withheld(format!("the source or the new table cannot be checked now: {what}: {why}"))
         })
     } else {
-        let why = "the locations of the other tables are still being read; ask again in a few minutes";
-        Retirement { is_pending: true, ..withheld(why.to_owned()) }
+        let why = format!(
+            "the locations of the other tables are still being read; `skein retire --dry-run` waits for them, and a \
+             program asks again with since={since}"
+        );
+        Retirement { is_pending: true, ..withheld(why) }
     };
     let retired_at = handover.retired.map(|(at, _)| at);
     let mut advice = Retirement { retired_at, is_dropped: handover.is_dropped, since: Some(since), ..advice };
