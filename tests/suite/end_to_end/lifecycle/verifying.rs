@@ -76,6 +76,8 @@ fn a_changed_byte_is_found_by_reading() {
         fs::write(file, bytes).unwrap();
         verify(cli, &["--quick"], 0);
         assert_eq!(verify(cli, &[], 3)["findings"].as_array().unwrap().len(), 1);
+        verify(cli, &["--quick"], 3);
+        cli.expect(PLAYS, "paused", "DIFFERENCE");
         assert_repaired(world, cli);
     });
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use skein_ledger::tasks::{Comparison, Depth};
+use skein_ledger::tasks::{Comparison, Depth, Verified};
 use skein_model::data_plane::RowDetails;
 use skein_model::plan::comparison::CHANGED_IN_READING;
 use skein_model::shown;
@@ -14,6 +14,28 @@ use super::{SampleRow, VerificationReport};
 
 /// Findings that are kept; further ones are counted.
 const FINDINGS_KEPT: usize = 100;
+
+const REPEATED: &str = ". An earlier verification found this by reading, so only one without --quick can clear it";
+
+impl Verification {
+    /// Whether it is a quick one that cannot see the difference which the `last` one found in the same table.
+    #[must_use]
+    pub fn leaves_standing(&self, last: &Verified, rounds: u64) -> bool {
+        let is_blind = self.report.depth == Depth::Quick && self.report.result != Comparison::Differs;
+        let is_same_table = last.rounds == rounds && last.version == self.suspects.version;
+        is_blind && is_same_table && last.depth == Depth::Full && last.result == Comparison::Differs
+    }
+
+    /// The same findings as the result of a quick verification that began at `at_millis`.
+    #[must_use]
+    pub fn repeated(mut self, at_millis: u64) -> Self {
+        self.report.at_millis = at_millis;
+        if !self.report.summary.ends_with(REPEATED) {
+            self.report.summary.push_str(REPEATED);
+        }
+        self
+    }
+}
 
 impl Findings {
     /// The Iceberg partitions whose rows differ, the worst first.

@@ -6,12 +6,13 @@
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::compaction::Occasion;
-use skein_decisions::lifecycle::verify::{self, Findings};
+use skein_decisions::lifecycle::verify::{self, Findings, Verification};
 use skein_decisions::lifecycle::{RoundPlanner, TableIndex};
 use skein_ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Failure, FileReadings, Survey};
 use skein_model::lifecycle::{Output, PartitionScope, TargetVersion};
+use skein_model::problem::Problem;
 
 use super::verify_source::unreadable_source;
 use crate::actors::work::{WorkError, Worker};
@@ -47,7 +48,9 @@ impl Worker {
         if let Some(objection) = &survey.objection {
             // In an open table, a delete file may be about the rows of others alone.
             findings.add(if accepted.is_open { Comparison::Unknown } else { Comparison::Differs }, objection);
-            return self.verified(migration, findings, depth).await;
+            // No round can run on this table, so it must be paused whatever the verdict is.
+            let obstacle = others.problem(&planner);
+            return self.end_verification(migration, findings, depth, obstacle).await;
         }
         if let Some(refusal) = self.prepare_swap(migration, published, index).await? {
             return Ok(refusal);
@@ -160,14 +163,31 @@ impl Worker {
         findings: Findings,
         depth: Depth,
     ) -> Result<Entry, WorkError> {
+        self.end_verification(migration, findings, depth, None).await
+    }
+
+    /// The table is paused if it differs, and otherwise by the `obstacle`.
+    async fn end_verification(
+        &self,
+        migration: &Migration,
+        findings: Findings,
+        mut depth: Depth,
+        obstacle: Option<Problem>,
+    ) -> Result<Entry, WorkError> {
         let at_millis = migration.round().map_or(0, |round| round.opened_at);
+        let rounds = migration.following.as_ref().map_or(0, |following| following.rounds);
         let mut verification = findings.finish(depth, at_millis);
+        if let Some(last) = migration.verified().filter(|last| verification.leaves_standing(last, rounds)) {
+            let earlier: Verification = self.core.document("the last verification", last.document).await?;
+            verification = earlier.repeated(at_millis);
+            depth = last.depth;
+        }
         if !self.is_cutting_over(migration) {
             verification.readings.clear();
         }
         let (document, stored) = self.core.store(verification).await?;
-        let (report, rounds) = (stored.report, migration.following.as_ref().map_or(0, |following| following.rounds));
-        let problem = verify::problem(&report, &migration.target);
+        let report = stored.report;
+        let problem = verify::problem(&report, &migration.target).or(obstacle);
         let (result, summary, behind, version) =
             (report.result, report.summary, report.behind, stored.suspects.version);
         Ok(self.task_ended(TaskEnd::Verified(
