@@ -13,6 +13,7 @@ use skein_decisions::machine::reserving::{drop_verdict, unmarked};
 use skein_ledger::Entry;
 use skein_ledger::entry::Work;
 use skein_ledger::migration::Tombstone;
+use skein_model::connection::Connection;
 use skein_model::data_plane::{Failure, RegisterRequest, ReplaceRequest, TombstoneRequest, is_placed};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::TableUuid;
@@ -67,12 +68,16 @@ impl Worker {
                 tables.push(Arc::new(rejects));
             }
         }
+        let lake = self.core.config.connections.get(&plan.target.connection);
+        let may_lose_access = matches!(lake, Some(Connection::Iceberg(lake)) if lake.rest.is_some());
         for table in tables {
             let request = self.tombstone_request(table);
-            // The table is gone, and its catalog may have revoked the access to its folder. That must not hold up the rollback.
-            if let Err(failure) = self.core.act(|plane| plane.cover_folder(request)).await {
-                let problem = failure.problem;
-                tracing::warn!(table = %self.context.target, %problem, "readers of the folder still see rolled-back rows");
+            match self.core.act(|plane| plane.cover_folder(request)).await {
+                // The table is gone, and a REST catalog may have revoked the access to its folder for good.
+                Err(Failure { problem, .. }) if may_lose_access => {
+                    tracing::warn!(table = %self.context.target, %problem, "readers of the folder still see rolled-back rows");
+                }
+                outcome => outcome?,
             }
         }
         Ok(())

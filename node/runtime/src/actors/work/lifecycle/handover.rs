@@ -129,6 +129,12 @@ impl Worker {
         if head.uuid != published.uuid {
             return refused(format!("another table has its name, with metadata {}", head.metadata_location));
         }
+        // A disk snapshot of the lake would hide the writers' commits.
+        if migration.handover().is_some()
+            && let Some(problem) = self.unshared_files(vec![head.metadata_location.clone()]).await?
+        {
+            return Ok(self.task_refused(problem));
+        }
         // In an open table, the rows of its writers stay as rows of others.
         let mut judged = Judgement::default();
         if !published.is_as_recorded(&head) {
