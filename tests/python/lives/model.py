@@ -181,5 +181,10 @@ class Model:
             return [row for row in self.rows() if row["id"] not in keys] + newest(rivals + added)
         return self.rows() + added
 
+    def has_key_twice(self) -> bool:
+        """Whether an upsert's table has two rows with one key."""
+        rows = self.rows()
+        return self.policy.if_exists == "upsert" and len({row["id"] for row in rows}) < len(rows)
+
     def after_whole_rollback(self) -> "Model":
         return Model(self.policy, theirs=self.theirs + self.displaced)

@@ -430,6 +430,8 @@ def rollback_refusals(life: Life, partitions: frozenset[Partition], earlier: Mod
     # Skein proves the files that others rewrote in one target partition together, and does not know which has which rows.
     shares_compaction = policy.target_partition != "dt" and any(inside & partitions and inside - partitions for inside in life.compactions)
     overlaps = not is_removal and any(can_share_rows(one, other) for one in partitions for other in left_behind)
+    returning = [row for row in model.displaced if row not in earlier.displaced]
+    doubles_key = replace(earlier, theirs=model.theirs + returning).has_key_twice()
     conditions: dict[Refusal, object] = {
         Refusal("an adopted file is overwritten", "STAGED_FILE_CHANGED"): set(restored) & set(life.adopted) - set(life.source.files),
         Refusal("a rule ties partitions", "WRONG_PHASE", "ties it to"): policy.ties_partitions() and left_behind,
@@ -439,6 +441,7 @@ def rollback_refusals(life: Life, partitions: frozenset[Partition], earlier: Mod
         Refusal("a check would fail", "CHECK_FAILED"): "check" in policy.rules and not after.ours,
         Refusal("a tolerance would fail", "TOLERANCE_EXCEEDED"): exceeds_tolerance,
         Refusal("deleted rows would come back", "TARGET_MODIFIED"): life.has_rewritten_their_file,
+        Refusal("a key would be there twice", "TARGET_MODIFIED", "would leave a key twice"): doubles_key,
         Refusal("a file has rows of others", "WRONG_PHASE", "rows of their own"): life.has_rewritten_their_file,
     }
     return [refusal for refusal, holds in conditions.items() if holds]
@@ -549,7 +552,7 @@ def fill_empty_tables(life: Life) -> None:
 
 
 def roll_back_table(life: Life) -> None:
-    if life.has_rewritten_their_file:
+    if life.has_rewritten_their_file or life.model.after_whole_rollback().has_key_twice():
         refusal = life.run("rollback", SOURCE, "--yes").expect(1)
         require("TARGET_MODIFIED" in str(refusal), f"the refusal has another reason: {refusal}")
         life.require_running(life.settle())

@@ -23,7 +23,7 @@ use super::compaction::Compacted;
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
 use super::index::hidden_values::extra_columns;
 use super::index::profiles;
-use super::removal::{RowRemoval, dropped_rows};
+use super::removal::{RowRemoval, dropped_rows, shrunk_rows};
 use super::source_columns::{self, ColumnChange};
 use super::{RoundRecord, TableIndex, reading, rules};
 use crate::anomaly::{self, ScoredTable};
@@ -233,8 +233,17 @@ impl RoundOutcome {
         let (rows_after, _) = self.index.size();
         let names: BTreeSet<&String> = round.partitions.dropped.iter().collect();
         let is_dropped = |partition: &Partition| !names.is_empty() && names.contains(&self.index.name(partition));
-        let dropped = self.removed_groups.iter().map(|group| dropped_rows(group, is_dropped)).sum();
-        RowRemoval::of(&self.target, dropped, rows_after, is_reversible)
+        let dropped: u64 = self.removed_groups.iter().map(|group| dropped_rows(group, is_dropped)).sum();
+        let changed: BTreeSet<&String> = round.partitions.changed.iter().collect();
+        let is_changed = |partition: &Partition| changed.contains(&self.index.name(partition));
+        let shrunk = shrunk_rows(&self.removed_groups, &self.change.added, is_changed);
+        RowRemoval::of(&self.target, dropped + shrunk, rows_after, is_reversible)
+    }
+
+    /// The data files of other writers that the run takes out of the table.
+    #[must_use]
+    pub fn displaced_files(&self) -> &[TargetFile] {
+        &self.displaced.removed
     }
 
     /// Whether checks and tolerances may give another result than at the last commit.

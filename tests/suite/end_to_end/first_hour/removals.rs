@@ -36,6 +36,18 @@ fn a_large_removal_is_told_and_undone_by_the_printed_command_and_waits_under_a_l
 }
 
 #[test]
+fn a_new_source_partition_hides_no_loss_in_a_table_without_partitions() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let rules = "{ target: { partitioning: none }, approval: { maxRemovedPercent: 50 } }";
+    shell(folder, "mkdir -p t/dt=1; (echo id; seq 10) >t/dt=1/a.csv").ended_with(0);
+    copy(folder, rules, 0);
+    shell(folder, "mkdir t/dt=2; (echo id; seq 1) >t/dt=1/a.csv; (echo id; seq 11 20) >t/dt=2/a.csv").ended_with(0);
+    let screen = copy(folder, rules, 3);
+    assert!(screen.contains("it would remove 9 of 10 rows"), "{screen}");
+}
+
+#[test]
 fn an_upsert_deletes_a_key_that_it_added_and_none_that_the_table_had() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();

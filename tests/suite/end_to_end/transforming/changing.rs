@@ -165,3 +165,71 @@ fn the_first_change_after_an_upgrade_to_format_3_numbers_the_old_rows_too() {
     assert_eq!(short(&world), "0o 1o 2o 3o 4o 5o");
     assert_eq!(metadata()["next-row-id"], 7, "the old rows keep their ids");
 }
+
+/// Another job appends a row with an old version to the first partition.
+fn append(world: &World, id: u32) {
+    let row = format!("[dict(id={id}, version=0, who='job', day='1')]");
+    let rows = format!("table.schema().as_arrow().empty_table().from_pylist({row}, table.schema().as_arrow())");
+    world.outside(&["eval", TABLE, &format!("table.append({rows})")]);
+}
+
+#[test]
+fn an_upsert_is_not_rolled_back_while_that_would_leave_a_key_twice() {
+    let (world, node) = stock(&[("day=3", "(0, 3)")]);
+    let id = applied(&node.cli, &into("news", "shop.news", &format!("name: {TABLE}, {UPSERT}"), ""), "committed", "");
+    let is_refused = |options: &[&str]| {
+        let answer = node.cli.run(&[&["rollback", &id, "--yes"], options].concat()).ended_with(1);
+        assert!(answer.stderr.contains("it would leave a key twice"), "{}", answer.stderr);
+    };
+    append(&world, 0);
+    is_refused(&[]);
+    world.outside(&["delete", TABLE, "who = 'job'"]);
+    append(&world, 9);
+    node.cli.act("rollback", &id);
+    assert_eq!(short(&world), "0o 1o 2o 3o 4o 5o 9j");
+
+    // The job's row loses against the source's, so a rollback would return both earlier rows.
+    node.cli.act("retry", &id);
+    node.cli.expect(&id, "committed", "");
+    append(&world, 0);
+    node.cli.run(&["sync", &id, "--wait"]).ended_with(0);
+    is_refused(&[]);
+    is_refused(&["--partition", "day=3", "--remove"]);
+    assert_eq!(short(&world), "0n 1o 2o 3o 4o 5o 9j");
+}
+
+#[test]
+fn resuming_a_replaced_partition_asks_before_it_displaces_later_rows_of_others() {
+    let (world, node) = stock(&[("day=1", "(7, 1)")]);
+    let policy = into("news", "shop.news", &format!("name: {TABLE}, ifExists: replacePartitions"), "");
+    let id = applied(&node.cli, &policy, "committed", "");
+    let remove_and_resume = |code| {
+        node.cli.run(&["rollback", &id, "--partition", "day=1", "--remove", "--yes"]).ended_with(0);
+        node.cli.run(&["resume", &id]);
+        node.cli.run(&["sync", &id, "--wait"]).ended_with(code);
+    };
+    remove_and_resume(0);
+    append(&world, 9);
+    remove_and_resume(3);
+    assert_eq!(short(&world), "0o 1o 2o 3o 4o 5o 9j");
+    let question = node.cli.show(&id)["row"]["follow"]["question"].to_string();
+    assert!(question.contains("displace 1 row that other writers added"), "{question}");
+    node.cli.approve(&id);
+    node.cli.run(&["sync", &id, "--wait"]).ended_with(0);
+    assert_eq!(short(&world), "3o 4o 5o 7n");
+}
+
+#[test]
+fn a_verification_leaves_a_table_paused_whose_owners_have_changed_its_partitioning() {
+    let (world, node) = stock(&[("day=3", "(7, 1)")]);
+    let id = applied(
+        &node.cli,
+        &into("news", "shop.news", &format!("name: {TABLE}, ifExists: append"), ""),
+        "committed",
+        "",
+    );
+    world.outside(&["eval", TABLE, "table.update_spec().add_identity('who').commit()"]);
+    node.cli.run(&["sync", &id, "--wait"]).ended_with(3);
+    node.cli.run(&["verify", &id]);
+    node.cli.expect(&id, "paused", "TARGET_MODIFIED");
+}

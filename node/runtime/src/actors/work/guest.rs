@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::commit::GuestMarker;
+use skein_decisions::lifecycle::guest::doubled_keys::{self, FilesAfterRollback, KeyComparison};
 use skein_decisions::lifecycle::guest::{self, ChangeFit, MAX_REPLANS};
 use skein_decisions::lifecycle::loads;
 use skein_ledger::Entry;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
-use skein_model::data_plane::{Failure, FileDelta};
+use skein_model::data_plane::{Class, Failure, FileDelta};
 use skein_model::lifecycle::{LocationKey, PartitionScope, TargetFile, TargetHead};
 use skein_model::plan::Plan;
-use skein_model::plan::change::{ExistingRequest, ExistingTable, PlannedChange};
+use skein_model::plan::change::{ChangeMode, ExistingRequest, ExistingTable, PlannedChange};
 use skein_model::plan::trial::Trial;
 use skein_model::problem::{Code, Problem};
 use skein_planner::existing;
@@ -122,13 +123,63 @@ impl Worker {
         files: &[TargetFile],
         scope: fn(BTreeSet<String>) -> PartitionScope,
     ) -> Result<Option<u64>, Failure> {
-        let rows = inspect_files(&self.core, &plan.target.connection, &plan.target.name, files, scope).await?;
-        let rows = rows.filter(|rows| rows.problems.is_empty());
-        let Some(change) = rows.and_then(|rows| existing::with_rows(change, files, &rows, &plan.target.columns)) else {
-            return Ok(None);
-        };
+        let Some(change) = self.change_over(plan, change, files, scope).await? else { return Ok(None) };
         let plan = Arc::new(Plan { change: Some(Box::new(change)), ..plan.clone() });
         let result = self.core.act(|plane| plane.try_plan(plan, Trial::Touched, self.memory_bytes())).await?;
         Ok(result.touched.map(|touched| touched.matched))
+    }
+
+    /// `change` over these data files of the table. `None` if one cannot be read.
+    async fn change_over(
+        &self,
+        plan: &Plan,
+        change: &PlannedChange,
+        files: &[TargetFile],
+        scope: fn(BTreeSet<String>) -> PartitionScope,
+    ) -> Result<Option<PlannedChange>, Failure> {
+        let rows = inspect_files(&self.core, &plan.target.connection, &plan.target.name, files, scope).await?;
+        let rows = rows.filter(|rows| rows.problems.is_empty());
+        Ok(rows.and_then(|rows| existing::with_rows(change, files, &rows, &plan.target.columns)))
+    }
+
+    /// Why the rollback of an upsert could leave a key twice, if it could.
+    pub(super) async fn doubled_key(
+        &self,
+        rules: &Plan,
+        mut files: FilesAfterRollback,
+    ) -> Result<Option<String>, WorkError> {
+        let Some(change) = rules.change.as_deref().filter(|change| change.mode == ChangeMode::Upsert) else {
+            return Ok(None);
+        };
+        let migration = self.migration()?;
+        // The table may have had a key twice from the start, and a rollback must be able to return to that.
+        if let Some(intent) = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref()) {
+            let first: Plan = self.core.document("the plan", intent.plan).await?;
+            files.earlier.extend(first.change.iter().flat_map(|change| &change.files).map(TargetFile::key));
+        }
+        for comparison in files.comparisons() {
+            let matched = match self.common_keys(rules, change, &comparison).await {
+                Err(failure) if failure.class == Class::Permanent => {
+                    return Ok(Some(format!("the keys that it brings back cannot be read: {}", failure.problem.why)));
+                }
+                matched => matched?,
+            };
+            if let Some(why) = doubled_keys::objection(matched) {
+                return Ok(Some(why));
+            }
+        }
+        Ok(None)
+    }
+
+    /// How many rows of the larger set have a key of the smaller one. `None` if that cannot be counted.
+    async fn common_keys(
+        &self,
+        rules: &Plan,
+        change: &PlannedChange,
+        KeyComparison { smaller, larger }: &KeyComparison,
+    ) -> Result<Option<u64>, Failure> {
+        let keys = self.change_over(rules, change, smaller, PartitionScope::FormerFiles).await?;
+        let Some(plan) = keys.and_then(|keys| doubled_keys::upsert_of_files(rules, keys)) else { return Ok(None) };
+        self.matching_rows(&plan, change, larger, PartitionScope::FormerFiles).await
     }
 }

@@ -96,7 +96,7 @@ impl Worker {
             Ok(outcome) => outcome,
             Err(entry) => return Ok(entry),
         };
-        if let Some(entry) = self.ask_about_removal(&plan, &outcome)? {
+        if let Some(entry) = self.ask_about_removal(&plan, &outcome).await? {
             return Ok(entry);
         }
 

@@ -141,8 +141,14 @@ pub(in crate::scripted) fn compared_rows(
 pub(in crate::scripted) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<Touched>, Failure> {
     let Some(change) = &plan.change else { return Ok(None) };
     let mut source = Vec::new();
-    for file in (0..).take(plan.source.files.len()) {
-        source.extend(batch::source_file(inner, plan, file)?.1.rows(file));
+    // A rollback compares files of the target with each other.
+    let is_target = (&plan.source.connection, &plan.source.dataset) == (&plan.target.connection, &plan.target.name);
+    for (file, planned) in (0..).zip(plan.source.files.iter()) {
+        if is_target {
+            source.extend(rows_of(inner, file, &planned.path)?);
+        } else {
+            source.extend(batch::source_file(inner, plan, file)?.1.rows(file));
+        }
     }
     let source = rows::filtered(plan, &source)?;
     let mut touched = Touched::default();

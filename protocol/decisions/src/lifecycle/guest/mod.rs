@@ -1,6 +1,8 @@
 //! Decisions about a table that existed before its migration, which is a *guest* there: whether a staged change still fits the
 //! table, and which commit takes all of the migration's rows out again.
 
+pub mod doubled_keys;
+
 use std::collections::BTreeSet;
 
 use skein_ledger::entry::RulesApproval;

@@ -81,3 +81,22 @@ fn an_undo_takes_out_its_own_files_and_returns_the_displaced_ones_unless_that_un
         assert!(undo(&index, &table).unwrap_err().contains(why), "{why}");
     }
 }
+
+#[test]
+fn a_rollback_compares_the_keys_of_all_files_that_were_never_in_the_table_together() {
+    let comparisons = |returning: &str, staying: &str| {
+        let earlier = keys(&files("a0 a1 b0"));
+        doubled_keys::FilesAfterRollback { returning: files(returning), staying: files(staying), earlier }.comparisons()
+    };
+    assert_eq!(comparisons("a0 a1", "b0"), []);
+    assert_eq!(comparisons("", "b0 c1 c2"), []);
+    let all = comparisons("a0 a1 d1 d2 d3", "b0 c1");
+    assert_eq!(all.len(), 3);
+    let apart = ["a0", "c1", "d1", "d2", "d3"].map(file);
+    for (position, one) in apart.iter().enumerate() {
+        for other in &apart[..position] {
+            let mut sides = all.iter().map(|pair| (pair.smaller.contains(one), pair.smaller.contains(other)));
+            assert!(sides.any(|(first, second)| first != second), "{} {}", one.location, other.location);
+        }
+    }
+}

@@ -67,6 +67,22 @@ impl TableIndex {
         ))
     }
 
+    /// Why bringing `partition` back as `earlier` has it could restore two partitions of the source. The files that would tell
+    /// them apart have left the source.
+    pub(in crate::lifecycle) fn ambiguity_of_return(&self, earlier: &Self, partition: &Partition) -> Option<String> {
+        let name = self.name(partition);
+        if !earlier.has_labels() || !self.is_doubtful(&name) {
+            return None;
+        }
+        let [now, then] = [self, earlier]
+            .map(|index| index.accounted_files(|one| one == partition).remove(partition).unwrap_or_default());
+        (!then.is_subset(&now) && then.symmetric_difference(&now).count() > 1).then(|| {
+            format!(
+                "several partitions may have had the name {name}; roll back a round with --round, or the whole table"
+            )
+        })
+    }
+
     fn is_doubtful(&self, name: &str) -> bool {
         let source = &self.rules.source;
         let null = match &source.format {

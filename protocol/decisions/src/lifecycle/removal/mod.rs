@@ -1,5 +1,6 @@
 //! Counts the rows that a round takes out of a table, and decides which removals a person must approve.
 
+mod displacement;
 mod keys;
 #[cfg(test)]
 mod tests;
@@ -10,10 +11,11 @@ use serde::{Deserialize, Serialize};
 use skein_ledger::entry::RulesApproval;
 use skein_model::data_plane::FileDelta;
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::{FileGroup, GroupKind, Partition, PlannedRound, TargetFile};
+use skein_model::lifecycle::{FileGroup, GroupKind, GroupSource, Partition, PlannedRound, TargetFile};
 use skein_model::shown;
 use skein_policy::{Approval, Percent};
 
+pub use displacement::Displacement;
 pub use keys::{DisplacedKeys, KeyCounts};
 
 /// The rows that a round takes out of a table.
@@ -29,12 +31,12 @@ pub struct RowRemoval {
 }
 
 impl RowRemoval {
-    /// Compares each Iceberg partition before and after. The result is at least `dropped_rows`, the rows of dropped source
-    /// partitions, because the table may be partitioned otherwise. `None` if no row is removed.
+    /// Compares each Iceberg partition before and after. The result is at least `lost_in_source`, by which the source's
+    /// partitions shrink, because the table may be partitioned otherwise. `None` if no row is removed.
     ///
     /// Suppose that a round rewrites Monday from 100 rows to 90, drops Tuesday's 100, and adds 500 for Wednesday. It removes 110
     /// rows: those that are written again do not count, and a new partition does not make up for a lost one.
-    pub(super) fn of(delta: &FileDelta, dropped_rows: u64, rows_after: u64, is_reversible: bool) -> Option<Self> {
+    pub(super) fn of(delta: &FileDelta, lost_in_source: u64, rows_after: u64, is_reversible: bool) -> Option<Self> {
         let mut losses: BTreeMap<&str, u64> = BTreeMap::new();
         let mut rows_before = rows_after;
         for file in &delta.removed {
@@ -47,7 +49,7 @@ impl RowRemoval {
             }
             rows_before = rows_before.saturating_sub(file.rows);
         }
-        let rows = losses.values().sum::<u64>().max(dropped_rows);
+        let rows = losses.values().sum::<u64>().max(lost_in_source);
         (rows > 0).then_some(Self { rows, rows_before, is_reversible })
     }
 
@@ -64,16 +66,10 @@ impl RowRemoval {
         format!("{} of {} ({percent} %)", shown::number(self.rows), shown::counted(self.rows_before, "row"))
     }
 
-    /// The approval that `round` still needs under `limit`. `planned` is the approval of its plan, and `approved` the key of the
-    /// last one that was given. An approval holds for one round and these counts, also if that round is planned again.
+    /// The approval that `round` needs under `limit`, besides `planned`, the approval of its plan. An approval holds for one round
+    /// and these counts, also if that round is planned again.
     #[must_use]
-    pub fn missing_approval(
-        &self,
-        round: &PlannedRound,
-        limit: Percent,
-        planned: &RulesApproval,
-        approved: Option<&Hash256>,
-    ) -> Option<RulesApproval> {
+    pub fn approval(&self, round: &PlannedRound, limit: Percent, planned: &RulesApproval) -> Option<RulesApproval> {
         // A person who has approved the dropped partitions is not asked again about their rows.
         let only_drops =
             self.is_reversible && round.partitions.changed.is_empty() && !round.partitions.dropped.is_empty();
@@ -82,8 +78,30 @@ impl RowRemoval {
         }
         let key = Hash256::of_document(&(round.base.uuid, round.number, self)).expect("numbers have a JSON form");
         let question = format!("it would remove {}, and approval.maxRemovedPercent is {}", self.share(), limit.value());
-        (approved != Some(&key)).then_some(RulesApproval { key, are_new: false, question: Some(question) })
+        Some(RulesApproval { key, are_new: false, question: Some(question) })
     }
+}
+
+/// The rows by which changed source partitions shrink when the `added` groups replace the `removed` ones.
+pub(super) fn shrunk_rows(removed: &[FileGroup], added: &[FileGroup], is_changed: impl Fn(&Partition) -> bool) -> u64 {
+    let after = rows_by_partition(added);
+    let changed = rows_by_partition(removed).into_iter().filter(|(partition, _)| is_changed(partition));
+    changed.map(|(partition, rows)| rows.saturating_sub(after.get(partition).copied().unwrap_or(0))).sum()
+}
+
+fn rows_by_partition(groups: &[FileGroup]) -> BTreeMap<&Partition, u64> {
+    let mut rows = BTreeMap::new();
+    for group in groups.iter().filter(|group| group.kind == GroupKind::Copied) {
+        for source in &group.sources {
+            *rows.entry(&source.partition).or_default() +=
+                if group.sources.len() == 1 { group.rows() } else { kept_rows(source) };
+        }
+    }
+    rows
+}
+
+fn kept_rows(source: &GroupSource) -> u64 {
+    source.counts.as_ref().map_or(0, |one| one.read.saturating_sub(one.filtered + one.cleaned + one.rejected))
 }
 
 /// The rows that a group has of dropped source partitions.
@@ -95,7 +113,5 @@ pub(super) fn dropped_rows(group: &FileGroup, is_dropped: impl Fn(&Partition) ->
     if !dropped.is_empty() && dropped.len() == group.sources.len() {
         return group.rows();
     }
-    let counts = dropped.iter().filter_map(|source| source.counts.as_ref());
-    let kept: u64 = counts.map(|one| one.read.saturating_sub(one.filtered + one.cleaned + one.rejected)).sum();
-    kept.min(group.rows())
+    dropped.into_iter().map(kept_rows).sum::<u64>().min(group.rows())
 }

@@ -1,5 +1,5 @@
 use skein_model::ids::Run;
-use skein_model::lifecycle::{GroupId, GroupSource};
+use skein_model::lifecycle::GroupId;
 use skein_model::plan::change::ChangeMode;
 use skein_model::sums::RowCounts;
 
@@ -53,15 +53,14 @@ fn exactly_a_tenth_is_not_large() {
 
 #[test]
 fn an_approval_covers_neither_a_larger_removal_nor_a_later_round() {
-    let missing = |removed: &str, round: u64, approved: Option<Hash256>| {
-        let round = PlannedRound::empty(round, head());
-        removal(removed, "")?.missing_approval(&round, percent(10.0), &unasked(), approved.as_ref())
+    let key = |removed: &str, round: u64| {
+        Some(removal(removed, "")?.approval(&PlannedRound::empty(round, head()), percent(10.0), &unasked())?.key)
     };
-    assert_eq!(missing("a1", 1, None), None);
-    let approved = Some(missing("a1 a2", 1, None).unwrap().key);
-    assert_eq!(missing("a1 a2", 1, approved), None);
-    assert!(missing("a1 a2 a3", 1, approved).is_some());
-    assert!(missing("a1 a2", 2, approved).is_some());
+    assert_eq!(key("a1", 1), None);
+    let approved = key("a1 a2", 1).unwrap();
+    assert_eq!(key("a1 a2", 1).unwrap(), approved);
+    assert_ne!(key("a1 a2 a3", 1).unwrap(), approved);
+    assert_ne!(key("a1 a2", 2).unwrap(), approved);
 }
 
 #[test]
@@ -70,10 +69,10 @@ fn an_approved_drop_needs_a_second_approval_only_if_other_partitions_change() {
     let removal = removal("a1 b1", "").unwrap();
     let mut round = PlannedRound::empty(1, head());
     round.partitions.dropped.push("a".to_owned());
-    assert!(removal.missing_approval(&round, percent(0.0), &unasked(), None).is_some());
-    assert_eq!(removal.missing_approval(&round, percent(0.0), &planned, Some(&planned.key)), None);
+    assert!(removal.approval(&round, percent(0.0), &unasked()).is_some());
+    assert_eq!(removal.approval(&round, percent(0.0), &planned), None);
     round.partitions.changed.push("b".to_owned());
-    assert!(removal.missing_approval(&round, percent(0.0), &planned, Some(&planned.key)).is_some());
+    assert!(removal.approval(&round, percent(0.0), &planned).is_some());
 }
 
 /// The question of an upsert's round, or why it is refused. `rest` is the kind of the file that it carried rows into.

@@ -60,6 +60,11 @@ pub(super) fn earlier_states(
             if number > wanted.seen {
                 return Err(format!("round {number} has changed {} since the preview", index.name(partition)));
             }
+            if wanted.round.is_none()
+                && let Some(why) = partitions.iter().find_map(|one| index.ambiguity_of_return(&rewind.index, one))
+            {
+                return Err(why);
+            }
             pending.retain(|partition| !partitions.contains(partition));
             let index = as_round_found_it(&rewind.index, record);
             states.push(EarlierState { index, partitions, before_round: Some(number) });

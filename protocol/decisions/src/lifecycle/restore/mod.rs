@@ -18,6 +18,7 @@ use skein_model::plan::change::ChangeMode;
 use skein_model::sums::Sum128;
 
 use super::groups::FIRST_RESTORED;
+use super::guest::doubled_keys::FilesAfterRollback;
 use super::verify::integrity;
 use super::{RoundRecord, TableIndex, rules};
 use cut::{Cut, owners};
@@ -38,6 +39,8 @@ pub struct Rollback {
     /// The groups that leave the table, and those that return.
     present: Vec<Cut>,
     earlier: Vec<Cut>,
+    /// The data files that an upsert's table had in the earlier states.
+    earlier_files: BTreeSet<LocationKey>,
 }
 
 impl Rollback {
@@ -62,6 +65,7 @@ impl Rollback {
             partitions: BTreeMap::new(),
             present: Vec::new(),
             earlier: Vec::new(),
+            earlier_files: BTreeSet::new(),
         };
         rollback.index.change(accepted);
         rollback.compacted = rollback.index.take_apart();
@@ -153,6 +157,7 @@ impl Rollback {
         let mut displaced = only_in(&self.index, earlier, GroupKind::Displaced);
         displaced.retain(|group| self.present.iter().all(|cut| cut.part.id != group.id));
         if mode == ChangeMode::Upsert {
+            self.earlier_files.extend(earlier.files(Output::Target).map(TargetFile::key));
             if self.index.of_kind(GroupKind::Lost).count() > earlier.of_kind(GroupKind::Lost).count() {
                 return Err(MIXED.to_owned());
             }
@@ -192,6 +197,16 @@ impl Rollback {
     #[must_use]
     pub fn preview(&self) -> Vec<RestoredPartition> {
         self.partitions.values().cloned().collect()
+    }
+
+    /// The files whose keys an upsert's rollback must compare.
+    #[must_use]
+    pub fn files_afterwards(&self) -> FilesAfterRollback {
+        FilesAfterRollback {
+            returning: self.earlier.iter().flat_map(|cut| cut.part.files_in(Output::Target)).cloned().collect(),
+            staying: self.index.of_kind(GroupKind::Others).flat_map(|group| &group.files).cloned().collect(),
+            earlier: self.earlier_files.clone(),
+        }
     }
 
     /// The groups of an output that must be intact. Where files have only the checksum of their group, that is the whole group.

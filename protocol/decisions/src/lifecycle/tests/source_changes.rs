@@ -329,6 +329,21 @@ fn a_partition_is_not_rolled_back_alone_after_its_rows_have_moved_to_another_spe
 }
 
 #[test]
+fn a_dropped_partition_does_not_return_by_a_name_that_two_may_have_had() {
+    let kept = source_file("c", "dt=1");
+    let after = index_of("", std::slice::from_ref(&kept));
+    let roll_back = |dropped: &[&str], wanted: &Restore| {
+        let dropped = dropped.iter().map(|path| source_file(path, "dt=null"));
+        let before = index_of("", &Vec::from_iter([kept.clone()].into_iter().chain(dropped)));
+        Rollback::of(&after, &GroupChange::default(), &[record_between(&before, &after)], wanted).map(drop)
+    };
+    let by_name = Restore { partitions: vec!["dt=null".to_owned()], seen: 1, ..Restore::default() };
+    assert!(roll_back(&["a", "b"], &by_name).unwrap_err().contains("several partitions may have had"));
+    assert_eq!(roll_back(&["a"], &by_name), Ok(()));
+    assert_eq!(roll_back(&["a", "b"], &Restore { round: Some(1), seen: 1, ..Restore::default() }), Ok(()));
+}
+
+#[test]
 fn a_file_that_was_rewritten_under_another_spec_is_no_late_write() {
     let index = index_of("", &[source_file("a", "dt=2")]);
     let listing = listing_of(vec![source_file("b", "dt=2/email=x"), source_file("c", "dt=3/email=x")]);

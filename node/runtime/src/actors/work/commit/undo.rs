@@ -1,12 +1,14 @@
 //! Rolls a migration back in a table that existed before: one commit takes its rows out, and returns those that they displaced.
 //! If no commit of it was applied, an empty one makes sure that none ever is.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::commit::{GuestMarker, GuestState, arrival};
-use skein_decisions::lifecycle::guest;
+use skein_decisions::lifecycle::guest::{self, doubled_keys::FilesAfterRollback};
 use skein_ledger::Entry;
 use skein_model::data_plane::FileDelta;
+use skein_model::lifecycle::TargetFile;
 use skein_model::problem::{Code, Problem};
 
 use super::{Goal, Sent, Verdict};
@@ -57,8 +59,18 @@ impl Goal for Undone {
                 return Ok(Verdict::End(Entry::WithdrawRefused { fence, problem }));
             }
         }
+        let plan = Arc::new(guest::undoing_plan(&index, &table));
+        let leaving: BTreeSet<_> = delta.removed.iter().map(TargetFile::key).collect();
+        let files = FilesAfterRollback {
+            returning: delta.added.iter().map(TargetFile::of).collect(),
+            staying: table.files.iter().filter(|file| !leaving.contains(&file.key())).cloned().collect(),
+            earlier: BTreeSet::new(),
+        };
+        if let Some(why) = Box::pin(worker.doubled_key(&plan, files)).await? {
+            return refused(why);
+        }
         let draft = SnapshotDraft {
-            plan: Arc::new(guest::undoing_plan(&index, &table)),
+            plan,
             base: table.head,
             delta: &delta,
             round: None,

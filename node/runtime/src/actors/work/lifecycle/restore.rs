@@ -51,6 +51,10 @@ impl Worker {
                 return Ok(self.files_are_gone(&why));
             }
         }
+        if let Some(why) = Box::pin(self.doubled_key(rules, rollback.files_afterwards())).await? {
+            let next = "the table stays as it is; correct the source and sync, or correct the table's rows with SQL";
+            return Ok(self.task_refused(Problem::new(Code::TargetModified, "the rollback", why, next)));
+        }
         let sums = read_files(core, &rules.target, &planner.base, rollback.parted_files(), FileReadings::new()).await?;
         let round = PlannedRound { regrouped: planner.regrouped, ..PlannedRound::empty(planner.number, planner.base) };
         let (plan, approval) = rollback.plan(round, self.context.fence.run, &sums);
