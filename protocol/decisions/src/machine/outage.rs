@@ -28,7 +28,7 @@ pub fn has_tables(state: &State, connection: &ConnectionName, warehouse: &str) -
         is_object(warehouse) || location.starts_with(&folder)
     };
     let phases = [Phase::Committed, Phase::RollingBack, Phase::Paused, Phase::Quarantined];
-    // An open round takes a published table through the phases of a first copy.
+    // A published table is in another phase while its round awaits an approval.
     state.published_in(connection).any(|one| (one.is_published() || phases.contains(&one.phase)) && is_there(one))
 }
 
@@ -102,6 +102,7 @@ pub fn wait_millis(lasted_millis: u64, random: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use skein_ledger::entry::RulesApproval;
     use skein_ledger::scenario::{NODE, Scenario};
     use skein_ledger::{Entry, Seat};
     use skein_model::ids::SessionNo;
@@ -139,15 +140,21 @@ mod tests {
     }
 
     #[test]
-    fn a_warehouse_has_its_tables_while_their_rounds_are_open() {
+    fn a_warehouse_has_its_tables_while_their_rounds_await_an_approval() {
         let mut scenario = Scenario::default();
         let seat = Seat { slots: 2, version: Seat::version_of("test", Format::NEWEST), ..Seat::default() };
         scenario.fact(Entry::SessionOpened { node: NODE, session: SessionNo(1), seat });
         let id = scenario.policy("p", &["t"], |policy| policy.approval_required = false)[0];
         scenario.commit(id);
+        let mut plan = *scenario.migration(id).plan.clone().unwrap();
         scenario.fact(Entry::Collected { fence: scenario.fence(id), files: 0, bytes: 0 });
         scenario.fact(Entry::SyncRequested { migrations: vec![id] });
-        assert_ne!(scenario.migration(id).phase, Phase::Committed);
+        let fence = scenario.fence(id);
+        scenario.fact(Entry::PreparationStarted(vec![fence]));
+        let question = Some("partitions are gone".to_owned());
+        plan.rules = Some(Box::new(RulesApproval { key: plan.hash, are_new: false, question }));
+        scenario.fact(Entry::Planned { fence, plan, kept: Vec::new() });
+        assert_eq!(scenario.migration(id).phase, Phase::Approval);
         assert!(has_tables(&scenario.state, &scenario.migration(id).target_connection, "/"));
     }
 
