@@ -35,7 +35,8 @@ def playlists(data: Path, generator: Path, tables: int) -> Path:
     if not folder.exists():
         say(f"generating {tables:,} playlist tables")
         data.mkdir(parents=True, exist_ok=True)
-        subprocess.run([generator, "generate", "b", "--out", folder, "--scale", str(tables / PLAYLIST_TABLES)], check=True, stdout=sys.stderr)
+        scale = str(tables / PLAYLIST_TABLES)
+        subprocess.run([generator, "generate", "b", "--out", folder, "--scale", scale], check=True, stdout=sys.stderr)
     return folder / "warehouse/playlists.db"
 
 
@@ -47,7 +48,8 @@ def events(data: Path, gigabytes: float) -> Path:
         shutil.rmtree(partial, ignore_errors=True)
         partial.mkdir(parents=True)
         # In a process of its own, whose end also ends Spark's JVM.
-        subprocess.run([sys.executable, __file__, str(gigabytes)], cwd=partial, check=True, env=os.environ | {"SPARK_LOCAL_IP": "127.0.0.1"})
+        environment = os.environ | {"SPARK_LOCAL_IP": "127.0.0.1"}
+        subprocess.run([sys.executable, __file__, str(gigabytes)], cwd=partial, check=True, env=environment)
         partial.rename(folder)
     return folder / "events.db"
 

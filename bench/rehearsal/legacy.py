@@ -128,7 +128,8 @@ class Legacy:
     def changes(self) -> list[str]:
         """How the bucket and the metastore differ from what the generators and the jobs wrote."""
         written = self.objects()
-        listed = {info.path for info in self.services.s3.get_file_info(FileSelector("legacy", recursive=True)) if info.type == FileType.File}
+        listing = self.services.s3.get_file_info(FileSelector("legacy", recursive=True))
+        listed = {info.path for info in listing if info.type == FileType.File}
         changes = [f"The source file {key} was added or removed." for key in sorted(listed ^ written.keys())]
         with ThreadPoolExecutor(TRANSFERS) as pool, self.metastore() as client:
             comparisons = {key: pool.submit(self.is_intact, key, written[key]) for key in sorted(listed & written.keys())}

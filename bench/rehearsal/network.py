@@ -68,7 +68,8 @@ class Host:
         init = Path(f"/proc/{self.holder.pid}/task/{self.holder.pid}/children").read_text().strip()
         self.enter = ("nsenter", "--target", init, *namespaces, "--root", "--wd")
         ip(f"link add name {name} type veth peer name eth0 netns {init}", f"link set {name} master switch up")
-        ip("link set lo up", f"address add {HOST_ADDRESSES[name]}/24 dev eth0", "link set eth0 up", prefix=("nsenter", "--target", init, "--net"))
+        ip("link set lo up", f"address add {HOST_ADDRESSES[name]}/24 dev eth0", "link set eth0 up",
+           prefix=("nsenter", "--target", init, "--net"))
 
     def file(self, path: str) -> Path:
         return self.root / path.removeprefix("/")

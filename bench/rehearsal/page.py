@@ -37,7 +37,7 @@ def costs(outcome: Outcome) -> list[str]:
         *([f"requests to the {service}", requests(counters)] for service, counters in outcome.traffic.items()),
         ["bytes moved for each byte of data", f"{read + written:.2f} ({read:.2f} from the store, {written:.2f} to it)"],
         ["rows that pyiceberg read", f"{outcome.rows:,}"],
-        ["hosts started", f"{outcome.hosts} ({FIXED_NODES} by hand; at most {MOST_NODES} nodes are allowed at once)"],
+        ["hosts started", f"{outcome.hosts} ({FIXED_NODES} by hand, and at most {MOST_NODES} at once; the scaler never reuses one)"],
     ]
     usage = [[GROUPS[group], f"{used.cpu_seconds:,.0f} s", f"{used.peak_bytes >> 20:,} MiB"] for group, used in outcome.usage.items()]
     return ["## Cost", "", *table(["", "result"], figures), *table(["processes", "CPU", "peak memory"], usage)]
@@ -50,8 +50,9 @@ def render(settings: Settings, outcome: Outcome) -> str:
         "# A rehearsal", "",
         f"`bench/rehearsal/run`, one run of Skein {outcome.version}, {programs}. Load before: {outcome.load_before:.2f}.",
         f"**All hosts and services shared one machine: {machine['machine']}**, with kernel {machine['kernel']}.",
-        f"The {outcome.tables:,} tables have {outcome.source_bytes / 1e9:.2f} GB. Each request takes {LATENCY_SECONDS * 1000:.0f} ms longer, and "
-        f"the store is away for {settings.outage_seconds} s. The quiet time is {QUIET_SECONDS} s, and the probation {PROBATION_SECONDS} s.", "",
+        f"The {outcome.tables:,} tables have {outcome.source_bytes / 1e9:.2f} GB.",
+        f"Each request is delayed by {LATENCY_SECONDS * 1000:.0f} ms, and the store is away for {settings.outage_seconds} s.",
+        f"The quiet time is {QUIET_SECONDS} s, and the probation {PROBATION_SECONDS} s.", "",
     ]
     if outcome.failures:
         lines += [f"## Failed checks: {len(outcome.failures):,}", "", "```text", *outcome.failures[:MOST_FAILURES], "```", ""]
@@ -60,8 +61,10 @@ def render(settings: Settings, outcome: Outcome) -> str:
     if outcome.traffic:
         lines += costs(outcome)
     faults = [[fault.what, f"{fault.published_before:,}",
-               "never" if fault.named_after_seconds is None else f"{fault.named_after_seconds:.0f} s", fault.line] for fault in outcome.faults]
-    lines += ["## Faults", "", *table(["fault", "tables published before", "named after", "`skein status`"], faults)]
+               "never" if fault.named_after_seconds is None else f"{fault.named_after_seconds:.0f} s",
+               str(fault.lapses), fault.line] for fault in outcome.faults]
+    header = ["fault", "tables published before", "named steadily after", "lapses before", "`skein status`"]
+    lines += ["## Faults", "", *table(header, faults)]
     counts = Counter(act.purpose.value for act in outcome.acts)
     lines += ["## What people did", "", ", ".join(f"{purpose}: {count}" for purpose, count in counts.items()) + ".", ""]
     lines += table(["person", "purpose", "command"], [[act.person, act.purpose.value, act.command] for act in outcome.acts])

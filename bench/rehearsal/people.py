@@ -59,8 +59,8 @@ class People:
 
     def attempt(self, person: str, *words: str) -> subprocess.CompletedProcess[str]:
         is_watcher = person == WATCHER
-        access = {"SKEIN_SERVER": WATCHED_SERVER if is_watcher else SERVERS, "SKEIN_CA_FILE": "ca.pem", "SKEIN_TOKEN_FILE": f"{person}.token",
-                  "COLUMNS": "1000"}
+        access = {"SKEIN_SERVER": WATCHED_SERVER if is_watcher else SERVERS, "SKEIN_CA_FILE": "ca.pem",
+                  "SKEIN_TOKEN_FILE": f"{person}.token", "COLUMNS": "1000"}
         ended = self.execute([str(self.programs / "skein"), *words], access, READ_SECONDS if is_watcher else self.patience_seconds)
         if not is_watcher:
             with (self.folder / "transcript.log").open("a") as transcript:
@@ -91,5 +91,6 @@ class People:
 
 def output(ended: subprocess.CompletedProcess[str], code: int = 0) -> str:
     if ended.returncode != code:
-        raise Stuck(f"`{' '.join(ended.args)}` ended with {ended.returncode} instead of {code}:\n{ended.stdout[:3000]}{ended.stderr[-3000:]}")
+        said = ended.stdout[:3000] + ended.stderr[-3000:]
+        raise Stuck(f"`{' '.join(ended.args)}` ended with {ended.returncode} instead of {code}:\n{said}")
     return ended.stdout

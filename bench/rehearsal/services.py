@@ -24,7 +24,25 @@ LAKE = "s3://warehouse"
 METASTORE = "metastore:9083"
 S3 = "store:8333"
 CATALOG = "store:8181"
-CORE_SITE = "<configuration><property><name>fs.s3a.impl</name><value>EmptyFolders</value></property></configuration>"
+
+
+def hadoop_xml(properties: dict[str, str]) -> str:
+    entries = "".join(f"<property><name>{name}</name><value>{value}</value></property>" for name, value in properties.items())
+    return f"<configuration>{entries}</configuration>"
+
+
+def configure_metastore(folder: Path) -> None:
+    """Lets it accept locations in S3, and halves the CPU time that it takes from the hosts."""
+    conf = folder / "conf"
+    conf.mkdir(parents=True)
+    subprocess.run(["javac", "-proc:none", "-cp", f"{pyspark.__path__[0]}/jars/*", "-d", conf, HERE / "EmptyFolders.java"], check=True)
+    (conf / "core-site.xml").write_text(hadoop_xml({"fs.s3a.impl": "EmptyFolders"}))
+    # It parses Hadoop's long files of defaults again for each connection, and needs nothing from them.
+    for name in ("core", "hdfs", "mapred", "yarn"):
+        (conf / f"{name}-default.xml").write_text(hadoop_xml({}))
+    # Direct SQL has ids in its statements, so Derby would compile each of them.
+    (conf / "hivemetastore-site.xml").write_text(hadoop_xml({"hive.metastore.try.direct.sql": "false"}))
+    (folder / "derby.properties").write_text("derby.language.statementCacheSize=2000\nderby.storage.pageCacheSize=20000\n")
 
 
 def port_of(url: str) -> int:
@@ -35,10 +53,7 @@ class Services:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.processes: dict[str, subprocess.Popen[str]] = {}
-        conf = folder / "metastore/conf"
-        conf.mkdir(parents=True)
-        (conf / "core-site.xml").write_text(CORE_SITE)
-        subprocess.run(["javac", "-proc:none", "-cp", f"{pyspark.__path__[0]}/jars/*", "-d", conf, HERE / "EmptyFolders.java"], check=True)
+        configure_metastore(folder / "metastore")
         self.start("metastore", SERVICE, "metastore", folder / "metastore")
         self.start("store", SERVICE, "seaweedfs", folder / "store")
         store = self.answer("store")

@@ -29,6 +29,7 @@ POLL_SECONDS = 2
 # After an outage, the manual allows five minutes until the work continues.
 STALL_SECONDS = 330
 NAMING_SECONDS = 90
+WATCHING_SECONDS = 20
 NOT_CUT_OVER = 3
 
 
@@ -51,7 +52,9 @@ class Fault:
     pattern: str
     published_before: int
     began: float = field(default_factory=time.monotonic)
+    # Counts from the fault's beginning until the status names it without a further lapse.
     named_after_seconds: float | None = None
+    lapses: int = 0
     line: str = ""
 
 
@@ -134,12 +137,18 @@ class Story:
     def watch(self, fault: Fault, at_least_seconds: float, at_most_seconds: float) -> None:
         """Lets a fault last. At the end, the status must name it, and every other fault that still lasts."""
         while (elapsed := time.monotonic() - fault.began) < at_most_seconds:
-            if self.is_named(fault) and elapsed >= at_least_seconds:
-                break
+            if self.is_named(fault):
+                if elapsed >= at_least_seconds:
+                    break
+            elif fault.named_after_seconds is not None:
+                say(f"the status has stopped saying that {fault.what}")
+                fault.lapses += 1
+                fault.named_after_seconds = None
             time.sleep(POLL_SECONDS)
         for lasting in self.lasting:
             if not self.is_named(lasting):
-                self.fail(f"{elapsed:.0f} s after {fault.what}, the status does not say that {lasting.what}:\n{self.people.screen('status')}")
+                status = self.people.screen("status")
+                self.fail(f"{elapsed:.0f} s after {fault.what}, the status does not say that {lasting.what}:\n{status}")
 
     def await_end(self, fault: Fault) -> None:
         self.lasting.remove(fault)
@@ -188,14 +197,14 @@ class Story:
     def lose_first_node(self) -> None:
         fault = self.begin_fault("the first node is lost", "node skein-1 does not answer")
         self.datacentre.power_off("skein-1")
-        self.watch(fault, 0, NAMING_SECONDS)
+        self.watch(fault, WATCHING_SECONDS, NAMING_SECONDS)
 
     def misconfigure(self) -> None:
         node = self.datacentre.nodes["skein-3"]
         self.datacentre.configure(node, f"{LAKE}-test")
         node.restart()
         fault = self.begin_fault("skein-3 has a wrong warehouse", r"skein-3\b.*\blake\b|\blake\b.*skein-3\b")
-        self.watch(fault, 20, NAMING_SECONDS)
+        self.watch(fault, WATCHING_SECONDS, NAMING_SECONDS)
         self.people.record("admin", Purpose.WRONG_CONFIGURATION, "corrects node.yaml on skein-3, and restarts the node")
         self.datacentre.configure(node)
         node.restart()
@@ -236,7 +245,7 @@ class Story:
 
     def write_late(self) -> None:
         source = self.jobs[EVENTS.name].write_late()
-        fault = self.begin_fault(f"a forgotten job has written {source.name}", rf"{re.escape(source.name)}\b.*(after the cut-over|missing)|LATE_WRITE")
+        fault = self.begin_fault(f"a forgotten job has written {source.name}", rf"{re.escape(source.name)}: rows are missing")
         self.watch(fault, 0, NAMING_SECONDS)
         self.people.act(EVENTS.submitter, Purpose.LATE_WRITE, "sync", source.name, "--late")
         self.await_end(fault)

@@ -12,7 +12,7 @@ QUIET_SECONDS = 10
 PROBATION_SECONDS = 20
 LEAST_POLL_SECONDS = 15
 # Each poll costs the metastore CPU time that the hosts then lack.
-POLLS_A_SECOND = 5
+POLLS_A_SECOND = 3
 
 
 def padded_key(pad: int) -> str:
@@ -48,7 +48,8 @@ class Team:
             "approval": {"required": True, "by": "owner", "notBySubmitter": True},
             "cutover": {"quiet": f"{QUIET_SECONDS}s", "probation": f"{PROBATION_SECONDS}s"},
         }
-        return {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": {"name": self.policy_name, "owner": self.name}, "spec": spec}
+        metadata = {"name": self.policy_name, "owner": self.name}
+        return {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec}
 
     def expected_rows(self, files: list[Path]) -> str:
         """A query for DuckDB."""
