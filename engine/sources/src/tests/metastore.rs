@@ -13,6 +13,7 @@ use skein_model::problem::Code;
 use thrift::protocol::{TListIdentifier, TOutputProtocol, TType};
 
 use crate::HiveSource;
+use crate::hive::Origin;
 
 /// The field in which a metastore sends its exception for a missing table.
 const NO_SUCH_TABLE: i16 = 2;
@@ -86,4 +87,29 @@ fn a_forbidden_database_fails_only_the_listings_that_select_it() {
     };
     assert_eq!(select("db.*").unwrap(), [TableName::new("db", "t")]);
     assert!(select("*.t").unwrap_err().problem.why.contains("Permission denied"));
+}
+
+#[test]
+fn tables_that_several_sessions_read_are_each_visited_once_and_in_order() {
+    let names: Vec<String> = (0..150).map(|number| format!("t{number:03}")).collect();
+    let listed = names.clone();
+    let table = |output: &mut Output<'_>| structure(output, |output| text_field(output, 1, "t"));
+    let found = move |output: &mut Output<'_>| structure(output, |output| field(output, 1, TType::Struct, table));
+    let address = stand_in::start(move |call, sequence| {
+        let listed: Vec<&str> = listed.iter().map(String::as_str).collect();
+        Reaction::Send(match call {
+            "get_all_databases" => reply(call, sequence, TType::List, |output| texts(output, &["db"])),
+            "get_table_req" => reply(call, sequence, TType::Struct, found),
+            _ => reply(call, sequence, TType::List, |output| texts(output, &listed)),
+        })
+    });
+    let source = HiveSource::of_metastore("legacy".into(), config(&[address]), Files::new(Default::default()));
+    let Origin::Metastore(metastore) = &source.origin else { panic!("the source has no metastore") };
+    let mut visited = Vec::new();
+    let outcome = metastore.visit_tables(&mut |name, _| {
+        visited.push(name);
+        Ok(())
+    });
+    outcome.unwrap();
+    assert_eq!(visited, Vec::from_iter(names.iter().map(|name| TableName::new("db", name))));
 }

@@ -15,8 +15,10 @@ use sha2::{Digest, Sha256};
 use skein_engine_catalogs::metastore::{Column, MetastoreError, Partition, Session, Storage, Table, in_catalog};
 use skein_engine_formats::kind::{Format, LineSerde, SelfDescribing};
 use skein_engine_formats::schema::partitions::specification;
+use skein_engine_storage::blocking::work_for;
 use skein_model::connection::{HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
+use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::glob::DatabaseScope;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
@@ -36,6 +38,10 @@ pub(crate) use statistics::{compare_statistics, without_statistics};
 use statistics::{is_incidental, rows};
 pub(crate) use unasked::AskedPartitions;
 use unasked::UnaskedPartitions;
+
+/// Sessions that read all tables at once. Each table takes several calls, which mostly wait for the network.
+const SESSIONS: usize = 8;
+const TABLES_PER_SESSION: usize = 16;
 
 /// A metastore as a source of descriptions.
 #[derive(Debug)]
@@ -153,21 +159,43 @@ impl MetastoreTables {
         if let Some(glue) = &self.glue {
             return glue.visit_tables(self.config.hive_version, each);
         }
-        let names = self.names()?;
+        let names = Vec::from_iter(self.names()?);
+        let gauge = &ActivityGauge::current();
+        for wave in names.chunks(SESSIONS * TABLES_PER_SESSION) {
+            let shares: Vec<_> = std::thread::scope(|scope| {
+                let threads: Vec<_> = wave
+                    .chunks(TABLES_PER_SESSION)
+                    .map(|share| scope.spawn(move || work_for(gauge, || self.read_tables(share))))
+                    .collect();
+                let joined = threads.into_iter().map(|thread| thread.join());
+                joined.map(|share| share.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
+            });
+            for share in shares {
+                for (name, table) in share? {
+                    each(name, table)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads those of the tables that still exist, in one session.
+    fn read_tables(&self, names: &[TableName]) -> Result<Vec<(TableName, TableDescription)>, Failure> {
         let mut session = self.session()?;
+        let mut tables = Vec::new();
         for name in names {
-            let mut table = self.with_all_partitions(&mut session, &name);
+            let mut table = self.with_all_partitions(&mut session, name);
             if let Err(error) = &table {
                 // It may have been dropped between two calls, and a session is of no use after an error.
                 tracing::warn!(%name, %error, "asking the metastore again");
                 session = self.session()?;
-                table = self.with_all_partitions(&mut session, &name);
+                table = self.with_all_partitions(&mut session, name);
             }
             if let Some(table) = table.map_err(MetastoreError::into_failure)? {
-                each(name, table)?;
+                tables.push((name.clone(), table));
             }
         }
-        Ok(())
+        Ok(tables)
     }
 
     fn with_all_partitions(

@@ -21,6 +21,9 @@ use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, note};
 
+/// The node makes dozens of requests to the store and the catalog for each table's advice, and mostly waits for them.
+const REQUESTS_AT_ONCE: usize = 8;
+
 pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Result<Exit> {
     let Selection { tables, skipped } =
         select(client, &arguments.choice, format, "cut over", |row| handover(row).is_some())?;
@@ -98,14 +101,35 @@ fn refuse_during_probation(client: &Client, tables: &[MigrationRow]) -> Result<(
     }
 }
 
-/// The first answer makes the node read where all tables are stored, and the others reuse that.
 pub(crate) fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
-    let mut sources = Vec::new();
-    let mut query = Vec::new();
-    while let Some(row) = tables.get(sources.len()) {
-        let mut source: Retirement = client.get(&format!("/v1/migrations/{}/retirement", row.id), &query)?;
-        if let Some(since) = source.since {
-            query = vec![("since", since.to_string())];
+    read_all(client, &Vec::from_iter(tables.iter().map(|row| row.id)))
+}
+
+/// The first answer makes the node read where all tables are stored, and the others reuse that.
+fn read_all(client: &Client, ids: &[MigrationId]) -> Result<Vec<Retirement>> {
+    let Some((first, others)) = ids.split_first() else { return Ok(Vec::new()) };
+    let first = read_one(client, *first, None)?;
+    let since = first.since;
+    let mut sources = vec![first];
+    let read_share = |share: &[MigrationId]| -> Result<Vec<Retirement>> {
+        share.iter().map(|id| read_one(client, *id, since)).collect()
+    };
+    std::thread::scope(|scope| {
+        let shares = others.chunks(others.len().div_ceil(REQUESTS_AT_ONCE).max(1));
+        let threads = Vec::from_iter(shares.map(|share| scope.spawn(move || read_share(share))));
+        for thread in threads {
+            sources.extend(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?);
+        }
+        Ok(sources)
+    })
+}
+
+fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<Retirement> {
+    loop {
+        let query = Vec::from_iter(since.map(|since| ("since", since.to_string())));
+        let mut source: Retirement = client.get(&format!("/v1/migrations/{id}/retirement"), &query)?;
+        if source.since.is_some() {
+            since = source.since;
         } else {
             source.drop = None;
             source.commands.clear();
@@ -117,13 +141,11 @@ pub(crate) fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Ve
         {
             source.set_aside_limits.push("The node's release cannot print this step. Upgrade the node.".to_owned());
         }
-        if source.is_pending {
-            note!("the node is still reading the locations of all tables");
-        } else {
-            sources.push(source);
+        if !source.is_pending {
+            return Ok(source);
         }
+        note!("the node is still reading the locations of all tables");
     }
-    Ok(sources)
 }
 
 fn text(sources: &[Retirement]) -> String {
@@ -171,4 +193,30 @@ fn text(sources: &[Retirement]) -> String {
         }
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_model::ids::{Generation, TableName};
+
+    use super::*;
+    use crate::client::tests::{client, node_with};
+
+    #[test]
+    fn advice_keeps_the_order_of_the_tables_and_shares_one_inventory() {
+        let names = Vec::from_iter((0..30).map(|number| TableName::new("db", format!("t{number}"))));
+        let ids = Vec::from_iter(names.iter().map(|name| MigrationId::derive(&"p".into(), Generation(1), name)));
+        let tables = Vec::from_iter(ids.iter().map(ToString::to_string).zip(names.clone()));
+        let mut inventories = 0;
+        let node = node_with(move |request| {
+            let (_, name) = tables.iter().find(|(id, _)| request.contains(id)).unwrap();
+            let is_pending = !request.contains("since=");
+            inventories += u64::from(is_pending);
+            let advice = Retirement { is_pending, since: Some(inventories), ..Retirement::of(name.clone()) };
+            ("200 OK", serde_json::to_string(&advice).unwrap())
+        });
+        let sources = read_all(&client(vec![node]), &ids).unwrap();
+        assert_eq!(Vec::from_iter(sources.iter().map(|source| source.dataset.clone())), names);
+        assert_eq!(sources.last().unwrap().since, Some(1));
+    }
 }
